@@ -268,6 +268,8 @@ proptest! {
                 departed.version = leaf.number;
                 departed.stage = if withdrawn { Stage::Withdrawn } else { Stage::Departed };
                 departed.departed_at = (!withdrawn).then_some(leaf.at);
+                // A ruling that waited for a second officer lapses with the case.
+                (departed.attention.awaited, departed.attention.facts) = (None, None);
                 prop_assert_eq!(rebuilt, departed);
                 prop_assert!(turn.after.inspection(*inspection).is_none());
                 prop_assert!(turn.after.personal(*inspection).is_empty());
