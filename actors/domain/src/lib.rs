@@ -13,6 +13,7 @@ mod planting;
 
 pub mod access;
 pub mod alarm;
+pub mod audit;
 pub mod barrier;
 pub mod codec;
 pub mod command;

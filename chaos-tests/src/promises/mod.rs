@@ -22,6 +22,8 @@ mod sample;
 
 use std::fmt;
 
+use portcullis_domain::audit::Promise;
+
 pub use evidence::{CutOff, Evidence, Figure, Head, Recovery};
 pub use record::{Record, Replayed};
 
@@ -52,6 +54,15 @@ impl Found {
             promise,
             violations: Vec::new(),
         }
+    }
+
+    /// Beginning with what the log alone says against the promise.
+    fn by_audit(promise: &'static str, record: &Record, audited: Promise) -> Self {
+        let mut found = Self::of(promise);
+        for breach in record.breaches.iter().filter(|breach| breach.promise == audited) {
+            found.add(&breach.what);
+        }
+        found
     }
 
     fn add(&mut self, what: impl Into<String>) {

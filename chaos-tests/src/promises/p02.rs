@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use portcullis_domain::event::Event;
+use portcullis_domain::audit::Promise;
 
 use super::{Evidence, Found, Record};
 use crate::history::{Operation, Request};
@@ -10,17 +10,7 @@ use crate::port::is_final;
 use crate::write::Told;
 
 pub(super) fn check(evidence: &Evidence, record: &Record) -> Found {
-    let mut found = Found::of("P2");
-    let mut concluded = BTreeMap::new();
-    for (entry, leaf) in &record.leaves {
-        if let Event::Concluded { inspection, .. } = &leaf.event
-            && let Some(before) = concluded.insert(*inspection, *entry)
-        {
-            found.add(format!(
-                "{inspection} is concluded at entry {before} and again at {entry}"
-            ));
-        }
-    }
+    let mut found = Found::by_audit("P2", record, Promise::OneConclusion);
     let mut requests: BTreeMap<(&str, &str), Vec<&Operation>> = BTreeMap::new();
     for operation in &evidence.history.operations {
         if let Some(context) = operation.request.context() {

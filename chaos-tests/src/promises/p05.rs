@@ -3,61 +3,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_domain::event::{Actor, Event};
-use portcullis_domain::id::{Epoch, NodeId};
+use portcullis_domain::audit::Promise;
+use portcullis_domain::event::Event;
+use portcullis_domain::id::Epoch;
 use portcullis_domain::placement::ActorKey;
 
 use super::{Evidence, Found, Record};
 
-/// Where an actor is.
-struct Home {
-    epoch: Epoch,
-    node: NodeId,
-    live: bool,
-}
-
 pub(super) fn check(evidence: &Evidence, record: &Record) -> Found {
-    let mut found = Found::of("P5");
-    let mut homes: BTreeMap<ActorKey, Home> = BTreeMap::new();
-    let mut epochs: BTreeSet<(ActorKey, Epoch)> = BTreeSet::new();
-    for (entry, leaf) in &record.leaves {
-        if let Actor::Placed { key, epoch } = &leaf.actor {
-            match homes.get(key) {
-                Some(home) if home.live && home.epoch == *epoch => {}
-                Some(home) => found.add(format!(
-                    "entry {entry} ({}) is of {key} under {epoch}, whose placement is {} and {}",
-                    leaf.event.kind(),
-                    home.epoch,
-                    if home.live { "live" } else { "over" }
-                )),
-                None => found.add(format!(
-                    "entry {entry} ({}) is of {key}, which has no home",
-                    leaf.event.kind()
-                )),
-            }
-        }
-        match &leaf.event {
-            Event::Placed { key, epoch, node, .. } => {
-                let before = homes.get(key).map(|home| home.epoch);
-                if epoch.0 != leaf.number.0 || before.is_some_and(|before| before >= *epoch) {
-                    found.add(format!("entry {entry} places {key} under {epoch}, after {before:?}"));
-                }
-                epochs.insert((key.clone(), *epoch));
-                let home = Home {
-                    epoch: *epoch,
-                    node: *node,
-                    live: true,
-                };
-                homes.insert(key.clone(), home);
-            }
-            Event::NodeUp { node, .. } | Event::NodeDown { node, .. } => {
-                for home in homes.values_mut().filter(|home| home.node == *node) {
-                    home.live = false;
-                }
-            }
-            _ => {}
-        }
-    }
+    let mut found = Found::by_audit("P5", record, Promise::Fenced);
+    let placed = record.leaves.iter().filter_map(|(_, leaf)| match &leaf.event {
+        Event::Placed { key, epoch, .. } => Some((key.clone(), *epoch)),
+        _ => None,
+    });
+    let epochs = placed.collect();
     orders(evidence, record, &epochs, &mut found);
     found
 }
@@ -95,6 +54,7 @@ fn orders(evidence: &Evidence, record: &Record, epochs: &BTreeSet<(ActorKey, Epo
 mod tests {
     use super::super::sample;
     use super::*;
+    use portcullis_domain::id::NodeId;
 
     fn judge(evidence: &Evidence) -> Vec<String> {
         sample::words(check(evidence, &Record::of(evidence)))

@@ -2,14 +2,12 @@
 //! quorum; nothing leaves that is not released or seized; and nothing is released for which evidence that the policy requires is missing, could not see, is too old or is not
 //! authentic, or by a device that is adrift, or after a scan all of whose readings were forged, replayed, or of another start or clock. What is required is worked out here from the policy's text, not by the engine.
 
-use std::collections::BTreeSet;
-
+use portcullis_domain::audit::{Promise, releases};
 use portcullis_domain::drift::ChartKey;
 use portcullis_domain::event::Event;
 use portcullis_domain::evidence::{Ability, Evidence as Piece};
 use portcullis_domain::fusion::{CLOCKS_APART_MS, Verdict};
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::inspection::Ruling;
 use portcullis_domain::policy::{Policy, Requirement, Scope, Tier};
 
 use super::record::Judged;
@@ -17,9 +15,8 @@ use super::{Evidence, Found, Record, Replayed};
 use crate::history::{Misdeed, Wrong};
 
 pub(super) fn check(evidence: &Evidence, record: &Record, replayed: &Replayed) -> Found {
-    let mut found = Found::of("P7");
+    let mut found = Found::by_audit("P7", record, Promise::LeavesFree);
     orders(evidence, record, &mut found);
-    departures(record, &mut found);
     for judged in &replayed.judged {
         let Some(leaf) = record.leaf(judged.entry) else {
             continue;
@@ -76,68 +73,14 @@ pub(super) fn check(evidence: &Evidence, record: &Record, replayed: &Replayed) -
     found
 }
 
-/// Who may leave is followed from the leaves by rules of its own, not by the ledger's.
-fn departures(record: &Record, found: &mut Found) {
-    let mut free = BTreeSet::new();
-    for (entry, leaf) in &record.leaves {
-        match &leaf.event {
-            Event::Concluded {
-                inspection, verdict, ..
-            } if verdict.tier == Tier::Release => {
-                free.insert(*inspection);
-            }
-            Event::Adjudicated {
-                inspection,
-                ruling: Ruling::Release | Ruling::Seize,
-                ..
-            }
-            | Event::Ruled {
-                inspection,
-                ruling: Ruling::Release | Ruling::Seize,
-                ..
-            } => {
-                free.insert(*inspection);
-            }
-            Event::Concluded { inspection, .. }
-            | Event::Adjudicated { inspection, .. }
-            | Event::Ruled { inspection, .. }
-            | Event::EvidenceAfterConclusion {
-                inspection,
-                reopened: true,
-                ..
-            }
-            | Event::Amended {
-                inspection,
-                reopened: true,
-                ..
-            }
-            | Event::Disputed { inspection, .. } => {
-                free.remove(inspection);
-            }
-            Event::Departed { inspection, equipment } if !free.contains(inspection) => {
-                found.add(format!(
-                    "entry {entry} lets {equipment} ({inspection}) leave, which is not free to go"
-                ));
-            }
-            _ => {}
-        }
-    }
-}
-
 fn orders(evidence: &Evidence, record: &Record, found: &mut Found) {
     for order in evidence.history.orders.iter().filter(|order| order.open) {
         let what = format!(
             "{} was told at {:?} to open for {} ({}) by entry {}",
             order.device, order.given.at, order.equipment, order.inspection, order.entry
         );
-        let releases = record.conclusion(order.entry.0).is_some_and(|(_, leaf)| {
-            matches!(
-                &leaf.event,
-                Event::Concluded { inspection, equipment, verdict, .. }
-                    if *inspection == order.inspection && *equipment == order.equipment && verdict.tier == Tier::Release
-            )
-        });
-        if !releases {
+        let by = record.leaf(order.entry.0);
+        if !by.is_some_and(|leaf| releases(leaf, order.inspection, &order.equipment)) {
             found.add(format!("{what}, which does not release it"));
         }
         if evidence
@@ -150,7 +93,6 @@ fn orders(evidence: &Evidence, record: &Record, found: &mut Found) {
     }
 }
 
-/// What the policy requires of this container and does not have.
 /// What is adrift and forbids a release of this container.
 fn adrift<'a>(policy: &Policy, judged: &'a Judged, set: &[&Piece], verdict: &Verdict) -> Vec<&'a ChartKey> {
     let Some(watch) = &policy.watch else {
@@ -166,6 +108,7 @@ fn adrift<'a>(policy: &Policy, judged: &'a Judged, set: &[&Piece], verdict: &Ver
     judged.adrift.iter().filter(concerned).collect()
 }
 
+/// What the policy requires of this container and does not have.
 fn missing(policy: &Policy, judged: &Judged, set: &[&Piece], verdict: &Verdict, now: Timestamp) -> Vec<String> {
     let manifest = &judged.case.manifest;
     let applies = |requirement: &&Requirement| match &requirement.scope {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use portcullis_domain::audit::{Audit, Breach};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::drift::ChartKey;
 use portcullis_domain::event::{Actor, Event, Leaf};
@@ -24,6 +25,8 @@ pub struct Record {
     pub unreadable: Vec<(u64, String)>,
     /// Entries by source and request id.
     pub by_request: BTreeMap<(String, String), Vec<u64>>,
+    /// Entries that break a promise.
+    pub breaches: Vec<Breach>,
 }
 
 impl Record {
@@ -33,6 +36,7 @@ impl Record {
             bytes: evidence.reference().to_vec(),
             ..Self::default()
         };
+        let mut audit = Audit::default();
         for (entry, bytes) in (0..).zip(&record.bytes) {
             match from_bytes::<Leaf>(bytes) {
                 Ok(leaf) => {
@@ -40,11 +44,13 @@ impl Record {
                         let id = (source.as_str().to_owned(), request.as_str().to_owned());
                         record.by_request.entry(id).or_default().push(entry);
                     }
+                    audit.follow(entry, &leaf);
                     record.leaves.push((entry, leaf));
                 }
                 Err(error) => record.unreadable.push((entry, error.to_string())),
             }
         }
+        record.breaches = audit.breaches().to_vec();
         record
     }
 

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use portcullis_domain::audit::{Audit, Promise};
 use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::command::{Command, CommandBody};
 use portcullis_domain::drift::ChartKey;
@@ -103,6 +104,24 @@ proptest! {
         }
         let rebuilt = Parts::of(&replayed(&leaves));
         prop_assert_eq!(rebuilt.substance, Parts::of(&end).substance);
+    }
+
+    #[test]
+    fn an_audit_finds_nothing_wherever_it_begins_but_a_conclusion_that_is_repeated(
+        history in histories(200), from in any::<prop::sample::Index>(),
+    ) {
+        let leaves: Vec<Leaf> = history.leaves().iter().map(|bytes| leaf(bytes)).collect();
+        for from in [0, from.index(leaves.len())] {
+            let mut audit = Audit::default();
+            for (entry, leaf) in (0..).zip(&leaves).skip(from) {
+                audit.follow(entry, leaf);
+            }
+            prop_assert_eq!(audit.breaches(), []);
+            if let Some(again) = leaves[from..].iter().find(|leaf| leaf.event.kind() == "concluded") {
+                audit.follow(leaves.len() as u64, again);
+                prop_assert_eq!(audit.breaches()[0].promise, Promise::OneConclusion);
+            }
+        }
     }
 
     #[test]

@@ -1,0 +1,71 @@
+//! Who may leave the port.
+
+use std::collections::BTreeSet;
+
+use super::Seen;
+use crate::event::{Event, Leaf};
+use crate::finding::is_exercise;
+use crate::id::InspectionNo;
+use crate::inspection::Ruling;
+use crate::policy::Tier;
+
+#[derive(Debug, Default)]
+pub(super) struct Exits {
+    free: BTreeSet<InspectionNo>,
+    /// They end whatever was decided: there is nothing that could leave.
+    exercises: BTreeSet<InspectionNo>,
+}
+
+impl Exits {
+    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Seen, found: &mut impl FnMut(String)) {
+        match &leaf.event {
+            Event::Announced {
+                inspection, findings, ..
+            } if is_exercise(findings) => {
+                self.exercises.insert(*inspection);
+            }
+            Event::Concluded {
+                inspection, verdict, ..
+            } if verdict.tier == Tier::Release => {
+                self.free.insert(*inspection);
+            }
+            Event::Adjudicated {
+                inspection,
+                ruling: Ruling::Release | Ruling::Seize,
+                ..
+            }
+            | Event::Ruled {
+                inspection,
+                ruling: Ruling::Release | Ruling::Seize,
+                ..
+            } => {
+                self.free.insert(*inspection);
+            }
+            Event::Concluded { inspection, .. }
+            | Event::Adjudicated { inspection, .. }
+            | Event::Ruled { inspection, .. }
+            | Event::EvidenceAfterConclusion {
+                inspection,
+                reopened: true,
+                ..
+            }
+            | Event::Amended {
+                inspection,
+                reopened: true,
+                ..
+            }
+            | Event::Disputed { inspection, .. } => {
+                self.free.remove(inspection);
+            }
+            Event::Departed { inspection, equipment } => {
+                let may = self.free.contains(inspection) || self.exercises.contains(inspection);
+                if !may && seen.all_of(*inspection) {
+                    found(format!(
+                        "it lets {equipment} ({inspection}) leave, which is not free to go"
+                    ));
+                }
+            }
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,109 @@
+//! The promises that the decision log alone can be held against.
+//!
+//! They are followed from the leaves by rules of their own and never by the ledger's, so that a mistake of the ledger shows. The
+//! simulation, the fault tests and drills all judge by these.
+
+mod exits;
+mod homes;
+mod lanes;
+
+use std::collections::BTreeMap;
+
+use self::exits::Exits;
+use self::homes::Homes;
+use self::lanes::Lanes;
+use crate::equipment::EquipmentId;
+use crate::event::{Event, Leaf};
+use crate::id::{CommandNo, InspectionNo};
+use crate::policy::Tier;
+
+/// What an audit looks for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Promise {
+    /// P2: an inspection has one conclusion at most.
+    OneConclusion,
+    /// P4: a container is on one lane at most, and a lane scans one at a time.
+    OneLane,
+    /// P5: an actor that has lost its placement changes nothing.
+    Fenced,
+    /// P7: nothing leaves that is not released or seized.
+    LeavesFree,
+}
+
+/// An entry that breaks a promise.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Breach {
+    /// Which promise.
+    pub promise: Promise,
+    /// The entry, and what is wrong with it.
+    pub what: String,
+}
+
+/// From where on an audit has seen the log.
+#[derive(Debug, Clone, Copy)]
+enum Seen {
+    All,
+    Since(CommandNo),
+}
+
+impl Seen {
+    /// Whether what was not seen of this inspection has not happened. It has the number of the command that opened it.
+    fn all_of(self, inspection: InspectionNo) -> bool {
+        match self {
+            Self::All => true,
+            Self::Since(first) => inspection.0 >= first.0,
+        }
+    }
+}
+
+/// Follows a log without gaps, from whichever entry on. Of what had begun before that entry it finds only contradictions among the
+/// entries that it has seen.
+#[derive(Debug, Default)]
+pub struct Audit {
+    seen: Option<Seen>,
+    concluded: BTreeMap<InspectionNo, u64>,
+    lanes: Lanes,
+    homes: Homes,
+    exits: Exits,
+    breaches: Vec<Breach>,
+}
+
+impl Audit {
+    /// Takes in the next entry.
+    pub fn follow(&mut self, entry: u64, leaf: &Leaf) {
+        let seen = *self.seen.get_or_insert(match entry {
+            0 => Seen::All,
+            _ => Seen::Since(leaf.number),
+        });
+        let mut found = |promise, what: String| {
+            let what = format!("entry {entry}: {what}");
+            self.breaches.push(Breach { promise, what });
+        };
+        if let Event::Concluded { inspection, .. } = &leaf.event
+            && let Some(before) = self.concluded.insert(*inspection, entry)
+        {
+            found(
+                Promise::OneConclusion,
+                format!("{inspection} is concluded at entry {before} and again here"),
+            );
+        }
+        self.lanes.follow(leaf, seen, &mut |what| found(Promise::OneLane, what));
+        self.homes.follow(leaf, seen, &mut |what| found(Promise::Fenced, what));
+        self.exits
+            .follow(leaf, seen, &mut |what| found(Promise::LeavesFree, what));
+    }
+
+    /// What was found so far, in the order of the log.
+    pub fn breaches(&self) -> &[Breach] {
+        &self.breaches
+    }
+}
+
+/// Whether a barrier may open for a container by this leaf (P7).
+pub fn releases(leaf: &Leaf, no: InspectionNo, container: &EquipmentId) -> bool {
+    matches!(
+        &leaf.event,
+        Event::Concluded { inspection, equipment, verdict, .. }
+            if *inspection == no && equipment == container && verdict.tier == Tier::Release
+    )
+}
