@@ -26,8 +26,8 @@ use std::time::Duration;
 use portcullis_consensus::Consensus;
 use portcullis_domain::access::{Name, NameKind, Role};
 use portcullis_domain::command::ExternalCommand;
-use portcullis_domain::id::{DeviceId, Digest, LABEL_MAX, NodeId, Principal};
-use portcullis_domain::ledger::Ledger;
+use portcullis_domain::id::{DeviceId, Digest, LABEL_MAX, LaneId, NodeId, Principal};
+use portcullis_domain::ledger::{Ledger, Scope};
 use portcullis_domain::version::Rule;
 use portcullis_wire::status;
 use tokio::sync::watch;
@@ -325,6 +325,25 @@ impl Access {
     fn is_first(&self, ledger: &Ledger, name: &Name) -> bool {
         let has_one = ledger.holds(Rule::AccessIsGranted) && ledger.administrators() > 0;
         !has_one && self.first.as_ref() == Some(name)
+    }
+
+    /// Whoever speaks for devices by a role needs it at the terminal of their lane.
+    ///
+    /// # Errors
+    /// For the caller.
+    pub fn attaches_to(&self, caller: &Caller, lane: LaneId) -> Result<(), Status> {
+        let Some(name) = caller.proved().filter(|name| name.kind != NameKind::Device) else {
+            return Ok(());
+        };
+        self.consensus.peek(|ledger| {
+            let scope = ledger
+                .lane(lane)
+                .map(|lane| Scope::Terminal(lane.spec.terminal.clone()));
+            match self.is_first(ledger, name) || ledger.grant_for(name, &[Role::Device], scope.as_ref()).is_some() {
+                true => Ok(()),
+                false => Err(denied(&missing(ledger, name, &[Role::Device]))),
+            }
+        })
     }
 
     /// What a command is about may belong to a terminal at which the caller has no role. Puts the proved name into it.

@@ -85,6 +85,7 @@ impl Gateway {
             }
         };
         caller.attaches_as(&hello.device)?;
+        self.inner.access.attaches_to(caller, hello.lane)?;
         let (to_device, from_lane) = mpsc::channel(TO_DEVICE);
         let (route, placement) = self.route(&hello, to_device)?;
         let (out, answers) = mpsc::channel(TO_DEVICE);
