@@ -208,7 +208,10 @@ fn nothing_that_is_shipped_is_built_with_planted_mistakes() {
             .collect();
         let allowed: &[&str] = match folder {
             "actors/domain" => &["mutants = []"],
-            "chaos-tests/sim" => &["mutants = [\"portcullis-domain/mutants\"]"],
+            "chaos-tests/sim" => &[
+                "mutants = [\"portcullis-domain/mutants\"]",
+                "required-features = [\"mutants\"]",
+            ],
             _ => &[],
         };
         assert_eq!(named, allowed, "{}", path.display());

@@ -31,7 +31,8 @@ mod validate;
 
 pub use clock::PortClock;
 pub use drill::{
-    Does, DrillFile, DrillFileError, Holds, On, PlannedFault, SHIPPED_DRILLS, SimulatedLanes, Wrong, drill_from_toml,
+    Does, DrillFile, DrillFileError, FAULT_ALARMS, Guards, Holds, Load, Moment, On, PlannedFault, SHIPPED_DRILLS,
+    SimulatedLanes, Steady, Wrong, drill_from_toml,
 };
 pub use error::{ConfigError, Problem};
 pub use load::{Loaded, lanes_of};

@@ -164,3 +164,14 @@ tests:
         eval_time: 70m
         exp_samples:
           - { labels: 'ALERTS{alertname="PortcullisCertificateEnds",alertstate="firing",severity="warning",instance="a:7401",job="portcullis"}', value: 1 }
+  - interval: 1m
+    input_series:
+      - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_drill{drill="leader-lost",instance="a:7401",job="portcullis"}', values: '1 1 stale' }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 1m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="PortcullisDrill",alertstate="firing",severity="info",drill="leader-lost"}', value: 1 }
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m

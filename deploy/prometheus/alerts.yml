@@ -137,3 +137,12 @@ groups:
           summary: "A certificate ends soon: {{ $labels.instance }}"
           description: "It ends in {{ $value | humanizeDuration }}. Then the other nodes do not speak to this one."
           runbook_url: docs/runbook.md#portculliscertificateends
+      - alert: PortcullisDrill
+        expr: max by (drill) (portcullis_drill) > 0
+        for: 0m
+        labels:
+          severity: info
+        annotations:
+          summary: "A drill is under way: {{ $labels.drill }}"
+          description: "What other alerts say of nodes may be on purpose. None of them is silenced."
+          runbook_url: docs/runbook.md#portcullisdrill

@@ -145,6 +145,8 @@ impl CommandBody {
                     | E::BeginDrill { .. }
                     | E::EndDrill { .. }
                     | E::MarkDrill { .. }
+                    | E::ApproveDrill { .. }
+                    | E::SetDrillRules { .. }
                     | E::GrantRole { .. }
                     | E::RevokeRole { .. }
                     | E::MakeLoginLink { .. }
@@ -285,8 +287,24 @@ pub enum ExternalBody {
         /// How long at most, milliseconds of log time.
         lasts_ms: u64,
     },
+    /// Somebody else may run a drill, once.
+    ApproveDrill {
+        /// What it is called.
+        name: String,
+        /// The text of its file.
+        plan: String,
+    },
+    /// What a drill takes from now on.
+    SetDrillRules {
+        /// Somebody else has to approve it.
+        second_person: bool,
+        /// Why.
+        reason: String,
+    },
     /// A drill is over.
     EndDrill {
+        /// The entry that it began with; none for whichever is under way.
+        drill: Option<EntryNo>,
         /// What it has shown.
         verdict: DrillVerdict,
         /// In words.
@@ -498,8 +516,8 @@ canonical!(enum ExternalBody {
     26 => MakeLoginLink { link, name, lasts_ms, reason }, 27 => BeginSession { session, login, lasts_ms, idle_ms },
     28 => UseSession { session }, 29 => EndSessions { name, session, reason },
     30 => Decide { inspection, ruling, reason, facts, alone, salt }, 31 => Reserve { inspection, lasts_ms },
-    32 => SwitchLane { lane, open, reason }, 33 => BeginDrill { name, plan, lasts_ms }, 34 => EndDrill { verdict, reason },
-    35 => MarkDrill { mark }
+    32 => SwitchLane { lane, open, reason }, 33 => BeginDrill { name, plan, lasts_ms }, 34 => EndDrill { drill, verdict, reason },
+    35 => MarkDrill { mark }, 36 => ApproveDrill { name, plan }, 37 => SetDrillRules { second_person, reason }
 });
 
 /// A command of an actor. Fenced by epoch, deduplicated by sequence number.

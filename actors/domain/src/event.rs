@@ -253,6 +253,24 @@ pub enum Event {
         plan: String,
         /// When it is over at the latest.
         ends: Timestamp,
+        /// The second person, if there is one.
+        approved_by: Option<Principal>,
+    },
+    /// Somebody else may run a drill, once.
+    DrillApproved {
+        /// What it is called.
+        name: String,
+        /// Which plan exactly.
+        plan: Digest,
+        /// Until when.
+        ends: Timestamp,
+    },
+    /// What a drill takes from now on.
+    DrillRulesSet {
+        /// Somebody else has to approve it.
+        second_person: bool,
+        /// Why.
+        reason: String,
     },
     /// A drill is over.
     DrillEnded {
@@ -603,7 +621,8 @@ canonical!(enum Event {
     67 => SessionUsed { session }, 68 => SessionsEnded { name, session, reason },
     69 => LaneSwitched { lane, open, reason },
     70 => SecondLookGranted { inspection, equipment, with, verdict, ends },
-    71 => DrillBegan { name, plan, ends }, 72 => DrillEnded { name, verdict, reason }, 73 => DrillMarked { mark }
+    71 => DrillBegan { name, plan, ends, approved_by }, 72 => DrillEnded { name, verdict, reason },
+    73 => DrillMarked { mark }, 74 => DrillApproved { name, plan, ends }, 75 => DrillRulesSet { second_person, reason }
 });
 
 /// What an event is about, for indexes and filters.
@@ -647,6 +666,8 @@ impl Event {
             Self::DrillBegan { .. } => "drill_began",
             Self::DrillEnded { .. } => "drill_ended",
             Self::DrillMarked { .. } => "drill_marked",
+            Self::DrillApproved { .. } => "drill_approved",
+            Self::DrillRulesSet { .. } => "drill_rules_set",
             Self::Concluded { .. } => "concluded",
             Self::EvidenceAfterConclusion { .. } => "evidence_after_conclusion",
             Self::Adjudicated { .. } => "adjudicated",
@@ -797,6 +818,8 @@ impl Event {
             | Self::DrillBegan { .. }
             | Self::DrillEnded { .. }
             | Self::DrillMarked { .. }
+            | Self::DrillApproved { .. }
+            | Self::DrillRulesSet { .. }
             | Self::RetentionSet { .. }
             | Self::RoleGranted { .. }
             | Self::RoleRevoked { .. }

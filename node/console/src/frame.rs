@@ -165,6 +165,12 @@ impl Frame {
                         a href="/cluster" { (say!("see-which")) }
                     }
                 }
+                @if let Some(drill) = &self.status.drill {
+                    div.banner.practice role="status" {
+                        b { (say!("drill-under-way", name = &drill.name, who = person(&drill.by))) }
+                        " " (say!("drill-means"))
+                    }
+                }
                 @if !self.alarms.is_empty() {
                     section.alarms role="status" aria-label=(say!("alarms")) {
                         ul {

@@ -83,6 +83,8 @@ event-aborted = Durchfahrt abgebrochen
 event-concluded = Vorschlag der Anlage
 event-drill_began = Übung des Betriebs beginnt
 event-drill_marked = Lebenszeichen einer Übung des Betriebs
+event-drill_approved = Übung des Betriebs ist genehmigt
+event-drill_rules_set = Die Regeln für Übungen des Betriebs ändern sich
 event-drill_ended = Übung des Betriebs ist zu Ende
 event-second_look_granted = Noch einmal anzusehen
 event-evidence_after_conclusion = Späte Messwerte
@@ -156,6 +158,8 @@ nodes-are-silent = { $count ->
    *[other] { $count } Knoten antworten nicht.
 }
 others-carry-on = Die anderen tun seine Arbeit.
+drill-under-way = Eine Übung des Betriebs läuft: { $name }, geleitet von { $who }.
+drill-means = Knoten können absichtlich ausfallen. Ihre Entscheidungen gelten wie immer.
 for-so-long = seit { $time }
 not-now = Gerade nicht
 try-again = Noch einmal versuchen

@@ -71,6 +71,8 @@ event-aborted = Pass broken off
 event-concluded = Engine proposed
 event-drill_began = A drill begins
 event-drill_marked = Sign of life during a drill
+event-drill_approved = A drill is approved
+event-drill_rules_set = The rules for drills change
 event-drill_ended = A drill is over
 event-second_look_granted = To be looked at again
 event-evidence_after_conclusion = Evidence came late
@@ -125,6 +127,8 @@ nodes-are-silent = { $count ->
    *[other] { $count } nodes do not answer.
 }
 others-carry-on = The others carry its work.
+drill-under-way = A drill is under way: { $name }, led by { $who }.
+drill-means = Nodes may fail on purpose. Your decisions count as always.
 for-so-long = for { $time }
 not-now = Not now
 try-again = Try again

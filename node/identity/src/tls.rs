@@ -19,6 +19,7 @@ use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, aws_lc_rs, verif
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::WebPkiClientVerifier;
+use rustls::time_provider::TimeProvider;
 use rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, ServerConfig, SignatureScheme,
 };
@@ -192,6 +193,21 @@ impl Identity {
         dial(config, &self.0.rules, host, port, expected).await
     }
 
+    /// For drills: [`Identity::dial`] by a clock that is past the end of every certificate.
+    ///
+    /// # Errors
+    /// That the certificate of the other end has expired, unless something else is wrong before.
+    pub async fn dial_too_late(
+        &self,
+        host: &str,
+        port: u16,
+        expected: Expected,
+    ) -> io::Result<ClientStream<TcpStream>> {
+        let mut config = ClientConfig::clone(&self.0.now.load().client);
+        config.time_provider = Arc::new(TooLate);
+        dial(Arc::new(config), &self.0.rules, host, port, expected).await
+    }
+
     /// Makes a connection encrypted, to whom it is to reach and nobody else.
     ///
     /// # Errors
@@ -202,6 +218,16 @@ impl Identity {
     {
         let config = Arc::clone(&self.0.now.load().client);
         connect(config, &self.0.rules, stream, expected).await
+    }
+}
+
+/// The year 10000, which no certificate can name (RFC 5280, 4.1.2.5).
+#[derive(Debug)]
+struct TooLate;
+
+impl TimeProvider for TooLate {
+    fn current_time(&self) -> Option<UnixTime> {
+        Some(UnixTime::since_unix_epoch(Duration::from_secs(253_402_300_800)))
     }
 }
 

@@ -172,6 +172,7 @@ fn text(status: &v1::GetStatusResponse, readings: &str, placements: bool, screen
         .map(|stage| format!("{} {}", stage.count, words::stage(stage.stage)));
     let stages = stages.collect::<Vec<_>>().join(", ");
     let policy = status.active_policy.as_ref();
+    let drill = status.drill.as_ref();
     let facts = screen.facts(&[
         (
             "health",
@@ -185,6 +186,12 @@ fn text(status: &v1::GetStatusResponse, readings: &str, placements: bool, screen
             format!("{}, version {}", status.cluster_id, status.cluster_version),
         ),
         ("upgrade", ready(status)),
+        (
+            "drill",
+            drill
+                .map(|drill| format!("{} is under way, led by {}", drill.name, drill.by))
+                .unwrap_or_default(),
+        ),
         ("leader", or_dash(status.leader.map(|leader| format!("node-{leader}")))),
         (
             "answered by",

@@ -118,7 +118,7 @@ impl Course {
     }
 
     /// Inspections that were announced and have no conclusion.
-    pub(super) fn unconcluded(&self) -> impl Iterator<Item = u64> {
+    fn unconcluded(&self) -> impl Iterator<Item = u64> {
         self.announced.keys().copied().filter(|no| !self.concluded.contains(no))
     }
 

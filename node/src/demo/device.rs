@@ -24,6 +24,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::cluster::TERMINAL;
 use super::rpc::Nodes;
+use super::scene::{Opening, Scene};
 
 /// Port time that the truck of a container needs which the simulated port did not announce.
 const STRANGER_TRAVEL_MS: u64 = 15 * 60 * 1000;
@@ -43,8 +44,8 @@ pub(crate) struct Port {
     pub(super) stop: CancellationToken,
     /// Containers that somebody else announced are driven up, too.
     strangers: bool,
-    /// What a detector of each lane does wrong.
-    wrong: Option<(Modality, Wrong)>,
+    /// The drill that its lanes take part in.
+    scene: Option<Arc<Scene>>,
     /// Told when a device has said everything about a pass.
     pub(super) done: Option<mpsc::UnboundedSender<(InspectionNo, Instant)>>,
 }
@@ -85,18 +86,17 @@ impl Port {
             stale_orders: AtomicU64::new(0),
             stop,
             strangers: false,
-            wrong: None,
+            scene: None,
             done: None,
         }
     }
 
-    /// A detector of each lane does something wrong.
-    pub(crate) fn with_wrong(self, wrong: Option<(Modality, Wrong)>) -> Self {
-        Self { wrong, ..self }
-    }
-
-    fn wrong_of(&self, modality: Modality) -> Option<Wrong> {
-        self.wrong.and_then(|(of, wrong)| (of == modality).then_some(wrong))
+    /// Its lanes are those of a drill.
+    pub(crate) fn in_scene(self, scene: Arc<Scene>) -> Self {
+        Self {
+            scene: Some(scene),
+            ..self
+        }
     }
 
     /// Says to `done` when a device has sent its last word about a pass, of which inspection.
@@ -214,9 +214,17 @@ impl Device {
                     equipment,
                     lane_epoch,
                     entry,
-                    ..
+                    open,
+                    inspection,
                 },
             ) => {
+                if let Some(scene) = self.port.scene.as_ref().filter(|_| open) {
+                    scene.opens(Opening {
+                        inspection,
+                        equipment: equipment.clone(),
+                        entry,
+                    });
+                }
                 let mut standing = self.standing.lock().unwrap_or_else(PoisonError::into_inner);
                 let stands_here = standing.as_ref() == Some(&equipment);
                 match self.barrier.judge(lane_epoch, entry, stands_here) {
@@ -284,8 +292,8 @@ impl Device {
         pass: PassNo,
         to_lane: ToLane,
     ) {
-        let port = self.port.clone();
-        let wrong = port.wrong_of(modality);
+        let (port, lane) = (self.port.clone(), self.lane);
+        let wrong = port.scene.as_ref().and_then(|scene| scene.wrong_in_pass(modality));
         let author = match wrong {
             Some(Wrong::Forging) => {
                 let somebody = SigningKey::from_bytes(&rand::random());
@@ -312,6 +320,9 @@ impl Device {
                     };
                     if !to_lane.say(FromDevice::Reading(reading)).await {
                         return;
+                    }
+                    if let Some(scene) = &port.scene {
+                        scene.scans(lane).await;
                     }
                     if let Some(content) = flood {
                         for _ in 0..FLOOD {

@@ -3,12 +3,21 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use portcullis_domain::drill::DrillVerdict;
+use portcullis_domain::id::InspectionNo;
+use portcullis_domain::placement::shard_of;
 use portcullis_proto::v1 as pb;
+use portcullis_wire::drill::encode_verdict;
 use tokio::time::Instant;
 
 use super::cluster::Cluster;
 use super::course::{Course, Happened};
+use super::drill::Drill;
+use super::rpc::Nodes;
 use crate::cli::{FaultKind, FaultSpec};
+
+/// A drill has its verdict so long after its fault at the latest.
+const JUDGED_WITHIN: Duration = Duration::from_secs(60);
 
 /// A fault that has been injected.
 pub(super) struct Injected {
@@ -16,8 +25,12 @@ pub(super) struct Injected {
     kind: FaultKind,
     at: Instant,
     over: bool,
-    /// Inspections that the node owned then; none stands for "any".
-    owned: Option<BTreeSet<u64>>,
+    /// Until its verdict is in the log.
+    drill: Option<Drill>,
+    /// Why it is no drill, and came by a signal.
+    pub(super) no_drill: Option<String>,
+    /// What the node owned then; none stands for "any".
+    owned: Option<Work>,
     /// Conclusions count from this entry of the log on: what was under way before is no recovery.
     from: Option<u64>,
     pub(super) recovery: Option<Duration>,
@@ -38,6 +51,7 @@ fn lasts(kind: FaultKind) -> Duration {
 pub(super) async fn inject(
     spec: FaultSpec,
     cluster: &mut Cluster,
+    nodes: &Nodes,
     status: &pb::GetStatusResponse,
     course: &Course,
 ) -> anyhow::Result<Option<Injected>> {
@@ -46,7 +60,7 @@ pub(super) async fn inject(
         FaultKind::KillLeader => Some(leader),
         FaultKind::KillLaneHost | FaultKind::PauseLaneHost => course
             .scanning()
-            .filter_map(|lane| home_of(status, |key| key == &pb::actor_key::Key::Lane(lane)))
+            .filter_map(|lane| host_of(lane, status))
             .find(|node| *node != leader),
     };
     let Some(node) = node else { return Ok(None) };
@@ -54,15 +68,19 @@ pub(super) async fn inject(
     let Some(process) = cluster.nodes.get_mut(&node) else {
         return Ok(None);
     };
+    let on_record_ms = 2 * JUDGED_WITHIN.as_secs() * u64::from(status.port_speed_permille);
+    let drill = Drill::begin(spec, lasts(spec.kind), on_record_ms, process, nodes).await;
     let at = Instant::now();
     match spec.kind {
+        // One that ends itself is waited for by this, too.
         FaultKind::KillLeader | FaultKind::KillLaneHost => process.kill().await?,
+        FaultKind::PauseLaneHost if drill.is_ok() => {}
         FaultKind::PauseLaneHost => process.pause(),
     }
     // The leader is dead by now: what the others do not have yet is committed by its successor or never. A lane's host can
     // still have commands on their way, so its work counts as recovered only once the cluster has noticed its loss.
     let from = match spec.kind {
-        FaultKind::KillLeader => Some(survivors(status, node)),
+        FaultKind::KillLeader => Some(survivors(nodes.status().await.as_ref().unwrap_or(status), node)),
         FaultKind::KillLaneHost | FaultKind::PauseLaneHost => None,
     };
     Ok(Some(Injected {
@@ -70,6 +88,8 @@ pub(super) async fn inject(
         kind: spec.kind,
         at,
         over: false,
+        no_drill: drill.as_ref().err().map(|status| status.message().to_owned()),
+        drill: drill.ok(),
         owned,
         from,
         recovery: None,
@@ -87,28 +107,36 @@ fn survivors(status: &pb::GetStatusResponse, dead: u64) -> u64 {
         .unwrap_or(0)
 }
 
-fn home_of(status: &pb::GetStatusResponse, wanted: impl Fn(&pb::actor_key::Key) -> bool) -> Option<u64> {
+/// The node that runs a lane.
+pub(crate) fn host_of(lane: u32, status: &pb::GetStatusResponse) -> Option<u64> {
+    let key = Some(pb::ActorKey {
+        key: Some(pb::actor_key::Key::Lane(lane)),
+    });
     status
         .placements
         .iter()
-        .find(|placed| {
-            placed.live
-                && placed
-                    .key
-                    .as_ref()
-                    .and_then(|key| key.key.as_ref())
-                    .is_some_and(&wanted)
-        })
+        .find(|placed| placed.live && placed.key == key)
         .map(|placed| placed.node)
 }
 
-/// Inspections without a conclusion that a lane of the node has, or whose fusion shard runs there.
-fn owned_by(node: u64, status: &pb::GetStatusResponse, course: &Course) -> BTreeSet<u64> {
+/// The inspections on a node's lanes, and its fusion shards.
+struct Work {
+    on_lanes: BTreeSet<u64>,
+    shards: BTreeSet<u32>,
+}
+
+impl Work {
+    fn has(&self, no: u64) -> bool {
+        self.on_lanes.contains(&no) || self.shards.contains(&shard_of(InspectionNo(no)).into())
+    }
+}
+
+fn owned_by(node: u64, status: &pb::GetStatusResponse, course: &Course) -> Work {
     let on_lanes = course
         .on_lanes()
         .filter(|(no, lane)| {
             // A pass that is complete waits for its fusion shard and needs the lane no more.
-            !course.is_complete(*no) && home_of(status, |key| key == &pb::actor_key::Key::Lane(*lane)) == Some(node)
+            !course.is_complete(*no) && host_of(*lane, status) == Some(node)
         })
         .map(|(no, _)| no);
     let shards: BTreeSet<u32> = status
@@ -120,12 +148,10 @@ fn owned_by(node: u64, status: &pb::GetStatusResponse, course: &Course) -> BTree
             _ => None,
         })
         .collect();
-    let in_shards = course.unconcluded().filter(|no| {
-        shards.contains(&u32::from(portcullis_domain::placement::shard_of(
-            portcullis_domain::id::InspectionNo(*no),
-        )))
-    });
-    on_lanes.chain(in_shards).collect()
+    Work {
+        on_lanes: on_lanes.collect(),
+        shards,
+    }
 }
 
 impl Injected {
@@ -134,7 +160,7 @@ impl Injected {
         match (event.kind.as_str(), self.from) {
             ("node_down" | "node_up", None) => self.from = Some(event.entry),
             ("concluded", Some(from)) if event.entry >= from && self.recovery.is_none() => {
-                let owned = |no| self.owned.as_ref().is_none_or(|owned| owned.contains(no));
+                let owned = |no: &u64| self.owned.as_ref().is_none_or(|owned| owned.has(*no));
                 if event.inspections.iter().any(owned) {
                     self.recovery = Some(self.at.elapsed());
                 }
@@ -159,6 +185,37 @@ impl Injected {
             }
         }
         Ok(())
+    }
+
+    /// Ends its drill once the node is part of the cluster again, or at the `last` chance. Says with which verdict.
+    pub(super) async fn judge(&mut self, nodes: &Nodes, course: &Course, last: bool) -> Option<String> {
+        self.drill.as_ref().filter(|_| self.over)?;
+        let is_up = |status: pb::GetStatusResponse| status.nodes.iter().any(|node| node.id == self.node && node.up);
+        let back = nodes.status().await.is_ok_and(is_up);
+        let (verdict, reason) = match self.recovery {
+            _ if course.double_assigned() + course.double_concluded() > 0 => {
+                (DrillVerdict::Failed, "a container was assigned or concluded twice")
+            }
+            Some(_) if back => (
+                DrillVerdict::Passed,
+                "the node's work went on elsewhere, and it is back",
+            ),
+            _ if !last && self.at.elapsed() < JUDGED_WITHIN => return None,
+            _ if back => (
+                DrillVerdict::Inconclusive,
+                "none of the node's work was concluded since",
+            ),
+            _ => (DrillVerdict::Failed, "the node is not back"),
+        };
+        let ended = self.drill.take()?.end(encode_verdict(verdict), reason, nodes).await;
+        let unwritten = ended
+            .err()
+            .map(|status| format!(" (not in the log: {})", status.message()));
+        Some(format!(
+            "drill {}: {reason}{}",
+            verdict.as_str(),
+            unwritten.unwrap_or_default()
+        ))
     }
 
     /// Whether the node is back.

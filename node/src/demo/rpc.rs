@@ -11,7 +11,7 @@ use tonic::Status;
 use tonic::transport::Channel;
 
 /// Longest time of one call.
-const CALL_WITHIN: Duration = Duration::from_secs(3);
+pub(super) const CALL_WITHIN: Duration = Duration::from_secs(3);
 /// Longest time in which a node tells the status.
 const STATUS_WITHIN: Duration = Duration::from_secs(1);
 /// So often every node is asked for a write.
@@ -70,6 +70,11 @@ impl Nodes {
         Err(last)
     }
 
+    /// Has whichever node can take a write.
+    pub(super) async fn write<R: Call>(&self, request: &R) -> Result<(), Status> {
+        self.first(request, WRITE_TRIES, CALL_WITHIN).await.map(drop)
+    }
+
     /// Brings a manifest risk model in, through whichever node does it.
     pub(super) async fn add_model(&self, model: &'static [u8]) -> Result<(), Status> {
         let digest = Digest::of(model).to_string();
@@ -77,7 +82,7 @@ impl Nodes {
             context: Some(demo_asks(&format!("model-{}", digest.get(..16).unwrap_or(&digest)))),
             model: model.into(),
         };
-        self.first(&request, WRITE_TRIES, CALL_WITHIN).await.map(drop)
+        self.write(&request).await
     }
 
     /// Makes a policy the active one, through whichever node does it.
@@ -87,7 +92,7 @@ impl Nodes {
             policy: Some(encode_policy(policy)),
             reason: reason.to_owned(),
         };
-        self.first(&request, WRITE_TRIES, CALL_WITHIN).await.map(drop)
+        self.write(&request).await
     }
 
     /// All inspections, without details.
@@ -103,7 +108,7 @@ impl Nodes {
     }
 }
 
-fn demo_asks(request_id: &str) -> pb::RequestContext {
+pub(super) fn demo_asks(request_id: &str) -> pb::RequestContext {
     pb::RequestContext {
         source: "simulated-terminal".to_owned(),
         request_id: request_id.to_owned(),

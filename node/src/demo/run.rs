@@ -165,6 +165,7 @@ impl<'a> Demo<'a> {
                     self.progress.show(&self.course, self.clock.rate.speed, started.elapsed());
                     self.restart_ended()?;
                     self.break_and_heal().await?;
+                    self.judge_drills(false).await;
                 }
             }
             if self.course.concluded() > advanced.0 {
@@ -185,6 +186,7 @@ impl<'a> Demo<'a> {
         }
         announcing.abort();
         self.rejoined().await;
+        self.judge_drills(true).await;
         self.progress.finish();
         self.report(started, ready_s).await.map(Some)
     }
@@ -327,6 +329,14 @@ impl<'a> Demo<'a> {
         Ok(())
     }
 
+    async fn judge_drills(&mut self, last: bool) {
+        for injected in &mut self.injected {
+            if let Some(verdict) = injected.judge(&self.nodes, &self.course, last).await {
+                self.progress.say(&verdict);
+            }
+        }
+    }
+
     async fn break_and_heal(&mut self) -> anyhow::Result<()> {
         for injected in &mut self.injected {
             let before = injected.is_over();
@@ -346,8 +356,12 @@ impl<'a> Demo<'a> {
         let Ok(status) = self.nodes.status().await else {
             return Ok(());
         };
-        if let Some(injected) = inject(due, self.cluster, &status, &self.course).await? {
+        if let Some(injected) = inject(due, self.cluster, &self.nodes, &status, &self.course).await? {
             self.progress.say(&format!("fault {due}: node {}", injected.node));
+            if let Some(why) = &injected.no_drill {
+                self.progress
+                    .say(&format!("it comes by a signal, as no drill may begin: {why}"));
+            }
             self.injected.push(injected);
             self.faults.pop();
         }

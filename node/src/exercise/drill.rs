@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use portcullis_client::nodes::Nodes;
-use portcullis_config::SimulatedLanes;
+use portcullis_config::{Moment, SimulatedLanes};
 use portcullis_proto::v1 as pb;
 use portcullis_simulator::Outfit;
 use tokio_util::sync::CancellationToken;
 
-use super::{Exercise, Outcome, plan};
+use super::{Exercise, Judges, Outcome, plan};
 use crate::cli::ExerciseArgs;
-use crate::demo::{self, Port};
+use crate::demo::{self, Port, Scene};
 
 /// Between two containers, on the port's clock.
 const EVERY: Duration = Duration::from_secs(60);
@@ -21,14 +21,6 @@ const ANSWERS_WITHIN: Duration = Duration::from_secs(10);
 /// Who announces them.
 const SOURCE: &str = "drill";
 
-/// What became of a simulated container.
-#[derive(Debug, Clone)]
-pub(crate) struct Judged {
-    pub(crate) container: String,
-    /// What the engine proposed; not specified if it came to no conclusion.
-    pub(crate) proposed: pb::Tier,
-}
-
 /// Brings containers to simulated lanes, until each has its conclusion or `stop`, and tidies up.
 ///
 /// # Errors
@@ -36,10 +28,15 @@ pub(crate) struct Judged {
 pub(crate) async fn containers_for_drill(
     addresses: &[String],
     wanted: &SimulatedLanes,
+    scene: Arc<Scene>,
     stop: CancellationToken,
-) -> anyhow::Result<Vec<Judged>> {
+) -> anyhow::Result<Vec<Outcome>> {
     let nodes = Nodes::new(addresses.iter().map(String::as_str), ANSWERS_WITHIN)?;
-    let (exercise, clock) = Exercise::begin(nodes, SOURCE.to_owned(), false).await?;
+    let judges = match wanted.officer {
+        true => Judges::Simulated(Arc::clone(&scene)),
+        false => Judges::Engine,
+    };
+    let (exercise, clock) = Exercise::begin(nodes, SOURCE.to_owned(), judges).await?;
     let args = ExerciseArgs {
         containers: wanted.containers,
         every: EVERY,
@@ -57,7 +54,7 @@ pub(crate) async fn containers_for_drill(
         demo::Nodes::new(&exercise.nodes.addresses()),
         devices,
     );
-    let port = Arc::new(port.with_wrong(wanted.wrong));
+    let port = Arc::new(port.in_scene(scene));
     let mut outcomes: Vec<_> = port.plan.visits().iter().map(Outcome::of).collect();
     let ended = tokio::select! {
         done = exercise.hold(&port, &args, &mut outcomes) => done,
@@ -66,9 +63,34 @@ pub(crate) async fn containers_for_drill(
     let told = exercise.look_at_all(&mut outcomes).await;
     let tidied = exercise.tidy().await.context("tidying up");
     ended.and(told).and(tidied)?;
-    let judged = outcomes.into_iter().map(|outcome| Judged {
-        container: outcome.container,
-        proposed: outcome.proposed,
-    });
-    Ok(judged.collect())
+    Ok(outcomes)
+}
+
+impl Exercise {
+    /// Rules on a case, and sends the same once more, as an officer's browser does that has missed the answer. Says how often it
+    /// took effect.
+    pub(super) async fn rule(&self, case: u64, proposed: pb::Tier, scene: &Scene) -> anyhow::Result<usize> {
+        let ruling = match proposed {
+            pb::Tier::Exam => pb::Ruling::Seize,
+            _ => pb::Ruling::Hold,
+        };
+        let request = pb::AdjudicateRequest {
+            context: self.context(&format!("rule-{case}")),
+            inspection: case,
+            ruling: ruling.into(),
+            reason: "ruled by the simulated officer of a drill".to_owned(),
+            ..pb::AdjudicateRequest::default()
+        };
+        scene.reach(Moment::Ruling).await;
+        self.ask(&request).await.context("ruling")?;
+        self.ask(&request).await.context("sending a ruling again")?;
+        let look = pb::GetInspectionRequest {
+            target: Some(pb::get_inspection_request::Target::Inspection(case)),
+            consistency: pb::Consistency::Quorum.into(),
+            ..pb::GetInspectionRequest::default()
+        };
+        let found = self.ask(&look).await?.inspection.unwrap_or_default();
+        // Where the policy wants two officers, it waits sealed.
+        Ok(found.adjudications.len() + found.awaited.map_or(0, |awaited| awaited.by.len()))
+    }
 }

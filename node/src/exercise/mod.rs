@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `mod` | the course: lanes, announcements, waiting for officers, tidying up |
 //! | `outcome` | what was hidden, proposed and decided, container by container |
-//! | `drill` | containers for a drill, which no officer has to decide about |
+//! | `drill` | containers for a drill, and its simulated officer |
 
 mod drill;
 mod outcome;
@@ -30,10 +30,11 @@ use portcullis_wire::lane::encode_lane_spec;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::drill::{Judged, containers_for_drill};
-use self::outcome::{Outcome, print};
+pub(crate) use self::drill::containers_for_drill;
+pub(crate) use self::outcome::Outcome;
+use self::outcome::print;
 use crate::cli::{ExerciseArgs, GlobalOptions};
-use crate::demo::{self, Port, announcement, simulated_lane, start_devices};
+use crate::demo::{self, Port, Scene, announcement, simulated_lane, start_devices};
 
 /// Where exercises take place.
 const TERMINAL: &str = "exercise";
@@ -55,7 +56,7 @@ const AWAY_AT_MOST: Duration = Duration::from_secs(600);
 pub(crate) async fn run(global: &GlobalOptions, args: ExerciseArgs) -> anyhow::Result<ExitCode> {
     let asked_to_stop = portcullis_client::signal::asked_to_stop();
     let nodes = Nodes::new(global.endpoints.iter().map(String::as_str), global.timeout)?;
-    let (exercise, clock) = Exercise::begin(nodes, args.source.clone(), true).await?;
+    let (exercise, clock) = Exercise::begin(nodes, args.source.clone(), Judges::Officers).await?;
 
     let seed = args.seed.unwrap_or_else(rand::random);
     let stop = CancellationToken::new();
@@ -99,13 +100,20 @@ struct Exercise {
     run: String,
     /// Who announces the containers.
     source: String,
-    /// Officers decide about them, and not the engine alone.
-    for_officers: bool,
+    judges: Judges,
+}
+
+/// Who has the last word about its containers.
+enum Judges {
+    Officers,
+    Engine,
+    /// The simulated officer of a drill.
+    Simulated(Arc<Scene>),
 }
 
 impl Exercise {
     /// Asks the cluster whether it has a place for one, and for its clock. What an earlier one has left behind is tidied up.
-    async fn begin(nodes: Nodes, source: String, for_officers: bool) -> anyhow::Result<(Self, PortClock)> {
+    async fn begin(nodes: Nodes, source: String, judges: Judges) -> anyhow::Result<(Self, PortClock)> {
         let status = asked(nodes.ask(&pb::GetStatusRequest {}).await).context("asking the cluster")?;
         if status.cluster_version < CLUSTER_VERSION {
             bail!("exercises need cluster version {CLUSTER_VERSION}: see `portcullis cluster upgrade`");
@@ -119,7 +127,7 @@ impl Exercise {
             nodes,
             run: format!("{:016x}", rand::random::<u64>()),
             source,
-            for_officers,
+            judges,
         };
         exercise.refuse_a_second().await?;
         exercise.tidy().await.context("ending an earlier exercise")?;
@@ -127,20 +135,12 @@ impl Exercise {
     }
 
     fn is_over(&self, outcome: &Outcome) -> bool {
-        outcome.is_over() || (!self.for_officers && outcome.is_concluded())
+        outcome.is_over() || (!matches!(self.judges, Judges::Officers) && outcome.is_concluded())
     }
 
-    /// Two at a time would take each other's lanes away. One that was killed has left lanes without devices.
+    /// Two at a time would take each other's lanes away.
     async fn refuse_a_second(&self) -> anyhow::Result<()> {
-        let lanes = self.lanes(TERMINAL).await?;
-        let runs = |lane: &pb::Lane| {
-            let devices = lane
-                .definition
-                .as_ref()
-                .map_or(0, |definition| definition.devices.len());
-            lane.open && lane.node.is_some() && lane.absent.len() < devices
-        };
-        if lanes.iter().any(runs) {
+        if self.lanes(TERMINAL).await?.iter().any(serves_exercise) {
             bail!("an exercise is under way already: end it first, or wait until it has ended");
         }
         Ok(())
@@ -160,7 +160,7 @@ impl Exercise {
             self.define(spec).await?;
         }
         start_devices(&specs, &keys, port);
-        if self.for_officers {
+        if matches!(self.judges, Judges::Officers) {
             eprintln!(
                 "{} containers come to terminal {TERMINAL}, one every {every_s} s; officers find those in the queue that are not released. Ctrl-C ends it.",
                 args.containers
@@ -183,6 +183,9 @@ impl Exercise {
                     Some(case) => {
                         self.look(case, outcome).await?;
                         if self.is_over(outcome) {
+                            if let Judges::Simulated(scene) = &self.judges {
+                                outcome.ruling_counted = Some(self.rule(case, outcome.proposed, scene).await?);
+                            }
                             self.depart(visit.equipment.as_str(), case).await?;
                         }
                     }
@@ -281,7 +284,7 @@ impl Exercise {
             match case.stage() {
                 pb::Stage::Announced | pb::Stage::Profiled | pb::Stage::Queued => {
                     let request = pb::WithdrawAnnouncementRequest {
-                        context: self.context(&format!("withdraw-{}", case.number)),
+                        context: self.context(&format!("withdraw-{}-{:08x}", case.number, rand::random::<u32>())),
                         equipment_id: case.equipment_id,
                         reason: "the exercise is over".to_owned(),
                     };
@@ -331,7 +334,10 @@ impl Exercise {
         let end = Instant::now() + AWAY_AT_MOST;
         loop {
             match self.nodes.ask(request).await {
-                Err(unanswered) if read_again_after(&unanswered.status).is_some() && Instant::now() < end => {
+                Err(unanswered)
+                    if (unanswered.unknown || read_again_after(&unanswered.status).is_some())
+                        && Instant::now() < end =>
+                {
                     sleep(LOOK_EVERY).await;
                 }
                 answer => return asked(answer),
@@ -346,6 +352,13 @@ impl Exercise {
             principal: self.source.clone(),
         })
     }
+}
+
+/// Whether an exercise is under way on a lane. One that was killed has left lanes without devices.
+pub(crate) fn serves_exercise(lane: &pb::Lane) -> bool {
+    let attached =
+        |defined: &pb::LaneDefinition| defined.terminal == TERMINAL && lane.absent.len() < defined.devices.len();
+    lane.open && lane.node.is_some() && lane.definition.as_ref().is_some_and(attached)
 }
 
 /// The answer, or in words why there is none.

@@ -8,15 +8,18 @@ use crate::cli::{Column, GlobalOptions, print_document};
 
 /// What was hidden in a container, what the engine proposed, and what officers decided.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Outcome {
-    pub(super) container: String,
+pub(crate) struct Outcome {
+    pub(crate) container: String,
     /// Something is hidden that should be found.
     threat: bool,
     /// What is really in it.
     truth: String,
     /// Its inspection, once it is announced.
     pub(super) case: Option<u64>,
-    pub(super) proposed: pb::Tier,
+    /// Not specified as long as the engine has not concluded.
+    pub(crate) proposed: pb::Tier,
+    /// How often the one ruling of a simulated officer took effect.
+    pub(crate) ruling_counted: Option<usize>,
     /// Its case was ended, by whomever.
     ended: bool,
     /// What each officer decided, in order.
@@ -31,6 +34,7 @@ impl Outcome {
             truth: visit.truth.summary(),
             case: None,
             proposed: pb::Tier::Unspecified,
+            ruling_counted: None,
             ended: false,
             decided: Vec::new(),
         }
@@ -147,6 +151,7 @@ mod tests {
             truth: "weapons (20 kg)".to_owned(),
             case: Some(7),
             proposed: pb::Tier::Exam,
+            ruling_counted: None,
             ended: false,
             decided: Vec::new(),
         };

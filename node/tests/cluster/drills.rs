@@ -1,5 +1,6 @@
 //! Drills on a cluster that runs: what they show, when they may not begin, and that nothing stays behind.
 
+use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -7,91 +8,245 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::drill_service_client::DrillServiceClient;
 use serde_json::Value;
 
-use crate::support::{Cluster, DEADLINE, Demo, deadline, eventually, portcullis, program};
+use crate::support::{Cluster, DEADLINE, Demo, deadline, eventually, portcullis, program, test_data};
 
 const CALL: Duration = Duration::from_secs(5);
+/// What a drill of these tests takes at most.
+const DRILL: Duration = Duration::from_secs(120);
+
+/// A drill of one's own, patient enough for a busy machine.
+fn own(dir: &Path, what: &str) -> String {
+    let file = dir.join("mine.toml");
+    let holds = "[steady]\nanswers_within_ms = 2000\n[holds]\nsilent_at_most_ms = 15000\nback_within_s = 40";
+    std::fs::write(&file, format!("name = \"mine\"\nabout = \"\"\n{what}\n{holds}\n")).unwrap();
+    file.to_str().unwrap().to_owned()
+}
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_leader_of_a_demo_ends_and_the_log_proves_that_nothing_was_lost() {
+async fn supervised_nodes_end_stop_and_lose_their_disks_and_the_log_proves_that_nothing_was_lost() {
+    let mut cluster = Cluster::start(3, Vec::new()).await;
+    for node in cluster.nodes.values_mut() {
+        node.kill().await;
+        node.start_supervised();
+    }
+    cluster.ready().await;
     let dir = tempfile::tempdir().unwrap();
-    let demo = Demo::start(&dir.path().join("demo"), &["--sensors", "basic", "--lanes", "2"]).await;
-    let reports = dir.path().join("reports");
-    let endpoints = demo.endpoints.join(",");
-    let to = reports.to_str().unwrap();
-    let arguments = ["drill", "run", "leader-lost", "--to", to, "--endpoint", &endpoints];
-    let report = portcullis(&arguments, DEADLINE).await.good();
+    let (to, endpoint) = (dir.path().to_str().unwrap(), cluster.endpoint(1));
+    let faults =
+        ["end", "failing-disk", "stop"].map(|does| format!("[[faults]]\ndoes = \"{does}\"\non = \"leader\"\n"));
+    let mine = own(dir.path(), &faults.concat());
+    may_begin(&[&mine, "--endpoint", &endpoint]).await;
+    let report = portcullis(&["drill", "run", &mine, "--to", to, "--endpoint", &endpoint], DRILL)
+        .await
+        .good();
     assert_eq!(report["verdict"], "passed", "{report}");
-    assert!(report["faults"][0]["proof"].is_string(), "{report}");
-    assert!(report["checks"].as_array().unwrap().len() >= 5, "{report}");
+    for fault in 0..3 {
+        let fault = &report["faults"][fault];
+        assert!(
+            fault["first_answer_ms"].is_u64() && fault["back_ms"].is_u64(),
+            "{report}"
+        );
+    }
+    assert!(
+        cluster
+            .nodes
+            .values()
+            .any(|node| node.said().contains("made by a drill"))
+    );
     let compared = portcullis(&["drill", "report", to], DEADLINE).await.good();
-    assert_eq!(compared["reports"][0]["drill"], "leader-lost");
+    assert_eq!(compared["reports"][0]["drill"], "mine");
+}
+
+/// Waits until every node says so.
+async fn may_begin(arguments: &[&str]) {
+    eventually("the drill may begin", async || {
+        let plan = portcullis(&[&["drill", "plan"], arguments].concat(), DEADLINE).await;
+        (plan.code == Some(0)).then_some(()).ok_or(format!("{plan:?}"))
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn with_roles_and_a_second_person_a_certificate_ends_while_an_officer_rules() {
+    let dir = tempfile::tempdir().unwrap();
+    let port = [
+        "--tls",
+        "--sensors",
+        "basic",
+        "--lanes",
+        "1",
+        "--containers",
+        "1",
+        "--speed",
+        "40",
+    ];
+    let demo = Demo::start(&dir.path().join("demo"), &port).await;
+    let endpoints = demo.endpoints.join(",");
+    let identity = |who: &str| format!("{}/certificates/{who}.pem", demo.dir.display());
+    let by = async |who: &str, words: &str| {
+        let identity = identity(who);
+        let arguments: Vec<_> = words
+            .split(' ')
+            .chain(["--endpoint", &endpoints, "--identity", &identity])
+            .collect();
+        portcullis(&arguments, DRILL).await
+    };
+    let (administrator, operator) = ("system-demo", "person-operator");
+    let mine = own(
+        dir.path(),
+        "[lanes]\ncontainers = 1\nofficer = true\n\
+         [[faults]]\ndoes = \"certificate-over\"\non = \"leader\"\nduring = \"ruling\"\nlasts_s = 3",
+    );
+    let (run, approve) = (format!("drill run {mine}"), format!("drill approve {mine}"));
+    by(administrator, "drill rules --second-person yes --reason test")
+        .await
+        .good();
+    let denied = by(operator, "drill rules --second-person no --reason test").await;
+    assert!(denied.stderr.contains("administrator"), "{denied:?}");
+    by(operator, &approve).await.good();
+    let refused = by(operator, &run).await;
+    assert_eq!(refused.code, Some(16), "{refused:?}");
+    assert!(
+        refused.stderr.contains("second person") && refused.stderr.contains("lack a role"),
+        "{refused:?}"
+    );
+
+    for role in ["device", "officer"] {
+        by(
+            administrator,
+            &format!("access grant person/operator {role} --terminal exercise --reason test"),
+        )
+        .await
+        .good();
+    }
+    by("person-officer-2", &approve).await.good();
+    may_begin(&[&mine, "--endpoint", &endpoints, "--identity", &identity(operator)]).await;
+    let denied = by("person-officer-2", "drill stop").await;
+    assert!(denied.stderr.contains("the drill goes on"), "{denied:?}");
+    let report = by(operator, &run).await.good();
+    assert!(
+        report["checks"].to_string().contains("Every ruling counts once"),
+        "{report}"
+    );
+    let began = by(operator, &format!("log entry {}", report["entry"])).await.good();
+    assert!(began.to_string().contains("person/officer-2"), "{began}");
+    assert_eq!(by(operator, &run).await.code, Some(16), "the approval is used");
+
+    if let Some(data) = test_data("a role at the terminal of exercises") {
+        by(operator, "announce --equipment MSKU1234565 --goods tea")
+            .await
+            .good();
+        let (pass, key) = (
+            data.join("n42/passthrough.n42"),
+            demo.dir.join("keys/lane-2-radiation.key"),
+        );
+        let replay = format!(
+            "lane replay --lane 2 --container MSKU1234565 --fast --n42 {} --key {}",
+            pass.display(),
+            key.display()
+        );
+        let denied = by(operator, &replay).await;
+        assert!(
+            denied.stderr.contains("another place"),
+            "no device of a real lane: {denied:?}"
+        );
+    }
     demo.interrupt().await;
 }
 
-/// What a node does to itself now, and why no drill may begin there.
-async fn drill(cluster: &Cluster, node: u64) -> Result<(usize, String), String> {
+/// Waits until a node has so many faults.
+async fn faults_at(cluster: &Cluster, node: u64, wanted: usize) {
     let mut client = DrillServiceClient::new(cluster.nodes[&node].channel.clone());
-    let answer = client.get_drill(deadline(pb::GetDrillRequest {}, CALL)).await;
-    let known = answer.map_err(|status| status.to_string())?.into_inner();
-    let faults = known.faults.iter().filter(|fault| fault.left_ms > 0).count();
-    Ok((faults, known.not_now))
+    eventually(&format!("node {node} has {wanted} faults"), async || {
+        let answer = client.get_drill(deadline(pb::GetDrillRequest::default(), CALL)).await;
+        let known = answer.map_err(|status| status.to_string())?.into_inner();
+        let faults = known.faults.iter().filter(|fault| fault.left_ms > 0).count();
+        (faults == wanted).then_some(()).ok_or(format!("{known:?}"))
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nothing_stays_behind_when_whoever_leads_a_drill_is_gone() {
+async fn nothing_stays_behind_when_whoever_leads_a_drill_is_gone_or_the_margin_is() {
     let mut cluster = Cluster::start(3, Vec::new()).await;
     let endpoint = cluster.endpoint(1);
     let run = async |arguments: &[&str]| {
         let arguments: Vec<&str> = arguments.iter().copied().chain(["--endpoint", &endpoint]).collect();
-        portcullis(&arguments, DEADLINE).await
+        portcullis(&arguments, DRILL).await
     };
     let refused = run(&["drill", "run", "leader-lost"]).await;
     assert_eq!(refused.code, Some(16), "nobody starts its nodes again: {refused:?}");
     assert!(refused.stderr.contains("PORTCULLIS_SUPERVISED"), "{refused:?}");
 
+    let dir = tempfile::tempdir().unwrap();
+    let mine = own(
+        dir.path(),
+        "[[faults]]\ndoes = \"cut-off\"\non = \"follower\"\nlasts_s = 120",
+    );
+    may_begin(&[&mine, "--endpoint", &endpoint]).await;
     let mut leads = program()
-        .args(["drill", "run", "follower-cut-off", "--endpoint", &endpoint])
+        .args(["drill", "run", &mine, "--endpoint", &endpoint])
         .stdout(Stdio::null())
-        .stderr(Stdio::null())
         .spawn()
         .unwrap();
-    eventually("every node does something to itself", async || {
-        for node in 1..=3 {
-            if drill(&cluster, node).await?.0 == 0 {
-                return Err(format!("node {node} does nothing"));
-            }
-        }
-        Ok(())
-    })
-    .await;
+    for node in 1..=3 {
+        faults_at(&cluster, node, 1).await;
+    }
     leads.kill().await.unwrap();
-    eventually("every node has taken it back", async || {
-        for node in 1..=3 {
-            let (faults, _) = drill(&cluster, node).await?;
-            if faults > 0 {
-                return Err(format!("node {node} has {faults} faults"));
-            }
-        }
-        Ok(())
-    })
-    .await;
+    for node in 1..=3 {
+        faults_at(&cluster, node, 0).await;
+    }
     cluster.ready().await;
 
     let second = run(&["drill", "run", "slow-disks"]).await;
     assert_eq!(second.code, Some(16), "{second:?}");
-    assert!(second.stderr.contains("follower-cut-off"), "{second:?}");
+    assert!(second.stderr.contains("is under way"), "{second:?}");
+    let mut client = DrillServiceClient::new(cluster.nodes[&1].channel.clone());
+    let known = client
+        .get_drill(deadline(pb::GetDrillRequest::default(), CALL))
+        .await
+        .unwrap();
+    let unplanned = pb::SetFaultRequest {
+        drill: known.into_inner().drill.unwrap().entry,
+        fault: Some(pb::Fault {
+            kind: Some(pb::fault::Kind::FullDisk(true)),
+        }),
+        lasts_ms: 1_000,
+        number: 0,
+    };
+    let refused = client.set_fault(deadline(unplanned, CALL)).await.unwrap_err();
+    assert!(refused.message().contains("no such fault"), "{refused}");
     let stopped: Value = run(&["drill", "stop"]).await.good();
     assert_eq!(stopped["in_log"], true, "{stopped}");
-    assert_eq!(drill(&cluster, 1).await.unwrap().1, "");
 
-    let lost = cluster.follower().await;
-    cluster.node(lost).kill().await;
-    let left = cluster.ids().into_iter().find(|node| *node != lost).unwrap();
-    eventually("without a margin no drill begins", async || {
-        match drill(&cluster, left).await?.1 {
-            why if why.contains(&format!("node:{lost}")) => Ok(()),
-            why => Err(why),
-        }
+    let mine = own(
+        dir.path(),
+        "[[faults]]\ndoes = \"slow-disk\"\non = \"node-1\"\nby_ms = 5\nlasts_s = 120",
+    );
+    may_begin(&[&mine, "--endpoint", &endpoint]).await;
+    let another_is_lost = async {
+        faults_at(&cluster, 1, 1).await;
+        cluster.node(3).kill().await;
+        faults_at(&cluster, 1, 0).await;
+        cluster.node(3).start();
+    };
+    let arguments = ["drill", "run", &mine];
+    let (aborted, ()) = tokio::join!(run(&arguments), another_is_lost);
+    assert_eq!(aborted.code, Some(15), "{aborted:?}");
+    assert!(
+        aborted.json()["reason"]
+            .as_str()
+            .unwrap()
+            .contains("node-3 does not answer"),
+        "{aborted:?}"
+    );
+
+    cluster.node(3).kill().await;
+    eventually("with an open alarm no drill begins", async || {
+        let refused = run(&arguments).await;
+        (refused.code == Some(16) && refused.stderr.contains("node:3"))
+            .then_some(())
+            .ok_or(format!("{refused:?}"))
     })
     .await;
 }

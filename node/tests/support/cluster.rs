@@ -20,7 +20,7 @@ use portcullis_proto::v1::log_service_client::LogServiceClient;
 use portcullis_wire::status::WriteAnswer;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
-use tokio::process::Child;
+use tokio::process::{Child, Command};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Request, Response, Status};
 
@@ -406,8 +406,20 @@ impl Node {
 
     /// Starts the node's process, which ends with this one.
     pub(crate) fn start(&mut self) {
+        self.start_by(program_at(&self.program));
+    }
+
+    /// The same as systemd does it: a process that ends is started again after a second, a few times.
+    pub(crate) fn start_supervised(&mut self) {
+        let supervisor = r#"for _ in 1 2 3 4 5; do sh -c 'SYSTEMD_EXEC_PID=$$ exec "$@"' - "$@"; sleep 1; done"#;
+        let mut command = program_at(Path::new("sh"));
+        command.args(["-c", supervisor, "-"]).arg(&self.program);
+        self.start_by(command);
+    }
+
+    fn start_by(&mut self, mut command: Command) {
         let log = File::options().create(true).append(true).open(&self.log).unwrap();
-        let child = program_at(&self.program)
+        let child = command
             .args(["node", "run", "--stop-with-stdin", "--config"])
             .arg(&self.config)
             .stdin(Stdio::piped())

@@ -84,7 +84,13 @@ async fn demo(fault: Option<&str>) -> Value {
         "json",
     ];
     arguments.extend(fault.into_iter().flat_map(|fault| ["--fault", fault]));
-    let report = portcullis(&arguments, WITHIN).await.good();
+    let finished = portcullis(&arguments, WITHIN).await;
+    let report = finished.good();
+    // On a busy machine a node may be missed at that moment, so that no drill may begin.
+    let drilled = ["drill passed", "no drill may begin"]
+        .iter()
+        .any(|said| finished.stderr.contains(said));
+    assert_eq!(drilled, fault.is_some(), "{finished:?}");
     assert_eq!(report["faults"].as_array().unwrap().len(), usize::from(fault.is_some()));
     report
 }

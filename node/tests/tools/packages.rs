@@ -177,7 +177,7 @@ impl Drop for Gone {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn three_nodes_in_containers_lose_one_are_cut_and_upgraded_and_no_request_fails() {
+async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_request_fails() {
     if !has("docker", "the cluster in containers").await || run(Command::new("docker").arg("ps")).await.is_err() {
         eprintln!("skipped: needs a running Docker");
         return;
@@ -252,6 +252,12 @@ async fn three_nodes_in_containers_lose_one_are_cut_and_upgraded_and_no_request_
     }
     stop.store(true, Ordering::Relaxed);
     load.await.unwrap();
+    // In a container the node is the first process, which no signal from within ends.
+    eventually("a drill may begin", async || {
+        cluster.ask("drill plan leader-lost").await
+    })
+    .await;
+    cluster.ask("drill run leader-lost").await.unwrap();
     let head: serde_json::Value = serde_json::from_str(&cluster.ask("log head -o json").await.unwrap()).unwrap();
     assert!(
         head["size"].as_u64().unwrap() >= announced.load(Ordering::Relaxed),

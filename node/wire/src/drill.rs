@@ -1,7 +1,8 @@
 //! Drills.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
-use portcullis_domain::drill::{Drill, DrillVerdict, NAME_MAX, PLAN_MAX};
+use portcullis_domain::drill::{Approval, Drill, DrillVerdict, NAME_MAX, PLAN_MAX};
+use portcullis_domain::id::EntryNo;
 use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_proto::v1 as pb;
 
@@ -18,6 +19,30 @@ pub fn decode_begin_drill(request: pb::BeginDrillRequest) -> Result<ExternalComm
         name: invalid::text("name", request.name, NAME_MAX)?,
         plan: invalid::text("plan", request.plan, PLAN_MAX)?,
         lasts_ms: request.lasts_ms,
+    }))
+}
+
+/// Reads an approval.
+///
+/// # Errors
+/// Names the first field that cannot be.
+pub fn decode_approve_drill(request: pb::ApproveDrillRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    Ok(context.command(ExternalBody::ApproveDrill {
+        name: invalid::text("name", request.name, NAME_MAX)?,
+        plan: invalid::text("plan", request.plan, PLAN_MAX)?,
+    }))
+}
+
+/// Reads a request to change what drills take.
+///
+/// # Errors
+/// Names the first field that cannot be.
+pub fn decode_set_drill_rules(request: pb::SetDrillRulesRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    Ok(context.command(ExternalBody::SetDrillRules {
+        second_person: request.second_person,
+        reason: invalid::reason(request.reason)?,
     }))
 }
 
@@ -44,6 +69,7 @@ pub fn decode_end_drill(request: pb::EndDrillRequest) -> Result<ExternalCommand,
         pb::DrillVerdict::Aborted => Some(DrillVerdict::Aborted),
     })?;
     Ok(context.command(ExternalBody::EndDrill {
+        drill: request.drill.map(EntryNo),
         verdict,
         reason: invalid::text("reason", request.reason, TEXT_MAX)?,
     }))
@@ -70,6 +96,15 @@ pub fn encode_drill(drill: &Drill) -> pb::Drill {
     }
 }
 
+/// Writes an approval that waits for its drill.
+pub fn encode_approval(approval: &Approval) -> pb::DrillApproval {
+    pb::DrillApproval {
+        name: approval.name.clone(),
+        by: approval.by.to_string(),
+        ends_at_ms: approval.ends.0,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -81,6 +116,7 @@ mod tests {
         let mut request = pb::EndDrillRequest {
             context: Some(encode_context(&samples::context())),
             verdict: 0,
+            drill: None,
             reason: "all held".to_owned(),
         };
         assert_eq!(decode_end_drill(request.clone()).unwrap_err().field, "verdict");

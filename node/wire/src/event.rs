@@ -178,7 +178,22 @@ fn encode_details(entry: EntryNo, leaf: &Leaf) -> pb::event::Details {
             lane: lane.0,
             cause: encode_cause(*cause) as i32,
         }),
-        Event::DrillBegan { name, plan, ends } => Details::DrillBegan(of::DrillBegan {
+        Event::DrillApproved { name, plan, ends } => Details::DrillApproved(of::DrillApproved {
+            name: name.clone(),
+            plan: plan.0.to_vec().into(),
+            ends_at_ms: ends.0,
+        }),
+        Event::DrillRulesSet { second_person, reason } => Details::DrillRulesSet(of::DrillRulesSet {
+            second_person: *second_person,
+            reason: reason.clone(),
+        }),
+        Event::DrillBegan {
+            name,
+            plan,
+            ends,
+            approved_by,
+        } => Details::DrillBegan(of::DrillBegan {
+            approved_by: approved_by.as_ref().map(ToString::to_string).unwrap_or_default(),
             name: name.clone(),
             plan: plan.clone(),
             ends_at_ms: ends.0,

@@ -1015,6 +1015,7 @@ pub(crate) fn events() -> Vec<Event> {
             name: "leader-cut-off".to_owned(),
             plan: "name = \"leader-cut-off\"".to_owned(),
             ends: Timestamp(9),
+            approved_by: Some("person/ben".parse().unwrap()),
         },
         Event::DrillEnded {
             name: "leader-cut-off".to_owned(),
@@ -1022,6 +1023,15 @@ pub(crate) fn events() -> Vec<Event> {
             reason: "served on after 0.4 s".to_owned(),
         },
         Event::DrillMarked { mark: 7 },
+        Event::DrillApproved {
+            name: "leader-cut-off".to_owned(),
+            plan: Digest([0xd1; 32]),
+            ends: Timestamp(9),
+        },
+        Event::DrillRulesSet {
+            second_person: true,
+            reason: "a working port".to_owned(),
+        },
     ]
 }
 

@@ -1,18 +1,26 @@
-//! When a drill may begin: with nothing open, and with a margin that the port can lose.
+//! When a drill may begin: with nothing open, with a margin that the port can lose, and with a second person where it wants one.
 
 use super::external::check_reason;
 use super::{Decision, Ledger};
 use crate::alarm::Alarm;
-use crate::drill::{Drill, DrillVerdict, LASTS_MAX_MS, NAME_MAX, PLAN_MAX};
+use crate::drill::{
+    APPROVALS_MAX, APPROVED_MS, Drill, DrillVerdict, Drills, LASTS_MAX_MS, NAME_MAX, PLAN_MAX, plan_digest,
+};
 use crate::event::Event;
-use crate::id::Timestamp;
+use crate::id::{EntryNo, Principal, Timestamp};
 use crate::outcome::{Answer, Refusal, RefusalReason};
+use crate::placement::ActorKey;
 use crate::version::Rule;
 
 impl Ledger {
     /// The drill that is under way at this time.
     pub fn drill(&self, now: Timestamp) -> Option<&Drill> {
-        self.drill.as_ref().filter(|drill| now < drill.ends)
+        self.drills.begun.as_ref().filter(|drill| now < drill.ends)
+    }
+
+    /// The port's rules for drills, and who has approved which.
+    pub fn drills(&self) -> &Drills {
+        &self.drills
     }
 
     /// Why no drill may begin now; none if one may.
@@ -28,6 +36,10 @@ impl Ledger {
         if let Some((key, _)) = self.alarms.iter().find(|(_, alarm)| open(alarm)) {
             return Some(format!("the alarm {key} is open; see to it first (`alarm ls`)"));
         }
+        let runs = |lane| self.placement(&ActorKey::Lane(lane)).is_some_and(|home| home.live);
+        if let Some((lane, _)) = self.lanes().find(|(id, lane)| lane.open && !runs(*id)) {
+            return Some(format!("{lane} is open and no node runs it"));
+        }
         let members = self.roster().filter(|(_, one)| !one.removed);
         let (all, up) = members.fold((0, 0), |(all, up), (node, one)| {
             let runs = !one.drained && self.nodes.get(&node).is_some_and(|record| record.up);
@@ -38,25 +50,66 @@ impl Ledger {
             .then(|| format!("{up} of {all} nodes are in service, and without one of them there would be no majority"))
     }
 
-    pub(super) fn begin_drill(&self, name: String, plan: String, lasts_ms: u64) -> Result<Decision, Refusal> {
-        let bad = |field: &str, why: String| Refusal::new(RefusalReason::InvalidArgument, field, why);
-        if name.trim().is_empty() || name.len() > NAME_MAX || name.chars().any(char::is_control) {
-            return Err(bad("name", format!("a name of 1 to {NAME_MAX} bytes is needed")));
+    /// Who, other than `leader`, has approved this plan.
+    ///
+    /// # Errors
+    /// Why it may not begin, if the port wants a second person and there is none.
+    pub fn approver(&self, leader: &Principal, plan: &str, now: Timestamp) -> Result<Option<Principal>, String> {
+        let plan = plan_digest(plan);
+        let approval = self
+            .drills
+            .approvals(now)
+            .find(|one| one.plan == plan && one.by != *leader);
+        match approval {
+            None if self.drills.second_person => Err(format!(
+                "this port wants a second person: somebody other than {leader} has to approve this very plan (`drill approve`)"
+            )),
+            approval => Ok(approval.map(|one| one.by.clone())),
         }
-        if plan.len() > PLAN_MAX {
-            let why = format!("it has {} bytes; at most {PLAN_MAX} are allowed", plan.len());
-            return Err(bad("plan", why));
-        }
+    }
+
+    pub(super) fn begin_drill(
+        &self,
+        by: &Principal,
+        name: String,
+        plan: String,
+        lasts_ms: u64,
+    ) -> Result<Decision, Refusal> {
+        check_plan(&name, &plan)?;
         if !(1..=LASTS_MAX_MS).contains(&lasts_ms) {
-            return Err(bad("lasts_ms", format!("1 to {LASTS_MAX_MS} ms are allowed")));
+            let why = format!("1 to {LASTS_MAX_MS} ms are allowed");
+            return Err(Refusal::new(RefusalReason::InvalidArgument, "lasts_ms", why));
         }
-        match self.keeps_from_drills(self.now) {
-            Some(why) => Err(Refusal::new(RefusalReason::DrillNotNow, "", why)),
-            None => Decision::event(Event::DrillBegan {
-                name,
-                plan,
-                ends: self.now.plus_millis(lasts_ms),
-            }),
+        let not_now = |why: String| Refusal::new(RefusalReason::DrillNotNow, "", why);
+        if let Some(why) = self.keeps_from_drills(self.now) {
+            return Err(not_now(why));
+        }
+        Decision::event(Event::DrillBegan {
+            approved_by: self.approver(by, &plan, self.now).map_err(not_now)?,
+            name,
+            plan,
+            ends: self.now.plus_millis(lasts_ms),
+        })
+    }
+
+    pub(super) fn approve_drill(&self, name: String, plan: &str) -> Result<Decision, Refusal> {
+        check_plan(&name, plan)?;
+        if self.drills.approvals(self.now).count() >= APPROVALS_MAX {
+            let why = format!("{APPROVALS_MAX} approvals wait already; run those drills, or wait until they lapse");
+            return Err(Refusal::new(RefusalReason::TooMany, "plan", why));
+        }
+        Decision::event(Event::DrillApproved {
+            name,
+            plan: plan_digest(plan),
+            ends: self.now.plus_millis(APPROVED_MS),
+        })
+    }
+
+    pub(super) fn set_drill_rules(&self, second_person: bool, reason: String) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        match self.drills.second_person == second_person {
+            true => Decision::nothing_new(Answer::Done),
+            false => Decision::event(Event::DrillRulesSet { second_person, reason }),
         }
     }
 
@@ -67,9 +120,19 @@ impl Ledger {
         }
     }
 
-    pub(super) fn end_drill(&self, verdict: DrillVerdict, reason: String) -> Result<Decision, Refusal> {
+    pub(super) fn end_drill(
+        &self,
+        which: Option<EntryNo>,
+        verdict: DrillVerdict,
+        reason: String,
+    ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
-        match self.drill(self.now) {
+        match self
+            .drills
+            .begun
+            .as_ref()
+            .filter(|drill| which.is_none_or(|entry| entry == drill.entry))
+        {
             None => Decision::nothing_new(Answer::Done),
             Some(drill) => Decision::event(Event::DrillEnded {
                 name: drill.name.clone(),
@@ -80,18 +143,36 @@ impl Ledger {
     }
 }
 
+fn check_plan(name: &str, plan: &str) -> Result<(), Refusal> {
+    let bad = |field: &str, why: String| Err(Refusal::new(RefusalReason::InvalidArgument, field, why));
+    if name.trim().is_empty() || name.len() > NAME_MAX || name.chars().any(char::is_control) {
+        return bad("name", format!("a name of 1 to {NAME_MAX} bytes is needed"));
+    }
+    if plan.len() > PLAN_MAX {
+        return bad(
+            "plan",
+            format!("it has {} bytes; at most {PLAN_MAX} are allowed", plan.len()),
+        );
+    }
+    Ok(())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};
-    use crate::id::{BootId, Incarnation, NodeId, Principal, RequestId, SourceId};
+    use crate::id::{BootId, Incarnation, NodeId, RequestId, SourceId};
     use crate::ledger::testing::{apply, founded};
 
     fn ask(ledger: &mut Ledger, at: u64, body: ExternalBody) -> Result<(), (RefusalReason, String)> {
+        ask_as(ledger, "sre", at, body)
+    }
+
+    fn ask_as(ledger: &mut Ledger, who: &str, at: u64, body: ExternalBody) -> Result<(), (RefusalReason, String)> {
         let command = ExternalCommand {
             source: SourceId::new("ops").unwrap(),
             request: RequestId::new(format!("r{}", ledger.number().0)).unwrap(),
-            principal: Principal::new("sre").unwrap(),
+            principal: Principal::new(who).unwrap(),
             body,
         };
         let application = ledger.apply(Command {
@@ -148,6 +229,7 @@ mod tests {
         assert!(ledger.drill(Timestamp(now + 60_000)).is_none());
         assert_eq!(ask(&mut ledger, now + 60_000, begin()), Ok(()));
         let end = ExternalBody::EndDrill {
+            drill: None,
             verdict: DrillVerdict::Passed,
             reason: "a write every 100 ms".to_owned(),
         };
@@ -159,6 +241,48 @@ mod tests {
         assert_eq!(ledger.drill(Timestamp(now + 60_001)), None);
         let (reason, _) = ask(&mut ledger, now + 60_001, ExternalBody::MarkDrill { mark: 2 }).unwrap_err();
         assert_eq!(reason, RefusalReason::DrillNotNow);
+    }
+
+    #[test]
+    fn a_late_verdict_does_not_end_the_next_drill() {
+        let mut ledger = cluster(3);
+        let now = ledger.now();
+        ask(&mut ledger, now.0, begin()).unwrap();
+        let late = ExternalBody::EndDrill {
+            drill: ledger.drill(now).map(|drill| drill.entry),
+            verdict: DrillVerdict::Aborted,
+            reason: "stopped".to_owned(),
+        };
+        ask(&mut ledger, now.0 + 60_000, begin()).unwrap();
+        ask(&mut ledger, now.0 + 60_000, late).unwrap();
+        assert!(ledger.drill(ledger.now()).is_some());
+    }
+
+    #[test]
+    fn an_approval_is_for_somebody_else_one_plan_one_run_and_one_shift() {
+        let mut ledger = cluster(3);
+        let now = ledger.now().0;
+        let rules = ExternalBody::SetDrillRules {
+            second_person: true,
+            reason: "a working port".to_owned(),
+        };
+        ask(&mut ledger, now, rules).unwrap();
+        let approve = |ledger: &mut Ledger, who, at, plan: &str| {
+            let (name, plan) = ("leader-cut-off".to_owned(), plan.to_owned());
+            ask_as(ledger, who, at, ExternalBody::ApproveDrill { name, plan }).unwrap();
+        };
+        let wants_another =
+            |ledger: &mut Ledger, at| ask(ledger, at, begin()).is_err_and(|(_, why)| why.contains("second person"));
+        let plan = "name = \"leader-cut-off\"\r\n";
+        approve(&mut ledger, "sre", now, plan);
+        approve(&mut ledger, "ben", now, "another plan of that name");
+        assert!(wants_another(&mut ledger, now));
+        approve(&mut ledger, "ben", now, plan);
+        assert_eq!(ask(&mut ledger, now, begin()), Ok(()));
+        let later = now + 60_000;
+        assert!(wants_another(&mut ledger, later), "it is used");
+        approve(&mut ledger, "ben", later, plan);
+        assert!(wants_another(&mut ledger, later + APPROVED_MS), "it has lapsed");
     }
 
     #[test]

@@ -4,7 +4,7 @@ use super::{Activation, DeviceMark, Ledger};
 use crate::alarm::{AlarmKey, Response};
 use crate::course::Spot;
 use crate::drift::DriftAlarm;
-use crate::drill::Drill;
+use crate::drill::{Approval, Drill};
 use crate::event::{Actor, Event, Leaf};
 use crate::evidence::Evidence;
 use crate::id::{EntryNo, InspectionNo, LaneId, NodeId, Timestamp};
@@ -350,10 +350,11 @@ impl Ledger {
             }
             Event::SessionUsed { session } => self.sessions.touch(&session, at),
             Event::SessionsEnded { name, session, .. } => self.sessions.end(&name, session),
-            Event::DrillBegan { name, ends, .. } => {
+            Event::DrillBegan { name, plan, ends, .. } => {
                 if let Actor::External { principal, .. } = actor {
-                    self.drill = Some(Drill {
+                    self.drills.begin(Drill {
                         name,
+                        plan,
                         by: principal,
                         entry,
                         at,
@@ -361,7 +362,13 @@ impl Ledger {
                     });
                 }
             }
-            Event::DrillEnded { .. } => self.drill = None,
+            Event::DrillEnded { .. } => self.drills.begun = None,
+            Event::DrillApproved { name, plan, ends } => {
+                if let Actor::External { principal: by, .. } = actor {
+                    self.drills.approve(Approval { name, plan, by, ends }, at);
+                }
+            }
+            Event::DrillRulesSet { second_person, .. } => self.drills.second_person = second_person,
             Event::DrillMarked { .. } => {}
             Event::ReadingsDeleted { fate, until, .. } => {
                 self.swept.insert(fate, until);

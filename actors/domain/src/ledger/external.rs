@@ -135,8 +135,10 @@ impl Ledger {
             },
             ExternalBody::ResetChart { chart, reason } => self.reset_chart(chart, reason),
             ExternalBody::FinishUpgrade { version } => self.finish_upgrade(version),
-            ExternalBody::BeginDrill { name, plan, lasts_ms } => self.begin_drill(name, plan, lasts_ms),
-            ExternalBody::EndDrill { verdict, reason } => self.end_drill(verdict, reason),
+            ExternalBody::BeginDrill { name, plan, lasts_ms } => self.begin_drill(principal, name, plan, lasts_ms),
+            ExternalBody::EndDrill { drill, verdict, reason } => self.end_drill(drill, verdict, reason),
+            ExternalBody::ApproveDrill { name, plan } => self.approve_drill(name, &plan),
+            ExternalBody::SetDrillRules { second_person, reason } => self.set_drill_rules(second_person, reason),
             ExternalBody::MarkDrill { mark } => self.mark_drill(mark),
         }
     }

@@ -7,6 +7,7 @@ use super::Ledger;
 use super::exits::Departures;
 use crate::alarm::Alarms;
 use crate::codec::{Canonical, CodecError, Reader};
+use crate::drill::Drills;
 use crate::retention::Swept;
 use crate::session::Sessions;
 use crate::version::{Rule, Version, unreadable};
@@ -81,7 +82,7 @@ impl Canonical for Ledger {
             self.cases.put_second_looks(out);
         }
         if self.holds(Rule::PortsPractise) {
-            self.drill.put(out);
+            self.drills.put(out);
         }
         if self.holds(Rule::VersionOnRecord) {
             self.version_active.put(out);
@@ -140,7 +141,7 @@ impl Canonical for Ledger {
             sessions: Sessions::default(),
             sealed: OrdMap::new(),
             switched: OrdMap::new(),
-            drill: None,
+            drills: Drills::default(),
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
             let why = format!("a snapshot of version {} does not have this format", ledger.version);
@@ -174,7 +175,7 @@ impl Canonical for Ledger {
             ledger.cases.take_second_looks(from)?;
         }
         if ledger.holds(Rule::PortsPractise) {
-            ledger.drill = Canonical::take(from)?;
+            ledger.drills = Canonical::take(from)?;
         }
         if ledger.holds(Rule::VersionOnRecord) {
             ledger.version_active = Canonical::take(from)?;

@@ -13,7 +13,7 @@ use crate::access::Grant;
 use crate::alarm::Alarms;
 use crate::codec::canonical;
 use crate::drift::Charts;
-use crate::drill::Drill;
+use crate::drill::Drills;
 use crate::equipment::EquipmentId;
 use crate::id::{ClusterId, CommandNo, DeviceId, Digest, EntryNo, InspectionNo, LaneId, NodeId, TerminalId, Timestamp};
 use crate::inspection::Inspection;
@@ -88,7 +88,7 @@ pub struct Ledger {
     /// Where the log says why a lane is open or closed. Only from the version on that has [`Rule::LanesChange`](crate::version::Rule).
     pub(super) switched: OrdMap<LaneId, EntryNo>,
     /// Only from the version on that has [`Rule::PortsPractise`](crate::version::Rule).
-    pub(super) drill: Option<Drill>,
+    pub(super) drills: Drills,
 }
 
 impl Ledger {

@@ -573,6 +573,7 @@ fn events() -> Vec<Event> {
             name: "leader-cut-off".to_owned(),
             plan: "name = \"leader-cut-off\"".to_owned(),
             ends: AT,
+            approved_by: Some(Principal::new("person/ben").unwrap()),
         },
         Event::DrillEnded {
             name: "leader-cut-off".to_owned(),
@@ -580,6 +581,15 @@ fn events() -> Vec<Event> {
             reason: "served on after 0.4 s".to_owned(),
         },
         Event::DrillMarked { mark: 7 },
+        Event::DrillApproved {
+            name: "leader-cut-off".to_owned(),
+            plan: Digest([0xd1; 32]),
+            ends: AT,
+        },
+        Event::DrillRulesSet {
+            second_person: true,
+            reason: "a working port".to_owned(),
+        },
     ]
 }
 
@@ -680,6 +690,8 @@ fn kind_of_event(event: &Event) -> usize {
         Event::DrillBegan { .. } => 54,
         Event::DrillEnded { .. } => 55,
         Event::DrillMarked { .. } => 56,
+        Event::DrillApproved { .. } => 57,
+        Event::DrillRulesSet { .. } => 58,
     }
 }
 
@@ -825,10 +837,19 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
             lasts_ms: 60_000,
         },
         33 => ExternalBody::EndDrill {
+            drill: Some(EntryNo(7)),
             verdict: DrillVerdict::Passed,
             reason: "served on after 0.4 s".to_owned(),
         },
         34 => ExternalBody::MarkDrill { mark: 7 },
+        35 => ExternalBody::ApproveDrill {
+            name: "leader-cut-off".to_owned(),
+            plan: "name = \"leader-cut-off\"".to_owned(),
+        },
+        36 => ExternalBody::SetDrillRules {
+            second_person: true,
+            reason: "a working port".to_owned(),
+        },
         _ => return None,
     };
     let name = match &body {
@@ -867,6 +888,8 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
         ExternalBody::BeginDrill { .. } => "begin_drill",
         ExternalBody::EndDrill { .. } => "end_drill",
         ExternalBody::MarkDrill { .. } => "mark_drill",
+        ExternalBody::ApproveDrill { .. } => "approve_drill",
+        ExternalBody::SetDrillRules { .. } => "set_drill_rules",
     };
     Some((name, body))
 }
@@ -1255,7 +1278,7 @@ fn leaves_of_every_event_have_the_bytes_they_always_had() {
 #[test]
 fn commands_of_every_kind_have_the_bytes_they_always_had() {
     let commands = commands();
-    assert_eq!(commands.len(), 55);
+    assert_eq!(commands.len(), 57);
     compare("commands.hex", &commands);
 }
 

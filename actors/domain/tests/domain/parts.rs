@@ -5,7 +5,7 @@ use portcullis_domain::access::Grant;
 use portcullis_domain::alarm::Alarms;
 use portcullis_domain::codec::{Canonical, CodecError, Reader, to_bytes};
 use portcullis_domain::drift::Charts;
-use portcullis_domain::drill::Drill;
+use portcullis_domain::drill::Drills;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{
     ClusterId, CommandNo, DeviceId, Digest, EntryNo, Epoch, InspectionNo, LaneId, NodeId, Sequence, Timestamp,
@@ -61,7 +61,7 @@ pub(crate) struct Substance {
     attention: Vec<(InspectionNo, Attention)>,
     switched: OrdMap<LaneId, EntryNo>,
     second_looks: Vec<(InspectionNo, Option<SecondLook>)>,
-    drill: Option<Drill>,
+    drills: Drills,
 }
 
 /// A ledger, taken apart.
@@ -139,7 +139,7 @@ impl Parts {
         let (grants, sessions) = (later(from, versioned)?, later(from, versioned)?);
         let (attention, sealed) = (later(from, versioned)?, later(from, versioned)?);
         let (switched, second_looks) = (later(from, versioned)?, later(from, versioned)?);
-        let drill = later(from, versioned)?;
+        let drills = later(from, versioned)?;
         let version_active = match versioned {
             None => None,
             Some(_) => take(from)?,
@@ -176,7 +176,7 @@ impl Parts {
                 attention,
                 switched,
                 second_looks,
-                drill,
+                drills,
             },
             sealed,
             personal,

@@ -53,12 +53,17 @@ pub(super) fn identify(config: &mut NodeConfig) -> anyhow::Result<Option<Identit
 
 /// Connects to other nodes and nobody else.
 pub(super) fn tls_connector(identity: Identity, faults: &Faults) -> Connector {
+    let drilled = faults.clone();
     faults.connector(Arc::new(move |uri, node| {
+        let over = drilled.is_certificate_over(node);
         let identity = identity.clone();
         let expected = node.map_or(Expected::AnyNode, Expected::Node);
         Box::pin(async move {
             let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(0));
-            let stream = identity.dial(host, port, expected).await?;
+            let stream = match over {
+                false => identity.dial(host, port, expected).await?,
+                true => identity.dial_too_late(host, port, expected).await?,
+            };
             Ok(Box::new(stream) as Box<dyn Stream>)
         })
     }))

@@ -110,6 +110,7 @@ impl ClusterService for Gateway {
             adrift: portcullis_wire::drift::encode_adrift(ledger),
             upgrade: Some(encode_upgrade(ledger, members.into_keys())),
             time_zone: inner.config.time_zone.clone(),
+            drill: ledger.drill(self.now(ledger)).map(portcullis_wire::drill::encode_drill),
         }))
     }
 

@@ -2,32 +2,48 @@
 
 use std::time::Duration;
 
-use portcullis_domain::id::{EntryNo, NodeId};
-use portcullis_domain::ledger::Ledger;
+use portcullis_config::drill_from_toml;
+use portcullis_domain::command::ExternalCommand;
+use portcullis_domain::drill::Drill;
+use portcullis_domain::id::{EntryNo, NodeId, Principal};
 use portcullis_domain::outcome::{Refusal, RefusalReason};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::drill_service_server::DrillService;
 use portcullis_wire::InvalidField;
-use portcullis_wire::drill::{decode_begin_drill, decode_end_drill, decode_mark_drill, encode_drill};
+use portcullis_wire::drill::{
+    decode_approve_drill, decode_begin_drill, decode_end_drill, decode_mark_drill, decode_set_drill_rules,
+    encode_approval, encode_drill,
+};
 use portcullis_wire::status::{invalid, refused};
 use portcullis_wire::write::encode_applied;
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
 use super::{Asked, Gateway};
+use crate::access::Caller;
 use crate::platform::faults::{Fault, Harm, LASTS_MAX, STALL_MAX, is_supervised};
 
 /// The longest that a connection or a disk is slowed down by, milliseconds.
 const SLOW_MAX_MS: u32 = 10_000;
 /// The farthest that a clock is put off, milliseconds.
-const CLOCK_OFF_MAX_MS: i64 = 3_600_000;
+const CLOCK_OFF_MAX_MS: u64 = 3_600_000;
 
 impl Gateway {
-    /// The entry of the drill that is under way, as far as this node knows. By the log's own time: the clock of this node may be
+    /// The drill that is under way, as far as this node knows. By the log's own time: the clock of this node may be
     /// what the drill has put off.
-    fn drill_now(&self) -> Option<EntryNo> {
-        let entry = |ledger: &Ledger| ledger.drill(ledger.now()).map(|drill| drill.entry);
-        self.inner.consensus.peek(entry)
+    fn drill_now(&self) -> Option<Drill> {
+        self.inner.consensus.peek(|ledger| ledger.drill(ledger.now()).cloned())
+    }
+
+    /// Writes what a request says about drills into the log.
+    async fn record<R>(
+        &self,
+        request: Request<R>,
+        decode: fn(R) -> Result<ExternalCommand, InvalidField>,
+    ) -> Result<Option<pb::Applied>, Status> {
+        let asked = Asked::of(self, &request);
+        let command = decode(request.into_inner()).map_err(|error| invalid(&error))?;
+        Ok(Some(encode_applied(&self.write(command, &asked).await?)))
     }
 }
 
@@ -37,47 +53,65 @@ impl DrillService for Gateway {
         &self,
         request: Request<pb::BeginDrillRequest>,
     ) -> Result<Response<pb::BeginDrillResponse>, Status> {
-        let asked = Asked::of(self, &request);
-        let command = decode_begin_drill(request.into_inner()).map_err(|error| invalid(&error))?;
-        let applied = self.write(command, &asked).await?;
-        Ok(Response::new(pb::BeginDrillResponse {
-            applied: Some(encode_applied(&applied)),
-        }))
+        check_plan(&request.get_ref().name, &request.get_ref().plan).map_err(|error| invalid(&error))?;
+        let applied = self.record(request, decode_begin_drill).await?;
+        Ok(Response::new(pb::BeginDrillResponse { applied }))
+    }
+
+    async fn approve_drill(
+        &self,
+        request: Request<pb::ApproveDrillRequest>,
+    ) -> Result<Response<pb::ApproveDrillResponse>, Status> {
+        check_plan(&request.get_ref().name, &request.get_ref().plan).map_err(|error| invalid(&error))?;
+        let applied = self.record(request, decode_approve_drill).await?;
+        Ok(Response::new(pb::ApproveDrillResponse { applied }))
+    }
+
+    async fn set_drill_rules(
+        &self,
+        request: Request<pb::SetDrillRulesRequest>,
+    ) -> Result<Response<pb::SetDrillRulesResponse>, Status> {
+        let applied = self.record(request, decode_set_drill_rules).await?;
+        Ok(Response::new(pb::SetDrillRulesResponse { applied }))
     }
 
     async fn mark_drill(
         &self,
         request: Request<pb::MarkDrillRequest>,
     ) -> Result<Response<pb::MarkDrillResponse>, Status> {
-        let asked = Asked::of(self, &request);
-        let command = decode_mark_drill(request.into_inner()).map_err(|error| invalid(&error))?;
-        let applied = self.write(command, &asked).await?;
-        Ok(Response::new(pb::MarkDrillResponse {
-            applied: Some(encode_applied(&applied)),
-        }))
+        let applied = self.record(request, decode_mark_drill).await?;
+        Ok(Response::new(pb::MarkDrillResponse { applied }))
     }
 
     async fn end_drill(&self, request: Request<pb::EndDrillRequest>) -> Result<Response<pb::EndDrillResponse>, Status> {
-        let asked = Asked::of(self, &request);
-        let command = decode_end_drill(request.into_inner()).map_err(|error| invalid(&error))?;
-        let applied = self.write(command, &asked).await?;
-        Ok(Response::new(pb::EndDrillResponse {
-            applied: Some(encode_applied(&applied)),
-        }))
+        let applied = self.record(request, decode_end_drill).await?;
+        Ok(Response::new(pb::EndDrillResponse { applied }))
     }
 
-    async fn get_drill(&self, _: Request<pb::GetDrillRequest>) -> Result<Response<pb::GetDrillResponse>, Status> {
-        let (drill, not_now) = self.inner.consensus.peek(|ledger| {
-            let now = ledger.now();
-            (ledger.drill(now).map(encode_drill), ledger.keeps_from_drills(now))
-        });
-        Ok(Response::new(pb::GetDrillResponse {
-            drill,
-            not_now: not_now.unwrap_or_default(),
-            faults: self.inner.faults.list().iter().map(encode_fault).collect(),
-            supervised: is_supervised(),
-            node: self.inner.config.node.id.0,
-        }))
+    async fn get_drill(&self, request: Request<pb::GetDrillRequest>) -> Result<Response<pb::GetDrillResponse>, Status> {
+        let caller = Caller::of(&request);
+        let pb::GetDrillRequest { plan, principal } = request.into_inner();
+        let said = (!plan.is_empty()).then(|| Principal::new(principal)).transpose();
+        let said = said.map_err(|error| invalid(&InvalidField::new("principal", error.to_string())))?;
+        let leader = said.map(|said| caller.principal(said));
+        let faults = self.inner.faults.list();
+        Ok(Response::new(self.inner.consensus.peek(|ledger| {
+            let now = self.now(ledger);
+            let unapproved = || ledger.approver(leader.as_ref()?, &plan, now).err();
+            pb::GetDrillResponse {
+                drill: ledger.drill(now).map(encode_drill),
+                not_now: ledger.keeps_from_drills(now).or_else(unapproved).unwrap_or_default(),
+                faults: faults.iter().map(encode_fault).collect(),
+                supervised: is_supervised(),
+                node: self.inner.config.node.id.0,
+                stopped: ledger
+                    .drill(now)
+                    .is_some_and(|drill| self.inner.faults.is_stopped(drill.entry)),
+                certified: self.inner.identity.is_some(),
+                second_person: ledger.drills().second_person,
+                approvals: ledger.drills().approvals(now).map(encode_approval).collect(),
+            }
+        })))
     }
 
     async fn set_fault(&self, request: Request<pb::SetFaultRequest>) -> Result<Response<pb::SetFaultResponse>, Status> {
@@ -90,7 +124,7 @@ impl DrillService for Gateway {
             return Err(invalid(&InvalidField::new("lasts_ms", why)));
         }
         let not_now = |why: &str| refused(&Refusal::new(RefusalReason::DrillNotNow, "", why.to_owned()));
-        if harm == Harm::End && !is_supervised() {
+        if matches!(harm, Harm::End | Harm::Stop | Harm::FailingDisk) && !is_supervised() {
             return Err(not_now(
                 "nobody is known to start this node again; if somebody does, say so with PORTCULLIS_SUPERVISED=1 in its environment",
             ));
@@ -99,20 +133,40 @@ impl DrillService for Gateway {
         if self.inner.faults.is_stopped(drill) {
             return Err(not_now("somebody has stopped this drill"));
         }
-        if self.drill_now() != Some(drill) {
+        let Some(known) = self.drill_now().filter(|known| known.entry == drill) else {
             return Err(not_now(
                 "this node knows of no drill under way that began with that entry",
             ));
+        };
+        let planned = drill_from_toml(&known.plan).map(|plan| plan.faults).unwrap_or_default();
+        if !planned.iter().any(|fault| harm.is_part_of(fault.does)) {
+            return Err(not_now("the plan of this drill has no such fault"));
         }
         let number = self.inner.faults.set(request.number, drill, harm, lasts);
         let number = number.ok_or_else(|| not_now("the fault of that number is over"))?;
         Ok(Response::new(pb::SetFaultResponse { number }))
     }
 
-    async fn end_faults(&self, _: Request<pb::EndFaultsRequest>) -> Result<Response<pb::EndFaultsResponse>, Status> {
-        Ok(Response::new(pb::EndFaultsResponse {
-            ended: self.inner.faults.stop(self.drill_now()),
-        }))
+    async fn end_faults(
+        &self,
+        request: Request<pb::EndFaultsRequest>,
+    ) -> Result<Response<pb::EndFaultsResponse>, Status> {
+        let under_way = self.drill_now().map(|drill| drill.entry);
+        let ended = match request.into_inner().drill.map(EntryNo) {
+            // The next one has begun meanwhile.
+            Some(meant) if under_way > Some(meant) => self.inner.faults.end(under_way),
+            _ => self.inner.faults.stop(under_way),
+        };
+        Ok(Response::new(pb::EndFaultsResponse { ended }))
+    }
+}
+
+/// What goes into the log as a plan is a drill, and the one that it is said to be.
+fn check_plan(name: &str, plan: &str) -> Result<(), InvalidField> {
+    let plan = drill_from_toml(plan).map_err(|error| InvalidField::new("plan", error.to_string()))?;
+    match plan.name == name {
+        true => Ok(()),
+        false => Err(InvalidField::new("name", format!("the plan is that of {}", plan.name))),
     }
 }
 
@@ -133,29 +187,36 @@ fn decode_harm(fault: Option<pb::Fault>) -> Result<Harm, InvalidField> {
         Kind::SlowLinkMs(ms) => Harm::SlowLink(slow("fault.slow_link_ms", ms)?),
         Kind::SlowDiskMs(ms) => Harm::SlowDisk(slow("fault.slow_disk_ms", ms)?),
         Kind::FullDisk(_) => Harm::FullDisk,
-        Kind::ClockOffMs(off) if off != 0 && off.abs() <= CLOCK_OFF_MAX_MS => Harm::ClockOff(off),
+        Kind::ClockOffMs(off) if off != 0 && off.unsigned_abs() <= CLOCK_OFF_MAX_MS => Harm::ClockOff(off),
         Kind::ClockOffMs(off) => {
             let why = format!("{off} is not within 1 to {CLOCK_OFF_MAX_MS}, ahead or behind");
             return Err(InvalidField::new("fault.clock_off_ms", why));
         }
         Kind::Stall(_) => Harm::Stall,
         Kind::End(_) => Harm::End,
+        Kind::Stop(_) => Harm::Stop,
+        Kind::FailingDisk(_) => Harm::FailingDisk,
+        Kind::CertificateOver(of) => Harm::CertificateOver(of.from.into_iter().map(NodeId).collect()),
     })
 }
 
 fn encode_fault(fault: &Fault) -> pb::NodeFault {
     use pb::fault::Kind;
     let ms = |time: &Duration| u32::try_from(time.as_millis()).unwrap_or(u32::MAX);
+    let nodes = |nodes: &[NodeId]| pb::CutOff {
+        from: nodes.iter().map(|node| node.0).collect(),
+    };
     let kind = match &fault.harm {
-        Harm::CutOff(from) => Kind::CutOff(pb::CutOff {
-            from: from.iter().map(|node| node.0).collect(),
-        }),
+        Harm::CutOff(from) => Kind::CutOff(nodes(from)),
+        Harm::CertificateOver(of) => Kind::CertificateOver(nodes(of)),
         Harm::SlowLink(by) => Kind::SlowLinkMs(ms(by)),
         Harm::SlowDisk(by) => Kind::SlowDiskMs(ms(by)),
         Harm::FullDisk => Kind::FullDisk(true),
         Harm::ClockOff(off) => Kind::ClockOffMs(*off),
         Harm::Stall => Kind::Stall(true),
         Harm::End => Kind::End(true),
+        Harm::Stop => Kind::Stop(true),
+        Harm::FailingDisk => Kind::FailingDisk(true),
     };
     pb::NodeFault {
         number: fault.number,
@@ -180,6 +241,9 @@ mod tests {
             Harm::ClockOff(-5),
             Harm::Stall,
             Harm::End,
+            Harm::Stop,
+            Harm::FailingDisk,
+            Harm::CertificateOver(vec![NodeId(3)]),
         ];
         for harm in harms {
             let fault = Fault {
@@ -194,9 +258,6 @@ mod tests {
         let field = |kind| decode_harm(Some(pb::Fault { kind })).unwrap_err().field;
         assert_eq!(field(None), "fault");
         assert_eq!(field(Some(pb::fault::Kind::SlowDiskMs(0))), "fault.slow_disk_ms");
-        assert_eq!(
-            field(Some(pb::fault::Kind::ClockOffMs(i64::MIN + 1))),
-            "fault.clock_off_ms"
-        );
+        assert_eq!(field(Some(pb::fault::Kind::ClockOffMs(i64::MIN))), "fault.clock_off_ms");
     }
 }

@@ -148,7 +148,10 @@ impl Gateway {
     }
 
     fn of_port(&self, ledger: &Ledger) -> Vec<Figure> {
-        let now = ledger.now().max(self.inner.port_time.now());
+        let now = self.now(ledger);
+        let drill = ledger
+            .drill(now)
+            .map(|drill| (vec![("drill", drill.name.clone())], 1.0));
         let mut stages: BTreeMap<&'static str, u64> = BTreeMap::new();
         let mut oldest = 0;
         let open = ledger.inspections_from(InspectionNo(0));
@@ -200,6 +203,7 @@ impl Gateway {
                 "Alarms whose cause still stands, by what they are about.",
             )
             .with(by("about", alarms)),
+            Figure::gauge("portcullis_drill", "1 for the drill that is under way.").with(drill),
             Figure::counter("portcullis_fenced", "Commands of actors that had lost their placement.")
                 .is(ledger.fenced()),
         ]

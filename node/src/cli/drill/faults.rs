@@ -1,16 +1,21 @@
 //! Carries out the faults of a drill. What nodes do to themselves they are asked for again and again: they take it back when nobody
 //! asks any more.
 
+use std::cell::{Cell, RefCell, RefMut};
 use std::time::Duration;
 
 use futures::future::join_all;
 use portcullis_config::{Does, DrillFile, On, PlannedFault};
 use portcullis_proto::v1::{self, fault::Kind};
+use portcullis_server::platform::faults::ANSWERED;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tonic::Code;
 
 use super::members::{Member, Members};
+use super::ms;
 use crate::cli::output::remark;
+use crate::demo::{Scene, host_of};
 
 /// What a node does to itself is over so long after it was last asked for.
 const LEASE: Duration = Duration::from_secs(5);
@@ -21,122 +26,152 @@ const HEARS_WITHIN: Duration = Duration::from_secs(5);
 const LOOK: Duration = Duration::from_millis(100);
 /// A node that was heard of so lately is there, milliseconds.
 const HEARD_MS: u64 = 1_500;
-/// A new leader is waited for so much longer than the fault lasts.
+/// A leader is waited for so long.
 const LEADS_WITHIN: Duration = Duration::from_secs(10);
 
-/// A fault that was carried out.
+/// A fault that was begun. Times are after the beginning of the drill.
 #[derive(Debug, Clone)]
 pub(super) struct Done {
-    /// On which node.
-    pub(super) node: u64,
-    /// What was done.
+    /// On which node; none if it could not be done.
+    pub(super) node: Option<u64>,
     pub(super) does: Does,
-    /// When it began, after the beginning of the drill.
+    /// When it took hold.
     pub(super) at: Duration,
-    /// When it was over. A node that has ended may need longer to be back.
-    pub(super) over: Duration,
-    /// When another node led, if this one did; after the fault had begun.
+    /// When another node led, if this one did.
     pub(super) new_leader: Option<Duration>,
-    /// What has to show that it did something.
-    pub(super) proof: Proof,
-}
-
-#[derive(Debug, Clone)]
-pub(super) enum Proof {
-    /// The node runs in another process than this one.
-    Boot(u64),
-    /// These faults have kept something from happening.
-    Touched(Vec<Held>),
-    /// It could not be done, for this reason.
-    None(String),
-}
-
-/// What a node did to itself, as far as it was seen while it lasted.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Held {
-    pub(super) node: u64,
-    pub(super) number: u64,
-    /// How often it had made a difference. A node that ends forgets.
-    pub(super) touched: u64,
+    /// When the node was seen without it, and back in service.
+    pub(super) back: Option<Duration>,
+    /// Its disk has failed, and the node went on as if it had not.
+    pub(super) ignored: bool,
+    /// What shows that it did something, or why nothing does.
+    pub(super) proof: Result<String, String>,
 }
 
 pub(super) struct Faults<'a> {
     pub(super) members: &'a Members,
+    pub(super) scene: &'a Scene,
     pub(super) drill: u64,
-    pub(super) begun: Instant,
+    begun: Instant,
     /// How long nodes have to come back before the next one is taken away.
-    pub(super) back_within: Duration,
+    back_within: Duration,
     /// Whoever takes a node away has this, until it is back.
-    pub(super) one_at_a_time: Mutex<()>,
+    one_at_a_time: Mutex<()>,
+    /// A node may have a fault that it did not confirm, so no other one follows.
+    unsure: Cell<bool>,
+    /// Kept as it happens, for a drill that is stopped midway.
+    done: RefCell<Vec<Done>>,
 }
 
-impl Faults<'_> {
-    /// All of them, each at its time.
-    pub(super) async fn carry_out(&self, drill: &DrillFile) -> Vec<Done> {
-        let mut done: Vec<_> = join_all(drill.faults.iter().map(|fault| self.planned(fault)))
-            .await
-            .into_iter()
-            .flatten()
-            .collect();
-        done.sort_by_key(|done| done.at);
-        done
+impl<'a> Faults<'a> {
+    pub(super) fn new(
+        members: &'a Members,
+        scene: &'a Scene,
+        drill: u64,
+        begun: Instant,
+        back_within: Duration,
+    ) -> Self {
+        Self {
+            members,
+            scene,
+            drill,
+            begun,
+            back_within,
+            one_at_a_time: Mutex::new(()),
+            unsure: Cell::new(false),
+            done: RefCell::default(),
+        }
     }
 
-    async fn planned(&self, fault: &PlannedFault) -> Vec<Done> {
+    /// All of them, each at its time. Says when the last one was over; a node that has ended needs longer to be back.
+    /// `screening`: how long they wait for something to happen on simulated lanes.
+    pub(super) async fn carry_out(&self, drill: &DrillFile, screening: Duration) -> Instant {
+        let each = drill.faults.iter().map(async |fault| {
+            let over = self.planned(fault, screening).await;
+            if fault.during.is_some() {
+                self.scene.go_on();
+            }
+            over.unwrap_or_else(|why| {
+                self.note(None, fault, why);
+                Instant::now()
+            })
+        });
+        join_all(each).await.into_iter().max().unwrap_or_else(Instant::now)
+    }
+
+    /// What was done so far.
+    pub(super) fn done(&self) -> Vec<Done> {
+        self.done.borrow().clone()
+    }
+
+    /// Whether it may be the drill's doing if this node does not answer.
+    pub(super) fn hurts(&self, node: u64) -> bool {
+        self.done
+            .borrow()
+            .iter()
+            .any(|done| done.node == Some(node) && done.does.takes_away() && done.back.is_none())
+    }
+
+    async fn planned(&self, fault: &PlannedFault, screening: Duration) -> Result<Instant, &'static str> {
         sleep_until(self.begun + fault.after).await;
+        if let Some(moment) = fault.during
+            && timeout(screening, self.scene.hold(moment)).await != Ok(true)
+        {
+            return Err("the moment that it waited for never came");
+        }
+        let lane = match fault.on {
+            On::LaneHost => timeout(screening, self.scene.lane()).await.ok().flatten(),
+            _ => None,
+        };
         let ids = || self.members.0.iter().map(|member| member.id);
-        let away = match takes_away(fault.does) {
+        let away = match fault.does.takes_away() {
             true => Some(self.one_at_a_time.lock().await),
             false => None,
         };
-        let each = match fault.on {
-            On::EachNode => ids().map(Some).collect(),
-            _ => vec![None],
+        let turns = match fault.on {
+            On::EachNode => ids().map(On::Node).collect(),
+            on => vec![on],
         };
-        let mut done = Vec::new();
-        for chosen in each {
+        let mut over = Instant::now();
+        for on in turns {
             if away.is_some() && !self.all_back().await {
-                done.push(self.not_done(
-                    fault,
-                    "the other nodes were not back, and without one more there might be no majority",
-                ));
-                break;
+                return Err("the other nodes were not back, and without one more there might be no majority");
             }
-            let Some(status) = self.led().await else {
-                done.push(self.not_done(fault, "no node knew a leader"));
-                break;
+            if self.unsure.get() {
+                return Err("a node had not confirmed an earlier fault");
+            }
+            let status = self.led().await.ok_or("no node knew a leader")?;
+            let meant = |id: u64| match on {
+                On::Leader => status.leader == Some(id),
+                On::Follower => ids().find(|id| Some(*id) != status.leader) == Some(id),
+                On::LaneHost => lane.and_then(|lane| host_of(lane.0, &status)) == Some(id),
+                On::Node(node) => node == id,
+                On::EveryNode | On::EachNode => true,
             };
-            let leader = status.leader;
-            let node = match fault.on {
-                On::Leader => leader,
-                On::Follower => ids().find(|id| Some(*id) != leader),
-                On::LaneHost => lane_host(&status),
-                On::EachNode => chosen,
-                On::EveryNode => {
-                    done.extend(join_all(ids().map(|node| self.one(fault, node, &status))).await);
-                    continue;
-                }
-            };
-            match node {
-                Some(node) => done.push(self.one(fault, node, &status).await),
-                None => done.push(self.not_done(fault, "there was no such node")),
+            over = Instant::now() + fault.lasts;
+            let nodes = self.members.0.iter().filter(|member| meant(member.id));
+            if join_all(nodes.map(|member| self.one(fault, member, &status)))
+                .await
+                .is_empty()
+            {
+                return Err("there was no such node");
             }
         }
-        if away.is_some() {
-            self.all_back().await;
-        }
-        done
+        Ok(over)
     }
 
-    fn not_done(&self, fault: &PlannedFault, why: &str) -> Done {
-        Done {
-            node: 0,
+    /// Takes down a fault that has shown nothing so far. Says where.
+    fn note(&self, node: Option<u64>, fault: &PlannedFault, why: &str) -> usize {
+        let mut done = self.done.borrow_mut();
+        done.push(Done {
+            node,
             does: fault.does,
             at: self.begun.elapsed(),
-            over: self.begun.elapsed(),
             new_leader: None,
-            proof: Proof::None(why.to_owned()),
-        }
+            back: None,
+            ignored: false,
+            proof: Err(why.to_owned()),
+        });
+        done.len() - 1
     }
 
     /// The cluster once it has a leader.
@@ -152,15 +187,17 @@ impl Faults<'_> {
         timeout(LEADS_WITHIN, led).await.ok()
     }
 
-    /// Waits until every node is up and heard, as another one will be gone next. Says whether they are.
+    /// Waits until every node is up, heard and has caught up, as another one will be gone next. Says whether they are.
     async fn all_back(&self) -> bool {
         let all = self.members.0.len();
         let back = async {
+            let now = self.led().await.unwrap_or_default();
+            let size = now.nodes.iter().map(|node| node.log_size).max().unwrap_or(0);
             let up = |status: &v1::GetStatusResponse| {
                 let heard = |node: &&v1::Node| {
                     // Nobody hears from themselves.
                     let lately = node.heartbeat_age_ms.is_some_and(|age| age < HEARD_MS);
-                    node.up && (lately || node.id == status.answering_node)
+                    node.up && node.log_size >= size && (lately || node.id == status.answering_node)
                 };
                 status.nodes.iter().filter(heard).count() >= all
             };
@@ -171,160 +208,181 @@ impl Faults<'_> {
         timeout(self.back_within, back).await.is_ok()
     }
 
-    /// Waits until another process than that one runs on a node.
-    async fn started_again(&self, node: u64, boot: u64) {
-        let again = |status: &v1::GetStatusResponse| {
-            let now = status.nodes.iter().find(|one| one.id == node);
-            now.is_some_and(|now| now.up && now.boot != boot)
+    /// Waits until another process than that one runs on a node. Says whether one does.
+    async fn started_again(&self, node: u64, before: &v1::GetStatusResponse) -> bool {
+        let boot = |status: &v1::GetStatusResponse| {
+            status
+                .nodes
+                .iter()
+                .find(|one| one.id == node && one.up)
+                .map(|one| one.boot)
         };
+        let again = |status: &v1::GetStatusResponse| boot(status).is_some() && boot(status) != boot(before);
         let started = async {
             while self.members.status(again).await.is_none() {
                 sleep(LOOK).await;
             }
         };
-        let _ = timeout(self.back_within, started).await;
+        timeout(self.back_within, started).await.is_ok()
     }
 
-    async fn one(&self, fault: &PlannedFault, node: u64, status: &v1::GetStatusResponse) -> Done {
-        let at = self.begun.elapsed();
-        remark(format!("{:5.1} s  node-{node} {}", at.as_secs_f64(), words(fault.does)));
-        let others = || self.members.0.iter().filter(|member| member.id != node);
-        let from = |from: Vec<u64>| Kind::CutOff(v1::CutOff { from });
-        let itself = |kind: Kind| self.members.get(node).map(|member| (member, kind));
-        let mute = || itself(from(Vec::new()));
-        let deaf = || others().map(|member| (member, from(vec![node])));
-        let leases: Vec<(&Member, Kind)> = match fault.does {
-            Does::End => itself(Kind::End(true)).into_iter().collect(),
-            Does::Stall => itself(Kind::Stall(true)).into_iter().collect(),
-            Does::Mute => mute().into_iter().collect(),
-            Does::Deaf => deaf().collect(),
-            Does::CutOff => mute().into_iter().chain(deaf()).collect(),
-            Does::SlowLink(by) => itself(Kind::SlowLinkMs(by)).into_iter().collect(),
-            Does::SlowDisk(by) => itself(Kind::SlowDiskMs(by)).into_iter().collect(),
-            Does::FullDisk => itself(Kind::FullDisk(true)).into_iter().collect(),
-            Does::ClockOff(by) => itself(Kind::ClockOffMs(by.into())).into_iter().collect(),
-        };
-        let over = at + fault.lasts;
-        let held = join_all(
-            leases
-                .into_iter()
-                .map(|(member, kind)| self.hold(member, kind, fault.lasts)),
-        );
-        let led = status.leader == Some(node) && fault.on != On::EveryNode;
-        let (held, new_leader) = tokio::join!(held, async {
-            match led && (takes_away(fault.does) || matches!(fault.does, Does::ClockOff(_))) {
-                true => self.another_leads(node, fault.lasts + LEADS_WITHIN).await,
-                false => None,
-            }
+    async fn one(&self, fault: &PlannedFault, member: &Member, status: &v1::GetStatusResponse) {
+        let node = member.id;
+        let noted = self.note(Some(node), fault, "the drill was stopped meanwhile");
+        let done = || RefMut::map(self.done.borrow_mut(), |done| &mut done[noted]);
+        remark(format!(
+            "{:5.1} s  node-{node} {}",
+            done().at.as_secs_f64(),
+            words(fault.does)
+        ));
+        let (own, of_others) = harms(fault.does, node);
+        let harmed = self.members.0.iter().filter_map(|one| {
+            let kind = if one.id == node { own.clone() } else { of_others.clone() };
+            Some(Lease::take(one, self.drill, kind?, fault))
         });
-        let proof = match held.into_iter().collect::<Result<Vec<_>, _>>() {
-            Err(why) => Proof::None(why),
-            Ok(_) if fault.does == Does::End => {
-                let boot = status.nodes.iter().find(|one| one.id == node).map_or(0, |one| one.boot);
-                self.started_again(node, boot).await;
-                Proof::Boot(boot)
+        let leases: Vec<Lease<'_>> = match join_all(harmed).await.into_iter().collect() {
+            Ok(leases) => leases,
+            Err(why) => {
+                done().proof = Err(why);
+                self.unsure.set(true);
+                return;
             }
-            Ok(numbers) => Proof::Touched(numbers),
         };
-        Done {
-            node,
-            does: fault.does,
-            at,
-            over,
-            new_leader,
-            proof,
+        if matches!(fault.does, Does::End | Does::Stop | Does::Stall) {
+            sleep(ANSWERED).await;
+        }
+        done().at = self.begun.elapsed();
+        if fault.during.is_some() {
+            self.scene.go_on();
+        }
+        let lasting = async {
+            let proof = if fault.does.ends_process() && self.started_again(node, status).await {
+                Ok("another process runs there now".to_owned())
+            } else {
+                let touched: u64 = join_all(leases.into_iter().map(Lease::hold)).await.into_iter().sum();
+                done().ignored = fault.does == Does::FailingDisk && touched > 0;
+                match touched {
+                    0 if fault.does.ends_process() => Err("no other process runs there".to_owned()),
+                    0 => Err("it made no difference".to_owned()),
+                    1 => Ok("it made a difference once".to_owned()),
+                    times => Ok(format!("it made a difference {times} times")),
+                }
+            };
+            done().proof = proof;
+            if !fault.does.takes_away() || self.all_back().await {
+                done().back = Some(self.begun.elapsed());
+            }
+        };
+        let succession = async {
+            if status.leader == Some(node) && fault.on != On::EveryNode {
+                let another = |status: &v1::GetStatusResponse| status.leader.is_some_and(|leader| leader != node);
+                while self.members.status_without(Some(node), another).await.is_none() {
+                    sleep(LOOK).await;
+                }
+                done().new_leader = Some(self.begun.elapsed());
+            }
+            std::future::pending().await
+        };
+        tokio::select! {
+            () = lasting => {}
+            () = succession => {}
         }
     }
+}
 
-    /// Asks a node to do that to itself, and to go on for so long.
-    async fn hold(&self, member: &Member, kind: Kind, lasts: Duration) -> Result<Held, String> {
-        let begun = Instant::now();
-        let at_once = matches!(kind, Kind::End(_) | Kind::Stall(_));
-        let (mut number, mut touched) = (0, 0);
-        loop {
-            let left = lasts.saturating_sub(begun.elapsed());
-            if number != 0 && left.is_zero() {
-                return Ok(Held {
-                    node: member.id,
-                    number,
-                    touched,
-                });
-            }
-            let lease = match at_once {
-                true => lasts.max(Duration::from_secs(1)),
-                false => left.min(LEASE),
-            };
-            let request = v1::SetFaultRequest {
-                drill: self.drill,
-                fault: Some(v1::Fault {
-                    kind: Some(kind.clone()),
-                }),
-                lasts_ms: u32::try_from(lease.as_millis()).unwrap_or(u32::MAX),
-                number,
-            };
+/// Harm that a node does to itself for as long as it is asked to.
+struct Lease<'a> {
+    member: &'a Member,
+    request: v1::SetFaultRequest,
+    until: Instant,
+    /// Who stands still cannot be asked.
+    renewed: bool,
+}
+
+impl<'a> Lease<'a> {
+    async fn take(member: &'a Member, drill: u64, kind: Kind, fault: &PlannedFault) -> Result<Self, String> {
+        let lasts = match fault.does {
+            Does::Stall => fault.lasts,
+            does if does.ends_process() => LEASE,
+            _ => fault.lasts.min(LEASE),
+        };
+        let mut request = v1::SetFaultRequest {
+            drill,
+            fault: Some(v1::Fault { kind: Some(kind) }),
+            lasts_ms: ms(lasts) as u32,
+            number: 0,
+        };
+        let asked = Instant::now();
+        request.number = loop {
             match member.ask(&request).await {
-                Ok(answer) => number = answer.number,
-                Err(status) if number == 0 && begun.elapsed() > HEARS_WITHIN => {
-                    return Err(format!("node-{}: {}", member.id, status.message()));
+                Ok(answer) => break answer.number,
+                Err(status) if status.code() == Code::FailedPrecondition && asked.elapsed() < HEARS_WITHIN => {
+                    sleep(LOOK).await
                 }
-                Err(_) => {}
+                Err(status) => return Err(format!("node-{}: {}", member.id, status.message())),
             }
-            match number {
-                0 => sleep(LOOK).await,
-                _ if at_once => {
-                    sleep(lasts).await;
-                    return Ok(Held {
-                        node: member.id,
-                        number,
-                        touched,
-                    });
-                }
-                _ => {
-                    sleep(left.min(RENEW)).await;
-                    let faults = member.drill().await.map(|known| known.faults).unwrap_or_default();
-                    let this = faults
-                        .iter()
-                        .find(|fault| fault.number == number && fault.drill == self.drill);
-                    touched = this.map_or(touched, |fault| fault.touched);
-                }
+        };
+        Ok(Self {
+            member,
+            request,
+            until: Instant::now() + fault.lasts,
+            renewed: fault.does != Does::Stall,
+        })
+    }
+
+    /// Keeps it up until its time is over. Says how often it made a difference, as last seen: a node that ends forgets.
+    async fn hold(mut self) -> u64 {
+        let mut touched = 0;
+        loop {
+            sleep_until(match self.renewed {
+                true => self.until.min(Instant::now() + RENEW),
+                false => self.until + ANSWERED,
+            })
+            .await;
+            let left = ms(self.until.saturating_duration_since(Instant::now()).min(LEASE));
+            if left > 0 {
+                self.request.lasts_ms = left as u32;
+                let _ = self.member.ask(&self.request).await;
+            }
+            let faults = self.member.drill().await.map(|known| known.faults).unwrap_or_default();
+            let this = faults
+                .iter()
+                .find(|fault| (fault.number, fault.drill) == (self.request.number, self.request.drill));
+            touched = this.map_or(touched, |fault| fault.touched);
+            if left == 0 {
+                return touched;
             }
         }
     }
-
-    async fn another_leads(&self, old: u64, within: Duration) -> Option<Duration> {
-        let begun = Instant::now();
-        let another = |status: &v1::GetStatusResponse| status.leader.is_some_and(|leader| leader != old);
-        while begun.elapsed() < within {
-            if self.members.status_without(Some(old), another).await.is_some() {
-                return Some(begun.elapsed());
-            }
-            sleep(LOOK).await;
-        }
-        None
-    }
 }
 
-/// The node that runs the lane with the highest number: simulated ones come after those of the port.
-fn lane_host(status: &v1::GetStatusResponse) -> Option<u64> {
-    let lanes = status
-        .placements
-        .iter()
-        .filter_map(|placed| match placed.key.as_ref()?.key.as_ref()? {
-            v1::actor_key::Key::Lane(lane) if placed.live => Some((*lane, placed.node)),
-            _ => None,
-        });
-    lanes.max().map(|(_, node)| node)
-}
-
-/// Whether the cluster is without that node for a while.
-pub(super) fn takes_away(does: Does) -> bool {
-    matches!(does, Does::End | Does::Stall | Does::CutOff | Does::Mute | Does::Deaf)
+/// What the node does to itself for such a fault, and what each of the others does.
+fn harms(does: Does, node: u64) -> (Option<Kind>, Option<Kind>) {
+    let (all, it) = (v1::CutOff::default(), v1::CutOff { from: vec![node] });
+    let own = match does {
+        Does::Deaf => return (None, Some(Kind::CutOff(it))),
+        Does::CutOff => return (Some(Kind::CutOff(all)), Some(Kind::CutOff(it))),
+        Does::CertificateOver => return (Some(Kind::CertificateOver(all)), Some(Kind::CertificateOver(it))),
+        Does::Mute => Kind::CutOff(all),
+        Does::End => Kind::End(true),
+        Does::Stop => Kind::Stop(true),
+        Does::Stall => Kind::Stall(true),
+        Does::SlowLink(by) => Kind::SlowLinkMs(by),
+        Does::SlowDisk(by) => Kind::SlowDiskMs(by),
+        Does::FullDisk => Kind::FullDisk(true),
+        Does::FailingDisk => Kind::FailingDisk(true),
+        Does::ClockOff(by) => Kind::ClockOffMs(by.into()),
+    };
+    (Some(own), None)
 }
 
 /// What happens to a node, for people.
 pub(super) fn words(does: Does) -> String {
     match does {
         Does::End => "ends".to_owned(),
+        Does::Stop => "shuts down cleanly".to_owned(),
+        Does::FailingDisk => "has a disk that fails".to_owned(),
+        Does::CertificateOver => "has an expired certificate".to_owned(),
         Does::Stall => "stands still".to_owned(),
         Does::CutOff => "is cut off from the others".to_owned(),
         Does::Mute => "reaches no other node".to_owned(),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt as _, future::join_all};
-use portcullis_client::nodes::Nodes;
+use portcullis_client::nodes::{Nodes, write_again_after};
 use portcullis_proto::{Call, v1};
 use tonic::Status;
 
@@ -28,7 +28,7 @@ impl Member {
 
     /// What it knows of drills, and its faults.
     pub(super) async fn drill(&self) -> Result<v1::GetDrillResponse, Status> {
-        self.ask(&v1::GetDrillRequest {}).await
+        self.ask(&v1::GetDrillRequest::default()).await
     }
 }
 
@@ -57,12 +57,17 @@ impl Members {
         Ok((Self(members), status))
     }
 
-    pub(super) fn addresses(&self) -> Vec<&str> {
-        self.0.iter().map(|member| member.address.as_str()).collect()
-    }
-
-    pub(super) fn get(&self, id: u64) -> Option<&Member> {
-        self.0.iter().find(|member| member.id == id)
+    /// Has the first node that can take a write.
+    pub(super) async fn write<R: Call>(&self, request: &R) -> Result<R::Answer, Status> {
+        let mut last = Status::unavailable("the cluster has no nodes");
+        for member in &self.0 {
+            match member.ask(request).await {
+                // It may have taken effect all the same; under its request id another node says so.
+                Err(status) if write_again_after(&status).is_some() => last = status,
+                answer => return answer,
+            }
+        }
+        Err(last)
     }
 
     /// The cluster as the first node sees it that answers and fits.
@@ -89,20 +94,29 @@ impl Members {
         None
     }
 
-    /// What each knows of drills.
-    pub(super) async fn drills(&self) -> Vec<Result<v1::GetDrillResponse, Status>> {
-        join_all(self.0.iter().map(Member::drill)).await
+    /// How many entries the longest log has.
+    pub(super) async fn log_size(&self) -> u64 {
+        let request = v1::GetHeadRequest {
+            consistency: v1::Consistency::Local.into(),
+        };
+        let heads = join_all(self.0.iter().map(|member| member.ask(&request))).await;
+        heads.iter().flatten().map(|head| head.size).max().unwrap_or(0)
     }
 
-    /// Lets every node take back what it does to itself. Says how much there was, and who did not answer.
-    pub(super) async fn end_faults(&self) -> (u32, Vec<u64>) {
-        let request = v1::EndFaultsRequest {};
+    /// What each knows of drills.
+    pub(super) async fn drills(&self, request: &v1::GetDrillRequest) -> Vec<Result<v1::GetDrillResponse, Status>> {
+        join_all(self.0.iter().map(|member| member.ask(request))).await
+    }
+
+    /// Lets every node take back what it does to itself, for one drill or for any. Says how much there was, and who did not do it.
+    pub(super) async fn end_faults(&self, drill: Option<u64>) -> (u32, Vec<(u64, Status)>) {
+        let request = v1::EndFaultsRequest { drill };
         let answers = join_all(self.0.iter().map(|member| member.ask(&request))).await;
         let mut ended = (0, Vec::new());
         for (member, answer) in self.0.iter().zip(answers) {
             match answer {
                 Ok(answer) => ended.0 += answer.ended,
-                Err(_) => ended.1.push(member.id),
+                Err(status) => ended.1.push((member.id, status)),
             }
         }
         ended

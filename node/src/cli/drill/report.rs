@@ -1,12 +1,15 @@
-//! What a drill has shown, for people, for browsers and for build servers.
+//! What a drill has shown, as data and on a terminal.
 
-use std::fmt::Write as _;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use maud::{DOCTYPE, html};
 use serde::{Deserialize, Serialize};
 
-use crate::cli::screen::{Column, Screen};
+use super::marks::Marks;
+use crate::cli::screen::{Column, Screen, or_dash};
+
+/// So many earlier runs stand in a report.
+const EARLIER: usize = 10;
 
 /// Everything that is known after a drill.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -19,16 +22,16 @@ pub(super) struct Report {
     pub(super) verdict: String,
     /// In words.
     pub(super) reason: String,
+    /// Id of the cluster.
+    pub(super) cluster: String,
     /// When it began, UTC.
     pub(super) began_at: String,
     /// How long it took.
     pub(super) seconds: f64,
     /// The log entry that it began with.
     pub(super) entry: u64,
-    /// Writes that were acknowledged.
-    pub(super) acknowledged: usize,
-    /// Writes that nobody answered.
-    pub(super) unknown: usize,
+    /// What became of the signs of life.
+    pub(super) writes: Writes,
     /// The longest time without an answer.
     pub(super) silent_ms: u64,
     /// What was done to the cluster.
@@ -37,21 +40,104 @@ pub(super) struct Report {
     pub(super) checks: Vec<Check>,
     /// Alarms that were raised meanwhile.
     pub(super) alarms: Vec<String>,
+    /// Runs before it, the newest first.
+    pub(super) earlier: Vec<Summary>,
     /// Runs it again.
     pub(super) again: String,
 }
 
-/// A fault, and what shows that it did something.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+/// What was asked, answered and left unknown.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(super) struct Writes {
+    asked: u64,
+    acknowledged: u64,
+    refused: u64,
+    unknown: u64,
+    /// Every try, by the gRPC code of its answer.
+    codes: BTreeMap<String, u64>,
+    /// Those that were acknowledged in each second of the drill.
+    pub(super) each_second: Vec<u32>,
+}
+
+impl Writes {
+    pub(super) fn of(marks: Marks) -> Self {
+        let acknowledged = marks.acknowledged.len() as u64;
+        let mut each_second = Vec::new();
+        for write in &marks.acknowledged {
+            let second = (write.answered / 1000) as usize;
+            each_second.resize(each_second.len().max(second + 1), 0);
+            each_second[second] += 1;
+        }
+        Self {
+            asked: marks.asked,
+            acknowledged,
+            refused: marks.refused,
+            unknown: marks.asked - acknowledged - marks.refused,
+            codes: marks.codes,
+            each_second,
+        }
+    }
+}
+
+/// A fault, and what shows that it did something. Its times count from when it took hold.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct FaultReport {
-    pub(super) node: u64,
+    pub(super) node: Option<u64>,
     pub(super) what: String,
-    /// After the beginning of the drill.
+    /// When that was, after the beginning of the drill.
     pub(super) after_ms: u64,
-    /// After the fault had begun.
+    /// The log says that the node is down, or has an alarm about it.
+    pub(super) noticed_ms: Option<u64>,
     pub(super) new_leader_ms: Option<u64>,
+    /// A write was acknowledged that was sent since.
+    pub(super) first_answer_ms: Option<u64>,
+    /// It is over, and the node in service.
+    pub(super) back_ms: Option<u64>,
     pub(super) proof: Option<String>,
     pub(super) why_not: Option<String>,
+}
+
+/// A run in one line, for the trend.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Summary {
+    began_at: String,
+    drill: String,
+    verdict: String,
+    reason: String,
+    cluster: String,
+    silent_ms: u64,
+    /// The longest of its faults.
+    new_leader_ms: Option<u64>,
+}
+
+impl Summary {
+    pub(super) fn cells(&self) -> [String; 6] {
+        [
+            minute(&self.began_at),
+            self.drill.clone(),
+            self.verdict.clone(),
+            seconds(self.silent_ms),
+            or_dash(self.new_leader_ms.map(seconds)),
+            self.reason.clone(),
+        ]
+    }
+
+    pub(super) fn table(runs: &[Self], screen: Screen) -> String {
+        const COLUMNS: [Column<'_>; 6] = [
+            Column::key("BEGAN (UTC)"),
+            Column::key("DRILL"),
+            Column::key("VERDICT"),
+            Column::main("SILENT").number(),
+            Column::main("NEW LEADER").number(),
+            Column::main("WHY").prose(),
+        ];
+        screen.table(&COLUMNS, runs.iter().map(|run| run.cells().into()).collect())
+    }
+}
+
+/// Day and minute of a time as programs write it.
+fn minute(exact: &str) -> String {
+    exact.get(..16).unwrap_or(exact).replace('T', " ")
 }
 
 /// One thing that had to hold.
@@ -71,46 +157,77 @@ impl Check {
         }
     }
 
-    fn mark(&self) -> &'static str {
+    /// It holds unless there is something against it.
+    pub(super) fn unless(what: &str, against: Option<String>, looked_at: String) -> Self {
+        Self::new(what, against.is_none(), against.unwrap_or(looked_at))
+    }
+
+    /// As the reason of a verdict.
+    pub(super) fn complaint(&self) -> String {
+        format!("\"{}\" did not hold: {}", self.what, self.found)
+    }
+
+    pub(super) fn mark(&self) -> &'static str {
         if self.held { "held" } else { "BROKEN" }
     }
 }
 
-fn seconds(ms: u64) -> String {
+pub(super) fn seconds(ms: u64) -> String {
     format!("{:.1} s", ms as f64 / 1000.0)
 }
 
 impl FaultReport {
-    fn shown(&self) -> String {
-        let proof = self.proof.as_deref().or(self.why_not.as_deref());
-        proof.unwrap_or("it made no difference").to_owned()
-    }
-
     /// What was done to whom. Nobody, if it could not be done.
     pub(super) fn said(&self) -> String {
         match self.node {
-            0 => format!("a node {}", self.what),
-            node => format!("node-{node} {}", self.what),
+            None => format!("a node {}", self.what),
+            Some(node) => format!("node-{node} {}", self.what),
         }
     }
 
-    fn cells(&self) -> [String; 4] {
+    pub(super) fn cells(&self) -> [String; 6] {
+        let time = |ms: Option<u64>| or_dash(ms.map(seconds));
+        let shown = self.proof.as_deref().or(self.why_not.as_deref()).unwrap_or_default();
         [
             seconds(self.after_ms),
-            self.said(),
-            self.new_leader_ms.map(seconds).unwrap_or_default(),
-            self.shown(),
+            time(self.new_leader_ms),
+            time(self.first_answer_ms),
+            time(self.noticed_ms),
+            time(self.back_ms),
+            format!("{}: {shown}", self.said()),
         ]
     }
 }
 
 impl Report {
+    /// Takes in the last runs of the same drill on the same cluster.
+    pub(super) fn follows(&mut self, runs: &[Summary]) {
+        let same = runs
+            .iter()
+            .filter(|run| run.drill == self.drill && run.cluster == self.cluster);
+        self.earlier = same.rev().take(EARLIER).cloned().collect();
+    }
+
+    fn summary(self) -> Summary {
+        Summary {
+            new_leader_ms: self.faults.iter().filter_map(|fault| fault.new_leader_ms).max(),
+            began_at: self.began_at,
+            drill: self.drill,
+            verdict: self.verdict,
+            reason: self.reason,
+            cluster: self.cluster,
+            silent_ms: self.silent_ms,
+        }
+    }
+
     pub(super) fn text(&self, screen: Screen) -> String {
-        const FAULTS: [Column<'_>; 4] = [
-            Column::key("AFTER").number(),
-            Column::main("WHAT").prose(),
+        const FAULTS: [Column<'_>; 6] = [
+            Column::key("AT").number(),
             Column::main("NEW LEADER").number(),
-            Column::main("SHOWN BY").prose(),
+            Column::main("ANSWER").number(),
+            Column::main("NOTICED").number(),
+            Column::main("BACK").number(),
+            Column::main("WHAT").prose(),
         ];
         const CHECKS: [Column<'_>; 3] = [
             Column::key("HELD"),
@@ -128,101 +245,36 @@ impl Report {
         }
     }
 
-    fn facts(&self) -> [(&'static str, String); 7] {
+    pub(super) fn facts(&self) -> [(&'static str, String); 8] {
+        let Writes {
+            asked,
+            acknowledged,
+            refused,
+            unknown,
+            codes,
+            ..
+        } = &self.writes;
+        let codes: Vec<_> = codes.iter().map(|(code, count)| format!("{count} {code}")).collect();
+        let before = self
+            .earlier
+            .first()
+            .map(|run| format!("; {} the last time", seconds(run.silent_ms)));
         [
             ("drill", self.drill.clone()),
             ("verdict", format!("{}: {}", self.verdict.to_uppercase(), self.reason)),
-            ("began", format!("{}, log entry {}", self.began_at, self.entry)),
+            (
+                "began",
+                format!("{} UTC, log entry {}", minute(&self.began_at), self.entry),
+            ),
             ("took", format!("{:.0} s", self.seconds)),
             (
                 "writes",
-                format!("{} acknowledged, {} without an answer", self.acknowledged, self.unknown),
+                format!("{asked} asked: {acknowledged} acknowledged, {refused} refused, {unknown} unknown"),
             ),
-            ("longest silence", seconds(self.silent_ms)),
+            ("tries", codes.join(", ")),
+            ("longest silence", seconds(self.silent_ms) + &before.unwrap_or_default()),
             ("alarms", self.alarms.join(", ")),
         ]
-    }
-
-    /// One page that needs nothing else.
-    fn html(&self) -> String {
-        let style = "body{font:16px/1.5 system-ui,sans-serif;max-width:60rem;margin:2rem auto;padding:0 1rem;color-scheme:light dark}\
-                     table{border-collapse:collapse;width:100%;margin:1rem 0}\
-                     th,td{text-align:left;padding:.4rem .8rem .4rem 0;border-bottom:1px solid #8886;vertical-align:top}\
-                     .passed{color:#18794e}.failed,.broken{color:#c62828;font-weight:600}code{font-size:.9em}";
-        let page = html! {
-            (DOCTYPE)
-            html lang="en" {
-                head {
-                    meta charset="utf-8";
-                    meta name="viewport" content="width=device-width";
-                    title { "Drill " (self.drill) ": " (self.verdict) }
-                    style { (maud::PreEscaped(style)) }
-                }
-                body {
-                    h1 { (self.drill) ": " span class=(self.verdict) { (self.verdict) } }
-                    p { (self.about) }
-                    table {
-                        @for (what, fact) in self.facts().iter().skip(1).filter(|(_, fact)| !fact.is_empty()) {
-                            tr { th scope="row" { (what) } td { (fact) } }
-                        }
-                    }
-                    @if !self.faults.is_empty() {
-                        h2 { "What was done" }
-                        table {
-                            tr { th { "after" } th { "what" } th { "new leader" } th { "shown by" } }
-                            @for fault in &self.faults { tr { @for cell in fault.cells() { td { (cell) } } } }
-                        }
-                    }
-                    h2 { "What had to hold" }
-                    table {
-                        @for check in &self.checks {
-                            tr {
-                                td class=[(!check.held).then_some("broken")] { (check.mark()) }
-                                td { (check.what) }
-                                td { (check.found) }
-                            }
-                        }
-                    }
-                    p { "Again: " code { (self.again) } }
-                }
-            }
-        };
-        page.into_string()
-    }
-
-    /// For build servers: each thing that had to hold is a test.
-    fn junit(&self) -> String {
-        let broken = self.checks.iter().filter(|check| !check.held).count();
-        let skipped = usize::from(!matches!(self.verdict.as_str(), "passed" | "failed"));
-        let mut xml = format!(
-            "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"{}\" tests=\"{}\" failures=\"{broken}\" skipped=\"{skipped}\" time=\"{:.1}\">\n",
-            escape(&self.drill),
-            self.checks.len() + skipped,
-            self.seconds
-        );
-        let mut case = |what: &str, inside: String| {
-            let _ = writeln!(
-                xml,
-                "  <testcase classname=\"{}\" name=\"{}\">{inside}</testcase>",
-                escape(&self.drill),
-                escape(what)
-            );
-        };
-        for check in &self.checks {
-            let inside = match check.held {
-                true => String::new(),
-                false => format!("<failure message=\"{}\"/>", escape(&check.found)),
-            };
-            case(&check.what, inside);
-        }
-        if skipped > 0 {
-            case(
-                &self.verdict,
-                format!("<skipped message=\"{}\"/>", escape(&self.reason)),
-            );
-        }
-        xml.push_str("</testsuite>\n");
-        xml
     }
 
     /// Writes all three forms. Says where the page is.
@@ -244,33 +296,21 @@ impl Report {
     ///
     /// # Errors
     /// What the file system says.
-    pub(super) fn read_all(folder: &Path) -> std::io::Result<Vec<Self>> {
-        let mut reports: Vec<Self> = Vec::new();
+    pub(super) fn read_all(folder: &Path) -> std::io::Result<Vec<Summary>> {
+        let mut reports = Vec::new();
         for file in std::fs::read_dir(folder)? {
             let path = file?.path();
             if path.extension().is_some_and(|ending| ending == "json") {
-                reports.extend(serde_json::from_slice::<Self>(&std::fs::read(path)?).ok());
+                reports.extend(
+                    serde_json::from_slice::<Self>(&std::fs::read(path)?)
+                        .ok()
+                        .map(Self::summary),
+                );
             }
         }
         reports.sort_by(|a, b| a.began_at.cmp(&b.began_at));
         Ok(reports)
     }
-}
-
-/// Text within XML. Control characters have no place there.
-fn escape(text: &str) -> String {
-    let mut escaped = String::new();
-    for char in text.chars() {
-        match char {
-            '&' => escaped.push_str("&amp;"),
-            '<' => escaped.push_str("&lt;"),
-            '>' => escaped.push_str("&gt;"),
-            '"' => escaped.push_str("&quot;"),
-            char if char.is_control() => escaped.push(' '),
-            char => escaped.push(char),
-        }
-    }
-    escaped
 }
 
 #[cfg(test)]
@@ -286,16 +326,17 @@ mod tests {
             began_at: "2026-03-01T12:00:00.000Z".to_owned(),
             seconds: 31.0,
             entry: 7,
-            acknowledged: 500,
-            unknown: 0,
+            cluster: "c1".to_owned(),
+            writes: Writes::default(),
+            earlier: Vec::new(),
             silent_ms: 1_234,
             faults: vec![FaultReport {
-                node: 2,
+                node: Some(2),
                 what: "ends".to_owned(),
                 after_ms: 5_000,
                 new_leader_ms: Some(900),
                 proof: Some("another process runs there now".to_owned()),
-                why_not: None,
+                ..FaultReport::default()
             }],
             checks: vec![
                 Check::new("No write is lost", true, ""),
@@ -322,6 +363,12 @@ mod tests {
         let read = Report::read_all(folder.path()).unwrap();
         assert_eq!(read.len(), 1);
         assert_eq!(read[0].silent_ms, 1_234);
+        let mut next = report("passed");
+        next.follows(&read);
+        assert!(next.text(Screen::endless()).contains("1.2 s the last time"));
+        next.cluster = "another".to_owned();
+        next.follows(&read);
+        assert!(next.earlier.is_empty());
     }
 
     #[test]

@@ -1,78 +1,40 @@
 //! One run of a drill, from its beginning in the log to its verdict.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use portcullis_client::nodes::write_again_after;
 use portcullis_client::signal::asked_to_stop;
-use portcullis_config::{DrillFile, On, SimulatedLanes};
-use portcullis_domain::drill::LASTS_MAX_MS;
+use portcullis_config::{DrillFile, On, PlannedFault};
+use portcullis_domain::drill::{DrillVerdict, LASTS_MAX_MS};
+use portcullis_domain::id::RequestId;
+use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_proto::v1;
 use portcullis_wire::context::Context;
+use portcullis_wire::drill::encode_verdict;
 use tokio::time::{Instant, sleep};
-use tokio_util::sync::CancellationToken;
+use tonic::Code;
 
 use super::faults::Faults;
-use super::judge::{self, Alarms, alarms, all_back, log, new_alarms, promises, proofs, verdict};
-use super::marks::Writers;
+use super::judge::{self, Seen};
+use super::lanes::Lanes;
+use super::marks::{Marks, Writers};
 use super::members::Members;
-use super::refused;
-use super::report::Report;
+use super::plan::refused;
+use super::recovery::{Alarms, alarms, all_back, new_alarms};
+use super::report::{Report, Writes};
+use super::{guards, log, ms};
 use crate::cli::failure::{CallKind, Exit, Failure};
 use crate::cli::output::remark;
 use crate::cli::request::encode;
 use crate::cli::time::{exact, now};
-use crate::exercise::{Judged, containers_for_drill};
+use crate::demo::Scene;
 
-/// After the last fault the cluster is watched for so long.
-const WATCHED: Duration = Duration::from_secs(5);
+/// Before the first fault and after the last, the cluster is watched for so long.
+const WATCHED: Duration = Duration::from_secs(3);
 /// What a simulated container takes at most, on the port's clock.
 const CONTAINER: Duration = Duration::from_secs(900);
 /// What a drill takes beside its faults.
 const MARGIN: Duration = Duration::from_secs(60);
-/// Longer without an answer, and everything is taken back; in addition to what the drill allows.
-const PATIENCE: Duration = Duration::from_secs(20);
-
-/// Simulated containers, on a thread of their own: making images must not delay the signs of life.
-struct Lanes {
-    stop: CancellationToken,
-    thread: Option<std::thread::JoinHandle<anyhow::Result<Vec<Judged>>>>,
-    done: CancellationToken,
-}
-
-impl Lanes {
-    fn start(wanted: Option<&SimulatedLanes>, members: &Members) -> Self {
-        let (stop, done) = (CancellationToken::new(), CancellationToken::new());
-        let thread = wanted.cloned().map(|wanted| {
-            let addresses: Vec<String> = members.0.iter().map(|member| member.address.clone()).collect();
-            let (stop, done) = (stop.clone(), done.clone());
-            std::thread::spawn(move || {
-                let _done = done.drop_guard();
-                let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-                runtime.block_on(containers_for_drill(&addresses, &wanted, stop))
-            })
-        });
-        Self { stop, thread, done }
-    }
-
-    /// Resolves when each container has its decision.
-    async fn done(&self) {
-        if self.thread.is_some() {
-            self.done.cancelled().await;
-        }
-    }
-
-    /// Ends what is left of them, and says what became of each.
-    async fn end(self) -> Option<anyhow::Result<Vec<Judged>>> {
-        let thread = self.thread?;
-        self.stop.cancel();
-        self.done.cancelled().await;
-        Some(
-            thread
-                .join()
-                .unwrap_or_else(|_| Err(anyhow::anyhow!("the simulated port has ended"))),
-        )
-    }
-}
 
 /// One run of a drill.
 pub(super) struct Run {
@@ -86,155 +48,192 @@ pub(super) struct Run {
 
 impl Run {
     pub(super) async fn run(self) -> Result<Report, Failure> {
+        let (members, drill) = (&self.members, &self.drill);
         let asked = asked_to_stop();
-        let before = alarms(&self.members).await;
-        let before: Alarms = before.into_iter().map(|alarm| (alarm.name, alarm.times)).collect();
-        let (began_at, entry) = self.begin().await?;
-        let begun = Instant::now();
+        let before: Alarms = alarms(members)
+            .await
+            .into_iter()
+            .map(|alarm| (alarm.name, alarm.times))
+            .collect();
+        let entry = self.begin().await?;
+        let (begun, began_at) = (Instant::now(), exact(now()));
         remark(format!(
             "The drill {} has begun, log entry {entry}. Ctrl-C takes everything back.",
-            self.drill.name
+            drill.name
         ));
-        let writers = Writers::start(&self.members.addresses(), entry, &self.context, begun);
-        let back_within = Duration::from_secs(self.drill.holds.back_within_s.into());
-        let faults = Faults {
-            members: &self.members,
-            drill: entry,
-            begun,
-            back_within,
-            one_at_a_time: tokio::sync::Mutex::new(()),
-        };
-        let lanes = Lanes::start(self.drill.lanes.as_ref(), &self.members);
-        let hurt = async {
-            let done = faults.carry_out(&self.drill).await;
-            let over = done.iter().map(|done| done.over).max().unwrap_or_default();
-            let back = all_back(&self.members, entry, &before, begun + over, back_within).await;
-            (done, back)
-        };
-        let carried_out = tokio::select! {
-            (done, ()) = async { tokio::join!(hurt, lanes.done()) } => Ok(done),
-            () = asked => Err("somebody stopped it".to_owned()),
-            silent = self.too_silent(&writers) => Err(silent),
-        };
-        let ((done, back), aborted) = match carried_out {
-            Ok(done) => (done, None),
-            Err(why) => {
-                remark(format!("{why}; everything is taken back. Ctrl-C ends this at once."));
-                tokio::spawn(end_at_once());
-                self.members.end_faults().await;
-                let back = all_back(&self.members, entry, &before, Instant::now(), back_within).await;
-                ((Vec::new(), back), Some(why))
-            }
-        };
-        let containers = lanes.end().await;
-        if aborted.is_none() {
+        let writers = Writers::start(members, &drill.load, entry, &self.context, begun);
+        let scene = Arc::new(Scene::new(drill.lanes.as_ref().and_then(|lanes| lanes.wrong)));
+        let faults = Faults::new(members, &scene, entry, begun, self.back_within());
+        let (mut seen, mut lanes) = (Seen::default(), None);
+
+        let steady = async |when| {
+            let since = ms(begun.elapsed());
             sleep(WATCHED).await;
-        }
-        let watched = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
-        let marks = writers.stop().await;
-        let last = marks
-            .acknowledged
-            .iter()
-            .map(|(_, entry, _)| *entry)
-            .max()
-            .unwrap_or(entry);
-        // The last writes, too, have to be everywhere before anybody is asked for them.
-        let _ = all_back(&self.members, last, &before, Instant::now(), WATCHED).await;
-        let faults = proofs(&self.members, entry, &done).await;
-        let silence = marks.longest_silence(watched);
-        let alarms = new_alarms(&self.members, &before).await;
-        let alarms: Vec<String> = alarms.into_iter().map(|alarm| alarm.name).collect();
-        let (mut checks, unread) = log(&self.members, &marks, entry, last).await;
-        checks.extend(promises(&self.drill, silence, &back, &faults, &alarms));
-        if let Some((wanted, judged)) = self.drill.lanes.as_ref().zip(containers.as_ref()) {
-            checks.extend(judge::containers(wanted, judged));
-        }
-        let (verdict, reason) = match aborted {
-            Some(why) => (v1::DrillVerdict::Aborted, why),
-            None => verdict(&self.drill, &marks, &faults, &checks, unread),
+            judge::steady(drill, when, writers.marks().usual(since))
         };
-        self.end(verdict, &reason).await;
+        let course = async {
+            let at_first = steady("before").await;
+            seen.expected.push(at_first.clone());
+            if !at_first.held {
+                return Some(at_first.complaint());
+            }
+            lanes = drill.lanes.as_ref().map(|wanted| Lanes::start(wanted, &scene, members));
+            let over = faults.carry_out(drill, self.screening()).await;
+            let newest = writers.marks().newest();
+            let back = all_back(members, newest, &before, over, self.back_within()).await;
+            seen.expected.push(judge::back(drill, &back));
+            if lanes.is_some() {
+                // A container that takes longer has not got its decision.
+                let _ = tokio::time::timeout(self.screening(), scene.over.cancelled()).await;
+            }
+            seen.expected.push(steady("afterwards").await);
+            None
+        };
+        seen.aborted = tokio::select! {
+            unsteady = course => unsteady,
+            () = asked => Some(guards::STOPPED.to_owned()),
+            why = guards::broken(drill, &faults, &writers) => Some(why),
+        };
+        let watched = ms(begun.elapsed());
+        tokio::spawn(end_at_once());
+        members.end_faults(Some(entry)).await;
+        if let Some(why) = &seen.aborted {
+            remark(format!(
+                "Everything is taken back: {why}. Ctrl-C ends this without a report."
+            ));
+            let back = all_back(members, entry, &before, Instant::now(), self.back_within()).await;
+            seen.expected.push(judge::back(drill, &back));
+        }
+        if let Some(lanes) = lanes {
+            if !scene.over.is_cancelled() {
+                remark("The simulated lanes are removed once their scans are over, which can take minutes.");
+            }
+            match lanes.end().await {
+                Ok(checks) => seen.expected.extend(checks),
+                Err(why) => seen.unseen = Some(why),
+            }
+        }
+
+        let marks = writers.stop().await;
+        let silence = marks.longest_silence(watched);
+        seen.expected.insert(0, judge::answering(drill, silence));
+        let alarms = self.look_back(&mut seen, &faults, &marks, &before).await;
+        let (verdict, reason) = seen.verdict();
+        if let Err(why) = end(members, &self.context, Some(entry), verdict, &reason).await {
+            remark(format!(
+                "The verdict could not be recorded, and the drill expires by itself: {why}"
+            ));
+        }
         Ok(Report {
-            drill: self.drill.name.clone(),
-            about: self.drill.about.clone(),
-            verdict: word(verdict).to_owned(),
+            drill: drill.name.clone(),
+            about: drill.about.clone(),
+            verdict: verdict.as_str().to_owned(),
             reason,
+            cluster: self.status.cluster_id.clone(),
             began_at,
             seconds: begun.elapsed().as_secs_f64(),
             entry,
-            acknowledged: marks.acknowledged.len(),
-            unknown: marks.unknown.len(),
+            writes: Writes::of(marks),
             silent_ms: silence.0,
-            faults,
-            checks,
+            faults: seen.faults,
+            checks: [seen.promises, seen.expected].concat(),
             alarms,
+            earlier: Vec::new(),
             again: self.again.clone(),
         })
     }
 
-    /// When it began, as programs write it, and which entry it has.
-    async fn begin(&self) -> Result<(String, u64), Failure> {
-        let faults = self.drill.faults.iter();
-        let each = |fault: &portcullis_config::PlannedFault| match fault.on {
-            On::EachNode => MARGIN * u32::try_from(self.members.0.len()).unwrap_or(u32::MAX),
-            _ => Duration::ZERO,
-        };
-        let lasts = faults
-            .map(|fault| fault.after + fault.lasts + each(fault))
-            .max()
-            .unwrap_or_default();
-        let speed = f64::from(self.status.port_speed_permille.max(1)) / 1000.0;
+    /// Adds what the logs and the alarms say once everything is over. Returns the alarms that were raised.
+    async fn look_back(&self, seen: &mut Seen, faults: &Faults<'_>, marks: &Marks, before: &Alarms) -> Vec<String> {
+        // What took effect twice stands behind what was acknowledged.
+        let last = self
+            .members
+            .log_size()
+            .await
+            .saturating_sub(1)
+            .max(marks.newest())
+            .max(faults.drill);
+        // The last writes, too, have to be everywhere before anybody is asked for them.
+        let _ = all_back(&self.members, last, before, Instant::now(), WATCHED).await;
+        let (logs, unread) = log::of_each(&self.members, faults.drill, last).await;
+        let openings = self.drill.lanes.as_ref().map(|_| faults.scene.openings());
+        seen.promises = log::promises(&logs, marks, openings.as_deref());
+        let done = faults.done();
+        seen.promises.extend(judge::disks(&done));
+        seen.unseen = seen.unseen.take().or(unread);
+        seen.acknowledged = marks.acknowledged.len();
+        seen.faults = done
+            .iter()
+            .map(|done| judge::fault(done, marks, &logs, self.speed()))
+            .collect();
+        let mut alarms: Vec<String> = new_alarms(&self.members, before)
+            .await
+            .into_iter()
+            .map(|alarm| alarm.name)
+            .collect();
+        alarms.extend(logs.iter().flat_map(log::Log::answered));
+        alarms.sort();
+        alarms.dedup();
+        // Of a fault that did nothing no alarm can tell.
+        if seen.aborted.is_none() && seen.faults.iter().all(|fault| fault.proof.is_some()) {
+            seen.expected.extend(
+                self.drill
+                    .holds
+                    .alarms
+                    .iter()
+                    .map(|kind| judge::alarmed(kind, &alarms, &done)),
+            );
+        }
+        alarms
+    }
+
+    /// Port seconds in a real one.
+    fn speed(&self) -> f64 {
+        f64::from(self.status.port_speed_permille.max(1)) / 1000.0
+    }
+
+    fn back_within(&self) -> Duration {
+        Duration::from_secs(self.drill.holds.back_within_s.into())
+    }
+
+    /// What its simulated containers take at most.
+    fn screening(&self) -> Duration {
         let containers = self.drill.lanes.as_ref().map_or(0, |lanes| lanes.containers);
-        let lasts = lasts.max(CONTAINER.mul_f64(f64::from(containers) / speed));
-        let lasts = lasts + Duration::from_secs(self.drill.holds.back_within_s.into()) + MARGIN;
+        CONTAINER.div_f64(self.speed()).max(MARGIN) * containers
+    }
+
+    /// What it takes at most: if each fault has to wait for the one before.
+    fn longest(&self) -> Duration {
+        let faults = || self.drill.faults.iter();
+        let takes = |fault: &PlannedFault| {
+            let turns = if fault.on == On::EachNode {
+                self.members.0.len() as u32
+            } else {
+                1
+            };
+            (fault.lasts + self.back_within()) * turns
+        };
+        let last = faults().map(|fault| fault.after).max().unwrap_or_default();
+        last + faults().map(takes).sum::<Duration>() + self.screening() + self.back_within() + MARGIN
+    }
+
+    /// Which entry it begins with.
+    async fn begin(&self) -> Result<u64, Failure> {
         let request = v1::BeginDrillRequest {
             context: encode(&self.context),
             name: self.drill.name.clone(),
             plan: self.drill.text.clone(),
-            lasts_ms: ((lasts.as_millis() as f64 * speed) as u64).clamp(1, LASTS_MAX_MS),
+            lasts_ms: ms(self.longest().mul_f64(self.speed())).clamp(1, LASTS_MAX_MS),
         };
-        let began_at = exact(now());
-        for member in &self.members.0 {
-            match member.ask(&request).await {
-                Ok(answer) => {
-                    let entry = answer.applied.and_then(|applied| applied.entry).unwrap_or_default();
-                    return Ok((began_at, entry));
-                }
-                Err(status) if status.code() == tonic::Code::FailedPrecondition => {
-                    return Err(refused(&self.drill, &[status.message().to_owned()]));
-                }
-                // It may have begun all the same; under its request id another node says so.
-                Err(status) if write_again_after(&status).is_some() => {}
-                Err(status) => {
-                    let id = self.context.request.as_str();
-                    return Err(Failure::of_status(&status, CallKind::Write(id)));
-                }
+        match self.members.write(&request).await {
+            Ok(answer) => Ok(answer.applied.and_then(|applied| applied.entry).unwrap_or_default()),
+            Err(status) if status.code() == Code::FailedPrecondition => {
+                Err(refused(&self.drill, &[status.message().to_owned()]))
             }
-        }
-        Err(refused(
-            &self.drill,
-            &["no node has taken it; `drill status` says whether it has begun all the same".to_owned()],
-        ))
-    }
-
-    /// Resolves when the cluster was silent for much longer than the drill allows.
-    async fn too_silent(&self, writers: &Writers) -> String {
-        let most = Duration::from_millis(self.drill.holds.silent_at_most_ms.into()) + PATIENCE;
-        while writers.silent_for() < most {
-            if let Some(why) = writers.refused() {
-                return format!("the cluster takes no more writes: {why}");
-            }
-            sleep(Duration::from_millis(500)).await;
-        }
-        format!("nothing was answered for {} s", most.as_secs())
-    }
-
-    async fn end(&self, verdict: v1::DrillVerdict, reason: &str) {
-        self.members.end_faults().await;
-        if let Err(why) = end(&self.members, &self.context, verdict, reason).await {
-            remark(format!(
-                "The end of the drill is not in the log, which will end it by itself: {why}"
-            ));
+            Err(status) => Err(Failure::of_status(
+                &status,
+                CallKind::Write(self.context.request.as_str()),
+            )),
         }
     }
 }
@@ -245,38 +244,32 @@ async fn end_at_once() {
     std::process::exit(i32::from(Exit::Interrupted as u8));
 }
 
-fn word(verdict: v1::DrillVerdict) -> &'static str {
-    match verdict {
-        v1::DrillVerdict::Passed => "passed",
-        v1::DrillVerdict::Failed => "failed",
-        v1::DrillVerdict::Aborted => "aborted",
-        v1::DrillVerdict::Inconclusive | v1::DrillVerdict::Unspecified => "inconclusive",
-    }
-}
-
-/// Ends the drill in the log. Says why that was not possible.
+/// Ends a drill in the log: that of this entry, else whichever is under way. Says why that was not possible.
 pub(super) async fn end(
     members: &Members,
     context: &Context,
-    verdict: v1::DrillVerdict,
+    drill: Option<u64>,
+    verdict: DrillVerdict,
     reason: &str,
 ) -> Result<(), String> {
-    let request = portcullis_domain::id::RequestId::new(format!("end-{:032x}", rand::random::<u128>()));
+    let request = RequestId::new(format!("end-{:032x}", rand::random::<u128>()));
     let context = Context {
         request: request.map_err(|error| error.to_string())?,
         ..context.clone()
     };
+    let mut reason = reason.to_owned();
+    while reason.len() > TEXT_MAX {
+        reason.pop();
+    }
     let request = v1::EndDrillRequest {
         context: encode(&context),
-        verdict: verdict.into(),
-        reason: reason.to_owned(),
+        verdict: encode_verdict(verdict).into(),
+        reason,
+        drill,
     };
-    let mut last = "no node answers".to_owned();
-    for member in &members.0 {
-        match member.ask(&request).await {
-            Ok(_) => return Ok(()),
-            Err(status) => status.message().clone_into(&mut last),
-        }
-    }
-    Err(last)
+    members
+        .write(&request)
+        .await
+        .map(drop)
+        .map_err(|status| status.message().to_owned())
 }

@@ -163,7 +163,8 @@ impl Story {
                 lane,
                 cause,
             } => format!(": {} on {lane}, {}", self.name_of(*inspection), cause.as_str()),
-            Event::DrillBegan { name, .. } => format!(": {name}"),
+            Event::DrillRulesSet { second_person, .. } => format!(": second person {second_person}"),
+            Event::DrillBegan { name, .. } | Event::DrillApproved { name, .. } => format!(": {name}"),
             Event::DrillMarked { mark } => format!(": {mark}"),
             Event::DrillEnded { name, verdict, reason } => format!(": {name} {}, {reason:?}", verdict.as_str()),
             Event::SecondLookGranted {

@@ -71,9 +71,14 @@ impl Faults {
         })
     }
 
+    /// Whether the certificate of that node is to be judged as if it had ended.
+    pub(crate) fn is_certificate_over(&self, node: Option<NodeId>) -> bool {
+        self.now(|harm| matches!(harm, Harm::CertificateOver(of) if is_among(node, of)).then_some(()))
+            .is_some()
+    }
+
     fn link(&self, node: Option<NodeId>) -> Link {
-        let cut = |from: &[NodeId]| from.is_empty() || node.is_some_and(|node| from.contains(&node));
-        let is_cut = self.now(|harm| matches!(harm, Harm::CutOff(from) if cut(from)).then_some(Link::Cut));
+        let is_cut = self.now(|harm| matches!(harm, Harm::CutOff(from) if is_among(node, from)).then_some(Link::Cut));
         let slow = || {
             self.now(|harm| match harm {
                 Harm::SlowLink(by) => Some(Link::Slow(*by)),
@@ -82,6 +87,11 @@ impl Faults {
         };
         is_cut.or_else(slow).unwrap_or(Link::Clear)
     }
+}
+
+/// An empty list stands for all nodes.
+fn is_among(node: Option<NodeId>, nodes: &[NodeId]) -> bool {
+    nodes.is_empty() || node.is_some_and(|node| nodes.contains(&node))
 }
 
 /// A connection to a node, and what is on its way there.
@@ -148,6 +158,10 @@ impl AsyncWrite for Held {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         if self.late.is_empty() && !self.faults.any() {
             return Pin::new(&mut self.stream).poll_write(cx, buf);
+        }
+        if self.faults.is_certificate_over(self.node) {
+            // Only a new connection looks at certificates.
+            return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
         }
         let by = loop {
             match self.faults.link(self.node) {

@@ -1,4 +1,4 @@
-//! A disk that a drill can slow down or fill.
+//! A disk that a drill can slow down, fill or break.
 
 use std::fmt;
 use std::io;
@@ -19,8 +19,11 @@ impl Faults {
         })
     }
 
-    /// Takes the time that a slow disk takes until something is durable.
-    fn settle(&self) {
+    /// Takes the time that a slow disk takes until something is durable, and fails as a broken one does. What was written stays whole.
+    fn settle(&self) -> io::Result<()> {
+        if self.now(|harm| (*harm == Harm::FailingDisk).then_some(())).is_some() {
+            return Err(io::Error::other("input/output error, made by a drill"));
+        }
         let by: Option<Duration> = self.now(|harm| match harm {
             Harm::SlowDisk(by) => Some(*by),
             _ => None,
@@ -28,6 +31,7 @@ impl Faults {
         if let Some(by) = by {
             process::wait(by);
         }
+        Ok(())
     }
 }
 
@@ -100,7 +104,7 @@ impl Disk for Slowed {
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        self.faults.settle();
+        self.faults.settle()?;
         self.disk.sync_dir(path)
     }
 
@@ -125,7 +129,7 @@ impl DiskFile for SlowedFile<Box<dyn DiskFile>> {
     }
 
     fn sync(&mut self) -> io::Result<()> {
-        self.faults.settle();
+        self.faults.settle()?;
         self.file.sync()
     }
 }
@@ -140,7 +144,7 @@ impl RandomAccess for SlowedFile<Arc<dyn RandomAccess>> {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.faults.settle();
+        self.faults.settle()?;
         self.file.sync_data()
     }
 }

@@ -7,8 +7,8 @@
 //! | file | idea |
 //! |---|---|
 //! | `mod` | which faults there are now, and what they have done |
-//! | `connections` | what is asked of other nodes is held back |
-//! | `disk` | a disk that takes its time, or is full |
+//! | `connections` | what is asked of other nodes is held back, or their certificates are over |
+//! | `disk` | a disk that takes its time, is full, or fails |
 //! | `process` | the process stands still, or ends |
 
 #[allow(clippy::disallowed_methods, reason = "connections of a real machine")]
@@ -22,12 +22,13 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use portcullis_config::Does;
 use portcullis_consensus::Consensus;
 use portcullis_domain::id::{EntryNo, NodeId};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-pub use self::process::is_supervised;
+pub use self::process::{ANSWERED, is_supervised};
 use crate::clock::WallClock;
 use crate::platform::{HowFull, Space};
 
@@ -57,6 +58,32 @@ pub enum Harm {
     Stall,
     /// It ends, and somebody has to start it again.
     End,
+    /// The same in order, as for an upgrade.
+    Stop,
+    /// Its disk makes nothing durable, and says so.
+    FailingDisk,
+    /// It judges the certificates of these nodes as if they had ended; those of all if the list is empty.
+    CertificateOver(Vec<NodeId>),
+}
+
+impl Harm {
+    /// Whether some node has to do this to itself for such a fault of a plan.
+    pub(crate) fn is_part_of(&self, does: Does) -> bool {
+        match (self, does) {
+            (Self::SlowLink(by), Does::SlowLink(ms)) | (Self::SlowDisk(by), Does::SlowDisk(ms)) => {
+                by.as_millis() == u128::from(ms)
+            }
+            (Self::ClockOff(by), Does::ClockOff(ms)) => *by == i64::from(ms),
+            (Self::CutOff(_), Does::CutOff | Does::Mute | Does::Deaf)
+            | (Self::FullDisk, Does::FullDisk)
+            | (Self::Stall, Does::Stall)
+            | (Self::End, Does::End)
+            | (Self::Stop, Does::Stop)
+            | (Self::FailingDisk, Does::FailingDisk)
+            | (Self::CertificateOver(_), Does::CertificateOver) => true,
+            _ => false,
+        }
+    }
 }
 
 /// A fault, and what it has done.
@@ -117,6 +144,7 @@ impl Faults {
                 process::stall(lasts, move || faults.touched(number));
             }
             Harm::End => process::end(),
+            Harm::Stop => process::stop(),
             _ => {}
         }
         faults.push(Fault {

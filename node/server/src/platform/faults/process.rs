@@ -5,8 +5,10 @@ use std::time::Duration;
 use rustix::process::{Signal, getpid, kill_process};
 use tokio::time::{Instant, sleep};
 
-/// So long an answer has to get out before.
-const ANSWERED: Duration = Duration::from_millis(100);
+/// A process stands still or ends so long after it was asked to, so that its answer gets out.
+pub const ANSWERED: Duration = Duration::from_millis(100);
+/// The exit code that shells and container engines show for SIGKILL.
+const KILLED: i32 = 137;
 /// Says that whoever started this process starts it again: for supervisors that leave no trace of their own.
 const SUPERVISED: &str = "PORTCULLIS_SUPERVISED";
 
@@ -46,5 +48,15 @@ pub(super) fn end() {
     tokio::spawn(async {
         sleep(ANSWERED).await;
         let _ = kill_process(getpid(), Signal::KILL);
+        // The first process of a container is spared by signals from within it.
+        std::process::exit(KILLED);
+    });
+}
+
+/// Asks this process to stop, as its supervisor would.
+pub(super) fn stop() {
+    tokio::spawn(async {
+        sleep(ANSWERED).await;
+        let _ = kill_process(getpid(), Signal::TERM);
     });
 }

@@ -1,4 +1,4 @@
-//! Drills as files: what a cluster does to itself, to whom, and what has to hold meanwhile.
+//! From the text of a file to a drill.
 
 use std::time::Duration;
 
@@ -7,117 +7,16 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::text_file::{self, NotText};
 use serde::Deserialize;
 
+use super::{
+    Does, DrillFile, FAULT_ALARMS, Guards, Holds, Load, Moment, On, PlannedFault, SimulatedLanes, Steady, Wrong,
+};
+
 /// The most faults of one drill.
 const FAULTS_MAX: usize = 20;
 /// The most simulated containers.
 const CONTAINERS_MAX: u32 = 100;
 /// The longest that a drill takes in all, seconds.
 const SECONDS_MAX: u32 = 600;
-
-/// A drill.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DrillFile {
-    /// What it is called.
-    pub name: String,
-    /// What it shows, for people.
-    pub about: String,
-    /// What is done to nodes, by when it begins.
-    pub faults: Vec<PlannedFault>,
-    /// Simulated containers on lanes of their own.
-    pub lanes: Option<SimulatedLanes>,
-    /// What has to hold.
-    pub holds: Holds,
-    /// Its text, which goes into the decision log.
-    pub text: String,
-}
-
-/// Simulated containers that come to simulated lanes while a drill is under way.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SimulatedLanes {
-    /// How many.
-    pub containers: u32,
-    /// What a detector of each lane does wrong.
-    pub wrong: Option<(Modality, Wrong)>,
-}
-
-/// What a detector does wrong.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Wrong {
-    /// It measures nothing, and says after each pass that it is done.
-    Silent,
-    /// What it sends is signed by somebody else.
-    Forging,
-    /// It sends what was measured before it was started.
-    Replaying,
-    /// It sends everything many times over, as new.
-    Flooding,
-}
-
-/// One fault of a drill.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PlannedFault {
-    /// What is done.
-    pub does: Does,
-    /// To whom.
-    pub on: On,
-    /// So long after the drill has begun.
-    pub after: Duration,
-    /// For so long. Nothing for a process that ends.
-    pub lasts: Duration,
-}
-
-/// What is done to a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Does {
-    /// It ends at once, and its supervisor starts it again.
-    End,
-    /// It stands still.
-    Stall,
-    /// Nothing gets from it to the others, nor back.
-    CutOff,
-    /// It reaches no other node.
-    Mute,
-    /// No other node reaches it.
-    Deaf,
-    /// What it asks of the others arrives so much later, milliseconds.
-    SlowLink(u32),
-    /// Its disk takes so much longer, milliseconds.
-    SlowDisk(u32),
-    /// Its disk says that it is full.
-    FullDisk,
-    /// Its clock is so far off, milliseconds, ahead if positive.
-    ClockOff(i32),
-}
-
-/// Whom a fault is for, at the moment it begins.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum On {
-    /// The node that leads.
-    Leader,
-    /// One that does not.
-    Follower,
-    /// The one that runs a simulated lane.
-    LaneHost,
-    /// All of them at once.
-    EveryNode,
-    /// All of them, one after the other.
-    EachNode,
-}
-
-/// What has to hold in a drill, beside that nothing acknowledged is lost.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Holds {
-    /// The longest time in which nothing was acknowledged, milliseconds.
-    pub silent_at_most_ms: u32,
-    /// So long after the last fault every node serves again, seconds.
-    pub back_within_s: u32,
-    /// Kinds of alarms that have to be raised.
-    #[serde(default)]
-    pub alarms: Vec<String>,
-}
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -127,6 +26,12 @@ struct Shape {
     #[serde(default)]
     faults: Vec<FaultShape>,
     lanes: Option<LanesShape>,
+    #[serde(default)]
+    load: Load,
+    #[serde(default)]
+    steady: Steady,
+    #[serde(default)]
+    guards: Guards,
     holds: Holds,
 }
 
@@ -136,6 +41,8 @@ struct LanesShape {
     containers: u32,
     detector: Option<String>,
     does: Option<Wrong>,
+    #[serde(default)]
+    officer: bool,
 }
 
 #[derive(Debug, Deserialize)]
@@ -143,7 +50,9 @@ struct LanesShape {
 struct FaultShape {
     does: Word,
     on: On,
+    #[serde(default)]
     after_s: u32,
+    during: Option<Moment>,
     lasts_s: Option<u32>,
     by_ms: Option<i32>,
 }
@@ -152,6 +61,9 @@ struct FaultShape {
 #[serde(rename_all = "kebab-case")]
 enum Word {
     End,
+    Stop,
+    FailingDisk,
+    CertificateOver,
     Stall,
     CutOff,
     Mute,
@@ -218,23 +130,73 @@ pub fn drill_from_toml(bytes: &(impl AsRef<[u8]> + ?Sized)) -> Result<DrillFile,
     });
     let mut faults: Vec<_> = faults.collect::<Result<_, _>>()?;
     faults.sort_by_key(|fault| fault.after);
-    if lanes.is_none() && faults.iter().any(|fault| fault.on == On::LaneHost) {
-        return Err(bad(
-            "lanes",
-            "without it there is no simulated lane that a node could run".to_owned(),
-        ));
-    }
-    if shape.holds.back_within_s > SECONDS_MAX {
-        return Err(bad("holds.back_within_s", format!("at most {SECONDS_MAX} is allowed")));
-    }
+    check(&shape).map_err(|(key, why)| bad(key, why))?;
     Ok(DrillFile {
         name: shape.name,
         about: shape.about,
         faults,
         lanes,
+        load: shape.load,
+        steady: shape.steady,
+        guards: shape.guards,
         holds: shape.holds,
         text: text.into_owned(),
     })
+}
+
+/// What the parts of a file need of each other, and the ranges of its figures.
+fn check(shape: &Shape) -> Result<(), (&'static str, String)> {
+    let moments: Vec<_> = shape.faults.iter().filter_map(|fault| fault.during).collect();
+    let on_lanes = !moments.is_empty() || shape.faults.iter().any(|fault| fault.on == On::LaneHost);
+    if on_lanes && shape.lanes.is_none() {
+        return Err((
+            "lanes",
+            "it is missing: `lane-host` and `during` are about simulated lanes".to_owned(),
+        ));
+    }
+    if moments.len() > 1 {
+        return Err(("faults", "only one of them may have `during`".to_owned()));
+    }
+    if moments == [Moment::Ruling] && shape.lanes.as_ref().is_some_and(|lanes| !lanes.officer) {
+        return Err((
+            "lanes.officer",
+            "a fault waits for a ruling, so it has to be true".to_owned(),
+        ));
+    }
+    if shape.faults.iter().filter(|fault| fault.does == Word::ClockOff).count() > 1 {
+        let why = "only one may be clock-off: wrong clocks that agree would put the log into the wrong time";
+        return Err(("faults", why.to_owned()));
+    }
+    if let Some(kind) = shape
+        .holds
+        .alarms
+        .iter()
+        .find(|kind| !FAULT_ALARMS.contains(&kind.as_str()))
+    {
+        return Err((
+            "holds.alarms",
+            format!("{kind:?} is not one of {}", FAULT_ALARMS.join(", ")),
+        ));
+    }
+    let ranges = [
+        ("load.writes_per_s", shape.load.writes_per_s, 5, 100),
+        ("steady.answers_within_ms", shape.steady.answers_within_ms, 1, 10_000),
+        ("guards.patience_s", shape.guards.patience_s, 0, SECONDS_MAX),
+        (
+            "holds.silent_at_most_ms",
+            shape.holds.silent_at_most_ms,
+            1,
+            SECONDS_MAX * 1000,
+        ),
+        ("holds.back_within_s", shape.holds.back_within_s, 1, SECONDS_MAX),
+    ];
+    match ranges
+        .into_iter()
+        .find(|(_, value, least, most)| value < least || value > most)
+    {
+        Some((key, value, least, most)) => Err((key, format!("{value} is not within {least} to {most}"))),
+        None => Ok(()),
+    }
 }
 
 fn simulated(lanes: &LanesShape) -> Result<SimulatedLanes, (&'static str, String)> {
@@ -257,6 +219,7 @@ fn simulated(lanes: &LanesShape) -> Result<SimulatedLanes, (&'static str, String
     Ok(SimulatedLanes {
         containers: lanes.containers,
         wrong,
+        officer: lanes.officer,
     })
 }
 
@@ -270,7 +233,7 @@ fn planned(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String)> {
         within("by_ms", i64::from(by), i64::from(longest)).map(|()| by.unsigned_abs())
     };
     let lasts_max = match fault.does {
-        Word::End => 0,
+        Word::End | Word::Stop | Word::FailingDisk => 0,
         Word::Stall => 20,
         _ => 120,
     };
@@ -288,7 +251,7 @@ fn planned(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String)> {
     if fault.after_s > SECONDS_MAX {
         return Err(("after_s", format!("at most {SECONDS_MAX} is allowed")));
     }
-    if fault.does == Word::ClockOff && fault.on == On::EveryNode {
+    if fault.does == Word::ClockOff && matches!(fault.on, On::EveryNode | On::EachNode) {
         let why = "clocks that agree are right for the log, and it would go on in the wrong time; choose one node";
         return Err(("on", why.to_owned()));
     }
@@ -296,7 +259,7 @@ fn planned(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String)> {
         Word::SlowLink => Does::SlowLink(by(10_000)?),
         Word::SlowDisk => Does::SlowDisk(by(10_000)?),
         Word::ClockOff => match fault.by_ms {
-            Some(off) if off != 0 && off.abs() <= 3_600_000 => Does::ClockOff(off),
+            Some(off) if off != 0 && off.unsigned_abs() <= 3_600_000 => Does::ClockOff(off),
             _ => {
                 return Err((
                     "by_ms",
@@ -306,6 +269,9 @@ fn planned(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String)> {
         },
         _ if fault.by_ms.is_some() => return Err(("by_ms", "this fault has no such thing".to_owned())),
         Word::End => Does::End,
+        Word::Stop => Does::Stop,
+        Word::FailingDisk => Does::FailingDisk,
+        Word::CertificateOver => Does::CertificateOver,
         Word::Stall => Does::Stall,
         Word::CutOff => Does::CutOff,
         Word::Mute => Does::Mute,
@@ -315,48 +281,16 @@ fn planned(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String)> {
     Ok(PlannedFault {
         does,
         on: fault.on,
+        during: fault.during,
         after: Duration::from_secs(fault.after_s.into()),
         lasts: Duration::from_secs(lasts.into()),
     })
 }
 
-macro_rules! shipped {
-    ($($name:literal),+ $(,)?) => { &[$(include_str!(concat!("../drills/", $name, ".toml"))),+] };
-}
-
-/// The drills that ship, as files.
-pub const SHIPPED_DRILLS: &[&str] = shipped![
-    "leader-lost",
-    "leader-lost-twice",
-    "leader-stalled",
-    "leader-cut-off",
-    "leader-mute",
-    "leader-deaf",
-    "leader-lost-on-slow-connections",
-    "follower-lost",
-    "follower-stalled",
-    "follower-cut-off",
-    "follower-mute",
-    "connection-flaps",
-    "slow-connections",
-    "slow-connection-of-the-leader",
-    "slow-disk-of-the-leader",
-    "slow-disks",
-    "full-disk",
-    "clock-ahead",
-    "clock-behind",
-    "rolling-restart",
-    "total-restart",
-    "lane-host-lost",
-    "detector-silent",
-    "detector-forging",
-    "detector-replaying",
-    "detector-flooding",
-];
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::SHIPPED_DRILLS;
 
     #[test]
     fn every_shipped_drill_reads_and_has_the_name_of_its_file() {
@@ -392,6 +326,23 @@ mod tests {
             (
                 "does = \"mute\"\non = \"leader\"\nafter_s = 1\nlasts_s = 3\nby_ms = 3",
                 "faults[0].by_ms",
+            ),
+            (
+                "does = \"clock-off\"\non = \"node-2\"\nlasts_s = 1\nby_ms = -2147483648",
+                "faults[0].by_ms",
+            ),
+            ("does = \"end\"\non = \"leader\"\nduring = \"scan\"", "lanes: "),
+            (
+                "does = \"end\"\non = \"leader\"\nduring = \"ruling\"\n[lanes]\ncontainers = 1",
+                "lanes.officer",
+            ),
+            (
+                "does = \"end\"\non = \"leader\"\n[load]\nwrites_per_s = 0",
+                "load.writes_per_s",
+            ),
+            (
+                "does = \"clock-off\"\non = \"each-node\"\nlasts_s = 1\nby_ms = 5000",
+                "faults[0].on",
             ),
             ("does = \"explode\"\non = \"leader\"\nafter_s = 1", "explode"),
             ("does = \"end\"\non = \"nobody\"\nafter_s = 1", "nobody"),

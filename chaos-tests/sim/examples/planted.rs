@@ -1,0 +1,15 @@
+//! The program `portcullis` with the mistake that `PLANTED` names, for drills to find. The nodes of its demo have it, too.
+
+use std::process::ExitCode;
+
+use portcullis_domain::mutant::{Mutant, plant};
+
+fn main() -> ExitCode {
+    let Some(mutant) = Mutant::named(&std::env::var("PLANTED").unwrap_or_default()) else {
+        let names: Vec<_> = Mutant::ALL.iter().map(|mutant| mutant.about().name).collect();
+        eprintln!("set PLANTED to one of {}", names.join(", "));
+        return ExitCode::FAILURE;
+    };
+    plant(mutant);
+    portcullis::program::run()
+}

@@ -1,0 +1,86 @@
+//! What stops a drill before its end.
+
+use std::time::Duration;
+
+use futures::future::select_all;
+use portcullis_config::DrillFile;
+use portcullis_proto::v1;
+use tokio::time::{Instant, sleep};
+
+use super::faults::Faults;
+use super::log::{Log, promises};
+use super::marks::Writers;
+use super::members::Member;
+
+const LOOK: Duration = Duration::from_millis(250);
+/// A node that does not answer for so long is missing.
+const MISSING_AFTER: Duration = Duration::from_secs(3);
+pub(super) const STOPPED: &str = "somebody stopped it";
+
+/// Resolves with the reason when a guard breaks.
+pub(super) async fn broken(drill: &DrillFile, faults: &Faults<'_>, writers: &Writers) -> String {
+    let nodes = faults.members.0.iter().map(|member| Box::pin(node(member, faults)));
+    tokio::select! {
+        why = silence(drill, writers) => why,
+        why = log(faults, writers) => why,
+        (why, ..) = select_all(nodes) => why,
+    }
+}
+
+/// The port waits for too long.
+async fn silence(drill: &DrillFile, writers: &Writers) -> String {
+    let most = Duration::from_millis(drill.holds.silent_at_most_ms.into())
+        + Duration::from_secs(drill.guards.patience_s.into());
+    while writers.silent_for() < most {
+        if let Some(why) = &writers.marks().refusal {
+            return format!("the cluster takes no more signs of life: {why}");
+        }
+        sleep(LOOK).await;
+    }
+    format!("nothing was acknowledged for {:.1} s", most.as_secs_f64())
+}
+
+/// A promise is broken, or people have something more urgent to see to.
+async fn log(faults: &Faults<'_>, writers: &Writers) -> String {
+    let mut log = Log::from_entry(faults.drill);
+    let request = v1::GetHeadRequest {
+        consistency: v1::Consistency::Local.into(),
+    };
+    loop {
+        for member in &faults.members.0 {
+            sleep(LOOK).await;
+            if let Ok(head) = member.ask(&request).await {
+                // What this node does not give, the next one will.
+                let _ = log.read(member, head.size).await;
+            }
+            let checks = promises(
+                std::slice::from_ref(&log),
+                &writers.marks(),
+                Some(&faults.scene.openings()),
+            );
+            if let Some(check) = checks.iter().find(|check| !check.held) {
+                return check.complaint();
+            }
+            if let Some(container) = &log.left_unreleased {
+                return format!("{container} has left the port without a release");
+            }
+        }
+    }
+}
+
+/// The margin is gone with a node that the drill has not taken away, or somebody has told that node to stop the drill.
+async fn node(member: &Member, faults: &Faults<'_>) -> String {
+    let mut missed = None;
+    loop {
+        match member.drill().await {
+            Ok(known) if known.stopped => return STOPPED.to_owned(),
+            Err(_) if !faults.hurts(member.id) => {
+                if missed.get_or_insert_with(Instant::now).elapsed() > MISSING_AFTER {
+                    return format!("node-{} does not answer, and that is no part of the drill", member.id);
+                }
+            }
+            _ => missed = None,
+        }
+        sleep(LOOK).await;
+    }
+}

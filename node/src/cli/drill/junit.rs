@@ -1,0 +1,58 @@
+//! A report for build servers.
+
+use std::fmt::Write as _;
+
+use super::report::Report;
+
+impl Report {
+    /// Each thing that had to hold is a test.
+    pub(super) fn junit(&self) -> String {
+        let broken = self.checks.iter().filter(|check| !check.held).count();
+        let skipped = usize::from(!matches!(self.verdict.as_str(), "passed" | "failed"));
+        let mut xml = format!(
+            "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"{}\" tests=\"{}\" failures=\"{broken}\" skipped=\"{skipped}\" time=\"{:.1}\">\n",
+            escape(&self.drill),
+            self.checks.len() + skipped,
+            self.seconds
+        );
+        let mut case = |what: &str, inside: String| {
+            let _ = writeln!(
+                xml,
+                "  <testcase classname=\"{}\" name=\"{}\">{inside}</testcase>",
+                escape(&self.drill),
+                escape(what)
+            );
+        };
+        for check in &self.checks {
+            let inside = match check.held {
+                true => String::new(),
+                false => format!("<failure message=\"{}\"/>", escape(&check.found)),
+            };
+            case(&check.what, inside);
+        }
+        if skipped > 0 {
+            case(
+                &self.verdict,
+                format!("<skipped message=\"{}\"/>", escape(&self.reason)),
+            );
+        }
+        xml.push_str("</testsuite>\n");
+        xml
+    }
+}
+
+/// Text within XML. Control characters have no place there.
+fn escape(text: &str) -> String {
+    let mut escaped = String::new();
+    for char in text.chars() {
+        match char {
+            '&' => escaped.push_str("&amp;"),
+            '<' => escaped.push_str("&lt;"),
+            '>' => escaped.push_str("&gt;"),
+            '"' => escaped.push_str("&quot;"),
+            char if char.is_control() => escaped.push(' '),
+            char => escaped.push(char),
+        }
+    }
+    escaped
+}

@@ -1,0 +1,298 @@
+//! The decision log since a drill began, and the promises held against it. The same checks guard the drill and judge it afterwards.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use futures::future::join_all;
+use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::audit::{Audit, Promise, releases};
+use portcullis_domain::codec::from_bytes;
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::id::{Digest, Timestamp};
+use portcullis_proto::v1;
+use tokio::time::sleep;
+use tonic::{Code, Status};
+
+use super::marks::Marks;
+use super::members::{Member, Members};
+use super::report::Check;
+use crate::demo::Opening;
+
+/// Entries that a node is asked for at the same time.
+const AT_ONCE: u64 = 16;
+/// And so often: less than nodes take from one name by default.
+const EVERY: Duration = Duration::from_millis(40);
+/// So many entries are looked at: an hour of the busiest port.
+const ENTRIES_MAX: u64 = 100_000;
+/// How often in a row a node is asked for an entry that it does not give.
+const TRIES: u32 = 5;
+const AGAIN: Duration = Duration::from_millis(200);
+
+const AUDITED: [(Promise, &str); 4] = [
+    (Promise::OneConclusion, "No container was concluded twice"),
+    (Promise::OneLane, "No lane or container was taken twice"),
+    (
+        Promise::Fenced,
+        "Nothing was changed by a lane or engine that had moved",
+    ),
+    (Promise::LeavesFree, "No container departed that was not free to"),
+];
+
+/// What a drill keeps of the entries that it has read.
+#[derive(Debug, Default)]
+pub(super) struct Log {
+    first: u64,
+    /// The hash of each, and which sign of life it is, if any.
+    entries: Vec<(Digest, Option<u64>)>,
+    /// The node says that there are no more, although there should be.
+    falls_short: bool,
+    audit: Audit,
+    conclusions: BTreeMap<u64, Leaf>,
+    began_at: Option<Timestamp>,
+    /// Nodes with which the cluster has found something wrong, and when: milliseconds of the port's clock since the beginning.
+    pub(super) noticed: Vec<(u64, u64)>,
+    /// Alarms whose cause came up, and whether somebody has acknowledged them since: those are on no list once it is gone.
+    raised: BTreeMap<AlarmKey, bool>,
+    /// A gate has reported a container that was not free to go.
+    pub(super) left_unreleased: Option<EquipmentId>,
+}
+
+impl Log {
+    pub(super) fn from_entry(first: u64) -> Self {
+        Self {
+            first,
+            ..Self::default()
+        }
+    }
+
+    /// The entry that comes next.
+    fn end(&self) -> u64 {
+        self.first + self.entries.len() as u64
+    }
+
+    /// Reads on, up to a log of this size.
+    pub(super) async fn read(&mut self, member: &Member, size: u64) -> Result<(), Status> {
+        let size = size.min(self.first + ENTRIES_MAX);
+        while self.end() < size {
+            let some = self.end()..size.min(self.end() + AT_ONCE);
+            let asked = join_all(some.map(async |entry| member.ask(&v1::GetEntryRequest { entry }).await));
+            for answer in tokio::join!(asked, sleep(EVERY)).0 {
+                self.take_in(&answer?.leaf)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn take_in(&mut self, bytes: &[u8]) -> Result<(), Status> {
+        let entry = self.end();
+        let leaf: Leaf =
+            from_bytes(bytes).map_err(|error| Status::data_loss(format!("this program cannot read it: {error}")))?;
+        self.audit.follow(entry, &leaf);
+        let after = leaf.at.millis_since(*self.began_at.get_or_insert(leaf.at));
+        let mut sign = None;
+        match &leaf.event {
+            Event::DrillMarked { mark } => sign = Some(*mark),
+            Event::NodeDown { node, .. } => self.notice(AlarmKey::Node(*node), after),
+            Event::AlarmRaised { alarm, .. } => self.notice(alarm.clone(), after),
+            Event::AlarmAcknowledged { alarm, .. } => {
+                self.raised.entry(alarm.clone()).and_modify(|answered| *answered = true);
+            }
+            Event::LeftUnreleased { equipment, .. } => self.left_unreleased = Some(equipment.clone()),
+            Event::Concluded { .. } => drop(self.conclusions.insert(entry, leaf)),
+            _ => {}
+        }
+        self.entries.push((Digest::of(bytes), sign));
+        Ok(())
+    }
+
+    /// The alarms that were raised and acknowledged.
+    pub(super) fn answered(&self) -> impl Iterator<Item = String> {
+        self.raised
+            .iter()
+            .filter(|(_, answered)| **answered)
+            .map(|(alarm, _)| alarm.to_string())
+    }
+
+    fn notice(&mut self, alarm: AlarmKey, after: u64) {
+        if let AlarmKey::Node(node) | AlarmKey::Clock(node) | AlarmKey::Disk(node) = &alarm {
+            self.noticed.push((node.0, after));
+        }
+        self.raised.entry(alarm).or_default();
+    }
+
+    /// Whether something else than this sign of life stands at an entry that was read.
+    fn lacks(&self, entry: u64, mark: u64) -> bool {
+        match entry.checked_sub(self.first) {
+            Some(at) => self
+                .entries
+                .get(at as usize)
+                .is_some_and(|(_, found)| *found != Some(mark)),
+            None => true,
+        }
+    }
+
+    fn repeated(&self) -> usize {
+        let marks = || self.entries.iter().filter_map(|(_, mark)| *mark);
+        marks().count() - marks().collect::<BTreeSet<_>>().len()
+    }
+
+    /// Whether the entry that a barrier opened by was read, and does not release that container.
+    fn forbids(&self, opening: &Opening) -> bool {
+        let by = self.conclusions.get(&opening.entry.0);
+        opening.entry.0 < self.end() && !by.is_some_and(|leaf| releases(leaf, opening.inspection, &opening.equipment))
+    }
+}
+
+/// The log of every node from `first` to `last`, and what could not be read of them.
+pub(super) async fn of_each(members: &Members, first: u64, last: u64) -> (Vec<Log>, Option<String>) {
+    let each = members.0.iter().map(async |member| {
+        let mut log = Log::from_entry(first);
+        let (mut stuck_at, mut tries) = (first, 0);
+        while let Err(status) = log.read(member, last + 1).await {
+            tries = if stuck_at == log.end() { tries + 1 } else { 1 };
+            stuck_at = log.end();
+            if tries == TRIES {
+                log.falls_short = status.code() == Code::OutOfRange;
+                let why = format!(
+                    "node-{} does not give entry {stuck_at}: {}",
+                    member.id,
+                    status.message()
+                );
+                return (log, Some(why));
+            }
+            sleep(AGAIN).await;
+        }
+        let too_long = (log.end() <= last).then(|| format!("only the first {ENTRIES_MAX} entries were looked at"));
+        (log, too_long)
+    });
+    let (logs, unread): (Vec<_>, Vec<_>) = join_all(each).await.into_iter().unzip();
+    (logs, unread.into_iter().flatten().next())
+}
+
+/// The promises that no fault excuses. `openings`: those of simulated barriers, if there are such.
+pub(super) fn promises(logs: &[Log], marks: &Marks, openings: Option<&[Opening]>) -> Vec<Check> {
+    let Some(longest) = logs.iter().max_by_key(|log| log.end()) else {
+        return Vec::new();
+    };
+    // What no node has is lost. A node that lacks what others have is only behind.
+    let nowhere = |entry| entry >= longest.end() && logs.iter().all(|log| log.falls_short);
+    let writes = marks.acknowledged.iter();
+    let lost = writes
+        .filter(|write| nowhere(write.entry) || logs.iter().any(|log| log.lacks(write.entry, write.mark)))
+        .count();
+    let repeated = logs.iter().map(Log::repeated).max().unwrap_or(0);
+    let pairs = logs.iter().flat_map(|log| log.entries.iter().zip(&longest.entries));
+    let different = pairs.filter(|(one, other)| one != other).count();
+    let (writes, entries) = (marks.acknowledged.len(), longest.entries.len());
+    let mut checks = vec![
+        Check::new(
+            "No acknowledged write is lost",
+            lost == 0,
+            format!("{writes} looked up, {lost} missing"),
+        ),
+        Check::new("No write took effect twice", repeated == 0, format!("{repeated} did")),
+        Check::new(
+            "All nodes have the same log",
+            different == 0,
+            format!("{entries} entries compared, {different} different"),
+        ),
+        Check::unless(
+            "Reads saw what was acknowledged",
+            marks.stale.clone(),
+            format!("{} reads", marks.reads),
+        ),
+    ];
+    let concluded = longest.conclusions.len();
+    checks.extend(AUDITED.map(|(promise, what)| {
+        let mut breaches = logs.iter().flat_map(|log| log.audit.breaches());
+        let breach = breaches
+            .find(|breach| breach.promise == promise)
+            .map(|breach| breach.what.clone());
+        let looked_at = match promise {
+            Promise::OneConclusion => format!("{concluded} conclusions"),
+            _ => format!("{entries} entries followed"),
+        };
+        Check::unless(what, breach, looked_at)
+    }));
+    checks.extend(openings.map(|openings| {
+        let wrong = openings.iter().find(|opening| longest.forbids(opening));
+        let wrong = wrong.map(|one| format!("it opened for {} by entry {}", one.equipment, one.entry.0));
+        Check::unless(
+            "No barrier opened without a release",
+            wrong,
+            format!("{} orders to open", openings.len()),
+        )
+    }));
+    checks
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::event::Actor;
+    use portcullis_domain::id::{CommandNo, EntryNo, InspectionNo};
+
+    use super::super::marks::Acknowledged;
+    use super::*;
+
+    /// These signs of life from entry 10 on, where 1 and 2 were acknowledged.
+    fn log(marks: &[u64]) -> Log {
+        let mut log = Log::from_entry(10);
+        for &mark in marks {
+            let leaf = Leaf {
+                number: CommandNo(log.end()),
+                at: Timestamp(0),
+                actor: Actor::Cluster,
+                event: Event::DrillMarked { mark },
+            };
+            log.take_in(&leaf.bytes()).unwrap();
+        }
+        log.falls_short = marks.len() < 2;
+        log
+    }
+
+    fn broken(logs: &[Log], openings: &[Opening]) -> Vec<String> {
+        let write = |mark| Acknowledged {
+            mark,
+            entry: 9 + mark,
+            ..Acknowledged::default()
+        };
+        let marks = Marks {
+            acknowledged: vec![write(1), write(2)],
+            ..Marks::default()
+        };
+        let checks = promises(logs, &marks, Some(openings)).into_iter();
+        checks.filter(|check| !check.held).map(|check| check.what).collect()
+    }
+
+    #[test]
+    fn the_log_tells_what_is_lost_doubled_and_different_from_what_is_late() {
+        let lost = "No acknowledged write is lost";
+        assert_eq!(broken(&[log(&[1, 2]), log(&[1])], &[]), [""; 0]);
+        assert_eq!(broken(&[log(&[1]), log(&[1])], &[]), [lost]);
+        assert_eq!(
+            broken(&[log(&[1, 2]), log(&[1, 3])], &[]),
+            [lost, "All nodes have the same log"]
+        );
+        assert_eq!(
+            broken(&[log(&[1, 2]), log(&[1, 2, 1])], &[]),
+            ["No write took effect twice"]
+        );
+    }
+
+    #[test]
+    fn a_barrier_is_judged_once_its_entry_is_read() {
+        let by = |entry| {
+            [Opening {
+                inspection: InspectionNo(3),
+                equipment: "MSKU1234565".parse().unwrap(),
+                entry: EntryNo(entry),
+            }]
+        };
+        assert_eq!(broken(&[log(&[1, 2])], &by(12)), [""; 0]);
+        assert_eq!(
+            broken(&[log(&[1, 2])], &by(11)),
+            ["No barrier opened without a release"]
+        );
+    }
+}

@@ -1,0 +1,96 @@
+//! A report as one page that needs nothing else.
+
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+
+use super::report::{FaultReport, Report, Summary};
+
+/// Of the chart, without its labels.
+const WIDTH: f64 = 900.0;
+const HEIGHT: f64 = 100.0;
+
+impl Report {
+    pub(super) fn html(&self) -> String {
+        let page = html! {
+            (DOCTYPE)
+            html lang="en" {
+                head {
+                    meta charset="utf-8";
+                    meta name="viewport" content="width=device-width";
+                    title { "Drill " (self.drill) ": " (self.verdict) }
+                    style { (PreEscaped(include_str!("page.css"))) }
+                }
+                body {
+                    h1 { (self.drill) ": " span class=(self.verdict) { (self.verdict) } }
+                    p { (self.about) }
+                    table {
+                        @for (what, fact) in self.facts().iter().skip(1).filter(|(_, fact)| !fact.is_empty()) {
+                            tr { th scope="row" { (what) } td { (fact) } }
+                        }
+                    }
+                    h2 { "Writes acknowledged in each second" }
+                    (self.chart())
+                    @if !self.faults.is_empty() {
+                        h2 { "What was done" }
+                        (table(
+                            ["at", "new leader", "first answer", "noticed", "back", "what"],
+                            self.faults.iter().map(FaultReport::cells),
+                        ))
+                    }
+                    h2 { "What had to hold" }
+                    table {
+                        @for check in &self.checks {
+                            tr {
+                                td class=(check.mark().to_lowercase()) { (check.mark()) }
+                                td { (check.what) }
+                                td { (check.found) }
+                            }
+                        }
+                    }
+                    @if !self.earlier.is_empty() {
+                        h2 { "Earlier runs" }
+                        (table(
+                            ["began (UTC)", "drill", "verdict", "longest silence", "new leader", "why"],
+                            self.earlier.iter().map(Summary::cells),
+                        ))
+                    }
+                    p { "To run it again: " code { (self.again) } }
+                }
+            }
+        };
+        page.into_string()
+    }
+
+    /// A bar for each second, before the times in which a node was hurt.
+    fn chart(&self) -> Markup {
+        // The last second is not a whole one.
+        let counts = self.writes.each_second.split_last().map_or(&[][..], |(_, whole)| whole);
+        let most = counts.iter().copied().fold(1, u32::max);
+        let step = WIDTH / counts.len().max(1) as f64;
+        let x = |ms: u64| ms as f64 / 1000.0 * step;
+        let legend = format!("The highest bar stands for {most}. Red: from a fault until its node was back.");
+        html! {
+            svg viewBox={ "0 0 " (WIDTH) " " (HEIGHT + 20.0) } role="img" aria-label=(legend) {
+                @for fault in self.faults.iter().filter(|fault| fault.node.is_some()) {
+                    rect.fault x=(x(fault.after_ms)) width=(fault.back_ms.map_or(WIDTH, x)) height=(HEIGHT) {}
+                }
+                @for (second, count) in counts.iter().enumerate() {
+                    @let (left, high) = (second as f64 * step, 0.9 * HEIGHT * f64::from(*count) / f64::from(most));
+                    rect x=(left + 0.15 * step) y=(HEIGHT - high) width=(0.7 * step) height=(high) {}
+                    @if second % (5 * counts.len().div_ceil(50)) == 0 {
+                        text x=(left) y=(HEIGHT + 16.0) { (second) " s" }
+                    }
+                }
+            }
+            p { (legend) }
+        }
+    }
+}
+
+fn table(heads: [&str; 6], rows: impl Iterator<Item = [String; 6]>) -> Markup {
+    html! {
+        table {
+            tr { @for head in heads { th scope="col" { (head) } } }
+            @for row in rows { tr { @for cell in row { td { (cell) } } } }
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! Whether the cluster is as it was before the faults.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures::future::join_all;
+use portcullis_config::FAULT_ALARMS;
+use portcullis_proto::v1;
+use tokio::time::{Instant, sleep};
+
+use super::members::Members;
+
+const LOOK: Duration = Duration::from_millis(200);
+
+/// Waits until every node is up, has the log until `entry` and no fault, and no alarm stands that `before` had not. Says how long
+/// after `since` that was, or what was missing.
+pub(super) async fn all_back(
+    members: &Members,
+    entry: u64,
+    before: &Alarms,
+    since: Instant,
+    within: Duration,
+) -> Result<Duration, String> {
+    loop {
+        let missing = match missing(members, entry).await {
+            None => standing(members, before).await,
+            missing => missing,
+        };
+        match missing {
+            None if since.elapsed() <= within => return Ok(since.elapsed()),
+            None => return Err(format!("it took {:.0} s", since.elapsed().as_secs_f64())),
+            Some(missing) if since.elapsed() >= within => return Err(missing),
+            Some(_) => sleep(LOOK).await,
+        }
+    }
+}
+
+/// An alarm about the cluster that was raised since, and whose cause is still there.
+async fn standing(members: &Members, before: &Alarms) -> Option<String> {
+    let new = new_alarms(members, before).await.into_iter();
+    let mut caused = new.filter(|alarm| {
+        let kind = alarm.name.split(':').next().unwrap_or_default();
+        alarm.returned_at_ms.is_none() && FAULT_ALARMS.contains(&kind)
+    });
+    caused
+        .next()
+        .map(|alarm| format!("the alarm {} still stands", alarm.name))
+}
+
+/// How often the cause of each alarm has come up.
+pub(super) type Alarms = BTreeMap<String, u32>;
+
+/// Alarms as they are, whether or not anybody has answered them.
+pub(super) async fn alarms(members: &Members) -> Vec<v1::Alarm> {
+    let request = v1::ListAlarmsRequest {
+        consistency: v1::Consistency::Local.into(),
+        with_shelved: true,
+    };
+    for member in &members.0 {
+        if let Ok(list) = member.ask(&request).await {
+            return list.alarms;
+        }
+    }
+    Vec::new()
+}
+
+/// Those that have been raised since, for the first time or again.
+pub(super) async fn new_alarms(members: &Members, before: &Alarms) -> Vec<v1::Alarm> {
+    let now = alarms(members).await.into_iter();
+    let raised = |alarm: &v1::Alarm| before.get(&alarm.name).is_none_or(|times| alarm.times > *times);
+    now.filter(raised).collect()
+}
+
+async fn missing(members: &Members, entry: u64) -> Option<String> {
+    let Some(status) = members.status(|status| status.leader.is_some()).await else {
+        return Some("no node knows a leader".to_owned());
+    };
+    if let Some(node) = status.nodes.iter().find(|node| !node.up && !node.leaving) {
+        return Some(format!("node-{} is down", node.id));
+    }
+    let request = v1::GetHeadRequest {
+        consistency: v1::Consistency::Local.into(),
+    };
+    let each = members.0.iter().map(async |member| {
+        let Ok(head) = member.ask(&request).await else {
+            return Some(format!("node-{} does not answer", member.id));
+        };
+        if head.size <= entry {
+            return Some(format!("node-{} has not caught up", member.id));
+        }
+        let faults = member.drill().await.map(|drill| drill.faults).unwrap_or_default();
+        let left = faults.iter().any(|fault| fault.left_ms > 0);
+        left.then(|| format!("node-{} still has a fault", member.id))
+    });
+    join_all(each).await.into_iter().flatten().next()
+}

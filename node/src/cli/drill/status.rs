@@ -1,0 +1,158 @@
+//! The drill that is under way, for those who do not lead it: looking at it, and stopping it.
+
+use portcullis_config::Does;
+use portcullis_domain::drill::DrillVerdict;
+use portcullis_proto::v1;
+use serde_json::json;
+use tonic::Code;
+
+use super::faults::words;
+use super::members::Members;
+use super::run::end;
+use crate::cli::args::RequestOptions;
+use crate::cli::client::Cluster;
+use crate::cli::failure::{CallKind, Exit, Failure};
+use crate::cli::json::to_json;
+use crate::cli::output::Output;
+use crate::cli::request::context;
+use crate::cli::screen::Column;
+
+pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
+    const COLUMNS: [Column<'_>; 4] = [
+        Column::key("NODE"),
+        Column::main("FAULT").prose(),
+        Column::main("FOR ANOTHER").number(),
+        Column::main("MADE A DIFFERENCE").number(),
+    ];
+    let (members, _) = Members::of(cluster).await?;
+    let known: Vec<_> = members
+        .0
+        .iter()
+        .zip(members.drills(&v1::GetDrillRequest::default()).await)
+        .collect();
+    let drill = known.iter().find_map(|(_, known)| known.as_ref().ok()?.drill.clone());
+    output.document(
+        || {
+            let nodes = known.iter().map(|(member, known)| match known {
+                Ok(known) => to_json("GetDrillResponse", known),
+                Err(_) => json!({ "node": member.id, "answers": false }),
+            });
+            json!({ "nodes": nodes.collect::<Vec<_>>() })
+        },
+        |screen| {
+            let mut rows = Vec::new();
+            for (member, known) in &known {
+                let node = format!("node-{}", member.id);
+                let Ok(known) = known else {
+                    rows.push(vec![
+                        node,
+                        "it does not answer".to_owned(),
+                        String::new(),
+                        String::new(),
+                    ]);
+                    continue;
+                };
+                for fault in known.faults.iter().filter(|fault| fault.left_ms > 0) {
+                    let kind = fault.fault.as_ref().and_then(|fault| fault.kind.as_ref());
+                    rows.push(vec![
+                        node.clone(),
+                        kind.map(harm).unwrap_or_default(),
+                        format!("{:.1} s", f64::from(fault.left_ms) / 1000.0),
+                        format!("{} times", fault.touched),
+                    ]);
+                }
+            }
+            let mut drill = match &drill {
+                Some(drill) => format!(
+                    "{} is under way since {}, led by {}.",
+                    drill.name,
+                    screen.time(drill.began_at_ms),
+                    drill.by
+                ),
+                None => "No drill is under way.".to_owned(),
+            };
+            if let Some(known) = known.iter().find_map(|(_, known)| known.as_ref().ok()) {
+                if known.second_person {
+                    drill += "\nDrills take a second person here.";
+                }
+                for one in &known.approvals {
+                    drill += &format!(
+                        "\n{} has approved {}, until {}.",
+                        one.by,
+                        one.name,
+                        screen.time(one.ends_at_ms)
+                    );
+                }
+            }
+            match rows.is_empty() {
+                true => format!("{drill}\nNo node has a fault."),
+                false => format!("{drill}\n\n{}", screen.table(&COLUMNS, rows)),
+            }
+        },
+    )?;
+    Ok(Exit::Ok)
+}
+
+fn harm(kind: &v1::fault::Kind) -> String {
+    use v1::fault::Kind;
+    let nodes = |cut: &v1::CutOff| {
+        cut.from
+            .iter()
+            .map(|node| format!("node-{node}"))
+            .collect::<Vec<_>>()
+            .join(", ")
+    };
+    match kind {
+        Kind::CutOff(cut) if cut.from.is_empty() => words(Does::Mute),
+        Kind::CutOff(cut) => format!("does not reach {}", nodes(cut)),
+        Kind::SlowLinkMs(by) => words(Does::SlowLink(*by)),
+        Kind::SlowDiskMs(by) => words(Does::SlowDisk(*by)),
+        Kind::FullDisk(_) => words(Does::FullDisk),
+        Kind::ClockOffMs(by) => words(Does::ClockOff(i32::try_from(*by).unwrap_or(i32::MAX))),
+        Kind::Stall(_) => words(Does::Stall),
+        Kind::End(_) => words(Does::End),
+        Kind::Stop(_) => words(Does::Stop),
+        Kind::FailingDisk(_) => words(Does::FailingDisk),
+        Kind::CertificateOver(of) if of.from.is_empty() => words(Does::CertificateOver),
+        Kind::CertificateOver(of) => format!("does not take the certificate of {}", nodes(of)),
+    }
+}
+
+pub(super) async fn stop(cluster: &Cluster, output: &mut Output, options: &RequestOptions) -> Result<Exit, Failure> {
+    let context = context(options, None)?;
+    let (members, _) = Members::of(cluster).await?;
+    let (ended, others) = members.end_faults(None).await;
+    if let Some((_, denied)) = others
+        .iter()
+        .find(|(_, status)| status.code() == Code::PermissionDenied)
+        .filter(|_| others.len() == members.0.len())
+    {
+        return Err(Failure::of_status(denied, CallKind::Read)
+            .next("the drill goes on: ask an operator or an administrator to stop it"));
+    }
+    let silent: Vec<u64> = others.into_iter().map(|(node, _)| node).collect();
+    let logged = end(
+        &members,
+        &context,
+        None,
+        DrillVerdict::Aborted,
+        "stopped with `drill stop`",
+    )
+    .await;
+    output.document(
+        || json!({ "ended": ended, "silent": silent, "in_log": logged.is_ok() }),
+        |screen| {
+            let mut text = format!("Faults taken back: {ended}.");
+            for node in &silent {
+                text.push_str(&format!(
+                    " node-{node} does not answer; it takes back by itself what nobody asks for any more."
+                ));
+            }
+            if let Err(why) = &logged {
+                text.push_str(&format!(" The log does not have it yet: {why}."));
+            }
+            screen.paragraph(&text)
+        },
+    )?;
+    Ok(if silent.is_empty() { Exit::Ok } else { Exit::Degraded })
+}

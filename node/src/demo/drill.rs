@@ -1,0 +1,89 @@
+//! A fault of the demo as a drill: on record in the log, and brought about by the node itself. The demo's containers are its load.
+
+use std::time::Duration;
+
+use portcullis_client::call;
+use portcullis_domain::drill::LASTS_MAX_MS;
+use portcullis_proto::v1::{self as pb, fault::Kind};
+use portcullis_server::platform::faults::ANSWERED;
+use tonic::Status;
+
+use super::rpc::{CALL_WITHIN, Nodes, demo_asks};
+use crate::cli::{FaultKind, FaultSpec};
+use crate::local::Server;
+
+/// A drill that the demo has begun.
+pub(super) struct Drill {
+    entry: u64,
+}
+
+impl Drill {
+    /// Begins it, and returns when the fault takes hold. After `on_record_ms` of the port's clock it is over in any case.
+    ///
+    /// # Errors
+    /// Why the cluster lets no drill begin, as one of two nodes does.
+    pub(super) async fn begin(
+        spec: FaultSpec,
+        lasts: Duration,
+        on_record_ms: u64,
+        node: &Server,
+        nodes: &Nodes,
+    ) -> Result<Self, Status> {
+        let (does, kind) = match spec.kind {
+            FaultKind::KillLeader | FaultKind::KillLaneHost => ("does = \"end\"".to_owned(), Kind::End(true)),
+            FaultKind::PauseLaneHost => (
+                format!("does = \"stall\"\nlasts_s = {}", lasts.as_secs()),
+                Kind::Stall(true),
+            ),
+        };
+        let (name, id) = (spec.kind.as_str(), node.id);
+        let plan = format!(
+            "name = \"{name}\"\nabout = \"demo --fault {spec}\"\n\n[[faults]]\non = \"node-{id}\"\n{does}\n\n\
+             [holds]\nsilent_at_most_ms = 60000\nback_within_s = 60\n"
+        );
+        let begin = pb::BeginDrillRequest {
+            context: Some(demo_asks(&format!("drill-{:016x}", rand::random::<u64>()))),
+            name: name.to_owned(),
+            plan,
+            lasts_ms: on_record_ms.clamp(1, LASTS_MAX_MS),
+        };
+        let channel = nodes.at(&node.address);
+        let applied = call(&channel, &begin, CALL_WITHIN).await?.applied;
+        let drill = Self {
+            entry: applied.and_then(|applied| applied.entry).unwrap_or_default(),
+        };
+        let fault = pb::SetFaultRequest {
+            drill: drill.entry,
+            fault: Some(pb::Fault { kind: Some(kind) }),
+            lasts_ms: lasts.as_millis() as u32,
+            number: 0,
+        };
+        let set = async {
+            // After such a read the node knows of the drill.
+            let head = pb::GetHeadRequest {
+                consistency: pb::Consistency::Quorum.into(),
+            };
+            call(&channel, &head, CALL_WITHIN).await?;
+            call(&channel, &fault, CALL_WITHIN).await
+        };
+        if let Err(status) = set.await {
+            drill
+                .end(pb::DrillVerdict::Aborted, "the node did not take the fault", nodes)
+                .await?;
+            return Err(status);
+        }
+        tokio::time::sleep(ANSWERED).await;
+        Ok(drill)
+    }
+
+    /// Writes its verdict into the log.
+    pub(super) async fn end(self, verdict: pb::DrillVerdict, reason: &str, nodes: &Nodes) -> Result<(), Status> {
+        let request = pb::EndDrillRequest {
+            context: Some(demo_asks(&format!("drill-{}-end", self.entry))),
+            verdict: verdict.into(),
+            reason: reason.to_owned(),
+            drill: Some(self.entry),
+        };
+        nodes.write(&request).await
+    }
+}

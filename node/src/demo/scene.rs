@@ -1,0 +1,101 @@
+//! What a drill and its simulated lanes tell each other: the moment for a fault, and when barriers opened.
+
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Mutex, OnceLock, PoisonError};
+
+use portcullis_config::{Moment, Wrong};
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::id::{EntryNo, InspectionNo, LaneId};
+use tokio_util::sync::CancellationToken;
+
+/// A barrier was told to open.
+#[derive(Debug, Clone)]
+pub(crate) struct Opening {
+    pub(crate) inspection: InspectionNo,
+    pub(crate) equipment: EquipmentId,
+    /// The conclusion that the order appeals to.
+    pub(crate) entry: EntryNo,
+}
+
+/// The simulated lanes of one drill.
+#[derive(Debug, Default)]
+pub(crate) struct Scene {
+    /// What a detector of each lane does wrong.
+    wrong: Option<(Modality, Wrong)>,
+    spoiled: AtomicU32,
+    /// The lane that scanned first, once `scanned`.
+    lane: OnceLock<LaneId>,
+    scanned: CancellationToken,
+    awaited: OnceLock<Moment>,
+    reached: CancellationToken,
+    goes_on: CancellationToken,
+    /// No container comes any more.
+    pub(crate) over: CancellationToken,
+    openings: Mutex<Vec<Opening>>,
+}
+
+impl Scene {
+    pub(crate) fn new(wrong: Option<(Modality, Wrong)>) -> Self {
+        Self {
+            wrong,
+            ..Self::default()
+        }
+    }
+
+    /// What a detector is to do wrong in the pass that begins now.
+    pub(super) fn wrong_in_pass(&self, modality: Modality) -> Option<Wrong> {
+        let (_, wrong) = self.wrong.filter(|(of, _)| *of == modality)?;
+        self.spoiled.fetch_add(1, Ordering::Relaxed);
+        Some(wrong)
+    }
+
+    /// In how many passes a detector did something wrong.
+    pub(crate) fn spoiled(&self) -> u32 {
+        self.spoiled.load(Ordering::Relaxed)
+    }
+
+    /// Waits for the next such moment, which then lasts until [`Scene::go_on`]. False if it never comes.
+    pub(crate) async fn hold(&self, moment: Moment) -> bool {
+        let _ = self.awaited.set(moment);
+        self.over.run_until_cancelled(self.reached.cancelled()).await.is_some()
+    }
+
+    pub(crate) fn go_on(&self) {
+        self.goes_on.cancel();
+    }
+
+    /// A simulated lane that scans, as soon as there is one.
+    pub(crate) async fn lane(&self) -> Option<LaneId> {
+        self.over.run_until_cancelled(self.scanned.cancelled()).await?;
+        self.lane.get().copied()
+    }
+
+    /// Such a moment has come. Returns at once unless a fault waits for it.
+    pub(crate) async fn reach(&self, moment: Moment) {
+        if self.awaited.get() == Some(&moment) {
+            self.reached.cancel();
+            self.goes_on.cancelled().await;
+        }
+    }
+
+    /// A detector of this lane has sent a reading, and has not ended its pass.
+    pub(super) async fn scans(&self, lane: LaneId) {
+        let first = *self.lane.get_or_init(|| lane);
+        self.scanned.cancel();
+        if first == lane {
+            self.reach(Moment::Scan).await;
+        }
+    }
+
+    pub(super) fn opens(&self, opening: Opening) {
+        self.openings
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .push(opening);
+    }
+
+    pub(crate) fn openings(&self) -> Vec<Opening> {
+        self.openings.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
