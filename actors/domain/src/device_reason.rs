@@ -76,7 +76,7 @@ device_reasons! {
     TooManyDevices "TOO_MANY_DEVICES" "The node has as many devices attached as it may; attach to another one.",
     UnknownLane "UNKNOWN_LANE" "There is no such lane.",
     UnknownDevice "UNKNOWN_DEVICE" "The device is not in the lane's definition.",
-    LaneNotRunning "LANE_NOT_RUNNING" "The lane has no home right now; attach again in a moment.",
+    LaneNotRunning "LANE_NOT_RUNNING" "The lane has no home right now, or this node is cut off; attach again in a moment, at the next node.",
     LaneElsewhere "LANE_ELSEWHERE" "Another node runs the lane; attach there, or without home_only.",
     NotHere "NOT_HERE" "The node does not run the lane right now; attach again in a moment.",
     Overloaded "OVERLOADED" "Too much is waiting; ask again in a moment.",

@@ -219,6 +219,13 @@ pub struct Holds {
     /// Kinds of alarms that have to be raised.
     #[serde(default)]
     pub alarms: Vec<String>,
+    /// The longest that a lane of the port is without a node or one of its devices, seconds.
+    #[serde(default = "lane_stands_at_most_s")]
+    pub lane_stands_at_most_s: u32,
+}
+
+fn lane_stands_at_most_s() -> u32 {
+    15
 }
 
 macro_rules! shipped {

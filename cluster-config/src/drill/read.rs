@@ -188,6 +188,12 @@ fn check(shape: &Shape) -> Result<(), (&'static str, String)> {
             1,
             SECONDS_MAX * 1000,
         ),
+        (
+            "holds.lane_stands_at_most_s",
+            shape.holds.lane_stands_at_most_s,
+            1,
+            SECONDS_MAX,
+        ),
         ("holds.back_within_s", shape.holds.back_within_s, 1, SECONDS_MAX),
     ];
     match ranges

@@ -112,7 +112,7 @@ const OTHERS: &[(&str, &str)] = &[
     ("TOKEN_TOO_OLD", "What follows the token is not kept any more."),
     (
         "LANE_NOT_RUNNING",
-        "The lane has no home right now; attach again in a moment.",
+        "The lane has no home right now, or this node is cut off; attach again in a moment, at the next node.",
     ),
     (
         "LANE_ELSEWHERE",

@@ -37,7 +37,7 @@ use crate::cli::{ExerciseArgs, GlobalOptions};
 use crate::demo::{self, Port, Scene, announcement, simulated_lane, start_devices};
 
 /// Where exercises take place.
-const TERMINAL: &str = "exercise";
+pub(crate) const TERMINAL: &str = "exercise";
 /// The first version of the cluster whose log can say what an exercise is for.
 const CLUSTER_VERSION: u32 = 2;
 /// What one simulated lane scans in an hour.

@@ -5,6 +5,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::cluster_service_client::ClusterServiceClient;
 use portcullis_proto::v1::drill_service_client::DrillServiceClient;
 use serde_json::Value;
 
@@ -17,7 +18,7 @@ const DRILL: Duration = Duration::from_secs(120);
 /// A drill of one's own, patient enough for a busy machine.
 fn own(dir: &Path, what: &str) -> String {
     let file = dir.join("mine.toml");
-    let holds = "[steady]\nanswers_within_ms = 2000\n[holds]\nsilent_at_most_ms = 15000\nback_within_s = 40";
+    let holds = "[steady]\nanswers_within_ms = 2000\n[holds]\nsilent_at_most_ms = 15000\nback_within_s = 40\nlane_stands_at_most_s = 120";
     std::fs::write(&file, format!("name = \"mine\"\nabout = \"\"\n{what}\n{holds}\n")).unwrap();
     file.to_str().unwrap().to_owned()
 }
@@ -151,6 +152,57 @@ async fn with_roles_and_a_second_person_a_certificate_ends_while_an_officer_rule
             "no device of a real lane: {denied:?}"
         );
     }
+    demo.interrupt().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn devices_follow_their_lanes_away_from_a_node_that_is_cut_off() {
+    let dir = tempfile::tempdir().unwrap();
+    let demo = Demo::start(
+        &dir.path().join("demo"),
+        &["--sensors", "basic", "--lanes", "1", "--containers", "1"],
+    )
+    .await;
+    let whole_at = async |endpoint: &str, not: u64| {
+        eventually("the lane has a node and its devices", async || {
+            let listed = portcullis(&["lane", "ls", "--endpoint", endpoint], DEADLINE).await;
+            let lane = &serde_json::from_str::<Value>(&listed.stdout).unwrap_or_default()["lanes"][0];
+            let whole = lane["absent"].as_array().is_some_and(Vec::is_empty);
+            lane["node"]
+                .as_u64()
+                .filter(|node| whole && *node != not)
+                .ok_or(format!("{listed:?}"))
+        })
+        .await
+    };
+    let host = whole_at(&demo.endpoints[0], 0).await;
+    let other = &demo.endpoints[host as usize % 3];
+    let mine = own(
+        dir.path(),
+        &format!("[[faults]]\ndoes = \"cut-off\"\non = \"node-{host}\"\nlasts_s = 120"),
+    );
+    may_begin(&[&mine, "--endpoint", other]).await;
+    let mut leads = program()
+        .args(["drill", "run", &mine, "--endpoint", other])
+        .stdout(Stdio::null())
+        .spawn()
+        .unwrap();
+    eventually("no device is left at the node that is cut off", async || {
+        let mut client = ClusterServiceClient::new(portcullis_client::channel(&demo.endpoints[host as usize - 1]));
+        let status = client.get_status(deadline(pb::GetStatusRequest {}, CALL)).await;
+        let status = status.map_err(|status| status.to_string())?.into_inner();
+        let load = status
+            .nodes
+            .iter()
+            .find(|node| node.id == host)
+            .and_then(|node| node.load);
+        (!status.has_quorum && load.is_some_and(|load| load.devices == 0))
+            .then_some(())
+            .ok_or(format!("{load:?}"))
+    })
+    .await;
+    whole_at(other, host).await;
+    leads.kill().await.unwrap();
     demo.interrupt().await;
 }
 

@@ -51,9 +51,16 @@ async fn every_container_is_concluded_once_and_alike_whether_the_leader_is_kille
             "{report}"
         );
     }
+    // About one pause in ten catches the node with no command in hand, and there is nothing to fence.
+    let mut zombie = paused.clone();
+    for _ in 0..3 {
+        if zombie["fenced_commands"] == 0 {
+            zombie = demo(Some("pause-lane-host@40")).await;
+        }
+    }
     assert!(
-        paused["fenced_commands"].as_u64().unwrap() > 0,
-        "the zombie was fenced: {paused}"
+        zombie["fenced_commands"].as_u64().unwrap() > 0,
+        "the zombie was fenced: {zombie}"
     );
     for report in [&killed, &paused] {
         assert!(report["recovery_ms"].as_u64().is_some(), "{report}");

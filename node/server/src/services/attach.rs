@@ -122,6 +122,12 @@ impl Gateway {
                 Duration::from_millis(250),
             )
         };
+        if !*self.inner.heartbeats.quorum().borrow() {
+            return Err(retry(format!(
+                "this node hears no majority and cannot know where {} runs; ask another one",
+                hello.lane
+            )));
+        }
         let placement = *view
             .ledger
             .placement(&ActorKey::Lane(hello.lane))
@@ -161,6 +167,24 @@ impl Gateway {
             .map_err(|error| retry(format!("{} runs on {}: {error}", hello.lane, placement.node)))?;
         Ok((Route::There(port), placement))
     }
+}
+
+/// Resolves when this node has been without a quorum for so long. By then the others have taken its lanes over and wait for the
+/// devices, and nobody can tell it so.
+async fn cut_off(mut quorum: watch::Receiver<bool>, lasting: Duration) {
+    while quorum.wait_for(|has| !has).await.is_ok() {
+        if tokio::time::timeout(lasting, quorum.wait_for(|has| *has))
+            .await
+            .is_err()
+        {
+            return;
+        }
+        if quorum.has_changed().is_err() {
+            break;
+        }
+    }
+    // The node stops, and says that instead.
+    std::future::pending().await
 }
 
 fn attach_here(
@@ -224,6 +248,8 @@ impl Serving {
         // It may have moved since the route was found.
         homes.mark_changed();
         let stop = self.gateway.inner.stop.clone();
+        let inner = &self.gateway.inner;
+        let mut cut_off = std::pin::pin!(cut_off(inner.heartbeats.quorum(), inner.config.liveness.down));
         let why = loop {
             tokio::select! {
                 // What the lane has said goes out before anything ends the attachment.
@@ -242,6 +268,7 @@ impl Serving {
                     }
                 }
                 () = stop.cancelled() => break DeviceReason::NodeStopping,
+                () = &mut cut_off => break DeviceReason::LaneNotRunning,
                 reason = self.route.gone() => {
                     while let Ok(message) = from_lane.try_recv() {
                         if !self.send(LaneFrame::Message(message)).await {

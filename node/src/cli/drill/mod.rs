@@ -10,6 +10,7 @@
 //! | `marks` | writes and reads that go on all the time |
 //! | `lanes` | simulated containers |
 //! | `guards` | what stops a drill |
+//! | `standstill` | how long the port's own lanes stand still |
 //! | `recovery` | whether the cluster is as before |
 //! | `log` | the promises, held against the decision log |
 //! | `judge` | the verdict |
@@ -29,6 +30,7 @@ mod plan;
 mod recovery;
 mod report;
 mod run;
+mod standstill;
 mod status;
 
 use std::io::Read as _;

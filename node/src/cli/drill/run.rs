@@ -22,6 +22,7 @@ use super::members::Members;
 use super::plan::refused;
 use super::recovery::{Alarms, alarms, all_back, new_alarms};
 use super::report::{Report, Writes};
+use super::standstill::Standstill;
 use super::{guards, log, ms};
 use crate::cli::failure::{CallKind, Exit, Failure};
 use crate::cli::output::remark;
@@ -89,11 +90,15 @@ impl Run {
             seen.expected.push(steady("afterwards").await);
             None
         };
+        let mut standstill = Standstill::default();
+        let bearable = Duration::from_secs((drill.holds.lane_stands_at_most_s + drill.guards.patience_s).into());
         seen.aborted = tokio::select! {
             unsteady = course => unsteady,
             () = asked => Some(guards::STOPPED.to_owned()),
             why = guards::broken(drill, &faults, &writers) => Some(why),
+            why = standstill.watch(&faults, bearable) => Some(why),
         };
+        seen.expected.extend(standstill.check(&drill.holds));
         let watched = ms(begun.elapsed());
         tokio::spawn(end_at_once());
         members.end_faults(Some(entry)).await;

@@ -1,0 +1,82 @@
+//! How long the port's own lanes stand still in a drill. The log may take writes all the while.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use portcullis_config::Holds;
+use portcullis_proto::v1;
+use tokio::time::{Instant, sleep};
+
+use super::faults::Faults;
+use super::ms;
+use super::report::{Check, seconds};
+use crate::exercise::TERMINAL;
+
+const LOOK: Duration = Duration::from_millis(500);
+
+#[derive(Debug, Default)]
+pub(super) struct Standstill {
+    /// When each open lane was last seen with a node and all of its devices. One that never was is not the drill's doing.
+    whole: BTreeMap<u32, Instant>,
+    /// The longest so far, and of which lane.
+    longest: Option<(Duration, u32)>,
+}
+
+impl Standstill {
+    /// Looks at the lanes until it is dropped. Resolves with the reason when one has stood still for longer than `bearable`.
+    pub(super) async fn watch(&mut self, faults: &Faults<'_>, bearable: Duration) -> String {
+        let request = v1::ListLanesRequest {
+            consistency: v1::Consistency::Local.into(),
+            ..v1::ListLanesRequest::default()
+        };
+        loop {
+            if let Some(member) = faults.members.0.iter().find(|member| !faults.hurts(member.id))
+                && let Ok(list) = member.ask(&request).await
+            {
+                list.lanes.iter().for_each(|lane| self.see(lane, Instant::now()));
+            }
+            if let Some((time, lane)) = self.longest.filter(|(time, _)| *time > bearable) {
+                return format!(
+                    "lane-{lane} has been without a node or a device for {}",
+                    seconds(ms(time))
+                );
+            }
+            sleep(LOOK).await;
+        }
+    }
+
+    fn see(&mut self, lane: &v1::Lane, now: Instant) {
+        let Some(id) = lane
+            .definition
+            .as_ref()
+            .filter(|defined| defined.terminal != TERMINAL)
+            .map(|defined| defined.lane)
+        else {
+            return;
+        };
+        if !lane.open {
+            self.whole.remove(&id);
+        } else if lane.node.is_some() && lane.absent.is_empty() {
+            self.whole.insert(id, now);
+        } else {
+            self.longest = self.longest.max(self.whole.get(&id).map(|since| (now - *since, id)));
+        }
+    }
+
+    /// None at a port where no lane works.
+    pub(super) fn check(&self, holds: &Holds) -> Option<Check> {
+        let most = holds.lane_stands_at_most_s;
+        let (held, found) = match self.longest {
+            None if self.whole.is_empty() => return None,
+            None => (true, format!("none of {} was seen without", self.whole.len())),
+            Some((time, lane)) => (
+                time <= Duration::from_secs(most.into()),
+                format!(
+                    "lane-{lane} was without for {}; {most} s are allowed",
+                    seconds(ms(time))
+                ),
+            ),
+        };
+        Some(Check::new("The port's lanes had a node and their devices", held, found))
+    }
+}
