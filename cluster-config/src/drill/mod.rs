@@ -245,6 +245,7 @@ pub const SHIPPED_DRILLS: &[&str] = shipped![
     "follower-stalled",
     "follower-cut-off",
     "follower-mute",
+    "follower-deaf",
     "connection-flaps",
     "slow-connections",
     "slow-connection-of-the-leader",

@@ -82,6 +82,7 @@ struct Inner {
     host: HostSlot,
     table: Mutex<Table>,
     quorum: watch::Sender<bool>,
+    in_touch: watch::Sender<bool>,
     devices: Arc<AtomicU32>,
     yielding: AtomicBool,
 }
@@ -147,6 +148,7 @@ impl Heartbeats {
                 host,
                 table: Mutex::default(),
                 quorum: watch::channel(alone).0,
+                in_touch: watch::channel(alone).0,
                 devices: me.devices,
                 yielding: AtomicBool::new(false),
             }),
@@ -163,6 +165,11 @@ impl Heartbeats {
     /// Whether a majority, this node included, has answered lately.
     pub fn quorum(&self) -> watch::Receiver<bool> {
         self.inner.quorum.subscribe()
+    }
+
+    /// Whether this node learns what the cluster decides: it has a quorum, and leads or is reached by another node.
+    pub fn in_touch(&self) -> watch::Receiver<bool> {
+        self.inner.in_touch.subscribe()
     }
 
     /// The last heartbeat of another node.
@@ -346,11 +353,12 @@ impl Heartbeats {
     fn count(&self) {
         let (there, voters) = self.voters_that_answer();
         let has = 2 * there > voters;
-        self.inner.quorum.send_if_modified(|quorum| {
-            let changed = *quorum != has;
-            *quorum = has;
-            changed
-        });
+        let heard = self.table().heard.values().map(|heard| heard.at).max();
+        let reached = heard.unwrap_or(self.inner.started).elapsed() <= self.inner.timing.suspend;
+        let in_touch = has && (reached || self.inner.consensus.leads());
+        for (known, now) in [(&self.inner.quorum, has), (&self.inner.in_touch, in_touch)] {
+            known.send_if_modified(|known| std::mem::replace(known, now) != now);
+        }
     }
 
     /// Notices silence, a clock that is off, and a log that differs from the majority's.
@@ -441,6 +449,10 @@ impl HeartbeatService for Heartbeats {
             }
             Agreement::Unknown => {}
         }
+        // Whoever speaks but cannot be reached gets no log, and its lanes stand still: it counts as silent.
+        let stands = |before: Heard| before.heartbeat.applied == heartbeat.applied;
+        let deaf =
+            !self.answers(node) && heartbeat.applied < view.ledger.number() && self.heard(node).is_some_and(stands);
         self.table().heard.insert(
             node,
             Heard {
@@ -448,7 +460,7 @@ impl HeartbeatService for Heartbeats {
                 heartbeat,
             },
         );
-        if let Some(host) = self.inner.host.load_full() {
+        if let Some(host) = self.inner.host.load_full().filter(|_| !deaf) {
             host.node_seen(node, boot);
         }
         Ok(Response::new(encode_heartbeat_answer(&HeartbeatAnswer {

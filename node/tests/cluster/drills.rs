@@ -4,8 +4,8 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
+use portcullis_client::{call, channel};
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::cluster_service_client::ClusterServiceClient;
 use portcullis_proto::v1::drill_service_client::DrillServiceClient;
 use serde_json::Value;
 
@@ -156,52 +156,63 @@ async fn with_roles_and_a_second_person_a_certificate_ends_while_an_officer_rule
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn devices_follow_their_lanes_away_from_a_node_that_is_cut_off() {
+async fn lanes_and_their_devices_leave_a_follower_that_is_cut_off_or_deaf() {
+    tokio::join!(lanes_leave("cut-off"), lanes_leave("deaf"));
+}
+
+async fn lanes_leave(does: &str) {
     let dir = tempfile::tempdir().unwrap();
     let demo = Demo::start(
         &dir.path().join("demo"),
-        &["--sensors", "basic", "--lanes", "1", "--containers", "1"],
+        &["--sensors", "basic", "--lanes", "6", "--containers", "1"],
     )
     .await;
-    let whole_at = async |endpoint: &str, not: u64| {
-        eventually("the lane has a node and its devices", async || {
-            let listed = portcullis(&["lane", "ls", "--endpoint", endpoint], DEADLINE).await;
-            let lane = &serde_json::from_str::<Value>(&listed.stdout).unwrap_or_default()["lanes"][0];
-            let whole = lane["absent"].as_array().is_some_and(Vec::is_empty);
-            lane["node"]
-                .as_u64()
-                .filter(|node| whole && *node != not)
-                .ok_or(format!("{listed:?}"))
-        })
-        .await
+    let endpoint = |node: u64| demo.endpoints[node as usize - 1].as_str();
+    // Lanes that have all of their devices, each with its node.
+    let whole_at = async |node| -> Vec<(u32, u64)> {
+        let listed = call(&channel(endpoint(node)), &pb::ListLanesRequest::default(), CALL)
+            .await
+            .unwrap_or_default();
+        let whole = listed.lanes.into_iter().filter(|lane| lane.absent.is_empty());
+        whole
+            .filter_map(|lane| Some((lane.definition.filter(|defined| defined.lane <= 6)?.lane, lane.node?)))
+            .collect()
     };
-    let host = whole_at(&demo.endpoints[0], 0).await;
-    let other = &demo.endpoints[host as usize % 3];
+    let status = async |node| {
+        call(&channel(endpoint(node)), &pb::GetStatusRequest {}, CALL)
+            .await
+            .unwrap_or_default()
+    };
+    let host = eventually("a follower runs a lane", async || {
+        let leader = status(1).await.leader.ok_or("nobody leads")?;
+        let mut hosts = whole_at(1).await.into_iter().map(|(_, node)| node);
+        hosts.find(|node| *node != leader).ok_or("none does".to_owned())
+    })
+    .await;
+    let other = host % 3 + 1;
     let mine = own(
         dir.path(),
-        &format!("[[faults]]\ndoes = \"cut-off\"\non = \"node-{host}\"\nlasts_s = 120"),
+        &format!("[[faults]]\ndoes = \"{does}\"\non = \"node-{host}\"\nlasts_s = 120"),
     );
-    may_begin(&[&mine, "--endpoint", other]).await;
+    may_begin(&[&mine, "--endpoint", endpoint(other)]).await;
     let mut leads = program()
-        .args(["drill", "run", &mine, "--endpoint", other])
+        .args(["drill", "run", &mine, "--endpoint", endpoint(other)])
         .stdout(Stdio::null())
         .spawn()
         .unwrap();
-    eventually("no device is left at the node that is cut off", async || {
-        let mut client = ClusterServiceClient::new(portcullis_client::channel(&demo.endpoints[host as usize - 1]));
-        let status = client.get_status(deadline(pb::GetStatusRequest {}, CALL)).await;
-        let status = status.map_err(|status| status.to_string())?.into_inner();
-        let load = status
+    eventually("all lanes work elsewhere, and no device is left behind", async || {
+        let (there, lanes) = (status(host).await, whole_at(other).await);
+        let load = there
             .nodes
             .iter()
             .find(|node| node.id == host)
             .and_then(|node| node.load);
-        (!status.has_quorum && load.is_some_and(|load| load.devices == 0))
+        let moved = lanes.iter().filter(|(_, node)| *node != host).count() == 6;
+        (moved && load.is_some_and(|load| load.devices == 0))
             .then_some(())
-            .ok_or(format!("{load:?}"))
+            .ok_or(format!("{does}: {lanes:?} {load:?}"))
     })
     .await;
-    whole_at(other, host).await;
     leads.kill().await.unwrap();
     demo.interrupt().await;
 }

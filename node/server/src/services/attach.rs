@@ -122,9 +122,9 @@ impl Gateway {
                 Duration::from_millis(250),
             )
         };
-        if !*self.inner.heartbeats.quorum().borrow() {
+        if !*self.inner.heartbeats.in_touch().borrow() {
             return Err(retry(format!(
-                "this node hears no majority and cannot know where {} runs; ask another one",
+                "this node is cut off and cannot know where {} runs; ask another one",
                 hello.lane
             )));
         }
@@ -169,17 +169,17 @@ impl Gateway {
     }
 }
 
-/// Resolves when this node has been without a quorum for so long. By then the others have taken its lanes over and wait for the
+/// Resolves when this node has been out of touch for so long. By then the others have taken its lanes over and wait for the
 /// devices, and nobody can tell it so.
-async fn cut_off(mut quorum: watch::Receiver<bool>, lasting: Duration) {
-    while quorum.wait_for(|has| !has).await.is_ok() {
-        if tokio::time::timeout(lasting, quorum.wait_for(|has| *has))
+async fn cut_off(mut in_touch: watch::Receiver<bool>, lasting: Duration) {
+    while in_touch.wait_for(|is| !is).await.is_ok() {
+        if tokio::time::timeout(lasting, in_touch.wait_for(|is| *is))
             .await
             .is_err()
         {
             return;
         }
-        if quorum.has_changed().is_err() {
+        if in_touch.has_changed().is_err() {
             break;
         }
     }
@@ -249,7 +249,7 @@ impl Serving {
         homes.mark_changed();
         let stop = self.gateway.inner.stop.clone();
         let inner = &self.gateway.inner;
-        let mut cut_off = std::pin::pin!(cut_off(inner.heartbeats.quorum(), inner.config.liveness.down));
+        let mut cut_off = std::pin::pin!(cut_off(inner.heartbeats.in_touch(), inner.config.liveness.down));
         let why = loop {
             tokio::select! {
                 // What the lane has said goes out before anything ends the attachment.
