@@ -84,7 +84,7 @@ impl Audit {
         {
             found(
                 Promise::OneConclusion,
-                format!("{inspection} is concluded at entry {before} and again here"),
+                format!("{inspection} is concluded at entry {before} and again at {entry}"),
             );
         }
         self.lanes.follow(leaf, seen, &mut |what| found(Promise::OneLane, what));

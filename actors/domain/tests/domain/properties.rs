@@ -213,9 +213,12 @@ proptest! {
                 continue;
             }
             let reason = turn.application.outcome.refusal().map(|refusal| refusal.reason);
-            prop_assert_eq!(reason, Some(RefusalReason::Fenced));
+            // A command of a version that is not active yet is refused before anybody looks who sent it.
+            let early = turn.command.body.needs().number() > turn.before.version().max(1);
+            let refusal = if early { RefusalReason::VersionNotActive } else { RefusalReason::Fenced };
+            prop_assert_eq!(reason, Some(refusal));
             let (before, after) = (Parts::of(&turn.before), Parts::of(&turn.after));
-            prop_assert_eq!(after.fenced, before.fenced + 1);
+            prop_assert_eq!(after.fenced, before.fenced + u64::from(!early));
             prop_assert_eq!(after.substance, before.substance);
             prop_assert_eq!(after.sequences, before.sequences);
             prop_assert_eq!(after.personal, before.personal);
