@@ -12,6 +12,7 @@ import time
 
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import BrowserContext, Page, sync_playwright
+from playwright.sync_api import TimeoutError as TooLate
 
 PAGES = ["/lanes", "/queue", "/cluster", "/policies", "/log", "/log/3", "/alarms", "/me"]
 
@@ -26,10 +27,19 @@ def accessible(page: Page) -> None:
 def log_in(context: BrowserContext, link: str) -> Page:
     page = context.new_page()
     page.on("pageerror", lambda error: sys.exit(f"{page.url}: {error}"))
-    page.goto(link)
-    page.get_by_role("button", name="Log in").click()
-    page.wait_for_url("**/lanes")
-    return page
+    # On a busy machine the nodes may be electing, and the page says to try again.
+    told = []
+    for _ in range(5):
+        page.goto(link)
+        page.get_by_role("button", name="Log in").click()
+        try:
+            page.wait_for_url("**/lanes", timeout=15_000)
+        except TooLate:
+            told.append(page.inner_text("body"))
+            page.goto(re.sub(r"/login.*", "/lanes", link))
+        if page.url.endswith("/lanes"):
+            return page
+    sys.exit(f"nobody was logged in: {told}")
 
 
 def held(page: Page, base: str) -> str:
@@ -75,9 +85,11 @@ def main() -> None:
         eva.goto(base + case)
         accessible(eva)
         assert "Ihre Entscheidung" in eva.inner_text("#decide") and "Röntgenbild" in eva.inner_text("main")
+        eva.close()
 
         release(ana, keys=True)
         assert "Waits for another officer" in ana.inner_text("#decide"), ana.inner_text("#decide")
+        ana.close()
 
         # The second one has no scripts, and another node once the first one is gone.
         plain = chromium.new_context(java_script_enabled=False)
