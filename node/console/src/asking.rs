@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use axum::extract::{FromRef, FromRequestParts};
 use axum::http::request::Parts;
@@ -14,9 +15,11 @@ use portcullis_proto::v1::log_service_client::LogServiceClient;
 use portcullis_proto::v1::login_service_client::LoginServiceClient;
 use portcullis_proto::v1::policy_service_client::PolicyServiceClient;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
+use tokio::time::{Instant, sleep};
+use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
-use tower::Service;
+use tower::{Service, ServiceExt as _};
 
 use crate::Backend;
 use crate::browser::cookie;
@@ -24,16 +27,28 @@ use crate::browser::cookie;
 /// The cookie with the secret of a session.
 pub(crate) const SESSION: &str = "portcullis-session";
 
-/// Asks the node, from where and as whom the page was asked for.
+/// How long one page goes on asking while the nodes elect a leader or miss each other.
+const PATIENCE: Duration = Duration::from_secs(5);
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// Asks the node, from where and as whom the page was asked for. A call that finds no majority is repeated; a write keeps its
+/// request id, and so counts once.
 #[derive(Clone)]
 pub(crate) struct Asking {
     backend: Backend,
     /// Who is at the other end of the connection, as the node knows it.
     about: Extensions,
     session: Option<HeaderValue>,
+    repeats_until: Instant,
 }
 
 impl Asking {
+    /// Takes every first answer: for what has to be shown at once on a node that is cut off.
+    pub(crate) fn once(self) -> Self {
+        let repeats_until = Instant::now();
+        Self { repeats_until, ..self }
+    }
+
     pub(crate) fn login(&self) -> LoginServiceClient<Self> {
         LoginServiceClient::new(self.clone())
     }
@@ -76,7 +91,10 @@ where
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Infallible> {
         let secret = cookie(&parts.headers, SESSION);
+        // The script of a page asks again by itself.
+        let live = parts.uri.path().starts_with("/live/");
         Ok(Self {
+            repeats_until: Instant::now() + if live { Duration::ZERO } else { PATIENCE },
             backend: Backend::from_ref(state),
             about: parts.extensions.clone(),
             session: secret.and_then(|secret| HeaderValue::try_from(format!("Bearer {secret}")).ok()),
@@ -89,8 +107,8 @@ impl Service<Request<Body>> for Asking {
     type Error = Infallible;
     type Future = <Backend as Service<Request<Body>>>::Future;
 
-    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
-        self.backend.poll_ready(cx)
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
     }
 
     fn call(&mut self, mut request: Request<Body>) -> Self::Future {
@@ -98,6 +116,101 @@ impl Service<Request<Body>> for Asking {
         if let Some(session) = &self.session {
             request.headers_mut().insert("authorization", session.clone());
         }
-        self.backend.call(request)
+        let answer = repeated(self.backend.clone(), request, self.repeats_until);
+        Box::pin(async { Ok(answer.await) })
+    }
+}
+
+async fn repeated(backend: Backend, request: Request<Body>, until: Instant) -> Response<Body> {
+    let (head, body) = request.into_parts();
+    let message = match axum::body::to_bytes(axum::body::Body::new(body), usize::MAX).await {
+        Ok(message) => message,
+        Err(error) => return Status::internal(error.to_string()).into_http(),
+    };
+    let mut unknown = None;
+    loop {
+        let body = Body::new(axum::body::Body::from(message.clone()));
+        let Ok(answer) = backend.clone().oneshot(Request::from_parts(head.clone(), body)).await;
+        let Some(status) = Status::from_header_map(answer.headers()).filter(will_pass) else {
+            return answer;
+        };
+        if Instant::now() >= until {
+            // That a repetition had no effect says nothing of the try before it.
+            return unknown.unwrap_or(answer);
+        }
+        if may_have_happened(&status) {
+            unknown = Some(answer);
+        }
+        sleep(PAUSE).await;
+    }
+}
+
+/// Whether the same call may succeed as soon as the nodes have a leader again.
+pub(crate) fn will_pass(status: &Status) -> bool {
+    let reason = status.message().split(':').next();
+    may_have_happened(status) || matches!(reason, Some("NO_LEADER" | "NO_QUORUM"))
+}
+
+/// Whether a write that has failed may count all the same.
+pub(crate) fn may_have_happened(status: &Status) -> bool {
+    status.message().starts_with("OUTCOME_UNKNOWN")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::{Arc, Mutex};
+
+    use portcullis_proto::v1 as pb;
+
+    use super::*;
+
+    const NO_QUORUM: &str = "NO_QUORUM: the leader does not reach a majority";
+    const UNKNOWN: &str = "OUTCOME_UNKNOWN: the leader is gone";
+    const FINAL: &str = "UNKNOWN_LANE (lane): there is none";
+
+    /// What a page is told by a node that gives these answers, the last one for ever, and how often it has asked.
+    async fn told(page: &str, answers: &'static [&str]) -> (String, usize) {
+        let asked = Arc::new(Mutex::new(Vec::new()));
+        let heard = Arc::clone(&asked);
+        let node = Backend::new(tower::service_fn(move |request: Request<Body>| {
+            let heard = Arc::clone(&heard);
+            async move {
+                assert_eq!(request.headers()["authorization"], "Bearer secret");
+                let message = axum::body::to_bytes(axum::body::Body::new(request.into_body()), 100).await;
+                let mut heard = heard.lock().unwrap();
+                heard.push(message.unwrap());
+                Ok(Status::unavailable(answers[heard.len().min(answers.len()) - 1]).into_http())
+            }
+        }));
+        let request = Request::get(page).header("cookie", format!("{SESSION}=secret"));
+        let Ok(asking) = Asking::from_request_parts(&mut request.body(()).unwrap().into_parts().0, &node).await;
+        let request = pb::OpenLaneRequest {
+            reason: "morning".to_owned(),
+            ..Default::default()
+        };
+        let status = asking.lanes().open_lane(request).await.unwrap_err();
+        let asked = asked.lock().unwrap();
+        assert!(asked.iter().all(|message| message.ends_with(b"morning")), "{asked:?}");
+        (status.message().to_owned(), asked.len())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_page_asks_the_same_until_the_cluster_answers() {
+        assert_eq!(
+            told("/lanes", &[NO_QUORUM, UNKNOWN, FINAL]).await,
+            (FINAL.to_owned(), 3)
+        );
+        assert_eq!(
+            told("/live/lanes", &[NO_QUORUM, FINAL]).await,
+            (NO_QUORUM.to_owned(), 1)
+        );
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_page_gives_up_in_time_and_never_calls_refused_what_may_have_happened() {
+        let began = Instant::now();
+        assert_eq!(told("/lanes", &[NO_QUORUM]).await.0, NO_QUORUM);
+        assert_eq!(began.elapsed(), PATIENCE);
+        assert_eq!(told("/lanes", &[UNKNOWN, NO_QUORUM]).await.0, UNKNOWN);
     }
 }

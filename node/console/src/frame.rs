@@ -9,7 +9,7 @@ use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
 use crate::Backend;
-use crate::asking::Asking;
+use crate::asking::{Asking, may_have_happened};
 use crate::language::{Language, language, of_code, phrase, say};
 use crate::words::{capital, chart_name, day, moment, number, person, seconds, span, zone_name};
 
@@ -223,7 +223,7 @@ where
         } else {
             "/"
         };
-        Self::load(&asking, address.to_owned()).await
+        Self::load(&asking.once(), address.to_owned()).await
     }
 }
 
@@ -378,13 +378,17 @@ pub(crate) fn failed(status: &Status) -> Response {
 
 /// A page that says why something was not done, and leads back.
 pub(crate) fn refused(status: &Status, back: &str) -> Response {
-    let (code, title) = match status.code() {
-        Code::NotFound => (StatusCode::NOT_FOUND, say!("not-found")),
-        _ => (StatusCode::CONFLICT, say!("not-done")),
+    let (code, title, why) = match status.code() {
+        Code::NotFound => (StatusCode::NOT_FOUND, say!("not-found"), said(status)),
+        _ if may_have_happened(status) => {
+            let why = html! { (say!("not-confirmed-means")) };
+            (StatusCode::SERVICE_UNAVAILABLE, say!("not-confirmed"), why)
+        }
+        _ => (StatusCode::CONFLICT, say!("not-done"), said(status)),
     };
     let content = html! {
         h1 { (title) }
-        p { (said(status)) }
+        p { (why) }
         p.gap { a href=(back) { (say!("back")) } }
     };
     (code, alone(&title, &content)).into_response()
@@ -394,6 +398,14 @@ pub(crate) fn refused(status: &Status, back: &str) -> Response {
 mod tests {
     use super::*;
     use crate::language::in_german;
+
+    #[tokio::test]
+    async fn what_may_have_happened_is_not_said_to_be_undone() {
+        let page = refused(&Status::unknown("OUTCOME_UNKNOWN: the leader is gone"), "/case/1");
+        let page = axum::body::to_bytes(page.into_body(), usize::MAX).await.unwrap();
+        let page = String::from_utf8_lossy(&page);
+        assert!(page.contains("Not confirmed") && !page.contains("Not done"), "{page}");
+    }
 
     #[test]
     fn people_read_a_sentence_and_no_code() {

@@ -11,7 +11,7 @@ use portcullis_proto::v1::begin_login_request::Way;
 use portcullis_proto::v1::finish_login_request::Login;
 use tonic::{Code, Status};
 
-use crate::asking::{Asking, SESSION};
+use crate::asking::{Asking, SESSION, will_pass};
 use crate::browser::{cookie, is_encrypted, keep, own_address};
 use crate::frame::{alone, failed, languages, said};
 use crate::language::say;
@@ -117,7 +117,7 @@ pub(crate) async fn at_provider(asking: Asking, about: Extensions, headers: Head
             let begun = begun.into_inner();
             ([keep(PENDING, &begun.pending, encrypted)], Redirect::to(&begun.url)).into_response()
         }
-        Err(status) => again(&asking, said(&status)).await,
+        Err(status) => again(&asking, "", said(&status)).await,
     }
 }
 
@@ -131,7 +131,7 @@ pub(crate) async fn from_provider(
     let asked = Asked::of(query);
     if !asked.error.is_empty() {
         let said: String = asked.error.chars().take(200).collect();
-        return again(&asking, html! { (say!("provider-says", what = said)) }).await;
+        return again(&asking, "", html! { (say!("provider-says", what = said)) }).await;
     }
     let login = pb::ProviderLogin {
         pending: cookie(&headers, PENDING).unwrap_or_default().to_owned(),
@@ -145,7 +145,7 @@ async fn finish(asking: &Asking, about: &Extensions, login: Login) -> Response {
     let secret = URL_SAFE_NO_PAD.encode(rand::random::<[u8; 32]>());
     let request = pb::FinishLoginRequest {
         secret: secret.clone(),
-        login: Some(login),
+        login: Some(login.clone()),
     };
     match asking.login().finish_login(request).await {
         Ok(_) => {
@@ -159,14 +159,17 @@ async fn finish(asking: &Asking, about: &Extensions, login: Login) -> Response {
             }
             response
         }
-        Err(status) => again(asking, said(&status)).await,
+        Err(status) => match login {
+            Login::Link(link) if will_pass(&status) => again(asking, &link, said(&status)).await,
+            _ => again(asking, "", said(&status)).await,
+        },
     }
 }
 
-/// The form once more, with what went wrong.
-async fn again(asking: &Asking, wrong: Markup) -> Response {
+/// The form once more, with what went wrong, and with the link if that may still be good.
+async fn again(asking: &Asking, link: &str, wrong: Markup) -> Response {
     match asking.login().get_login(pb::GetLoginRequest {}).await {
-        Ok(about) => (StatusCode::UNAUTHORIZED, form(&about.into_inner(), "", Some(wrong))).into_response(),
+        Ok(about) => (StatusCode::UNAUTHORIZED, form(&about.into_inner(), link, Some(wrong))).into_response(),
         Err(status) => failed(&status),
     }
 }
