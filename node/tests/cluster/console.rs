@@ -8,7 +8,7 @@ use tokio::process::Command;
 
 use crate::monitoring::kill;
 use crate::python_client::interpreter;
-use crate::support::Demo;
+use crate::support::{DEADLINE, Demo, eventually, portcullis};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_officers_let_a_container_go_in_the_browser_while_the_leader_is_killed() {
@@ -35,7 +35,7 @@ async fn two_officers_let_a_container_go_in_the_browser_while_the_leader_is_kill
     let (first, second) = (link("officer").await, link("senior-officer").await);
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/support/console.py");
     let mut officers = Command::new(python)
-        .args([script, browser.trim(), &first, &second, &demo.endpoints[1]])
+        .args([script, browser.trim(), &first, &second])
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .kill_on_drop(true)
@@ -43,15 +43,32 @@ async fn two_officers_let_a_container_go_in_the_browser_while_the_leader_is_kill
         .unwrap();
     let mut said = BufReader::new(officers.stdout.take().unwrap()).lines();
     let next = async |said: &mut tokio::io::Lines<BufReader<tokio::process::ChildStdout>>| {
-        tokio::time::timeout(Duration::from_secs(120), said.next_line())
+        // Each step of the script has a deadline of its own, and says what it has missed.
+        tokio::time::timeout(Duration::from_secs(300), said.next_line())
             .await
-            .unwrap()
+            .expect("the browser goes on")
             .unwrap()
     };
     assert_eq!(next(&mut said).await.as_deref(), Some("first"));
-    kill(&demo, &[1]);
+    let identity = format!("{}/certificates/person-operator.pem", demo.dir.display());
+    let status = [
+        "cluster",
+        "status",
+        "--endpoint",
+        &demo.endpoints[0],
+        "--identity",
+        &identity,
+    ];
+    let leader = eventually("all nodes are well", async || {
+        let status = portcullis(&status, DEADLINE).await;
+        let leader = (status.code == Some(0)).then(|| status.json()["leader"].as_u64());
+        leader.flatten().ok_or(format!("{status:?}"))
+    })
+    .await;
+    kill(&demo, &[leader]);
+    let other = &demo.endpoints[leader as usize % 3];
     let mut go = officers.stdin.take().unwrap();
-    go.write_all(b"\n").await.unwrap();
+    go.write_all(format!("{other}\n").as_bytes()).await.unwrap();
     assert_eq!(next(&mut said).await.as_deref(), Some("done"));
     assert!(officers.wait().await.unwrap().success());
     demo.interrupt().await;
