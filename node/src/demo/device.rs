@@ -24,7 +24,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::cluster::TERMINAL;
 use super::rpc::Nodes;
-use super::scene::{Opening, Scene};
+use super::scene::Scene;
 
 /// Port time that the truck of a container needs which the simulated port did not announce.
 const STRANGER_TRAVEL_MS: u64 = 15 * 60 * 1000;
@@ -214,16 +214,11 @@ impl Device {
                     equipment,
                     lane_epoch,
                     entry,
-                    open,
-                    inspection,
+                    ..
                 },
             ) => {
-                if let Some(scene) = self.port.scene.as_ref().filter(|_| open) {
-                    scene.opens(Opening {
-                        inspection,
-                        equipment: equipment.clone(),
-                        entry,
-                    });
+                if let Some(scene) = &self.port.scene {
+                    scene.barrier_ordered(equipment.clone());
                 }
                 let mut standing = self.standing.lock().unwrap_or_else(PoisonError::into_inner);
                 let stands_here = standing.as_ref() == Some(&equipment);

@@ -22,5 +22,5 @@ pub(crate) use fault::host_of;
 pub(crate) use rpc::Nodes;
 pub use run::run;
 pub(crate) use run::{announce, announcement};
-pub(crate) use scene::{Opening, Scene};
+pub(crate) use scene::Scene;
 pub(crate) use watch::follow;

@@ -1,4 +1,4 @@
-//! What a drill and its simulated lanes tell each other: the moment for a fault, and when barriers opened.
+//! What a drill and its simulated lanes tell each other: the moment for a fault, and what barriers were told.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
@@ -6,17 +6,8 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use portcullis_config::{Moment, Wrong};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
-use portcullis_domain::id::{EntryNo, InspectionNo, LaneId};
+use portcullis_domain::id::LaneId;
 use tokio_util::sync::CancellationToken;
-
-/// A barrier was told to open.
-#[derive(Debug, Clone)]
-pub(crate) struct Opening {
-    pub(crate) inspection: InspectionNo,
-    pub(crate) equipment: EquipmentId,
-    /// The conclusion that the order appeals to.
-    pub(crate) entry: EntryNo,
-}
 
 /// The simulated lanes of one drill.
 #[derive(Debug, Default)]
@@ -32,7 +23,7 @@ pub(crate) struct Scene {
     goes_on: CancellationToken,
     /// No container comes any more.
     pub(crate) over: CancellationToken,
-    openings: Mutex<Vec<Opening>>,
+    barrier_orders: Mutex<Vec<EquipmentId>>,
 }
 
 impl Scene {
@@ -88,14 +79,18 @@ impl Scene {
         }
     }
 
-    pub(super) fn opens(&self, opening: Opening) {
-        self.openings
+    pub(super) fn barrier_ordered(&self, container: EquipmentId) {
+        self.barrier_orders
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
-            .push(opening);
+            .push(container);
     }
 
-    pub(crate) fn openings(&self) -> Vec<Opening> {
-        self.openings.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    /// The containers for which a barrier got an order. Simulated ones must never cause one.
+    pub(crate) fn barrier_orders(&self) -> Vec<EquipmentId> {
+        self.barrier_orders
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
     }
 }

@@ -56,7 +56,7 @@ async fn log(faults: &Faults<'_>, writers: &Writers) -> String {
             let checks = promises(
                 std::slice::from_ref(&log),
                 &writers.marks(),
-                Some(&faults.scene.openings()),
+                Some(&faults.scene.barrier_orders()),
             );
             if let Some(check) = checks.iter().find(|check| !check.held) {
                 return check.complaint();

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use portcullis_domain::alarm::AlarmKey;
-use portcullis_domain::audit::{Audit, Promise, releases};
+use portcullis_domain::audit::{Audit, Promise};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Event, Leaf};
@@ -17,7 +17,6 @@ use tonic::{Code, Status};
 use super::marks::Marks;
 use super::members::{Member, Members};
 use super::report::Check;
-use crate::demo::Opening;
 
 /// Entries that a node is asked for at the same time.
 const AT_ONCE: u64 = 16;
@@ -48,7 +47,7 @@ pub(super) struct Log {
     /// The node says that there are no more, although there should be.
     falls_short: bool,
     audit: Audit,
-    conclusions: BTreeMap<u64, Leaf>,
+    conclusions: usize,
     began_at: Option<Timestamp>,
     /// Nodes with which the cluster has found something wrong, and when: milliseconds of the port's clock since the beginning.
     pub(super) noticed: Vec<(u64, u64)>,
@@ -99,7 +98,7 @@ impl Log {
                 self.raised.entry(alarm.clone()).and_modify(|answered| *answered = true);
             }
             Event::LeftUnreleased { equipment, .. } => self.left_unreleased = Some(equipment.clone()),
-            Event::Concluded { .. } => drop(self.conclusions.insert(entry, leaf)),
+            Event::Concluded { .. } => self.conclusions += 1,
             _ => {}
         }
         self.entries.push((Digest::of(bytes), sign));
@@ -136,12 +135,6 @@ impl Log {
         let marks = || self.entries.iter().filter_map(|(_, mark)| *mark);
         marks().count() - marks().collect::<BTreeSet<_>>().len()
     }
-
-    /// Whether the entry that a barrier opened by was read, and does not release that container.
-    fn forbids(&self, opening: &Opening) -> bool {
-        let by = self.conclusions.get(&opening.entry.0);
-        opening.entry.0 < self.end() && !by.is_some_and(|leaf| releases(leaf, opening.inspection, &opening.equipment))
-    }
 }
 
 /// The log of every node from `first` to `last`, and what could not be read of them.
@@ -170,8 +163,8 @@ pub(super) async fn of_each(members: &Members, first: u64, last: u64) -> (Vec<Lo
     (logs, unread.into_iter().flatten().next())
 }
 
-/// The promises that no fault excuses. `openings`: those of simulated barriers, if there are such.
-pub(super) fn promises(logs: &[Log], marks: &Marks, openings: Option<&[Opening]>) -> Vec<Check> {
+/// The promises that no fault excuses. `barrier_orders`: those on simulated lanes, if there are such.
+pub(super) fn promises(logs: &[Log], marks: &Marks, barrier_orders: Option<&[EquipmentId]>) -> Vec<Check> {
     let Some(longest) = logs.iter().max_by_key(|log| log.end()) else {
         return Vec::new();
     };
@@ -203,7 +196,7 @@ pub(super) fn promises(logs: &[Log], marks: &Marks, openings: Option<&[Opening]>
             format!("{} reads", marks.reads),
         ),
     ];
-    let concluded = longest.conclusions.len();
+    let concluded = longest.conclusions;
     checks.extend(AUDITED.map(|(promise, what)| {
         let mut breaches = logs.iter().flat_map(|log| log.audit.breaches());
         let breach = breaches
@@ -215,13 +208,14 @@ pub(super) fn promises(logs: &[Log], marks: &Marks, openings: Option<&[Opening]>
         };
         Check::unless(what, breach, looked_at)
     }));
-    checks.extend(openings.map(|openings| {
-        let wrong = openings.iter().find(|opening| longest.forbids(opening));
-        let wrong = wrong.map(|one| format!("it opened for {} by entry {}", one.equipment, one.entry.0));
+    checks.extend(barrier_orders.map(|barrier_orders| {
+        let wrong = barrier_orders
+            .first()
+            .map(|container| format!("one was for {container}"));
         Check::unless(
-            "No barrier opened without a release",
+            "No barrier was ordered for a simulated container",
             wrong,
-            format!("{} orders to open", openings.len()),
+            "none was".to_owned(),
         )
     }));
     checks
@@ -230,7 +224,7 @@ pub(super) fn promises(logs: &[Log], marks: &Marks, openings: Option<&[Opening]>
 #[cfg(test)]
 mod tests {
     use portcullis_domain::event::Actor;
-    use portcullis_domain::id::{CommandNo, EntryNo, InspectionNo};
+    use portcullis_domain::id::CommandNo;
 
     use super::super::marks::Acknowledged;
     use super::*;
@@ -251,7 +245,7 @@ mod tests {
         log
     }
 
-    fn broken(logs: &[Log], openings: &[Opening]) -> Vec<String> {
+    fn broken(logs: &[Log], barrier_orders: &[EquipmentId]) -> Vec<String> {
         let write = |mark| Acknowledged {
             mark,
             entry: 9 + mark,
@@ -261,7 +255,7 @@ mod tests {
             acknowledged: vec![write(1), write(2)],
             ..Marks::default()
         };
-        let checks = promises(logs, &marks, Some(openings)).into_iter();
+        let checks = promises(logs, &marks, Some(barrier_orders)).into_iter();
         checks.filter(|check| !check.held).map(|check| check.what).collect()
     }
 
@@ -281,18 +275,10 @@ mod tests {
     }
 
     #[test]
-    fn a_barrier_is_judged_once_its_entry_is_read() {
-        let by = |entry| {
-            [Opening {
-                inspection: InspectionNo(3),
-                equipment: "MSKU1234565".parse().unwrap(),
-                entry: EntryNo(entry),
-            }]
-        };
-        assert_eq!(broken(&[log(&[1, 2])], &by(12)), [""; 0]);
+    fn any_order_to_a_barrier_of_a_simulated_lane_breaks_a_promise() {
         assert_eq!(
-            broken(&[log(&[1, 2])], &by(11)),
-            ["No barrier opened without a release"]
+            broken(&[log(&[1, 2])], &["MSKU1234565".parse().unwrap()]),
+            ["No barrier was ordered for a simulated container"]
         );
     }
 }

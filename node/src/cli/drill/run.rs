@@ -161,8 +161,8 @@ impl Run {
         // The last writes, too, have to be everywhere before anybody is asked for them.
         let _ = all_back(&self.members, last, before, Instant::now(), WATCHED).await;
         let (logs, unread) = log::of_each(&self.members, faults.drill, last).await;
-        let openings = self.drill.lanes.as_ref().map(|_| faults.scene.openings());
-        seen.promises = log::promises(&logs, marks, openings.as_deref());
+        let barrier_orders = self.drill.lanes.as_ref().map(|_| faults.scene.barrier_orders());
+        seen.promises = log::promises(&logs, marks, barrier_orders.as_deref());
         let done = faults.done();
         seen.promises.extend(judge::disks(&done));
         seen.unseen = seen.unseen.take().or(unread);
