@@ -257,7 +257,7 @@ async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_
         cluster.ask("drill plan leader-lost").await
     })
     .await;
-    cluster.ask("drill run leader-lost").await.unwrap();
+    cluster.compose("run --rm node-1 drill run leader-lost").await.unwrap();
     let head: serde_json::Value = serde_json::from_str(&cluster.ask("log head -o json").await.unwrap()).unwrap();
     assert!(
         head["size"].as_u64().unwrap() >= announced.load(Ordering::Relaxed),
