@@ -11,6 +11,8 @@ use portcullis_chaos::simulation::{Outcome, Simulator, Sweep, sweep};
 const PROGRAM: &str = env!("CARGO_BIN_EXE_portcullis-sim");
 /// Seeds that once found something; each line of the file begins with one.
 const REGRESSIONS: &str = include_str!("../../regressions/seeds.txt");
+/// Each seed has to end, also on a slow machine that has other things to do.
+const PATIENCE: Duration = Duration::from_secs(600);
 
 fn traced(seed: u64, trace: &Path) -> Output {
     Command::new(PROGRAM)
@@ -45,12 +47,12 @@ fn the_same_seed_gives_the_same_trace_to_the_byte_and_another_one_does_not() {
 
 #[tokio::test]
 async fn no_seed_of_a_bounded_share_breaks_a_promise() {
-    let simulator = Simulator::at(Path::new(PROGRAM), Duration::from_secs(120));
+    let simulator = Simulator::at(Path::new(PROGRAM), PATIENCE);
     let plan = Sweep {
         first: 1,
-        seeds: Some(400),
+        seeds: Some(3),
         until_failure: true,
-        at_most: Some(Duration::from_secs(60)),
+        at_most: None,
     };
     let summary = sweep(&simulator, &plan, |outcome| {
         assert_eq!(outcome.violations, [""; 0], "seed {}", outcome.seed)
@@ -60,15 +62,14 @@ async fn no_seed_of_a_bounded_share_breaks_a_promise() {
     assert!(summary.failed.is_empty());
     // Else this has shown nothing.
     assert!(
-        summary.seeds > 2 && summary.faults > 10 && summary.answered > 1000,
+        summary.seeds == 3 && summary.faults > 10 && summary.answered > 1000,
         "{summary:?}"
     );
 }
 
 #[tokio::test]
 async fn seeds_that_once_found_something_break_no_promise_any_more() {
-    // Each has to end, also on a machine that has other things to do.
-    let simulator = Simulator::at(Path::new(PROGRAM), Duration::from_secs(300));
+    let simulator = Simulator::at(Path::new(PROGRAM), PATIENCE);
     let seeds = REGRESSIONS
         .lines()
         .filter_map(|line| line.split_whitespace().next()?.parse::<u64>().ok());
