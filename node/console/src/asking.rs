@@ -16,9 +16,9 @@ use portcullis_proto::v1::login_service_client::LoginServiceClient;
 use portcullis_proto::v1::policy_service_client::PolicyServiceClient;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
 use tokio::time::{Instant, sleep};
-use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
+use tonic::{Code, Status};
 use tower::{Service, ServiceExt as _};
 
 use crate::Backend;
@@ -43,7 +43,7 @@ pub(crate) struct Asking {
 }
 
 impl Asking {
-    /// Takes every first answer: for what has to be shown at once on a node that is cut off.
+    /// Takes every first answer: for what must not be repeated, or has to be shown at once on a node that is cut off.
     pub(crate) fn once(self) -> Self {
         let repeats_until = Instant::now();
         Self { repeats_until, ..self }
@@ -131,10 +131,10 @@ async fn repeated(backend: Backend, request: Request<Body>, until: Instant) -> R
     loop {
         let body = Body::new(axum::body::Body::from(message.clone()));
         let Ok(answer) = backend.clone().oneshot(Request::from_parts(head.clone(), body)).await;
-        let Some(status) = Status::from_header_map(answer.headers()).filter(will_pass) else {
+        let Some(status) = Status::from_header_map(answer.headers()).filter(|status| status.code() != Code::Ok) else {
             return answer;
         };
-        if Instant::now() >= until {
+        if !will_pass(&status) || Instant::now() >= until {
             // That a repetition had no effect says nothing of the try before it.
             return unknown.unwrap_or(answer);
         }
@@ -153,7 +153,12 @@ pub(crate) fn will_pass(status: &Status) -> bool {
 
 /// Whether a write that has failed may count all the same.
 pub(crate) fn may_have_happened(status: &Status) -> bool {
-    status.message().starts_with("OUTCOME_UNKNOWN")
+    match status.code() {
+        Code::Unknown | Code::DeadlineExceeded | Code::Cancelled => true,
+        // Without details it is a broken connection, and no node's refusal.
+        Code::Unavailable => status.details().is_empty(),
+        _ => false,
+    }
 }
 
 #[cfg(test)]
@@ -166,7 +171,8 @@ mod tests {
 
     const NO_QUORUM: &str = "NO_QUORUM: the leader does not reach a majority";
     const UNKNOWN: &str = "OUTCOME_UNKNOWN: the leader is gone";
-    const FINAL: &str = "UNKNOWN_LANE (lane): there is none";
+    const BROKEN: &str = "connection reset";
+    const FINAL: &str = "NODE_STOPPED: the disk has failed";
 
     /// What a page is told by a node that gives these answers, the last one for ever, and how often it has asked.
     async fn told(page: &str, answers: &'static [&str]) -> (String, usize) {
@@ -179,7 +185,12 @@ mod tests {
                 let message = axum::body::to_bytes(axum::body::Body::new(request.into_body()), 100).await;
                 let mut heard = heard.lock().unwrap();
                 heard.push(message.unwrap());
-                Ok(Status::unavailable(answers[heard.len().min(answers.len()) - 1]).into_http())
+                let status = match answers[heard.len().min(answers.len()) - 1] {
+                    UNKNOWN => Status::unknown(UNKNOWN),
+                    BROKEN => Status::unavailable(BROKEN),
+                    refusal => Status::with_details(Code::Unavailable, refusal, "refused".into()),
+                };
+                Ok(status.into_http())
             }
         }));
         let request = Request::get(page).header("cookie", format!("{SESSION}=secret"));
@@ -197,7 +208,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_page_asks_the_same_until_the_cluster_answers() {
         assert_eq!(
-            told("/lanes", &[NO_QUORUM, UNKNOWN, FINAL]).await,
+            told("/lanes", &[NO_QUORUM, NO_QUORUM, FINAL]).await,
             (FINAL.to_owned(), 3)
         );
         assert_eq!(
@@ -212,5 +223,6 @@ mod tests {
         assert_eq!(told("/lanes", &[NO_QUORUM]).await.0, NO_QUORUM);
         assert_eq!(began.elapsed(), PATIENCE);
         assert_eq!(told("/lanes", &[UNKNOWN, NO_QUORUM]).await.0, UNKNOWN);
+        assert_eq!(told("/lanes", &[BROKEN, FINAL]).await, (BROKEN.to_owned(), 2));
     }
 }

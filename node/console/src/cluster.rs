@@ -40,7 +40,10 @@ pub(crate) async fn change(
             .map(drop),
         _ => {
             let node = Some(node);
-            cluster
+            // A repetition would depose whoever has won instead.
+            asking
+                .once()
+                .cluster()
                 .transfer_leader(pb::TransferLeaderRequest { context, node })
                 .await
                 .map(drop)

@@ -138,7 +138,8 @@ pub(crate) async fn from_provider(
         code: asked.code,
         state: asked.state,
     };
-    finish(&asking, &about, Login::Provider(login)).await
+    // The provider takes its code only once.
+    finish(&asking.once(), &about, Login::Provider(login)).await
 }
 
 async fn finish(asking: &Asking, about: &Extensions, login: Login) -> Response {
