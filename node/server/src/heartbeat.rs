@@ -40,6 +40,8 @@ pub struct Heard {
     pub at: Instant,
     /// What it said.
     pub heartbeat: Heartbeat,
+    /// It cannot be reached, and its log stands still.
+    deaf: bool,
 }
 
 /// What is known of the other nodes from their heartbeats and from their answers to ours.
@@ -191,8 +193,9 @@ impl Heartbeats {
         let voters = self.inner.neighbours.borrow().voters.clone();
         let lately: Vec<(NodeId, Instant)> = {
             let table = self.table();
-            let heard = table.heard.iter().map(|(node, heard)| (*node, heard.at));
+            let heard = table.heard.iter().filter(|(_, heard)| !heard.deaf);
             heard
+                .map(|(node, heard)| (*node, heard.at))
                 .filter(|(node, at)| at.elapsed() <= self.inner.timing.suspect && voters.contains(node))
                 .collect()
         };
@@ -210,6 +213,11 @@ impl Heartbeats {
                 .is_some_and(|heard| heard.at.elapsed() <= self.inner.timing.suspect)
         };
         node == self.inner.node || heard()
+    }
+
+    /// Whether a node speaks but gets no log, so that no majority can count on it.
+    pub fn is_deaf(&self, node: NodeId) -> bool {
+        self.table().heard.get(&node).is_some_and(|heard| heard.deaf)
     }
 
     /// Whether a node has answered lately where it is dialled; this one always does.
@@ -458,6 +466,7 @@ impl HeartbeatService for Heartbeats {
             Heard {
                 at: Instant::now(),
                 heartbeat,
+                deaf,
             },
         );
         if let Some(host) = self.inner.host.load_full().filter(|_| !deaf) {

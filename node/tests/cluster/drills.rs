@@ -157,7 +157,8 @@ async fn with_roles_and_a_second_person_a_certificate_ends_while_an_officer_rule
 
 #[tokio::test(flavor = "multi_thread")]
 async fn lanes_and_their_devices_leave_a_follower_that_is_cut_off_or_deaf() {
-    tokio::join!(lanes_leave("cut-off"), lanes_leave("deaf"));
+    lanes_leave("cut-off").await;
+    lanes_leave("deaf").await;
 }
 
 async fn lanes_leave(does: &str) {
@@ -213,6 +214,9 @@ async fn lanes_leave(does: &str) {
             .ok_or(format!("{does}: {lanes:?} {load:?}"))
     })
     .await;
+    let remove = ["cluster", "remove", &other.to_string(), "--endpoint", endpoint(other)];
+    let refused = portcullis(&remove, DEADLINE).await;
+    assert!(refused.stderr.contains("QUORUM_AT_RISK"), "{does}: {refused:?}");
     leads.kill().await.unwrap();
     demo.interrupt().await;
 }

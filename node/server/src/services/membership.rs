@@ -356,7 +356,8 @@ impl Gateway {
             .map(NodeId)
             .filter(|other| *other != node)
             .collect();
-        let up = rest.iter().filter(|other| inner.heartbeats.is_up(**other)).count();
+        let counts = |other: &&NodeId| inner.heartbeats.is_up(**other) && !inner.heartbeats.is_deaf(**other);
+        let up = rest.iter().filter(counts).count();
         if 2 * up > rest.len() {
             return Ok(());
         }
