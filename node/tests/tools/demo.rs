@@ -20,7 +20,14 @@ async fn every_container_is_concluded_once_and_alike_whether_the_leader_is_kille
         demo(Some("kill-leader@40")),
         demo(Some("pause-lane-host@40"))
     );
-    for report in [&plain, &killed, &paused] {
+    // About one pause in ten catches the node with no command in hand, and there is nothing to fence.
+    let mut zombie = paused.clone();
+    for _ in 0..3 {
+        if zombie["fenced_commands"] == 0 {
+            zombie = demo(Some("pause-lane-host@40")).await;
+        }
+    }
+    for report in [&plain, &killed, &paused, &zombie] {
         let containers = &report["containers"];
         assert_eq!(
             (&containers["announced"], &containers["concluded"]),
@@ -50,13 +57,6 @@ async fn every_container_is_concluded_once_and_alike_whether_the_leader_is_kille
             report["conclusion_latency_ms"]["p99"].is_number() && report["elapsed_s"].is_number(),
             "{report}"
         );
-    }
-    // About one pause in ten catches the node with no command in hand, and there is nothing to fence.
-    let mut zombie = paused.clone();
-    for _ in 0..3 {
-        if zombie["fenced_commands"] == 0 {
-            zombie = demo(Some("pause-lane-host@40")).await;
-        }
     }
     assert!(
         zombie["fenced_commands"].as_u64().unwrap() > 0,
