@@ -37,6 +37,8 @@ fn sample(real_s: f64, slot: usize, lines: &[(f64, u32)]) -> RadiationSample {
             calibration_kev: vec![0.01 * f64::from(index), KEV, -2e-9],
             counts: counts.clone(),
         }),
+        windows: Vec::new(),
+        description: Default::default(),
     });
     RadiationSample {
         real_time_us: real_us,

@@ -56,6 +56,7 @@ finding_codes! {
     26 ElementMissing "ELEMENT_MISSING" "An element that the standard wants is missing.",
     27 ElementMisplaced "ELEMENT_MISPLACED" "An element stands where the standard does not put it.",
     28 ValueSpelling "VALUE_SPELLING" "A value is written otherwise than the standard wants, and was read as it is meant.",
+    29 ElementUnused "ELEMENT_UNUSED" "An element that carries goods, mass, time or calibration was not used.",
     // About declarations.
     40 CountDiffers "COUNT_DIFFERS" "A stated count is not the number found.",
     41 MassMissing "MASS_MISSING" "A goods item states no mass.",
@@ -68,6 +69,9 @@ finding_codes! {
     48 SharedManifest "SHARED_MANIFEST" "One declaration covers several containers, and its goods cannot be told apart by container.",
     49 DeclarationWeighed "DECLARATION_WEIGHED" "A learned model weighed the declaration.",
     50 ModelUnreadable "MODEL_UNREADABLE" "This node cannot read the learned model that the policy names.",
+    51 PriceNotWeighed "PRICE_NOT_WEIGHED" "The price was not weighed: it is missing, or its currency has no exchange rate.",
+    52 CurrencyConverted "CURRENCY_CONVERTED" "A price was converted with the exchange rates of the policy.",
+    53 InputNotWeighed "INPUT_NOT_WEIGHED" "A model input is missing or outside the training data, and was not weighed.",
     // About radiation data.
     60 AttributeSpelling "ATTRIBUTE_SPELLING" "An attribute has the spelling of another edition of the standard.",
     61 DocumentIdEmpty "DOCUMENT_ID_EMPTY" "The document id is empty or missing.",
@@ -94,6 +98,9 @@ finding_codes! {
     82 SourceUnknown "SOURCE_UNKNOWN" "The gamma spectrum shows a source that no template explains.",
     83 SpectrumMissing "SPECTRUM_MISSING" "No gamma spectrum could be used.",
     84 CountedOnce "COUNTED_ONCE" "The same counts are stated more than once; they were counted once.",
+    85 GammaUnexplained "GAMMA_UNEXPLAINED" "A gamma alarm that neither a harmless nuclide nor the declared goods explain.",
+    86 GainCorrected "GAIN_CORRECTED" "The gain of a detector differs from its stated calibration, and was corrected.",
+    87 DetectorAssumed "DETECTOR_ASSUMED" "The detector type is not declared, and was inferred from the data.",
     // About weights and recognition.
     90 MassOverDeclared "MASS_OVER_DECLARED" "The measured mass is well above the declared mass.",
     91 MassUnderDeclared "MASS_UNDER_DECLARED" "The measured mass is well below the declared mass.",
@@ -152,6 +159,10 @@ finding_codes! {
     208 RecognitionIncomplete "RECOGNITION_INCOMPLETE" "A vendor's recognition broke off, or could not look at all of the image.",
     209 LoadInEmpty "LOAD_IN_EMPTY" "The image shows a load in a container that is declared empty.",
     210 ImageWeighed "IMAGE_WEIGHED" "A learned model weighed the image.",
+    211 ModelAbstained "MODEL_ABSTAINED" "The image is unlike the training data, so physical rules weighed it instead of the model.",
+    212 ContainerLocated "CONTAINER_LOCATED" "The container was located in the image.",
+    213 EmptyVerified "EMPTY_VERIFIED" "The image confirms that the container is empty.",
+    214 RowsDead "ROWS_DEAD" "Detector rows are dead, and were interpolated.",
     // About trace detection.
     220 CalibrantMissing "CALIBRANT_MISSING" "The ion that drift times are compared with was not found.",
     221 BlankMissing "BLANK_MISSING" "No blank was analysed before the swab.",
@@ -175,6 +186,17 @@ impl FindingCode {
             | Self::HiddenInExercise
             | Self::LeftUnreleased
             | Self::ImageWeighed => Version::V2,
+            Self::ElementUnused
+            | Self::PriceNotWeighed
+            | Self::CurrencyConverted
+            | Self::InputNotWeighed
+            | Self::GammaUnexplained
+            | Self::GainCorrected
+            | Self::DetectorAssumed
+            | Self::ModelAbstained
+            | Self::ContainerLocated
+            | Self::EmptyVerified
+            | Self::RowsDead => Version::V3,
             _ => Version::V1,
         }
     }
@@ -187,6 +209,15 @@ impl FindingCode {
             Self::ValueSpelling => Self::AttributeSpelling,
             Self::CountedOnce => Self::ElementMisplaced,
             Self::ImageWeighed => Self::DensityAnomaly,
+            Self::ElementUnused => Self::ValueUnreadable,
+            Self::PriceNotWeighed | Self::InputNotWeighed | Self::DetectorAssumed => Self::ElementMissing,
+            Self::CurrencyConverted => Self::ElementMisplaced,
+            Self::GammaUnexplained => Self::SourceUnknown,
+            Self::GainCorrected => Self::CalibrationOdd,
+            Self::ModelAbstained => Self::ModelUnreadable,
+            Self::ContainerLocated => Self::OutlineUnknown,
+            Self::EmptyVerified => Self::MassUnknown,
+            Self::RowsDead => Self::ColumnsMissing,
             other => other,
         }
     }
@@ -198,6 +229,8 @@ impl FindingCode {
             Self::DeclarationWeighed
                 | Self::NeutronAlarm
                 | Self::GammaAlarm
+                | Self::GammaUnexplained
+                | Self::EmptyVerified
                 | Self::NaturalUnexplained
                 | Self::NaturalExplained
                 | Self::NuclideFound

@@ -26,6 +26,7 @@ pub mod drill;
 pub mod equipment;
 pub mod event;
 pub mod evidence;
+pub mod exchange;
 pub mod explanation;
 pub mod finding;
 pub mod fusion;

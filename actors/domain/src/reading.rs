@@ -3,6 +3,7 @@
 //! Readings are not replicated state; they are kept by digest and become evidence, where floats end. So calibration
 //! coefficients may be floats here.
 
+mod detector;
 mod image;
 mod taking;
 mod trace;
@@ -13,6 +14,7 @@ use crate::evidence::Modality;
 use crate::finding::Finding;
 use crate::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo, Timestamp};
 
+pub use detector::{DetectorDescription, DetectorMaterial, EnergyWindow, WINDOWS_MAX};
 pub use image::{
     AbilityAssessment, AlarmDecision, BoundingBox, EnergyImage, ImageStrip, References, RowRange, STRIP_ENERGIES_MAX,
     STRIP_ROWS_MAX, STRIP_SAMPLES_MAX, THREAT_OBJECTS_MAX, TRANSMISSION_FULL, ThreatCategory, ThreatFlag, ThreatObject,
@@ -173,6 +175,10 @@ pub struct DetectorCounts {
     pub counts: u64,
     /// By energy, where the detector resolves it.
     pub spectrum: Option<Spectrum>,
+    /// Counts by energy window, lowest first, as plastic portals report them; empty if the detector has none.
+    pub windows: Vec<EnergyWindow>,
+    /// The detector's type and resolution, as far as they are declared.
+    pub description: DetectorDescription,
 }
 
 /// Counts by energy channel.

@@ -63,6 +63,7 @@ macro_rules! rules {
 versions! {
     1 V1 "0.1.0" "The first release.",
     2 V2 "0.2.0" "Rules, kinds of commands and snapshots follow the version of the cluster.",
+    3 V3 "0.3.0" "Policies have tagged sections, and all recorded evidence is weighed.",
 }
 
 rules! {

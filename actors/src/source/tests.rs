@@ -23,6 +23,8 @@ fn portal(counts: u64) -> RadiationSample {
             live_time_us: 250_000,
             counts,
             spectrum: None,
+            windows: Vec::new(),
+            description: Default::default(),
         }],
     }
 }

@@ -647,6 +647,8 @@ fn counted(gamma: u64, neutrons: u64) -> RadiationSample {
         live_time_us: 250_000,
         counts,
         spectrum: None,
+        windows: Vec::new(),
+        description: Default::default(),
     };
     RadiationSample {
         real_time_us: 250_000,

@@ -275,6 +275,8 @@ mod tests {
                     live_time_us: 250_000,
                     counts: 9,
                     spectrum: Some(spectrum),
+                    windows: Vec::new(),
+                    description: Default::default(),
                 };
                 8
             ],

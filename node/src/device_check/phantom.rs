@@ -426,6 +426,7 @@ mod tests {
             live_time_us: 200_000,
             counts: counts.into(),
             spectrum: None,
+            ..Default::default()
         };
         let mut sample = pb::RadiationSample {
             real_time_us: 200_000,

@@ -1,5 +1,6 @@
 //! Readings: the bytes that a device signs, read and written.
 
+mod detector;
 mod image;
 mod quantum;
 mod trace;
@@ -264,6 +265,8 @@ fn decode_detector(detector: pb::DetectorCounts) -> Result<DetectorCounts, Inval
         live_time_us: detector.live_time_us,
         counts: detector.counts,
         spectrum: detector.spectrum.map(decode_spectrum).transpose().within("spectrum")?,
+        windows: detector::decode_windows(detector.windows)?,
+        description: detector::decode_description(detector.material, detector.fwhm_662_kev)?,
     })
 }
 
@@ -311,6 +314,9 @@ fn encode_detector(detector: &DetectorCounts) -> pb::DetectorCounts {
             calibration_kev: spectrum.calibration_kev.clone(),
             counts: spectrum.counts.clone(),
         }),
+        windows: detector.windows.iter().map(detector::encode_window).collect(),
+        material: detector::encode_material(detector.description.material) as i32,
+        fwhm_662_kev: detector.description.fwhm_662_kev,
     }
 }
 
@@ -385,6 +391,23 @@ mod tests {
         assert_eq!(
             refused(|body| detector(body).name = "x".repeat(65)),
             "radiation.detectors[0].name"
+        );
+        assert_eq!(
+            refused(|body| detector(body).material = 99),
+            "radiation.detectors[0].material"
+        );
+        assert_eq!(
+            refused(|body| detector(body).fwhm_662_kev = Some(f64::NAN)),
+            "radiation.detectors[0].fwhm_662_kev"
+        );
+        let backwards = pb::EnergyWindow {
+            low_kev: 90.0,
+            high_kev: 30.0,
+            counts: 1,
+        };
+        assert_eq!(
+            refused(|body| detector(body).windows = vec![backwards]),
+            "radiation.detectors[0].windows[0].high_kev"
         );
         let spectrum = |counts, calibration_kev| {
             Some(pb::Spectrum {

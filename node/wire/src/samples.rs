@@ -194,6 +194,8 @@ pub(crate) fn readings() -> Vec<Reading> {
                     calibration_kev: vec![0.0, 2.9, 1e-6],
                     counts: vec![0, 300, 21],
                 }),
+                windows: Vec::new(),
+                description: Default::default(),
             },
             DetectorCounts {
                 name: "Na1".to_owned(),
@@ -201,6 +203,8 @@ pub(crate) fn readings() -> Vec<Reading> {
                 live_time_us: 100_000,
                 counts: 0,
                 spectrum: None,
+                windows: Vec::new(),
+                description: Default::default(),
             },
         ],
     };

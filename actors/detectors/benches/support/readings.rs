@@ -49,6 +49,8 @@ pub fn radiation(noise: &mut Noise, real_s: f64, detectors: usize, channels: usi
                     calibration_kev: vec![0.01 * number as f64, kev, 0.0],
                     counts,
                 }),
+                windows: Vec::new(),
+                description: Default::default(),
             }
         })
         .collect();
@@ -58,6 +60,8 @@ pub fn radiation(noise: &mut Noise, real_s: f64, detectors: usize, channels: usi
         live_time_us: real_time_us,
         counts: 2,
         spectrum: None,
+        windows: Vec::new(),
+        description: Default::default(),
     });
     RadiationSample {
         real_time_us,

@@ -383,6 +383,8 @@ impl From<Sample> for RadiationSample {
                 live_time_us: live.unwrap_or(0),
                 counts: share.counts,
                 spectrum: share.spectrum.map(Spectrum::from),
+                windows: Vec::new(),
+                description: Default::default(),
             })
         });
         let detectors: Vec<DetectorCounts> = detectors.collect();

@@ -20,6 +20,8 @@ fn sample(gamma: u64, neutron: Option<u64>) -> RadiationSample {
         live_time_us: 250_000,
         counts,
         spectrum: None,
+        windows: Vec::new(),
+        description: Default::default(),
     };
     let mut detectors = vec![counts(RadiationKind::Gamma, gamma)];
     detectors.extend(neutron.map(|neutron| counts(RadiationKind::Neutron, neutron)));

@@ -127,7 +127,10 @@ macro_rules! spoil_fields {
 
 spoil_fields! {
     RadiationSample { real_time_us, detectors }
-    DetectorCounts { name, kind, live_time_us, counts, spectrum }
+    DetectorCounts { name, kind, live_time_us, counts, spectrum,
+windows: Vec::new(),
+description: Default::default(),
+}
     Spectrum { calibration_kev, counts }
     Weighing { gross_mass_kg, vehicle_mass_kg, sigma_kg, speed_mm_s, axles_kg }
     Recognition { candidates, seal }

@@ -277,6 +277,8 @@ fn count(noise: &mut Noise, detector: &Detector, rate_cps: f64, real_time_us: u6
         live_time_us: libm::round(live_us) as u64,
         counts: noise.poisson(rate_cps * live_us / 1e6),
         spectrum: None,
+        windows: Vec::new(),
+        description: Default::default(),
     }
 }
 

@@ -231,6 +231,8 @@ mod tests {
                     calibration_kev: vec![0.0, 3.0],
                     counts: counts.to_vec(),
                 }),
+                windows: Vec::new(),
+                description: Default::default(),
             }],
         };
         let background = summed(vec![sample("a", [1, 2]), sample("b", [9, 9]), sample("a", [3, 4])]).unwrap();

@@ -66,6 +66,8 @@ pub(in crate::radiation) fn sample(
             calibration_kev: vec![0.0, KEV],
             counts,
         }),
+        windows: Vec::new(),
+        description: Default::default(),
     };
     let neutron = neutrons.map(|counts| DetectorCounts {
         name: "N".to_owned(),
@@ -73,6 +75,8 @@ pub(in crate::radiation) fn sample(
         live_time_us: time_us,
         counts,
         spectrum: None,
+        windows: Vec::new(),
+        description: Default::default(),
     });
     RadiationSample {
         real_time_us: time_us,
@@ -347,7 +351,9 @@ proptest! {
                 live_time_us: live % 3_000_000,
                 counts: 0,
                 spectrum: Some(spectrum.clone()),
-            };
+windows: Vec::new(),
+description: Default::default(),
+};
             let sample = RadiationSample { real_time_us: real % 3_000_000, detectors: vec![detector] };
             let weight = nuclear(&interpreter.push(&sample));
             prop_assert!(weight.abs() <= WEIGHT_CAP);
