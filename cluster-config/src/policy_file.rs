@@ -31,6 +31,9 @@
 //! lowers = 1500                      # what is reviewed afterwards
 //! makes_up_for = "radiography"
 //! wait_s = 900
+//! [exchange_rates]                   # may be left out
+//! base = "EUR"
+//! rates = [{ currency = "USD", from = 2026-01-01, to = 2026-01-31, per_base = 1.08 }]
 //! [watch]                            # for drift; may be left out. Micro-nats are millionths of a natural logarithm of odds
 //! shift_permille = 250               # of a deviation
 //! limit = 14150000                   # micro-nats
@@ -52,6 +55,7 @@
 //! and no less: what is written reads back as a policy with the same digest, as long as its lists are in the order of
 //! [`Modality::ALL`] and [`ThreatFamily::ALL`], which is the order that reading gives them.
 
+mod exchange_rates;
 mod look_again;
 mod watch;
 
@@ -70,6 +74,7 @@ use portcullis_domain::text_file::{self, NotText};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use exchange_rates::RatesEntry;
 use look_again::LookAgainEntry;
 use watch::WatchEntry;
 
@@ -136,6 +141,8 @@ pub struct PolicyFile {
     look_again: Option<LookAgainEntry>,
     #[serde(skip_serializing_if = "Option::is_none")]
     watch: Option<WatchEntry>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    exchange_rates: Option<RatesEntry>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -291,6 +298,7 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
             .map(|model| digest("image_model", model))
             .transpose()?,
         look_again: file.look_again.as_ref().map(LookAgainEntry::read).transpose()?,
+        exchange_rates: file.exchange_rates.as_ref().map(RatesEntry::read).transpose()?,
         name: file.name,
     };
     policy
@@ -329,6 +337,7 @@ impl From<&Policy> for PolicyFile {
             algorithm: policy.algorithm,
             passes_max: policy.passes_max,
             image_model: policy.image_model.map(|model| model.to_string()),
+            exchange_rates: policy.exchange_rates.as_ref().map(RatesEntry::from),
             look_again: policy.look_again.map(LookAgainEntry::from),
             required: policy
                 .required

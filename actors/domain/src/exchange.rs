@@ -3,8 +3,10 @@
 use crate::codec::canonical;
 use crate::id::Timestamp;
 
-/// The most rates of one table: a year of weekly rates for every currency.
-pub const RATES_MAX: usize = 10_000;
+/// The most rates of one table: a year of monthly rates for 160 currencies. A policy has to fit one log entry.
+pub const RATES_MAX: usize = 2_000;
+/// 9999-12-29, the last day that a rate may name.
+pub const DAY_MAX: u32 = 2_932_894;
 /// Rates are in billionths.
 pub const RATE_ONE: u64 = 1_000_000_000;
 /// Milliseconds of a day.

@@ -1,12 +1,14 @@
 //! The policy: everything about fusing and deciding that a port may choose, as integers, by digest.
 
 mod check;
+mod encoding;
 mod watch;
 
 use std::fmt;
 
-use crate::codec::{Canonical, CodecError, Reader, canonical, to_bytes};
+use crate::codec::{canonical, to_bytes};
 use crate::evidence::{Modality, ThreatFamily};
+use crate::exchange::ExchangeRates;
 use crate::finding::FindingCode;
 use crate::id::Digest;
 use crate::ruling::TwoOfficers;
@@ -122,14 +124,14 @@ pub struct MaximumAge {
 
 canonical!(struct MaximumAge { modality, seconds });
 
-/// When enough is known to stop a pass early.
+/// When a pass may stop early: once every family is settled, one way or the other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Stopping {
     /// Never before this sample.
     pub least_samples: u32,
-    /// Stop for release when every family lies at least this far below its review threshold, in milli-decibans.
+    /// A family is settled when it lies at least this far below its review threshold, in milli-decibans.
     pub release_margin: i32,
-    /// Stop for exam when a family lies at least this far above its exam threshold, in milli-decibans.
+    /// It is also settled when it lies at least this far above its exam threshold, in milli-decibans.
     pub exam_margin: i32,
 }
 
@@ -190,78 +192,8 @@ pub struct Policy {
     pub image_model: Option<Digest>,
     /// When containers are looked at again before an officer has to; without it, one look decides.
     pub look_again: Option<LookAgain>,
-}
-
-/// In the bytes of a policy beside the number of its algorithm: what takes two officers follows the rest, then the model for images,
-/// then second looks.
-/// Policies without them have the bytes that they always had, and an older program knows no algorithm with these numbers.
-const TWO_OFFICERS: u16 = 1 << 8;
-const IMAGE_MODEL: u16 = 1 << 9;
-const LOOK_AGAIN: u16 = 1 << 10;
-
-impl Canonical for Policy {
-    fn put(&self, out: &mut Vec<u8>) {
-        let two_officers = if self.two_officers.is_empty() { 0 } else { TWO_OFFICERS };
-        let image_model = self.image_model.map_or(0, |_| IMAGE_MODEL);
-        let look_again = self.look_again.map_or(0, |_| LOOK_AGAIN);
-        self.name.put(out);
-        (self.algorithm | two_officers | image_model | look_again).put(out);
-        self.coefficients.put(out);
-        self.families.put(out);
-        self.required.put(out);
-        self.findings.put(out);
-        self.maximum_ages.put(out);
-        self.stopping.put(out);
-        self.passes_max.put(out);
-        self.calibration.put(out);
-        self.watch.put(out);
-        self.manifest_models.put(out);
-        if two_officers > 0 {
-            self.two_officers.put(out);
-        }
-        if let Some(model) = &self.image_model {
-            model.put(out);
-        }
-        if let Some(again) = &self.look_again {
-            again.put(out);
-        }
-    }
-
-    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        let name = Canonical::take(from)?;
-        let algorithm = u16::take(from)?;
-        let mut policy = Self {
-            name,
-            algorithm: algorithm & !(TWO_OFFICERS | IMAGE_MODEL | LOOK_AGAIN),
-            coefficients: Canonical::take(from)?,
-            families: Canonical::take(from)?,
-            required: Canonical::take(from)?,
-            findings: Canonical::take(from)?,
-            maximum_ages: Canonical::take(from)?,
-            stopping: Canonical::take(from)?,
-            passes_max: Canonical::take(from)?,
-            calibration: Canonical::take(from)?,
-            watch: Canonical::take(from)?,
-            manifest_models: Canonical::take(from)?,
-            two_officers: Vec::new(),
-            image_model: None,
-            look_again: None,
-        };
-        if algorithm & TWO_OFFICERS > 0 {
-            policy.two_officers = Canonical::take(from)?;
-            if policy.two_officers.is_empty() {
-                let why = "a list that is said to be there is empty".to_owned();
-                return Err(CodecError::Invalid { what: "policy", why });
-            }
-        }
-        if algorithm & IMAGE_MODEL > 0 {
-            policy.image_model = Some(Canonical::take(from)?);
-        }
-        if algorithm & LOOK_AGAIN > 0 {
-            policy.look_again = Some(Canonical::take(from)?);
-        }
-        Ok(policy)
-    }
+    /// Converts declared prices into the currency of a manifest model; without it, prices in other currencies are not weighed.
+    pub exchange_rates: Option<ExchangeRates>,
 }
 
 /// The fusion algorithm of this version: see [`crate::fusion`].
@@ -290,6 +222,9 @@ impl Policy {
                     .map(|one| one.modality),
             );
         let newest = modalities.map(Modality::since).max().unwrap_or(Version::V1);
+        if !self.sections().is_empty() {
+            return newest.max(Version::V3);
+        }
         match self.two_officers.is_empty() && self.image_model.is_none() && self.look_again.is_none() {
             true => newest,
             false => newest.max(Version::V2),
@@ -348,6 +283,9 @@ impl Policy {
         self.families.sort_by_key(|one| one.family);
         self.maximum_ages.sort_by_key(|one| one.modality);
         self.manifest_models.sort_by_key(|one| one.family);
+        if let Some(table) = &mut self.exchange_rates {
+            table.rates.sort();
+        }
         if let Some(watch) = &mut self.watch {
             watch.weights.sort_by_key(|one| one.modality);
             watch.shares.sort_by_key(|one| one.share);
@@ -459,6 +397,7 @@ impl Policy {
             two_officers: Vec::new(),
             image_model: None,
             look_again: None,
+            exchange_rates: None,
         }
     }
 }

@@ -3,6 +3,7 @@
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::event::Actor;
 use portcullis_domain::evidence::{Modality, ThreatFamily};
+use portcullis_domain::exchange::{ExchangeRate, ExchangeRates, RATES_MAX};
 use portcullis_domain::id::Digest;
 use portcullis_domain::ledger::{Activation, Ledger};
 use portcullis_domain::manifest::TEXT_MAX;
@@ -116,6 +117,11 @@ pub fn decode_policy(policy: pb::Policy) -> Result<Policy, InvalidField> {
                 model: invalid::digest("model_sha256", &one.model_sha256)?,
             })
         })?,
+        exchange_rates: policy
+            .exchange_rates
+            .map(decode_rates)
+            .transpose()
+            .within("exchange_rates")?,
         watch: policy.watch.map(decode_watch).transpose().within("watch")?,
         two_officers: invalid::list("two_officers", policy.two_officers, RULES_MAX, |one| {
             Ok(TwoOfficers {
@@ -202,6 +208,7 @@ pub fn encode_policy(policy: &Policy) -> pb::Policy {
         }),
         passes_max: policy.passes_max,
         calibration: policy.calibration.iter().map(point).collect(),
+        exchange_rates: policy.exchange_rates.as_ref().map(encode_rates),
         watch: policy.watch.as_ref().map(encode_watch),
         manifest_models: policy
             .manifest_models
@@ -227,6 +234,33 @@ pub fn encode_policy(policy: &Policy) -> pb::Policy {
             makes_up_for: encode_modality(again.makes_up_for).into(),
             wait_s: again.wait_s,
         }),
+    }
+}
+
+fn decode_rates(table: pb::PolicyExchangeRates) -> Result<ExchangeRates, InvalidField> {
+    Ok(ExchangeRates {
+        base: invalid::text("base", table.base, NAME_MAX)?,
+        rates: invalid::list("rates", table.rates, RATES_MAX, |rate| {
+            Ok(ExchangeRate {
+                currency: invalid::text("currency", rate.currency, NAME_MAX)?,
+                first_day: rate.first_day,
+                last_day: rate.last_day,
+                per_base: rate.per_base_billionths,
+            })
+        })?,
+    })
+}
+
+fn encode_rates(table: &ExchangeRates) -> pb::PolicyExchangeRates {
+    let rates = table.rates.iter().map(|rate| pb::PolicyExchangeRate {
+        currency: rate.currency.clone(),
+        first_day: rate.first_day,
+        last_day: rate.last_day,
+        per_base_billionths: rate.per_base,
+    });
+    pb::PolicyExchangeRates {
+        base: table.base.clone(),
+        rates: rates.collect(),
     }
 }
 

@@ -4,6 +4,7 @@ use thiserror::Error;
 
 use super::{ALGORITHM, FamilyRule, ODDS_LIMIT, Policy, Scope, Tier, Watch};
 use crate::evidence::{Modality, ThreatFamily};
+use crate::exchange::{DAY_MAX, RATES_MAX};
 
 /// The longest name of a policy, bytes.
 pub const NAME_MAX: usize = 128;
@@ -84,7 +85,42 @@ impl Policy {
         self.check_calibration()?;
         self.check_manifest_models()?;
         self.check_look_again()?;
+        self.check_exchange_rates()?;
         self.watch.as_ref().map_or(Ok(()), Watch::check)
+    }
+
+    fn check_exchange_rates(&self) -> Checked {
+        let Some(table) = &self.exchange_rates else {
+            return Ok(());
+        };
+        let is_code = |code: &str| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase());
+        if !is_code(&table.base) {
+            return bad("exchange_rates.base", "give an ISO 4217 code, such as EUR");
+        }
+        if table.rates.len() > RATES_MAX {
+            return bad(
+                "exchange_rates.rates",
+                format!("at most {RATES_MAX} are allowed; remove expired ones"),
+            );
+        }
+        for (at, rate) in table.rates.iter().enumerate() {
+            let before = table.rates[..at].last();
+            let why = if !is_code(&rate.currency) || rate.currency == table.base {
+                "give an ISO 4217 code other than the base currency"
+            } else if rate.per_base == 0 {
+                "the rate must be above 0"
+            } else if rate.first_day > rate.last_day || rate.last_day > DAY_MAX {
+                "a period ends before it begins, or after the year 9999"
+            } else if before
+                .is_some_and(|before| (&before.currency, before.last_day) >= (&rate.currency, rate.first_day))
+            {
+                "two periods overlap; give one rate for each day"
+            } else {
+                continue;
+            };
+            return bad("exchange_rates.rates", format!("{:?}: {why}", rate.currency));
+        }
+        Ok(())
     }
 
     fn check_name(&self) -> Checked {

@@ -111,6 +111,7 @@ fn policy() -> Policy {
         two_officers: vec![],
         image_model: None,
         look_again: None,
+        exchange_rates: None,
     }
 }
 

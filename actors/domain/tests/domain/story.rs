@@ -217,6 +217,7 @@ fn rules() -> Policy {
         two_officers: vec![],
         image_model: None,
         look_again: None,
+        exchange_rates: None,
     }
 }
 

@@ -67,14 +67,17 @@ fn two_officers(policy: &Policy) -> String {
 /// A policy for people, with what else is known about it.
 pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, String)], screen: Screen) -> String {
     let stopping = &policy.stopping;
+    let rates = policy.exchange_rates.as_ref();
+    let rates = rates.map(|table| format!("{} against {}", table.rates.len(), table.base));
     let facts = [
         ("name", policy.name.clone()),
         ("digest", digest.to_owned()),
         ("algorithm", policy.algorithm.to_string()),
+        ("exchange rates", rates.unwrap_or_default()),
         (
             "scans stop early",
             format!(
-                "after {} samples or more, once all scores are {} dB below review, or one is {} dB above exam",
+                "after {} samples or more, once radiation and imaging are complete and each score is {} dB below review or {} dB above exam",
                 stopping.least_samples,
                 thousandths(stopping.release_margin),
                 thousandths(stopping.exam_margin)
