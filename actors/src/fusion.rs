@@ -7,7 +7,7 @@ use std::time::Duration;
 use portcullis_detectors::manifest::{self, ManifestModels};
 use portcullis_domain::command::ActorBody;
 use portcullis_domain::evidence::{EVIDENCE_FINDINGS_MAX, Evidence, Modality, Noted, Step};
-use portcullis_domain::fusion::{Case, first_stop};
+use portcullis_domain::fusion::{Case, FusionRule};
 use portcullis_domain::id::{CommandNo, DeviceId, Digest, Epoch, InspectionNo, LaneId, PassNo, SampleNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::ledger::Ledger;
@@ -265,7 +265,7 @@ impl FusionActor {
                     .map(|source| &source.evidence)
                     .filter(|one| !one.steps.is_empty()),
             );
-            let stop = first_stop(
+            let stop = FusionRule::AllEvidence.first_stop(
                 policy,
                 &Case {
                     manifest: &case.manifest,
@@ -334,7 +334,7 @@ impl Watched {
         source.through = source.through.max(feature.sample);
     }
 
-    /// The sample up to which every sensor has spoken; none while one is silent or when all have ended.
+    /// The sample up to which every sensor has spoken; none while one is silent or still scans the container, or when all have ended.
     fn through(&self) -> Option<SampleNo> {
         let all_there = u32::try_from(self.sources.len()).is_ok_and(|count| count >= self.expected);
         let running = self
@@ -343,7 +343,9 @@ impl Watched {
             .filter(|source| !source.last)
             .map(|source| source.through)
             .min();
-        running.filter(|through| all_there && *through > SampleNo(0))
+        let scanning = |source: &SourceFeatures| !source.last && source.evidence.modality.scans_the_length();
+        let covered = !self.sources.values().any(scanning);
+        running.filter(|through| all_there && covered && *through > SampleNo(0))
     }
 
     /// Steps before the last one that was looked at decide nothing any more.
@@ -424,7 +426,7 @@ mod tests {
             inspection: InspectionNo(1),
             pass: PassNo(1),
             device: DeviceId::new(device).unwrap(),
-            modality: Modality::Radiation,
+            modality: Modality::Nqr,
             sample: SampleNo(sample),
             ability: Ability::Clear,
             weights: Weights([i32::try_from(sample).unwrap(); 6]),
@@ -473,5 +475,19 @@ mod tests {
             .map(|step| step.sample.0)
             .collect();
         assert_eq!(left, [48, 49, 50]);
+    }
+
+    #[test]
+    fn nothing_is_judged_while_the_portal_still_scans() {
+        let portal = |sample, last| Feature {
+            modality: Modality::Radiation,
+            ..feature("portal", sample, last)
+        };
+        let mut watched = watched();
+        watched.take(&feature("coil", 9, false));
+        watched.take(&portal(7, false));
+        assert_eq!(watched.through(), None);
+        watched.take(&portal(8, true));
+        assert_eq!(watched.through(), Some(SampleNo(9)));
     }
 }

@@ -7,7 +7,7 @@ use portcullis_domain::command::AbortCause;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Evidence;
 use portcullis_domain::finding::Finding;
-use portcullis_domain::fusion::{Case, first_stop};
+use portcullis_domain::fusion::{Case, FusionRule};
 use portcullis_domain::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::policy::Policy;
@@ -56,6 +56,9 @@ impl Pass {
     /// The first sample at which enough is known, as far as every sensor has spoken.
     pub(crate) fn enough(&self, policy: &Policy, now: Timestamp) -> Option<SampleNo> {
         let running = self.sources.values().filter(|source| !source.ended);
+        if running.clone().any(|source| source.modality.scans_the_length()) {
+            return None;
+        }
         let through = running.map(|source| source.last_sample).min()?;
         let measured: Vec<Evidence> = self.sources.values().filter_map(Source::evidence).collect();
         let evidence: Vec<&Evidence> = self.case.manifest_evidence().into_iter().chain(&measured).collect();
@@ -67,7 +70,8 @@ impl Pass {
             adrift: &[],
             findings: &[],
         };
-        first_stop(policy, &case, through)
+        // Under every cluster version: it never stops sooner than the older rule.
+        FusionRule::AllEvidence.first_stop(policy, &case, through)
     }
 
     /// Whether the readings of the pass, and those of this sensor, may have one more.

@@ -1,7 +1,7 @@
 //! What a source knows as a pass goes on: interpretations, sample by sample, as the steps and findings of evidence.
 
 use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Noted, STEPS_MAX, Step};
-use portcullis_domain::finding::Finding;
+use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::SampleNo;
 
 use crate::Interpretation;
@@ -33,16 +33,27 @@ impl Trajectory {
         }
     }
 
-    /// Notes a finding, known from a sample on. One of the same code and field is noted once, and none beyond the limits.
+    /// Notes a finding, known from a sample on. One of the same code and field is noted once. At the limits, a finding that can
+    /// decide a case displaces the latest remarks on data quality; any other is dropped.
     pub fn note(&mut self, sample: SampleNo, finding: Finding) {
         let known = |noted: &Noted| noted.finding.code == finding.code && noted.finding.field == finding.field;
-        // Sample, code and two lengths besides the texts.
-        let bytes = finding.field.len() + finding.detail.len() + 13;
-        let fits = self.findings.len() < EVIDENCE_FINDINGS_MAX && bytes <= self.finding_bytes_left;
-        if fits && !self.findings.iter().any(known) {
-            self.finding_bytes_left -= bytes;
-            self.findings.push(Noted { sample, finding });
+        if self.findings.iter().any(known) {
+            return;
         }
+        while self.findings.len() >= EVIDENCE_FINDINGS_MAX || bytes_of(&finding) > self.finding_bytes_left {
+            let lesser = self
+                .findings
+                .iter()
+                .enumerate()
+                .rev()
+                .min_by_key(|(_, noted)| importance(&noted.finding));
+            let Some((at, _)) = lesser.filter(|(_, noted)| importance(&noted.finding) < importance(&finding)) else {
+                return;
+            };
+            self.finding_bytes_left += bytes_of(&self.findings.remove(at).finding);
+        }
+        self.finding_bytes_left -= bytes_of(&finding);
+        self.findings.push(Noted { sample, finding });
     }
 
     /// Takes in what everything up to a sample means. `at_best` is the ability that is claimed at most, for a view that is in
@@ -84,5 +95,40 @@ impl Trajectory {
     /// Findings in the order in which they were noted.
     pub fn findings(&self) -> &[Noted] {
         &self.findings
+    }
+}
+
+/// Sample, code and two lengths besides the texts.
+fn bytes_of(finding: &Finding) -> usize {
+    finding.field.len() + finding.detail.len() + 13
+}
+
+fn importance(finding: &Finding) -> u8 {
+    use FindingCode as F;
+    match finding.code {
+        F::GammaUnexplained | F::NeutronAlarm | F::LoadInEmpty | F::ReadingRefused => 2,
+        code => u8::from(code.is_about_the_container()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn remarks_on_a_sloppy_file_cannot_crowd_out_an_alarm() {
+        for mut known in [Trajectory::default(), Trajectory::new(10, 500)] {
+            for element in 0..100 {
+                known.note(
+                    SampleNo(0),
+                    Finding::new(FindingCode::ElementUnused, element.to_string(), "odd"),
+                );
+            }
+            let alarm = Finding::new(FindingCode::GammaUnexplained, "gamma", "x".repeat(200));
+            known.note(SampleNo(9), alarm.clone());
+            assert_eq!(known.findings().last().unwrap().finding, alarm);
+            assert_eq!(known.findings()[0].finding.field, "0");
+            assert!(known.findings().len() <= EVIDENCE_FINDINGS_MAX);
+        }
     }
 }

@@ -153,7 +153,7 @@ pub struct ReadingRange {
 
 canonical!(struct ReadingRange { device, boot, first, last });
 
-/// A finding of a source, with the sample that gave rise to it: what came after the stopping point must not decide.
+/// A finding of a source, with the sample that gave rise to it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Noted {
     /// From which sample on it is known; 0 for what was known before the pass.

@@ -4,11 +4,11 @@
 //! share the modality: they share their errors too, so they are averaged, not added. Each summand is what the officer
 //! sees; they add up exactly because the score is defined as their sum.
 //!
-//! A pass is judged at the first sample at which the stopping rule holds, else at its end. So the verdict depends on
-//! what was seen, and not on when somebody noticed that it was enough.
+//! [`FusionRule`] says when a pass may stop, and which of its samples are weighed.
 //!
 //! Drift changes no score and does not stop a pass sooner or later. It adds a reason, and with it a least tier.
 
+mod stopping;
 mod sweep;
 
 use crate::codec::canonical;
@@ -17,12 +17,18 @@ use crate::evidence::{Ability, Evidence, Modality, ThreatFamily, Weights};
 use crate::finding::{Finding, FindingCode};
 use crate::id::{SampleNo, Timestamp};
 use crate::manifest::Manifest;
-use crate::policy::{Policy, Requirement, Scope, Stopping, Tier};
+use crate::policy::{FindingRule, Policy, Requirement, Scope, Tier};
 use crate::second_look::LookAgain;
-use sweep::Sweep;
+pub use stopping::{FusionRule, first_stop, judge};
 
 /// How far a device's clock may be ahead of log time, milliseconds of the port's clock.
 pub const CLOCKS_APART_MS: u64 = 10 * 60 * 1000;
+
+/// Holds under every policy that has no rule of its own for this finding. Evidence has it from cluster version 3 on.
+const UNEXPLAINED: FindingRule = FindingRule {
+    code: FindingCode::GammaUnexplained,
+    tier: Tier::Review,
+};
 
 /// One summand of a score: what one source adds.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -135,7 +141,7 @@ pub struct Verdict {
     pub scores: Weights,
     /// The sample after which it was judged.
     pub at_sample: SampleNo,
-    /// The stopping rule held there: enough was known, and nothing that came later counts.
+    /// The stopping rule held there: enough was known.
     pub stopped: bool,
     /// Why, worst first; never empty.
     pub reasons: Vec<Reason>,
@@ -190,121 +196,9 @@ pub struct Case<'a> {
     pub findings: &'a [Finding],
 }
 
-/// Judges a finished pass.
-pub fn judge(policy: &Policy, case: &Case<'_>) -> Verdict {
-    let end = last_sample(case.evidence);
-    // Samples of two passes do not follow each other, and whoever looks again looks to the end.
-    if looked_again(policy, case).is_some() {
-        return verdict_at(policy, case, end, false);
-    }
-    // Only changes are recorded, so a pass that was stopped at the least sample may have its last step before it. What
-    // was known then holds on, and the rule is asked there as it was during the pass.
-    let through = match end {
-        SampleNo(0) => end,
-        end => end.max(SampleNo(policy.stopping.least_samples)),
-    };
-    match first_stop(policy, case, through) {
-        Some(sample) => verdict_at(policy, case, sample, true),
-        None => verdict_at(policy, case, end, false),
-    }
-}
-
-/// The first sample, up to `through`, at which enough is known; the caller sees to it that every source has spoken up to
-/// `through`.
-pub fn first_stop(policy: &Policy, case: &Case<'_>, through: SampleNo) -> Option<SampleNo> {
-    let least = SampleNo(policy.stopping.least_samples);
-    let limits = Limits::of(policy);
-    let mut sweep = Sweep::new(policy, case.evidence);
-    let mut next = Some(least);
-    if least == SampleNo(0) {
-        // Nothing is judged before the first sample.
-        sweep.go_to(least);
-        next = sweep.next_sample();
-    }
-    while let Some(sample) = next.filter(|sample| *sample <= through) {
-        sweep.go_to(sample);
-        if enough(policy, case, &limits, &sweep) {
-            return Some(sample);
-        }
-        next = sweep.next_sample();
-    }
-    None
-}
-
 /// How the policy looks again, if what is judged has such a second look.
 fn looked_again(policy: &Policy, case: &Case<'_>) -> Option<LookAgain> {
     policy.look_again.filter(|again| again.is_among(case.evidence))
-}
-
-fn last_sample(evidence: &[&Evidence]) -> SampleNo {
-    evidence
-        .iter()
-        .filter_map(|evidence| evidence.total())
-        .map(|step| step.sample)
-        .max()
-        .unwrap_or(SampleNo(0))
-}
-
-/// The scores at which a pass may end, each family's by its position: worked out once for all samples.
-struct Limits {
-    /// At this score or above the container is examined, whatever else comes.
-    exam: [i64; 6],
-    /// All scores have to be at these or below, so that what is still to come hardly changes anything.
-    release: [i64; 6],
-}
-
-impl Limits {
-    fn of(policy: &Policy) -> Self {
-        let mut limits = Self {
-            exam: [i64::MAX; 6],
-            release: [i64::MAX; 6],
-        };
-        let Stopping {
-            exam_margin,
-            release_margin,
-            ..
-        } = policy.stopping;
-        for rule in &policy.families {
-            let exam = &mut limits.exam[rule.family.index()];
-            *exam = (i64::from(rule.exam) + i64::from(exam_margin)).min(*exam);
-            let release = &mut limits.release[rule.family.index()];
-            // What may need a second look is not let go early.
-            let doubtful = policy
-                .look_again
-                .map_or(rule.review, |again| again.from.min(rule.review));
-            *release = (i64::from(doubtful) - i64::from(release_margin)).min(*release);
-        }
-        limits
-    }
-
-    /// Whether any score is at its exam limit, and whether all are at their release limits or below.
-    fn reached(&self, scores: Weights) -> (bool, bool) {
-        let limits = self.exam.iter().zip(self.release);
-        // Without branches: which family is the first to say no cannot be foretold.
-        scores
-            .0
-            .iter()
-            .zip(limits)
-            .fold((false, true), |(exam, below), (score, limit)| {
-                let score = i64::from(*score);
-                (exam | (score >= *limit.0), below & (score <= limit.1))
-            })
-    }
-}
-
-fn enough(policy: &Policy, case: &Case<'_>, limits: &Limits, sweep: &Sweep<'_>) -> bool {
-    let (exam, far_below) = limits.reached(sweep.scores());
-    if exam {
-        return true;
-    }
-    // Age is judged at the end; here it is enough that every required source has seen.
-    far_below
-        && required_of(policy, case.manifest).all(|requirement| {
-            sweep
-                .spoken()
-                .filter(|(evidence, _)| evidence.modality == requirement.modality)
-                .any(|(_, step)| is_enough(requirement, step.ability))
-        })
 }
 
 fn is_enough(requirement: &Requirement, ability: Ability) -> bool {
@@ -421,7 +315,11 @@ fn verdict_at(policy: &Policy, case: &Case<'_>, sample: SampleNo, stopped: bool)
         .collect();
     reasons
         .extend(required_of(policy, case.manifest).filter_map(|requirement| unmet(policy, case, requirement, sample)));
-    for rule in &policy.findings {
+    for rule in policy
+        .findings
+        .iter()
+        .chain(&policy.tier_of(UNEXPLAINED.code).is_none().then_some(UNEXPLAINED))
+    {
         let found = case
             .evidence
             .iter()

@@ -8,7 +8,7 @@ use crate::drift::ChartKey;
 use crate::equipment::EquipmentId;
 use crate::evidence::{Evidence, Modality};
 use crate::finding::{Exercise, Finding, is_exercise};
-use crate::fusion::{Case, Verdict, judge, required_of};
+use crate::fusion::{Case, FusionRule, Verdict, required_of};
 use crate::id::{
     CommandNo, Digest, EntryNo, Epoch, InspectionNo, LaneId, PassNo, Principal, SourceId, TerminalId, Timestamp,
 };
@@ -244,9 +244,21 @@ impl Inspection {
             .collect()
     }
 
-    /// What a policy makes of the evidence at the given positions. `adrift`: the charts whose alarm stands.
+    /// [`Self::judged_by`] the rule of cluster versions 1 and 2.
     pub fn judged(&self, policy: &Policy, evidence: &[u32], now: Timestamp, adrift: &[ChartKey]) -> Verdict {
-        judge(policy, &self.as_case(&self.evidence_at(evidence), now, adrift))
+        self.judged_by(FusionRule::UpToFirstStop, policy, evidence, now, adrift)
+    }
+
+    /// What a policy makes of the evidence at the given positions. `adrift`: the charts whose alarm stands.
+    pub fn judged_by(
+        &self,
+        rule: FusionRule,
+        policy: &Policy,
+        evidence: &[u32],
+        now: Timestamp,
+        adrift: &[ChartKey],
+    ) -> Verdict {
+        rule.judge(policy, &self.as_case(&self.evidence_at(evidence), now, adrift))
     }
 
     /// What a lane has to measure for its next pass: what the policy requires, or what looks again. In order, each once.

@@ -57,6 +57,14 @@ impl Modality {
         self != Self::Manifest
     }
 
+    /// Each sample shows another part of the container, so an early stop would leave the rest unseen.
+    pub fn scans_the_length(self) -> bool {
+        matches!(
+            self,
+            Self::Radiation | Self::Radiography | Self::RadiographyAbove | Self::Magnetometer
+        )
+    }
+
     /// The first cluster version whose programs know it.
     pub fn since(self) -> Version {
         match self {

@@ -82,6 +82,7 @@ rules! {
     V2 SwapBodiesHaveNumbers "Numbers of swap bodies and semi-trailers by EN 13044 are no finding.",
     V2 TimeComesBack "Log time that a wrong clock has put far ahead comes back to the leader's clock.",
     V2 VersionOnRecord "The ledger remembers since when its version is active, and through whom.",
+    V3 AllEvidenceIsWeighed "A conclusion weighs everything that was recorded, including samples after an early stop.",
 }
 
 impl Version {

@@ -68,7 +68,7 @@ async fn a_container_is_called_up_scanned_and_released_and_the_barrier_opens_for
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_pass_stops_as_soon_as_enough_is_known_and_is_judged_at_that_sample() {
+async fn a_strong_source_does_not_stop_the_portal() {
     let port = Port::new();
     port.external(ExternalBody::DefineLane(full_lane(LANE)));
     let _node = port.one_node().await;
@@ -85,9 +85,8 @@ async fn a_pass_stops_as_soon_as_enough_is_known_and_is_judged_at_that_sample() 
         .unwrap();
     let range = portal.readings.clone().unwrap();
     let verdict = &case.conclusion.as_ref().unwrap().verdict;
-    assert!(verdict.stopped, "{verdict:?}");
-    assert!(range.last - range.first < u64::from(SAMPLES), "{range:?}");
-    assert!((5..SAMPLES).contains(&verdict.at_sample.0), "{verdict:?}");
+    assert_eq!(verdict.tier, Tier::Exam, "{verdict:?}");
+    assert!(range.last - range.first >= u64::from(SAMPLES), "{range:?}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -4,7 +4,7 @@
 
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::event::Event;
-use portcullis_domain::fusion::{Case, judge};
+use portcullis_domain::fusion::Case;
 use portcullis_domain::ledger::TIME_AHEAD_MS;
 
 use super::{Found, Record, Replayed};
@@ -77,7 +77,7 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Found {
             ));
             continue;
         };
-        let again = judge(
+        let again = judged.rule.judge(
             policy,
             &Case {
                 manifest: &judged.case.manifest,

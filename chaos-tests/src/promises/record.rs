@@ -6,6 +6,7 @@ use portcullis_domain::audit::{Audit, Breach};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::drift::ChartKey;
 use portcullis_domain::event::{Actor, Event, Leaf};
+use portcullis_domain::fusion::FusionRule;
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
@@ -81,6 +82,8 @@ pub struct Judged {
     pub policy: Option<Arc<Policy>>,
     /// The policy that was active.
     pub active: Option<Digest>,
+    /// The fusion rule of the cluster version that was active.
+    pub rule: FusionRule,
     /// What was adrift.
     pub adrift: Vec<ChartKey>,
 }
@@ -130,6 +133,7 @@ impl Replayed {
                         case: case.clone(),
                         policy: replayed.ledger.policy_of(policy).cloned(),
                         active: replayed.ledger.policy().map(|(digest, _)| digest),
+                        rule: replayed.ledger.fusion_rule(),
                         adrift: replayed.ledger.charts().adrift(),
                     }),
                     None => replayed.unfounded.push((*entry, *inspection)),

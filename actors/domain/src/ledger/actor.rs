@@ -451,7 +451,13 @@ impl Ledger {
 
     /// The verdict on what is recorded, at log time: what an engine proposes and the ledger checks.
     pub fn verdict_of(&self, case: &Inspection, policy: &Policy) -> Verdict {
-        case.judged(policy, &case.evidence_set(), self.now, &self.charts.adrift())
+        case.judged_by(
+            self.fusion_rule(),
+            policy,
+            &case.evidence_set(),
+            self.now,
+            &self.charts.adrift(),
+        )
     }
 
     fn policy_in_force(&self) -> Result<(Digest, &Policy), Refusal> {

@@ -7,6 +7,7 @@ use super::policies::Activation;
 use super::{Decision, Ledger};
 use crate::command::{CommandBody, ExternalBody, ExternalCommand};
 use crate::event::Event;
+use crate::fusion::FusionRule;
 use crate::id::NodeId;
 use crate::outcome::{Answer, Refusal, RefusalReason};
 use crate::version::{Rule, Version};
@@ -52,6 +53,14 @@ impl Ledger {
     /// and every auditor gets the same answer at the same place of the log.
     pub fn holds(&self, rule: Rule) -> bool {
         self.version >= rule.since().number()
+    }
+
+    /// The rule by which passes are judged under the active cluster version.
+    pub fn fusion_rule(&self) -> FusionRule {
+        match self.holds(Rule::AllEvidenceIsWeighed) {
+            true => FusionRule::AllEvidence,
+            false => FusionRule::UpToFirstStop,
+        }
     }
 
     /// Since when the active cluster version is active, and through whom. None for version 1.

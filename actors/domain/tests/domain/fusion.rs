@@ -7,7 +7,9 @@ use portcullis_domain::evidence::{
 };
 use portcullis_domain::explanation::{adds_up, explain};
 use portcullis_domain::finding::{Finding, FindingCode};
-use portcullis_domain::fusion::{Case, Reason, Verdict, contributions, first_stop, judge, priors, required_of};
+use portcullis_domain::fusion::{
+    Case, FusionRule, Reason, Verdict, contributions, first_stop, judge, priors, required_of,
+};
 use portcullis_domain::id::{
     CommandNo, DeviceId, Digest, EntryNo, Epoch, InspectionNo, PassNo, SampleNo, SourceId, TerminalId, Timestamp,
 };
@@ -376,7 +378,56 @@ proptest! {
     }
 
     #[test]
-    fn samples_after_the_stopping_point_change_nothing(
+    fn from_version_3_every_recorded_weight_and_finding_counts(
+        policy in policies(), manifest in manifests(), evidence in evidence_sets(),
+    ) {
+        let evidence: Vec<&Evidence> = evidence.iter().collect();
+        let case = Case { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
+        let verdict = FusionRule::AllEvidence.judge(&policy, &case);
+        let all = contributions(&policy, &evidence, SampleNo(u32::MAX));
+        for family in ThreatFamily::ALL {
+            let sum: i32 = all.iter().map(|one| one.adds.of(family)).sum();
+            prop_assert_eq!(verdict.scores.of(family), priors(&policy).of(family) + sum);
+        }
+        for noted in evidence.iter().flat_map(|one| &one.findings) {
+            prop_assert!(Some(verdict.tier) >= policy.tier_of(noted.finding.code));
+        }
+    }
+
+    #[test]
+    fn from_version_3_a_pass_stops_only_when_it_is_scanned_and_every_family_is_settled(
+        policy in policies(), manifest in manifests(), evidence in evidence_sets(),
+    ) {
+        let evidence: Vec<&Evidence> = evidence.iter().collect();
+        let case = Case { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
+        if let Some(stop) = FusionRule::AllEvidence.first_stop(&policy, &case, SampleNo(20)) {
+            prop_assert!(first_stop(&policy, &case, stop).is_some(), "the older rule stops no later");
+            for scan in evidence.iter().filter(|one| one.modality.scans_the_length()) {
+                prop_assert_eq!(scan.at(stop), scan.total());
+            }
+            let known = contributions(&policy, &evidence, stop);
+            for rule in &policy.families {
+                let score = rule.prior + known.iter().map(|one| one.adds.of(rule.family)).sum::<i32>();
+                let Stopping { release_margin, exam_margin, .. } = policy.stopping;
+                prop_assert!(score <= rule.review - release_margin || score >= rule.exam + exam_margin);
+            }
+        }
+    }
+
+    #[test]
+    fn an_unexplained_gamma_alarm_is_held_under_every_policy(
+        policy in policies(), manifest in manifests(), mut evidence in evidence_sets(),
+    ) {
+        prop_assume!(!evidence.is_empty());
+        let finding = Finding::new(FindingCode::GammaUnexplained, "gamma", "");
+        evidence[0].findings.push(Noted { sample: SampleNo(99), finding });
+        let evidence: Vec<&Evidence> = evidence.iter().collect();
+        let case = Case { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
+        prop_assert!(FusionRule::AllEvidence.judge(&policy, &case).tier > Tier::Release);
+    }
+
+    #[test]
+    fn before_version_3_samples_after_the_stopping_point_change_nothing(
         policy in policies(), manifest in manifests(), evidence in evidence_sets(), passes in 0..4_u32,
     ) {
         let whole = verdict(&policy, &manifest, &evidence, passes);

@@ -8,7 +8,7 @@ use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::command::{Command, CommandBody};
 use portcullis_domain::drift::ChartKey;
 use portcullis_domain::event::{Event, Leaf};
-use portcullis_domain::fusion::{self, Case};
+use portcullis_domain::fusion::Case;
 use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::ledger::{ANSWERS_KEPT_MS, Ledger};
@@ -367,7 +367,7 @@ proptest! {
                 prop_assert_eq!(*policy, active);
                 prop_assert_eq!(evidence, &case.evidence_set());
                 let rules = auditor.policy_of(policy).expect("the policy is in the log");
-                let derived = fusion::judge(rules, &Case {
+                let derived = auditor.fusion_rule().judge(rules, &Case {
                     manifest: &case.manifest,
                     evidence: &case.evidence_at(evidence),
                     passes: case.passes.0,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use portcullis_domain::evidence::{Evidence, ThreatFamily, Weights};
-use portcullis_domain::fusion::{self, Case, Verdict};
+use portcullis_domain::fusion::{Case, FusionRule, Verdict};
 use portcullis_domain::policy::{ODDS_LIMIT, Policy, Stopping, Tier};
 use portcullis_domain::second_look::worth_another;
 
@@ -33,7 +33,7 @@ pub(crate) struct Looked<'a> {
 /// Looks at a labelled container as a lane does, and again if the policy wants that and the sample says what is seen then.
 pub(crate) fn look<'a>(policy: &Policy, sample: &'a Labelled) -> Looked<'a> {
     let mut evidence: Vec<&Evidence> = sample.evidence.iter().collect();
-    let verdict = fusion::judge(policy, &case(sample, &evidence));
+    let verdict = FusionRule::AllEvidence.simulate(policy, &case(sample, &evidence));
     if sample.again.is_empty() || worth_another(policy, &case(sample, &evidence), &verdict).is_none() {
         return Looked {
             verdict,
@@ -43,7 +43,7 @@ pub(crate) fn look<'a>(policy: &Policy, sample: &'a Labelled) -> Looked<'a> {
     }
     evidence.extend(&sample.again);
     Looked {
-        verdict: fusion::judge(policy, &case(sample, &evidence)),
+        verdict: FusionRule::AllEvidence.simulate(policy, &case(sample, &evidence)),
         evidence,
         again: true,
     }

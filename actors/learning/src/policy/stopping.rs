@@ -36,12 +36,13 @@ pub(super) fn set(policy: &mut Policy, samples: &[&Labelled], more_missed: f64, 
         tried.stopping.release_margin = margin;
         missed(&tried) <= most_missed
     });
+    // A pass stops for one family only when the others are settled, too.
+    policy.stopping.release_margin = release_margin;
     let exam_margin = least(|margin| {
         let mut tried = policy.clone();
         tried.stopping.exam_margin = margin;
         examined(&tried) <= most_examined
     });
-    policy.stopping.release_margin = release_margin;
     policy.stopping.exam_margin = exam_margin;
 }
 

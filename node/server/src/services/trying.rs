@@ -40,7 +40,7 @@ impl Gateway {
                 return;
             }
             // By the evidence that was there then.
-            let judged = |policy| inspection.judged(policy, &conclusion.evidence, conclusion.at, &[]);
+            let judged = |policy| inspection.judged_by(rule, policy, &conclusion.evidence, conclusion.at, &[]);
             let was = judged(active);
             let would_be = judged(policy);
             response.containers += 1;
