@@ -18,7 +18,7 @@ use crate::id::{
 };
 use crate::inspection::Ruling;
 use crate::lane::LaneSpec;
-use crate::manifest::Announcement;
+use crate::manifest::{Announcement, FINDINGS_MAX, Manifest, TEXT_MAX};
 use crate::model::Model;
 use crate::packed::PackedManifest;
 use crate::placement::ActorKey;
@@ -181,6 +181,7 @@ impl CommandBody {
         let (announced, sources, policy): (&[Finding], &[Evidence], Option<&Policy>) = match self {
             Self::External(command) => match &command.body {
                 ExternalBody::Announce(announcement) => (&announcement.findings, &[], None),
+                ExternalBody::Amend { findings, .. } => (findings, &[], None),
                 ExternalBody::AddPolicy(policy) | ExternalBody::AdoptPolicy { policy, .. } => {
                     (&[], &[], Some(&**policy))
                 }
@@ -209,7 +210,19 @@ impl CommandBody {
             Self::External(ExternalCommand {
                 body: ExternalBody::Announce(announcement),
                 ..
-            }) => return announcement.findings.iter_mut().for_each(word),
+            }) => {
+                shorten_for(version, Some(&mut announcement.manifest), &mut announcement.findings);
+                return announcement.findings.iter_mut().for_each(word);
+            }
+            Self::External(ExternalCommand {
+                body: ExternalBody::Amend {
+                    declaration, findings, ..
+                },
+                ..
+            }) => {
+                shorten_for(version, declaration.as_mut(), findings);
+                return findings.iter_mut().for_each(word);
+            }
             Self::Actor(ActorCommand {
                 body: ActorBody::Profile { evidence, .. },
                 ..
@@ -223,6 +236,22 @@ impl CommandBody {
         let noted = sources.iter_mut().flat_map(|evidence| &mut evidence.findings);
         noted.map(|noted| &mut noted.finding).for_each(word);
     }
+}
+
+/// Before cluster version 3 the limit of a goods description counts bytes, and older nodes would refuse a longer one.
+fn shorten_for(version: Version, declaration: Option<&mut PackedManifest>, findings: &mut Vec<Finding>) {
+    let Some(declaration) = declaration.filter(|one| version < Version::V3 && one.has_long_description()) else {
+        return;
+    };
+    let mut manifest = Manifest::clone(declaration);
+    for item in &mut manifest.goods {
+        let end = (0..=TEXT_MAX).rev().find(|at| item.description.is_char_boundary(*at));
+        item.description = item.description[..end.unwrap_or(0)].into();
+    }
+    *declaration = manifest.into();
+    findings.truncate(FINDINGS_MAX - 1);
+    let detail = format!("cut at {TEXT_MAX} bytes; the whole text needs cluster version 3");
+    findings.push(Finding::new(FindingCode::ValueUnreadable, "description", detail));
 }
 
 /// A command from outside. Deduplicated by source and request id, never fenced.
@@ -864,5 +893,42 @@ mod tests {
         };
         assert!(!comparable(Version::V1).is_empty());
         assert_eq!(comparable(Version::V1), comparable(Version::V2));
+    }
+
+    #[test]
+    fn an_amendment_stays_readable_for_older_nodes_until_version_3_is_active() {
+        let amend = |letters, findings| {
+            let goods = vec![crate::manifest::GoodsItem {
+                description: "ж".repeat(letters).into(),
+                ..Default::default()
+            }];
+            CommandBody::External(ExternalCommand {
+                source: SourceId::new("tos").unwrap(),
+                request: RequestId::new("1").unwrap(),
+                principal: Principal::new("tos").unwrap(),
+                body: ExternalBody::Amend {
+                    equipment: "MSKU1234565".parse().unwrap(),
+                    amendment: Amendment::default(),
+                    declaration: Some(
+                        Manifest {
+                            goods,
+                            ..Manifest::default()
+                        }
+                        .into(),
+                    ),
+                    replaces: None,
+                    findings,
+                },
+            })
+        };
+        let sent = amend(336, vec![Finding::new(FindingCode::ElementUnused, "", "")]);
+        let mut command = sent.clone();
+        command.word_findings_for(Version::V3);
+        assert_eq!((&command, command.needs()), (&sent, Version::V3));
+        command.word_findings_for(Version::V2);
+        let cut = "cut at 512 bytes; the whole text needs cluster version 3";
+        let findings = [("", ""), ("description", cut)]
+            .map(|(field, detail)| Finding::new(FindingCode::ValueUnreadable, field, detail));
+        assert_eq!((&command, command.needs()), (&amend(256, findings.into()), Version::V2));
     }
 }

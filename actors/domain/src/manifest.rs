@@ -15,7 +15,7 @@ pub const SEALS_MAX: usize = 100;
 pub const PARTIES_MAX: usize = 100;
 /// The most findings an announcement may bring.
 pub const FINDINGS_MAX: usize = 200;
-/// The longest text field of a manifest, in bytes.
+/// The longest text field of a manifest: characters of a goods description, bytes of any other.
 pub const TEXT_MAX: usize = 512;
 
 /// The document that a manifest was read from.
@@ -191,14 +191,16 @@ impl Manifest {
         if self.seals.len() > SEALS_MAX || self.parties.len() > PARTIES_MAX {
             return Err(InvalidId::new(WHAT, "seals, parties", "more than 100 of a kind"));
         }
-        let texts = self
-            .goods
-            .iter()
-            .flat_map(|item| [&item.commodity_code, &item.description, &item.origin])
-            .chain([&self.size_type, &self.dispatch_country])
-            .chain(&self.seals);
-        for text in texts {
-            if text.len() > TEXT_MAX {
+        let of_goods = self.goods.iter().flat_map(|item| {
+            [
+                (&item.commodity_code, item.commodity_code.len()),
+                (&item.description, item.description.chars().count()),
+                (&item.origin, item.origin.len()),
+            ]
+        });
+        let others = [&self.size_type, &self.dispatch_country].into_iter().chain(&self.seals);
+        for (text, length) in of_goods.chain(others.map(|text| (text, text.len()))) {
+            if length > TEXT_MAX {
                 return Err(InvalidId::new(
                     WHAT,
                     text,

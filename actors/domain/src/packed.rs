@@ -88,6 +88,13 @@ impl PackedManifest {
         }
     }
 
+    /// Whether it is valid only because the limit of a goods description counts characters, not bytes.
+    pub(crate) fn has_long_description(&self) -> bool {
+        !self.packed().outline.small
+            && self.check().is_ok()
+            && self.goods.iter().any(|item| item.description.len() > TEXT_MAX)
+    }
+
     /// Was it read from a document?
     pub(crate) fn is_documented(&self) -> bool {
         // One that is absent has one byte.

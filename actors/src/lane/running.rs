@@ -294,7 +294,11 @@ impl LaneActor {
             return;
         };
         for (id, source) in &pass.sources {
-            let report = source.report(pass.inspection, pass.pass, broke_off);
+            let mut report = source.report(pass.inspection, pass.pass, broke_off);
+            let version = Version::of(self.context.ledger().version()).unwrap_or(Version::NEWEST);
+            for finding in &mut report.findings {
+                finding.code = finding.code.in_words_of(version);
+            }
             self.hint(id, ToDevice::PassReport(report));
         }
     }

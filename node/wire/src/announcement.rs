@@ -176,7 +176,7 @@ fn decode_goods_item(item: pb::GoodsItem) -> Result<GoodsItem, InvalidField> {
     Ok(GoodsItem {
         sequence: item.sequence,
         commodity_code: invalid::text("commodity_code", item.commodity_code, TEXT_MAX)?,
-        description: invalid::text("description", item.description, TEXT_MAX)?,
+        description: invalid::characters("description", item.description, TEXT_MAX)?,
         gross_mass_g: item.gross_mass_g,
         net_mass_g: item.net_mass_g,
         packages: item.packages,

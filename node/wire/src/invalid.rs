@@ -79,6 +79,17 @@ pub(crate) fn text<T: From<String>>(field: &str, text: String, max: usize) -> Re
     Ok(text.into())
 }
 
+/// A text of at most `max` characters, in any script.
+pub(crate) fn characters<T: From<String>>(field: &str, text: String, max: usize) -> Result<T, InvalidField> {
+    match text.chars().count() {
+        count if count > max => Err(InvalidField::new(
+            field,
+            format!("it has {count} characters; at most {max} are allowed"),
+        )),
+        _ => Ok(text.into()),
+    }
+}
+
 /// Why a person did something, which has to be said.
 pub(crate) fn reason(reason: String) -> Result<String, InvalidField> {
     if reason.trim().is_empty() {
