@@ -28,6 +28,7 @@ pub(crate) fn sentence(case: &pb::Inspection) -> Markup {
         Some(Reason::ScoreReached(score)) => {
             strongest(families, score.family()).and_then(|modality| foremost(case, modality))
         }
+        Some(Reason::Found(code)) if code == "GAMMA_UNEXPLAINED" => foremost(case, pb::Modality::Radiation),
         _ => None,
     };
     html! {
@@ -163,7 +164,8 @@ pub(crate) fn finding(finding: &pb::Finding) -> Markup {
 fn foremost(case: &pb::Inspection, modality: pb::Modality) -> Option<Markup> {
     let last = case.evidence.iter().rev().find(|one| one.modality() == modality)?;
     let mut about = last.findings.iter().filter_map(|noted| noted.finding.as_ref());
-    let first = about.find(|one| one.about_container)?;
+    let nuclide = about.clone().find(|one| one.code == "NUCLIDE_FOUND");
+    let first = nuclide.or_else(|| about.find(|one| one.about_container))?;
     Some(phrase!(
         "source-says",
         source = source(modality),

@@ -5,10 +5,11 @@ mod chances;
 mod words;
 
 use crate::drift::ChartKey;
-use crate::evidence::{Ability, Modality, ThreatFamily, Weights};
+use crate::evidence::{Ability, Evidence, Modality, ThreatFamily, Weights};
 use crate::finding::Finding;
 use crate::fusion::{Reason, Verdict, contributions, priors, required_of};
 use crate::inspection::Inspection;
+use crate::manifest::Manifest;
 use crate::policy::{Policy, Tier};
 use crate::second_look::SecondLook;
 
@@ -81,11 +82,20 @@ pub struct Term {
 /// Explains the conclusion of an inspection under the policy it was judged by; none without a conclusion.
 pub fn explain(policy: &Policy, inspection: &Inspection) -> Option<Explanation> {
     let conclusion = inspection.conclusion.as_ref()?;
-    let verdict = &conclusion.verdict;
     let evidence = inspection.evidence_at(&conclusion.evidence);
-    let terms = contributions(policy, &evidence, verdict.at_sample);
+    Some(explain_verdict(
+        policy,
+        &inspection.manifest,
+        &evidence,
+        &conclusion.verdict,
+    ))
+}
+
+/// Explains the verdict that a policy gave on this evidence.
+pub fn explain_verdict(policy: &Policy, manifest: &Manifest, evidence: &[&Evidence], verdict: &Verdict) -> Explanation {
+    let terms = contributions(policy, evidence, verdict.at_sample);
     let prior = priors(policy);
-    let looks_again = policy.look_again.filter(|again| again.is_among(&evidence));
+    let looks_again = policy.look_again.filter(|again| again.is_among(evidence));
     let lowers = looks_again.map_or(0, |again| again.lowers);
 
     let views: Vec<View> = terms
@@ -132,7 +142,7 @@ pub fn explain(policy: &Policy, inspection: &Inspection) -> Option<Explanation> 
         .iter()
         .filter_map(View::unseen)
         .chain(
-            required_of(policy, &inspection.manifest)
+            required_of(policy, manifest)
                 .filter(|requirement| !terms.iter().any(|term| term.modality == requirement.modality))
                 .map(|requirement| {
                     format!(
@@ -143,13 +153,13 @@ pub fn explain(policy: &Policy, inspection: &Inspection) -> Option<Explanation> 
         )
         .collect();
 
-    Some(Explanation {
+    Explanation {
         sentence: words::sentence(verdict, &sums, &views),
         would_change: would_change(policy, verdict, &sums),
         views,
         sums,
         unseen,
-    })
+    }
 }
 
 /// Why a container is looked at again, and with what, in one sentence.

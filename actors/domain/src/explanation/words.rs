@@ -2,7 +2,7 @@
 
 use super::{Sum, Term, View, decibans};
 use crate::evidence::{Ability, Evidence, ThreatFamily};
-use crate::finding::Finding;
+use crate::finding::{Finding, FindingCode};
 use crate::fusion::{Reason, Verdict};
 use crate::id::SampleNo;
 use crate::policy::Tier;
@@ -49,7 +49,12 @@ fn grouped(number: u32) -> String {
 pub(super) fn view(evidence: &Evidence, ability: Ability, at: SampleNo) -> View {
     let known = evidence.findings.iter().filter(|noted| noted.sample <= at);
     let mut findings: Vec<Finding> = known.map(|noted| noted.finding.clone()).collect();
-    findings.sort_by_key(|finding| !finding.code.is_about_the_container());
+    findings.sort_by_key(|finding| {
+        (
+            finding.code != FindingCode::NuclideFound,
+            !finding.code.is_about_the_container(),
+        )
+    });
     View {
         source: source_of(evidence),
         modality: evidence.modality,
@@ -73,9 +78,14 @@ impl View {
         parts.join(PART)
     }
 
-    /// What it found first of all, else how well it saw.
-    fn foremost(&self) -> String {
-        let found = self.findings.first().map(said);
+    /// Its first finding that bears on a family, else how well it saw. Models report each family under its name.
+    fn foremost(&self, family: ThreatFamily) -> String {
+        let about_another = |finding: &Finding| {
+            ThreatFamily::ALL
+                .iter()
+                .any(|other| *other != family && finding.field == other.as_str())
+        };
+        let found = self.findings.iter().find(|finding| !about_another(finding)).map(said);
         found.unwrap_or_else(|| self.limits().unwrap_or(NOTHING_UNUSUAL).to_owned())
     }
 
@@ -131,7 +141,20 @@ pub(super) fn sentence(verdict: &Verdict, sums: &[Sum], views: &[View]) -> Strin
         .iter()
         .filter(|reason| reason.tier() == verdict.tier)
         .collect();
-    let why = decisive.first().map_or_else(
+    // Radiation comes first: it decides how the container may be approached.
+    let nuclear = decisive.iter().find(|reason| {
+        matches!(
+            reason,
+            Reason::Score {
+                family: ThreatFamily::Nuclear,
+                ..
+            } | Reason::Found {
+                code: FindingCode::GammaUnexplained | FindingCode::NeutronAlarm,
+                ..
+            }
+        )
+    });
+    let why = nuclear.or(decisive.first()).map_or_else(
         || "no reason was recorded".to_owned(),
         |reason| plain(reason, sums, views),
     );
@@ -154,7 +177,15 @@ pub(super) fn sentence(verdict: &Verdict, sums: &[Sum], views: &[View]) -> Strin
     } else {
         String::new()
     };
-    format!("{outcome}: {why}.{more}{}{early}", nearest.unwrap_or_default())
+    let mut findings = views.iter().flat_map(|view| &view.findings);
+    let nuclide = findings
+        .find(|finding| finding.code == FindingCode::NuclideFound)
+        .map(said);
+    let nuclide = nuclide
+        .filter(|said| !why.contains(said))
+        .map(|said| format!(" {said}."))
+        .unwrap_or_default();
+    format!("{outcome}: {why}.{nuclide}{more}{}{early}", nearest.unwrap_or_default())
 }
 
 fn plain(reason: &Reason, sums: &[Sum], views: &[View]) -> String {
@@ -173,7 +204,7 @@ fn plain(reason: &Reason, sums: &[Sum], views: &[View]) -> String {
                 format!(
                     ", mostly because of {}: {}",
                     term.modality.instrument(),
-                    view.foremost()
+                    view.foremost(*family)
                 )
             });
             format!(
@@ -228,7 +259,6 @@ pub(super) fn decisive_sources(terms: &[Term], score: i32, threshold: i32) -> Ve
 mod tests {
     use super::*;
     use crate::evidence::{Modality, Noted};
-    use crate::finding::FindingCode;
     use crate::id::{Digest, Timestamp};
 
     #[test]
@@ -266,11 +296,17 @@ mod tests {
         };
         let seen = view(&evidence, Ability::Degraded, SampleNo(1));
         assert_eq!(
-            seen.foremost(),
+            seen.foremost(ThreatFamily::Explosives),
             "The drift time of a peak is that of a known substance (TNT)"
         );
         let missing = "An element that the standard wants is missing (one sign only)";
-        assert_eq!(seen.says(), format!("saw only in part; {}; {missing}", seen.foremost()));
+        assert_eq!(
+            seen.says(),
+            format!(
+                "saw only in part; {}; {missing}",
+                seen.foremost(ThreatFamily::Explosives)
+            )
+        );
         assert_eq!(
             seen.unseen().unwrap(),
             format!("the trace detector (trace): saw only in part; {missing}")
