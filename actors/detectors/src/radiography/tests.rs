@@ -1,3 +1,4 @@
+use portcullis_domain::evidence::{ThreatFamily, Weights};
 use portcullis_domain::manifest::GoodsItem;
 use portcullis_domain::reading::{
     AbilityAssessment, AlarmDecision, EnergyImage, References, RowRange, TRANSMISSION_FULL, ThreatCategory, ThreatFlag,
@@ -6,6 +7,7 @@ use portcullis_domain::reading::{
 use proptest::prelude::*;
 
 use super::*;
+use crate::Interpretation;
 
 mod learned;
 
