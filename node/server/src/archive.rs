@@ -25,7 +25,7 @@ pub type OpenArchive = Arc<dyn Fn(&ArchiveSection) -> Result<Arc<dyn ObjectStore
 
 /// How long one object may take, with everything that the store's client tries again by itself.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// What is written to see whether writing works.
+/// Written to see whether writing works. In a folder it also tells the archive from an empty mount point.
 const TRIAL: &str = "portcullis-archive";
 /// What the environment says about stores goes to their clients: keys, above all, do not belong into a file.
 const ENVIRONMENT: [&str; 3] = ["AWS_", "AZURE_", "GOOGLE_"];
@@ -61,7 +61,10 @@ impl Archive {
     /// # Errors
     /// Why the store did not take them.
     pub async fn put(&self, fate: Fate, digest: Digest, content: Bytes) -> Result<(), String> {
-        self.write(place(fate, digest), content).await
+        self.mounted().await?;
+        self.write(place(fate, digest), content).await?;
+        // The caller deletes its copy next, and the disk may have gone during the write.
+        self.mounted().await
     }
 
     /// Readings that are in it; `None` if they are not.
@@ -81,7 +84,22 @@ impl Archive {
                 Err(_) => return Err(self.silent()),
             }
         }
-        Ok(None)
+        self.mounted().await.map(|()| None)
+    }
+
+    /// Fails for a folder without the marker that [`Archive::check`] wrote. Writing would succeed there, beneath the mount point.
+    async fn mounted(&self) -> Result<(), String> {
+        if !Url::parse(self.url()).is_ok_and(|url| url.scheme() == "file") {
+            return Ok(());
+        }
+        match timeout(PATIENCE, self.store().await?.head(&Path::from(TRIAL))).await {
+            Ok(Ok(_)) => Ok(()),
+            Ok(Err(Error::NotFound { .. })) => Err(self.failed(&format!(
+                "its marker file {TRIAL} is missing; mount its disk, or create that file if the folder is new"
+            ))),
+            Ok(Err(error)) => Err(self.failed(&error)),
+            Err(_) => Err(self.silent()),
+        }
     }
 
     /// Whether it takes what is written and gives it back.
@@ -193,6 +211,29 @@ mod tests {
         assert_eq!(std::fs::read(&file).unwrap(), b"readings");
         std::fs::write(&file, b"others").unwrap();
         assert!(archive.get(digest).await.unwrap_err().contains("something else"));
+    }
+
+    #[tokio::test]
+    async fn a_disk_that_is_unmounted_at_run_time_takes_no_readings_and_denies_none() {
+        let folder = tempfile::tempdir().unwrap();
+        let (mount, away) = (folder.path().join("mount"), folder.path().join("away"));
+        std::fs::create_dir(&mount).unwrap();
+        let archive = archive(format!("file://{}", mount.display()));
+        archive.check().await.unwrap();
+        let content = Bytes::from_static(b"readings");
+        let digest = Digest::of(&content);
+
+        std::fs::rename(&mount, &away).unwrap();
+        std::fs::create_dir(&mount).unwrap();
+        let why = archive.put(Fate::Held, digest, content.clone()).await.unwrap_err();
+        assert!(why.contains("mount its disk"), "{why}");
+        assert!(archive.get(digest).await.is_err());
+
+        // Fails unless the mount point stayed empty.
+        std::fs::remove_dir(&mount).unwrap();
+        std::fs::rename(&away, &mount).unwrap();
+        archive.put(Fate::Held, digest, content.clone()).await.unwrap();
+        assert_eq!(archive.get(digest).await, Ok(Some(content)));
     }
 
     #[cfg(not(feature = "cloud"))]
