@@ -88,6 +88,7 @@ pub(super) async fn make(
             readings.missing.len(),
             readings.count
         ));
+        return Ok(Exit::Error);
     }
     Ok(Exit::Ok)
 }

@@ -268,7 +268,8 @@ async fn a_backup_has_the_readings_of_the_port_if_others_run_and_says_what_it_la
         std::fs::remove_file(pack.unwrap().path()).unwrap();
     }
     let (_, made) = backup(&cluster, "part").await;
-    assert_eq!(made.good()["readings_missing"], count);
+    assert_eq!(made.code, Some(1), "an incomplete backup is no success: {made:?}");
+    assert_eq!(made.json()["readings_missing"], count);
     let says = format!("The backup lacks {count} of {count} raw readings");
     assert!(made.stderr.contains(&says), "{made:?}");
 }
