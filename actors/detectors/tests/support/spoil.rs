@@ -1,10 +1,10 @@
 //! Makes hostile readings out of sound ones: one value on a random way through the reading is set to an extreme.
 
 use portcullis_domain::reading::{
-    AbilityAssessment, AlarmDecision, BoundingBox, Calibrant, Candidate, DetectorCounts, DriftSpectrum, EnergyImage,
-    ImageStrip, IonMobility, Iq, MagneticProfile, MagneticSensor, NqrWaveform, Polarity, RadiationKind,
-    RadiationSample, Recognition, References, RowRange, SealReading, SealState, Spectrum, SwabPurpose, ThreatCategory,
-    ThreatFlag, ThreatObject, ThreatReport, TraceAlarm, Weighing,
+    AbilityAssessment, AlarmDecision, BoundingBox, Calibrant, Candidate, DetectorCounts, DetectorMaterial,
+    DriftSpectrum, EnergyImage, EnergyWindow, ImageStrip, IonMobility, Iq, MagneticProfile, MagneticSensor,
+    NqrWaveform, Polarity, RadiationKind, RadiationSample, Recognition, References, RowRange, SealReading, SealState,
+    Spectrum, SwabPurpose, ThreatCategory, ThreatFlag, ThreatObject, ThreatReport, TraceAlarm, Weighing,
 };
 
 use crate::noise::Noise;
@@ -113,6 +113,30 @@ impl<T: Spoil + Clone> Spoil for Vec<T> {
     }
 }
 
+/// Windows and a description may be absent from a sound reading, so they are put in as well as changed.
+impl Spoil for DetectorCounts {
+    fn spoil(&mut self, noise: &mut Noise) {
+        use DetectorMaterial::{CsI, Czt, HpGe, LaBr3, NaI, Pvt};
+        match noise.below(8) {
+            0 => self.name.spoil(noise),
+            1 => self.kind.spoil(noise),
+            2 => self.live_time_us.spoil(noise),
+            3 => self.counts.spoil(noise),
+            4 => self.spectrum.spoil(noise),
+            5 => self.description.material = Some([Pvt, NaI, CsI, LaBr3, Czt, HpGe][noise.below(6)]),
+            6 => self.description.fwhm_662_kev.get_or_insert(45.0).spoil(noise),
+            _ => {
+                let mut edges = [40.0, 300.0];
+                edges.spoil(noise);
+                let mut counts = self.counts / 2;
+                counts.spoil(noise);
+                let range_kev = (noise.below(4) > 0).then_some(edges.into());
+                self.windows.push(EnergyWindow { range_kev, counts });
+            }
+        }
+    }
+}
+
 macro_rules! spoil_fields {
     ($($type:ty { $($field:ident),* })*) => {$(
         impl Spoil for $type {
@@ -127,10 +151,6 @@ macro_rules! spoil_fields {
 
 spoil_fields! {
     RadiationSample { real_time_us, detectors }
-    DetectorCounts { name, kind, live_time_us, counts, spectrum,
-windows: Vec::new(),
-description: Default::default(),
-}
     Spectrum { calibration_kev, counts }
     Weighing { gross_mass_kg, vehicle_mass_kg, sigma_kg, speed_mm_s, axles_kg }
     Recognition { candidates, seal }
