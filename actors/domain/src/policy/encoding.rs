@@ -45,7 +45,7 @@ impl Canonical for Policy {
     fn put(&self, out: &mut Vec<u8>) {
         let two_officers = if self.two_officers.is_empty() { 0 } else { TWO_OFFICERS };
         let image_model = self.image_model.map_or(0, |_| IMAGE_MODEL);
-        let look_again = self.look_again.map_or(0, |_| LOOK_AGAIN | SECTIONS);
+        let look_again = self.look_again.map_or(0, |_| LOOK_AGAIN);
         let sections = self.sections();
         let tagged = if sections.is_empty() { 0 } else { SECTIONS };
         self.name.put(out);
@@ -118,7 +118,10 @@ impl Canonical for Policy {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::evidence::Modality;
     use crate::exchange::{ExchangeRate, ExchangeRates};
+    use crate::id::Digest;
+    use crate::second_look::LookAgain;
     use crate::version::Version;
 
     fn with_rates() -> Policy {
@@ -148,6 +151,26 @@ mod tests {
             (Policy::first().since(), with_rates().since()),
             (Version::V1, Version::V3)
         );
+    }
+
+    #[test]
+    fn every_combination_of_optional_parts_reads_back() {
+        let again = LookAgain {
+            with: Modality::RadiographyAbove,
+            from: -1,
+            lowers: 2,
+            makes_up_for: Modality::Radiography,
+            wait_s: 3,
+        };
+        for parts in 0..8 {
+            let policy = Policy {
+                image_model: (parts & 1 > 0).then_some(Digest([7; 32])),
+                look_again: (parts & 2 > 0).then_some(again),
+                exchange_rates: with_rates().exchange_rates.filter(|_| parts & 4 > 0),
+                ..Policy::first()
+            };
+            assert_eq!(from_bytes(&to_bytes(&policy)), Ok(policy));
+        }
     }
 
     #[test]

@@ -384,7 +384,7 @@ proptest! {
                         });
                         prop_assert!(!rests && matches!(chart, ChartKey::Device(_)), "released with {chart} adrift");
                     }
-                    for required in fusion::required_of(rules, &case.manifest) {
+                    for required in portcullis_domain::fusion::required_of(rules, &case.manifest) {
                         let seen = case.evidence_at(evidence).iter().any(|one| one.modality == required.modality);
                         prop_assert!(seen, "released without {}", required.modality);
                     }
