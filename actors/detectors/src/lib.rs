@@ -17,6 +17,7 @@
 //! - [`ocr`]: the container number read against the one announced
 //! - [`declaration`]: WCO Data Model declarations to manifests
 //! - [`decimal`]: numbers as people and spreadsheets write them
+//! - [`file_type`]: what a file is, for errors about files of the wrong type
 //! - [`manifest`]: weighing a manifest, by learned models and by rules
 //! - [`risk`]: a declared goods item, by a model learned from past outcomes
 //! - [`LearnedModels`]: the models of all kinds that a policy names
@@ -26,6 +27,7 @@
 mod country;
 pub mod decimal;
 pub mod declaration;
+pub mod file_type;
 mod interpretation;
 mod interpreter;
 mod learned;

@@ -1,0 +1,216 @@
+//! Names the type of a file, so that an error can say what was given instead of what was expected.
+//!
+//! The content decides, never the file name. Only the first and the last 16 KiB are looked at, and nothing is validated: a name
+//! says what a file looks like, not that it can be read.
+
+use encoding_rs::{Encoding, UTF_8};
+
+/// The name of an `.xlsx` file.
+pub const EXCEL_WORKBOOK: &str = "an Excel workbook";
+/// The name of text with the same number of separators in each line.
+pub const CSV_TABLE: &str = "a CSV table";
+/// The name of an ANSI N42.42 document of either edition.
+pub const N42_RECORD: &str = "an N42 radiation record";
+/// The name of a declaration in the WCO Data Model.
+pub const WCO_DECLARATION: &str = "a WCO declaration";
+/// The name of XML in no format that is known here.
+pub const XML_DOCUMENT: &str = "an XML document";
+
+/// The name of a scan in the WCO's Unified File Format, or of the XML inside it.
+const UFF_SCAN: &str = "a UFF scan";
+
+/// Bytes that are looked at, at either end.
+const WINDOW: usize = 16 << 10;
+
+/// The type of a file with its article, such as "a TIFF image"; none if it is not recognised.
+///
+/// ```
+/// use portcullis_detectors::file_type::name_of;
+///
+/// assert_eq!(name_of(b"%PDF-1.7\n"), Some("a PDF document"));
+/// assert_eq!(name_of(b"Container,Goods\nFLDU0000504,coffee\n"), Some("a CSV table"));
+/// assert_eq!(name_of(b"some words"), None);
+/// ```
+#[must_use]
+pub fn name_of(bytes: &[u8]) -> Option<&'static str> {
+    let head = bytes.get(..WINDOW).unwrap_or(bytes);
+    let tail = bytes.get(bytes.len().saturating_sub(WINDOW)..).unwrap_or(bytes);
+    let (encoding, mark) = Encoding::for_bom(head).unwrap_or((UTF_8, 0));
+    let (text, _) = encoding.decode_without_bom_handling(head.get(mark..).unwrap_or_default());
+    let is_text = !text.chars().any(|c| c < '\t');
+    container(head, tail)
+        .or_else(|| by_signature(head, is_text))
+        .or_else(|| is_text.then(|| of_text(text.trim_start(), bytes.len() > WINDOW))?)
+}
+
+/// Formats that several types share, told apart by what they hold.
+fn container(head: &[u8], tail: &[u8]) -> Option<&'static str> {
+    let holds = |part: &[u8]| {
+        [head, tail]
+            .iter()
+            .any(|end| end.windows(part.len()).any(|window| window == part))
+    };
+    if infer::archive::is_zip(head) {
+        // The directory at the end lists the members by name.
+        return Some(if holds(b"xl/workbook.bin") {
+            "a binary Excel workbook (.xlsb)"
+        } else if holds(b"xl/workbook") || holds(b"xl/worksheets/") {
+            EXCEL_WORKBOOK
+        } else if holds(b"word/document") {
+            "a Word document"
+        } else if infer::odf::is_ods(head) {
+            "an OpenDocument spreadsheet"
+        } else if infer::odf::is_odt(head) {
+            "an OpenDocument text"
+        } else if holds(b"preview.jpg") && holds(b"version") && holds(b".xml") {
+            UFF_SCAN
+        } else {
+            "a ZIP archive"
+        });
+    }
+    if infer::archive::is_dcm(head) {
+        // The SOP classes of DICOS (NEMA IIC 1) share this prefix.
+        let dicos = holds(b"1.2.840.10008.5.1.4.1.1.501.");
+        return Some(if dicos { "a DICOS file" } else { "a DICOM file" });
+    }
+    infer::archive::is_msi(head).then_some("an old or encrypted Microsoft Office file (such as .xls)")
+}
+
+/// Types that their first bytes give away.
+fn by_signature(head: &[u8], is_text: bool) -> Option<&'static str> {
+    match head {
+        [b'I', b'I', 43, 0, ..] | [b'M', b'M', 0, 43, ..] => return Some("a TIFF image"),
+        [b'P', b'2' | b'5', space, ..] if space.is_ascii_whitespace() => return Some("a PGM image"),
+        [b'P', b'3' | b'6', space, ..] if space.is_ascii_whitespace() => return Some("a PPM image"),
+        [0x89, b'H', b'D', b'F', ..] => return Some("an HDF5 file"),
+        [b'P', b'A', b'R', b'1', ..] if !is_text => return Some("a Parquet table"),
+        [0xFF, 0xFF, _, 0, _, 0, ..] => return Some("a CHN spectrum"),
+        _ => {}
+    }
+    Some(match infer::get(head)?.extension() {
+        "pdf" => "a PDF document",
+        "rtf" => "an RTF document",
+        "pem" => "a PEM certificate or key",
+        // Some signatures are two letters, with which a text may begin, too.
+        _ if is_text => return None,
+        "tif" => "a TIFF image",
+        "png" => "a PNG image",
+        "jpg" => "a JPEG image",
+        "jp2" => "a JPEG 2000 image",
+        "jxl" => "a JPEG XL image",
+        "gif" => "a GIF image",
+        "bmp" => "a BMP image",
+        "webp" => "a WebP image",
+        "heif" => "a HEIF image",
+        "avif" => "an AVIF image",
+        "gz" => "a gzip archive",
+        "bz2" => "a bzip2 archive",
+        "xz" => "an xz archive",
+        "zst" => "a Zstandard archive",
+        "7z" => "a 7-Zip archive",
+        "rar" => "a RAR archive",
+        "tar" => "a tar archive",
+        "sqlite" => "an SQLite database",
+        "elf" | "exe" | "mach" => "a program",
+        "mp4" | "m4v" | "mkv" | "webm" | "mov" | "avi" | "wmv" => "a video",
+        _ => return None,
+    })
+}
+
+/// Types of text. `cut` says that the file goes on after it.
+fn of_text(text: &str, cut: bool) -> Option<&'static str> {
+    let starts = |prefixes: &[&str]| prefixes.iter().any(|prefix| text.starts_with(prefix));
+    if starts(&["<<PMCA SPECTRUM>>"]) {
+        Some("an MCA spectrum")
+    } else if starts(&["<"]) {
+        Some(of_markup(text))
+    } else if starts(&["$SPEC_ID:", "$SPEC_REM:", "$DATE_MEA:", "$MEAS_TIM:", "$DATA:"]) {
+        Some("an SPE spectrum")
+    } else if starts(&["UNA:", "UNB+", "UNH+"]) {
+        Some("an EDIFACT interchange")
+    } else if starts(&["ISA*"]) {
+        Some("an X12 interchange")
+    } else if is_json(text) {
+        Some("JSON")
+    } else {
+        is_table(text, cut).then_some(CSV_TABLE)
+    }
+}
+
+/// Types of XML and HTML, by the first element that is known: it may stand inside an envelope.
+fn of_markup(text: &str) -> &'static str {
+    let mut elements = text.split('<').skip(1).filter_map(|tag| {
+        let name = tag.split(|c: char| c.is_whitespace() || c == '>').next()?;
+        name.rsplit(':').next()
+    });
+    let known = elements.find_map(|name| match name {
+        "RadInstrumentData" | "N42InstrumentData" => Some(N42_RECORD),
+        "Declaration" => Some(WCO_DECLARATION),
+        "Response" if text.contains("urn:wco:datamodel") => Some("a WCO response"),
+        "UFF" => Some(UFF_SCAN),
+        "html" | "HTML" => Some("an HTML page"),
+        "svg" => Some("an SVG image"),
+        _ => None,
+    });
+    known.unwrap_or(XML_DOCUMENT)
+}
+
+fn is_json(text: &str) -> bool {
+    let after = |bracket| text.strip_prefix(bracket).map(str::trim_start);
+    after('{').is_some_and(|rest| rest.starts_with(['"', '}']))
+        || after('[').is_some_and(|rest| rest.starts_with(|c: char| "{[]\"".contains(c) || c.is_ascii_digit()))
+}
+
+/// Whether two lines or more all have the same number of some separator outside quotes.
+fn is_table(text: &str, cut: bool) -> bool {
+    let whole_lines = text.rsplit_once('\n').filter(|_| cut).map_or(text, |(lines, _)| lines);
+    let unquoted: String = whole_lines.split('"').step_by(2).collect();
+    [',', ';', '\t', '|'].into_iter().any(|separator| {
+        let lines = unquoted.lines().filter(|line| !line.is_empty());
+        let counts: Vec<usize> = lines.map(|line| line.matches(separator).count()).collect();
+        counts.len() >= 2 && counts.windows(2).all(|pair| pair[0] > 0 && pair[0] == pair[1])
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_are_named_by_their_content() {
+        let dicos = [&[0; 128][..], b"DICM\x02\x001.2.840.10008.5.1.4.1.1.501.3"].concat();
+        let cases: [(&[u8], &str); 16] = [
+            (b"II*\0\x08\0\0\0\x0b\0\0\x01", "a TIFF image"),
+            (b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR", "a PNG image"),
+            (b"P5\n2 1\n255\nab", "a PGM image"),
+            (b"PK\x03\x04\0\0xl/workbook.xml", EXCEL_WORKBOOK),
+            (b"PK\x03\x04\0\0version 1.xml preview.jpg", UFF_SCAN),
+            (b"PK\x03\x04\0\0notes.txt", "a ZIP archive"),
+            (&dicos, "a DICOS file"),
+            (b"$SPEC_ID:\nexample\n", "an SPE spectrum"),
+            (b"UNB+UNOA:2+A+B'", "an EDIFACT interchange"),
+            (b" {\n \"a\": 1,\n \"b\": 2,\n", "JSON"),
+            (b"<?xml version=\"1.0\"?><Event><n42:RadInstrumentData>", N42_RECORD),
+            (b"\xef\xbb\xbf<md:MetaData><Declaration xmlns=\"x\">", WCO_DECLARATION),
+            (b"<!-- a comment --><order/>", XML_DOCUMENT),
+            (b"BMW;kg\r\n\"a;\nb\";2\r\n", CSV_TABLE),
+            (b"\xff\xfea\0,\0b\0\n\x001\0,\x002\0", CSV_TABLE),
+            (b"Ware,St\xfcck\nTee,2\n", CSV_TABLE),
+        ];
+        for (bytes, name) in cases {
+            assert_eq!(name_of(bytes), Some(name), "{}", bytes.escape_ascii());
+        }
+    }
+
+    #[test]
+    fn a_long_table_is_named_by_its_whole_lines() {
+        assert_eq!(name_of("one,two,three\n".repeat(5_000).as_bytes()), Some(CSV_TABLE));
+    }
+
+    #[test]
+    fn what_is_not_recognised_has_no_name() {
+        for bytes in [&b""[..], b"\0\x01\x02", b"Dear Sir,\nno table\n", b"[node]\nid = 1\n"] {
+            assert_eq!(name_of(bytes), None, "{}", bytes.escape_ascii());
+        }
+    }
+}
