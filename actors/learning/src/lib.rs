@@ -7,6 +7,7 @@
 //! - [`policy`]: fusion policies from labelled outcomes
 //! - [`radiation`]: what a few seconds of a spectrum tell about what is inside
 //! - [`risk`]: which declared goods items are fraud, from past outcomes
+//! - [`scan_file`]: X-ray images in TIFF, PNG, JPEG and PGM files, as strips for the interpreter
 //! - [`schedule`]: how long containers wait for lanes, by our planner and by simpler ways
 //! - [`world`]: ports with known statistics, to learn and to measure in
 
@@ -20,6 +21,7 @@ mod noise;
 pub mod policy;
 pub mod radiation;
 pub mod risk;
+pub mod scan_file;
 pub mod schedule;
 mod table;
 pub mod world;

@@ -10,7 +10,7 @@ use super::beam::{Beam, ENDPOINTS_KEV, PENETRATION_LIMIT};
 /// Wanted size of a cell, micrometres.
 const CELL_UM: u32 = 30_000;
 /// Pixels may be this far apart, micrometres: finer is not built, coarser shows nothing that is looked for.
-const PITCH_UM: std::ops::RangeInclusive<u32> = 1_000..=20_000;
+const PITCH_UM: std::ops::RangeInclusive<u32> = 1_000..=50_000;
 /// No image is longer than the longest road vehicle, or higher than a portal, micrometres.
 const LENGTH_MAX_UM: u64 = 25_000_000;
 const HEIGHT_MAX_UM: u64 = 6_000_000;
@@ -235,6 +235,14 @@ impl Grid {
                 cell.dark += u32::from(*dark);
             }
         }
+    }
+
+    /// Column and row in the image of a position in the grid.
+    pub(super) fn pixel(&self, column: f64, row: f64) -> (u32, u32) {
+        (
+            (column * f64::from(self.cell_pixels.0)).round() as u32,
+            self.geometry.rows.0 + (row * f64::from(self.cell_pixels.1)).round() as u32,
+        )
     }
 
     /// Whether the rows of the load are known.

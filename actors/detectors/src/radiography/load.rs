@@ -42,6 +42,12 @@ const MATERIAL_MIN: f64 = 20.0;
 pub(super) struct Load {
     /// First column of cells and one behind the last.
     pub(super) columns: (usize, usize),
+    /// Columns of the reefer unit, outside those of the load.
+    pub(super) machinery: Option<(usize, usize)>,
+    /// The mass is that of the one declared container.
+    pub(super) mass_comparable: bool,
+    /// The column at which the container begins.
+    front: usize,
     /// Share of the load that was before the beam, 0 to 1.
     pub(super) coverage: f64,
     /// The length of the container is known, so that the share is.
@@ -148,6 +154,9 @@ impl Load {
         let goods_kg = goods_g / 1_000.0;
         Some(Self {
             columns: (from, to),
+            machinery: None,
+            mass_comparable: grid.outlined(),
+            front: first,
             coverage,
             length_known: planned.is_some() || length.is_some(),
             dark_share: if area > 0.0 { dark / area } else { 1.0 },
@@ -158,6 +167,24 @@ impl Load {
             goods_min,
             typical: median(&mut laden),
         })
+    }
+
+    /// Size and position of a region, given as left, top, width and height in millimetres from the first cell of the grid.
+    pub(super) fn place(&self, grid: &Grid, view: View, bounds_mm: [f64; 4]) -> String {
+        let (cell_width, cell_height) = grid.cell_mm();
+        let [left, top, width, height] = bounds_mm;
+        let first = grid.pixel(left / cell_width, top / cell_height);
+        let last = grid.pixel((left + width) / cell_width, (top + height) / cell_height);
+        let from_front = (left - self.front as f64 * cell_width).max(0.0);
+        let [from_front, top, width, height] = [from_front, top, width, height].map(|mm| mm / 1_000.0);
+        format!(
+            "{width:.2} x {height:.2} m at {from_front:.2} m from the front, {top:.2} m {} (pixels {},{} to {},{})",
+            view.rows_from(),
+            first.0,
+            first.1,
+            last.0,
+            last.1
+        )
     }
 }
 

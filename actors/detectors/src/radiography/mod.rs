@@ -33,6 +33,7 @@ mod grid;
 mod load;
 mod look;
 mod model;
+mod outline;
 mod report;
 mod sorted_blocks;
 mod sorted_window;
@@ -50,6 +51,7 @@ use grid::{Grid, Taken};
 use load::Load;
 pub use look::{Look, TRAITS};
 pub use model::{Customary, ImageModel, ImageParts, Looks, ViewParts, Way};
+pub use outline::{Corners, Outline};
 
 /// Name and version of this interpreter.
 pub const VERSION: &str = "radiography-areal/2";
@@ -204,6 +206,20 @@ impl RadiographyInterpreter {
         let grid = self.grid.as_ref().filter(|grid| grid.outlined())?;
         let load = Load::find(grid, self.view, manifest, &Declared::of(manifest))?;
         Some((load.goods_kg, load.sigma_kg))
+    }
+
+    /// Where the container is in the image; none if it was not located.
+    pub fn outline(&self, manifest: &Manifest) -> Option<Outline> {
+        let grid = self.grid.as_ref().filter(|grid| grid.outlined())?;
+        let load = Load::find(grid, self.view, manifest, &Declared::of(manifest))?;
+        let corners = |(from, to): (usize, usize)| {
+            let (left, right, rows) = (from as f64, to as f64, grid.size().1 as f64);
+            [(left, 0.0), (right, 0.0), (right, rows), (left, rows)].map(|(column, row)| grid.pixel(column, row))
+        };
+        Some(Outline {
+            boxes: vec![corners(load.columns)],
+            reefer_unit: load.machinery.map(corners),
+        })
     }
 
     /// The pass is over and showed all of the load: what a learned model may be asked about.

@@ -1,0 +1,14 @@
+//! Where the container is in an image, in pixels.
+
+/// Column and row of the four corners: top left, top right, bottom right, bottom left.
+pub type Corners = [(u32, u32); 4];
+
+/// Where the container is in an image.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Outline {
+    /// The container from end to end and from roof to floor; two of them, left to right, if the chassis carries two.
+    pub boxes: Vec<Corners>,
+    /// The refrigeration unit, which is part of its box.
+    pub reefer_unit: Option<Corners>,
+}

@@ -1,0 +1,304 @@
+//! X-ray images in TIFF, PNG, JPEG and PGM files, as strips for the interpreter.
+//!
+//! Grey is taken as proportional to transmission. A file states neither the open-beam level nor the pixel size: the first is
+//! measured in the air around the vehicle, the second follows from the located container and its nominal size.
+
+use std::borrow::Cow;
+use std::io::{Cursor, Read};
+
+use flate2::read::MultiGzDecoder;
+use image::{DynamicImage, ImageDecoder, ImageFormat, ImageReader, Limits};
+use portcullis_detectors::file_type;
+use portcullis_domain::reading::{
+    EnergyImage, ImageStrip, RowRange, STRIP_ROWS_MAX, STRIP_SAMPLES_MAX, TRANSMISSION_FULL,
+};
+
+/// The largest file, after decompression, and the most memory for its pixels.
+pub const BYTES_MAX: u64 = 256 << 20;
+/// The most pixels of a file.
+pub const PIXELS_MAX: u64 = 64_000_000;
+/// The fewest and the most pixels along a side.
+const SIDE: std::ops::RangeInclusive<u32> = 32..=65_535;
+/// Larger images are binned, so that they fit into [`STRIPS`] strips.
+const PIXELS_KEPT: u64 = 12_000_000;
+const STRIPS: u32 = 30;
+/// The usual beam of a cargo scanner, keV.
+const ENDPOINT_KEV: u32 = 6_000;
+const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
+
+/// A pixel is coloured if its channels differ by more than this, of 65,535; JPEG's chroma noise stays below it.
+const COLOURED: u16 = 6_000;
+/// With a larger share of coloured pixels, colour is more than an annotation.
+const COLOURED_SHARE_MAX: f64 = 0.05;
+/// At least this share of an image is air.
+const AIR_SHARE_MIN: f64 = 0.005;
+/// Air is no darker than this share of the brightest air; the walls of an empty container are.
+const AIR_SPREAD: f64 = 0.93;
+
+/// Why a file gives no strips.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum ScanError {
+    /// The file is of another type.
+    #[error("the file is {}; give a TIFF, PNG, JPEG or PGM image", .0.unwrap_or("of an unknown type"))]
+    OtherType(Option<&'static str>),
+    /// The file cannot be decoded.
+    #[error("the image cannot be decoded ({0}); export it again as 8-bit or 16-bit greyscale")]
+    Damaged(String),
+    /// The file is past a limit.
+    #[error("the image is larger than {PIXELS_MAX} pixels or {BYTES_MAX} bytes; export it at a lower resolution")]
+    TooLarge,
+    /// A side is too short or too long for a scan.
+    #[error("the image has {0} x {1} pixels; export the scan with {SIDE:?} pixels along each side")]
+    Size(u32, u32),
+    /// The image is in false colour.
+    #[error("the image is in false colour, which does not give transmission; export it as greyscale")]
+    FalseColour,
+    /// Air is dark.
+    #[error("the image is inverted or blank: the air above the vehicle is dark; export it with air as white")]
+    Inverted,
+    /// The pixel size cannot be derived.
+    #[error(
+        "no container was found in the image, so its pixel size is unknown; give a side view, or state the pixel size"
+    )]
+    NoContainer,
+    /// The stated geometry cannot be used.
+    #[error("{field} cannot be used: {why}")]
+    Geometry {
+        /// The field of [`Geometry`].
+        field: &'static str,
+        /// What is wrong, and what would be right.
+        why: String,
+    },
+}
+
+/// What is known about a scan besides its pixels. Whatever is missing is derived from the image.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Geometry {
+    /// ISO 6346 size and type code, such as `45G1`.
+    pub size_type: Option<String>,
+    /// Distance of two columns of the file, micrometres.
+    pub column_um: Option<u32>,
+    /// Distance of two rows of the file, micrometres.
+    pub row_um: Option<u32>,
+    /// Rows of the file from the roof to the floor.
+    pub container_rows: Option<RowRange>,
+    /// Highest energy of the beam, keV; 6,000 if not stated.
+    pub endpoint_kev: Option<u32>,
+}
+
+/// A transmission image that was read from a file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Scan {
+    /// Columns.
+    pub width: u32,
+    /// Rows.
+    pub height: u32,
+    /// Row after row; 0 is dark and [`TRANSMISSION_FULL`] is open beam.
+    pub pixels: Vec<u16>,
+    /// Pixels of the file along each side of a pixel here: 1 unless the image is too large for strips.
+    binning: u32,
+}
+
+impl Scan {
+    /// Reads a TIFF, PNG, JPEG or PGM file of 8 or 16 bits, which may be gzipped.
+    ///
+    /// # Errors
+    /// When the file is of another type, damaged or too large, or its grey values are not transmission.
+    pub fn read(bytes: &[u8]) -> Result<Self, ScanError> {
+        let image = decode(&decompress(bytes)?)?;
+        let mut scan = Self {
+            width: image.width(),
+            height: image.height(),
+            pixels: grey(image)?,
+            binning: 1,
+        }
+        .binned();
+        let open = open_beam(&scan.pixels);
+        let top_fifth = &scan.pixels[..scan.pixels.len() / 5];
+        if top_fifth.iter().filter(|pixel| **pixel <= open / 4).count() * 4 > top_fifth.len() * 3 {
+            return Err(ScanError::Inverted);
+        }
+        let gain = f64::from(TRANSMISSION_FULL) / f64::from(open);
+        for pixel in &mut scan.pixels {
+            *pixel = (f64::from(*pixel) * gain + 0.5) as u16;
+        }
+        Ok(scan)
+    }
+
+    /// The image as a scanner would send it.
+    ///
+    /// # Errors
+    /// When the geometry cannot be used, or the pixel size is not stated and no container is found.
+    pub fn strips(&self, geometry: &Geometry) -> Result<Vec<ImageStrip>, ScanError> {
+        if !SIDE.contains(&(self.width * self.binning))
+            || !(1..=STRIP_ROWS_MAX).contains(&self.height)
+            || self.pixels.len() != self.width as usize * self.height as usize
+        {
+            return Err(ScanError::Size(self.width, self.height));
+        }
+        let (column_um, row_um) = self.pitch(geometry)?;
+        let container_rows = geometry.container_rows.map(|rows| RowRange {
+            first: rows.first / self.binning,
+            end: rows.end / self.binning,
+        });
+        if container_rows.is_some_and(|rows| rows.first >= rows.end || rows.end > self.height) {
+            return Err(ScanError::Geometry {
+                field: "container_rows",
+                why: format!(
+                    "give a range within the {} rows of the image",
+                    self.height * self.binning
+                ),
+            });
+        }
+        let columns = self.width.div_ceil(STRIPS).max(32);
+        let columns = columns.min(STRIP_SAMPLES_MAX as u32 / self.height);
+        let strip = |first_column: u32| {
+            let width = columns.min(self.width - first_column);
+            let column = |column: u32| self.pixels[column as usize..].iter().step_by(self.width as usize);
+            ImageStrip {
+                first_column,
+                columns_planned: Some(self.width),
+                width,
+                height: self.height,
+                column_um,
+                row_um,
+                container_rows,
+                energies: vec![EnergyImage {
+                    endpoint_kev: geometry.endpoint_kev.unwrap_or(ENDPOINT_KEV),
+                    references: None,
+                    pixels: (first_column..first_column + width).flat_map(column).copied().collect(),
+                }],
+            }
+        };
+        Ok((0..self.width).step_by(columns as usize).map(strip).collect())
+    }
+
+    /// The size and type code that the pixel size rests on, if neither was stated.
+    pub fn size_type_assumed(&self, geometry: &Geometry) -> Option<&'static str> {
+        let stated = geometry.size_type.is_some() || (geometry.column_um.is_some() && geometry.row_um.is_some());
+        (!stated).then_some("22G1")
+    }
+
+    /// Distances of columns and of rows, micrometres.
+    fn pitch(&self, geometry: &Geometry) -> Result<(u32, u32), ScanError> {
+        // The whole image is taken for a vehicle of the usual size.
+        let or = |stated: Option<u32>, derived: u32| stated.map_or(derived, |um| um.saturating_mul(self.binning));
+        Ok((
+            or(geometry.column_um, 17_000_000 / self.width),
+            or(geometry.row_um, 4_400_000 / self.height),
+        ))
+    }
+
+    /// The same with square groups of pixels averaged, as few as make it fit into strips.
+    fn binned(self) -> Self {
+        let fits = |side: &u32| {
+            let (width, height) = (self.width / side, self.height / side);
+            height <= STRIP_ROWS_MAX && u64::from(width) * u64::from(height) <= PIXELS_KEPT
+        };
+        let Some(binning) = (1..*SIDE.start()).find(fits).filter(|side| *side > 1) else {
+            return self;
+        };
+        let (width, height, side) = (self.width / binning, self.height / binning, binning as usize);
+        let mut pixels = Vec::with_capacity(width as usize * height as usize);
+        for rows in self.pixels.chunks_exact(self.width as usize * side) {
+            pixels.extend((0..width as usize).map(|column| {
+                let group = rows
+                    .chunks(self.width as usize)
+                    .flat_map(|row| &row[column * side..][..side]);
+                let (sum, count) = (group.map(|pixel| u32::from(*pixel)).sum::<u32>(), binning * binning);
+                ((sum + count / 2) / count) as u16
+            }));
+        }
+        Self {
+            width,
+            height,
+            pixels,
+            binning,
+        }
+    }
+}
+
+fn decompress(bytes: &[u8]) -> Result<Cow<'_, [u8]>, ScanError> {
+    let mut plain = Cow::Borrowed(bytes);
+    if bytes.starts_with(&GZIP_MAGIC) {
+        let mut inflated = Vec::new();
+        MultiGzDecoder::new(bytes)
+            .take(BYTES_MAX + 1)
+            .read_to_end(&mut inflated)
+            .map_err(|error| ScanError::Damaged(format!("gzip: {error}")))?;
+        plain = Cow::Owned(inflated);
+    }
+    if plain.len() as u64 > BYTES_MAX {
+        return Err(ScanError::TooLarge);
+    }
+    Ok(plain)
+}
+
+fn decode(bytes: &[u8]) -> Result<DynamicImage, ScanError> {
+    let format = match image::guess_format(bytes) {
+        Ok(format @ (ImageFormat::Tiff | ImageFormat::Png | ImageFormat::Jpeg | ImageFormat::Pnm)) => format,
+        _ => return Err(ScanError::OtherType(file_type::name_of(bytes))),
+    };
+    let failed = |error| match error {
+        image::ImageError::Limits(_) => ScanError::TooLarge,
+        other => ScanError::Damaged(other.to_string()),
+    };
+    let mut limits = Limits::default();
+    limits.max_alloc = Some(BYTES_MAX);
+    let mut reader = ImageReader::with_format(Cursor::new(bytes), format);
+    reader.limits(limits);
+    let mut decoder = reader.into_decoder().map_err(failed)?;
+    let (width, height) = decoder.dimensions();
+    if u64::from(width) * u64::from(height) > PIXELS_MAX || decoder.total_bytes() > BYTES_MAX {
+        return Err(ScanError::TooLarge);
+    }
+    if !SIDE.contains(&width) || !SIDE.contains(&height) {
+        return Err(ScanError::Size(width, height));
+    }
+    let orientation = decoder.orientation().map_err(failed)?;
+    let mut image = DynamicImage::from_decoder(decoder).map_err(failed)?;
+    image.apply_orientation(orientation);
+    Ok(image)
+}
+
+/// The grey values, row after row, on a scale of 16 bits.
+fn grey(image: DynamicImage) -> Result<Vec<u16>, ScanError> {
+    if !image.color().has_color() {
+        return Ok(image.into_luma16().into_raw());
+    }
+    let mut coloured = 0_usize;
+    let pixels: Vec<u16> = image
+        .into_rgb16()
+        .pixels()
+        .map(|pixel| {
+            let mut channels = pixel.0;
+            channels.sort_unstable();
+            coloured += usize::from(channels[2] - channels[0] > COLOURED);
+            // The median keeps the grey levels of the file, which a mean would fill in with chroma noise.
+            channels[1]
+        })
+        .collect();
+    if coloured as f64 > COLOURED_SHARE_MAX * pixels.len() as f64 {
+        return Err(ScanError::FalseColour);
+    }
+    Ok(pixels)
+}
+
+/// The grey value of air: the median of the brightest pixels. At least 1.
+fn open_beam(pixels: &[u16]) -> u16 {
+    let mut counts = vec![0_usize; 1 << 16];
+    pixels.iter().for_each(|pixel| counts[usize::from(*pixel)] += 1);
+    // The grey value with more than so many pixels at or above it.
+    let below_brightest = |count: usize| {
+        let mut seen = 0;
+        let level = counts.iter().rposition(|here| {
+            seen += here;
+            seen > count
+        });
+        level.unwrap_or(0)
+    };
+    let bright = below_brightest((AIR_SHARE_MIN * pixels.len() as f64) as usize);
+    let air: usize = counts[(AIR_SPREAD * bright as f64) as usize..].iter().sum();
+    below_brightest(air / 2).max(1) as u16
+}
