@@ -34,6 +34,7 @@ impl Gateway {
         let Some((_, active)) = view.ledger.policy() else {
             return Ok(response);
         };
+        let rule = view.ledger.fusion_rule();
         let mut counts = BTreeMap::new();
         self.each_concluded(view, wanted, |inspection, conclusion| {
             if inspection.is_simulated() {
