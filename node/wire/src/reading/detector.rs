@@ -15,8 +15,9 @@ pub(super) fn decode_description(
             format!("it is {width}; give a width above 0 and up to 662 keV, or none"),
         ));
     }
-    let material = invalid::known("material", material, |material| {
-        Some(match material {
+    // Devices written for 0.2.0 do not know the field.
+    let declared = (material != pb::DetectorMaterial::Unspecified as i32).then(|| {
+        invalid::known("material", material, |material| match material {
             pb::DetectorMaterial::Unspecified => None,
             pb::DetectorMaterial::Pvt => Some(DetectorMaterial::Pvt),
             pb::DetectorMaterial::Nai => Some(DetectorMaterial::NaI),
@@ -25,7 +26,8 @@ pub(super) fn decode_description(
             pb::DetectorMaterial::Czt => Some(DetectorMaterial::Czt),
             pb::DetectorMaterial::Hpge => Some(DetectorMaterial::HpGe),
         })
-    })?;
+    });
+    let material = declared.transpose()?;
     Ok(DetectorDescription { material, fwhm_662_kev })
 }
 
