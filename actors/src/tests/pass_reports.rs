@@ -1,12 +1,11 @@
 //! A sensor hears after each pass what came of its readings.
 
-use portcullis_domain::command::{ClusterCommand, CommandBody, ExternalBody};
+use portcullis_domain::command::ExternalBody;
 use portcullis_domain::evidence::{Ability, Modality};
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::message::{DeviceReason, FromDevice, PassReport, ToDevice};
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::reading::ReadingContent;
-use portcullis_domain::version::Version;
 
 use super::port::*;
 
@@ -31,8 +30,7 @@ async fn a_sensor_is_told_what_was_taken_and_refused_and_whether_the_pass_counts
     port.external(ExternalBody::DefineLane(full_lane(LANE)));
     let _node = port.one_node().await;
     port.until_placed(&ActorKey::Lane(LANE)).await;
-    let version = Version::NEWEST.number();
-    port.must(CommandBody::Cluster(ClusterCommand::ActivateVersion { version }));
+    port.activate_newest_version();
     let mut scale = TestDevice::attach(&port, LANE, "scale-1").await;
     sensor(TestDevice::attach(&port, LANE, "camera-1").await, Modality::Ocr);
     let _orders = controller(TestDevice::attach(&port, LANE, "controller-1").await);

@@ -273,6 +273,12 @@ impl Port {
         assert_eq!(outcome.refusal(), None);
     }
 
+    pub(super) fn activate_newest_version(&self) {
+        for version in Version::ALL.iter().map(|version| version.number()) {
+            self.must(CommandBody::Cluster(ClusterCommand::ActivateVersion { version }));
+        }
+    }
+
     pub(super) fn external(&self, body: ExternalBody) {
         let no = self.next.fetch_add(1, Ordering::Relaxed);
         self.must(CommandBody::External(ExternalCommand {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use portcullis_domain::command::{ClusterCommand, CommandBody, ExternalBody};
+use portcullis_domain::command::ExternalBody;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::LaneId;
 use portcullis_domain::inspection::Stage;
@@ -10,7 +10,6 @@ use portcullis_domain::lane::{DeviceKind, LaneSpec};
 use portcullis_domain::message::ToDevice;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::second_look::LookAgain;
-use portcullis_domain::version::Version;
 
 use super::port::*;
 
@@ -27,9 +26,7 @@ fn lane_with(id: LaneId, kinds: &[DeviceKind]) -> LaneSpec {
 async fn port_that_looks_again() -> (std::sync::Arc<Port>, Node) {
     let port = Port::new();
     let node = port.one_node().await;
-    port.must(CommandBody::Cluster(ClusterCommand::ActivateVersion {
-        version: Version::NEWEST.number(),
-    }));
+    port.activate_newest_version();
     let [portal, scale, camera] = [Modality::Radiation, Modality::Weighbridge, Modality::Ocr].map(DeviceKind::Sensor);
     let first = lane_with(LANE, &[portal, camera, DeviceKind::Controller]);
     port.external(ExternalBody::DefineLane(first));

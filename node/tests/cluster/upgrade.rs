@@ -4,6 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use portcullis_domain::version::Version;
 use portcullis_proto::v1 as pb;
 use portcullis_simulator::{PortOptions, PortPlan, Visit};
 use portcullis_wire::announcement::encode_announcement;
@@ -15,6 +16,7 @@ use crate::support::{
     Cluster, Finished, Node, PROGRAM, announce, context, deadline, full_lane, portcullis, scanned, test_data,
 };
 
+const NEWEST: u32 = Version::NEWEST as u32;
 const CALL: Duration = Duration::from_secs(5);
 const RUN: Duration = Duration::from_secs(40);
 /// Requests of one load have numbers of their own.
@@ -175,7 +177,7 @@ async fn an_old_program_that_nobody_knew_of_stops_where_the_upgrade_was_finished
     )
     .await;
     let finished: Value = finished.good();
-    assert_eq!(finished["cluster_version"], 2);
+    assert_eq!(finished["cluster_version"], NEWEST);
     let again = upgrade(
         cluster,
         1,
@@ -209,7 +211,8 @@ async fn an_old_program_with_an_empty_folder_is_not_taken_in(cluster: &Cluster, 
     let mut late = Node::started_as(&first.program, &cluster.joining("late", 1));
     assert!(!late.ended().await);
     assert!(
-        late.said().contains("install portcullis 0.2.0 or newer"),
+        late.said()
+            .contains(concat!("install portcullis ", env!("CARGO_PKG_VERSION"), " or newer")),
         "{}",
         late.said()
     );
@@ -218,7 +221,7 @@ async fn an_old_program_with_an_empty_folder_is_not_taken_in(cluster: &Cluster, 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_cluster_begins_with_the_newest_version_and_an_old_one_does_not_go_there_by_itself() {
     let new = Cluster::start(1, Vec::new()).await;
-    assert_eq!(version(&new, 1).await, 2);
+    assert_eq!(version(&new, 1).await, NEWEST);
 
     let Some(first) = first_release("starting an old cluster with a new program").await else {
         return;

@@ -68,20 +68,21 @@ mod tests {
         let released = encode_upgrade(&up(1, None, 1), [NodeId(1), NodeId(2)]);
         let behind: Vec<_> = released.behind.iter().map(|one| (one.node, one.version)).collect();
         assert_eq!(behind, [(1, Some(1)), (2, None)]);
-        assert!(
-            released.behind[0]
-                .detail
-                .contains("start portcullis 0.2.0 or newer there")
-        );
+        assert!(released.behind[0].detail.contains(&format!(
+            "start portcullis {} or newer there",
+            Version::NEWEST.program()
+        )));
         assert!(released.behind[1].detail.contains("never came up"));
 
-        let rolled = encode_upgrade(&up(2, Some(BootId(1)), 2), [NodeId(1)]);
+        let rolled = encode_upgrade(&up(2, Some(BootId(1)), Version::NEWEST.number()), [NodeId(1)]);
         assert_eq!((rolled.behind.len(), rolled.active_since_ms), (0, None));
         let finished = apply(CommandBody::External(ExternalCommand {
             source: SourceId::new("cli").unwrap(),
             request: RequestId::new("r").unwrap(),
             principal: Principal::new("ana").unwrap(),
-            body: ExternalBody::FinishUpgrade { version: Version::V2 },
+            body: ExternalBody::FinishUpgrade {
+                version: Version::NEWEST,
+            },
         }));
         let finished = encode_upgrade(&finished, [NodeId(1), NodeId(2)]);
         assert_eq!(finished.behind, [], "who joins later was asked for its version");

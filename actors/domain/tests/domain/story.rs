@@ -311,7 +311,9 @@ impl Story {
             }
             "finish" => {
                 words.expect("upgrade")?;
-                let version = Version::NEWEST;
+                // Stories are pinned to a version, so that its rules stay tested when a newer one comes.
+                let number = words.option("to").map_or(Ok(2), |to| parse(&to, "to"))?;
+                let version = Version::of(number).ok_or("no such version")?;
                 self.external(words, "operations", ExternalBody::FinishUpgrade { version })
             }
             "add" if words.plain.front().is_some_and(|word| word == "model") => {
