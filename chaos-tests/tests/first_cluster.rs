@@ -1,5 +1,5 @@
 //! The commands of `docs/first-cluster.md`, each on the machine that the page says: network namespaces on one bridge. Needs root and
-//! `ip`, and a recorded scan among the public input files.
+//! `ip`.
 
 #![allow(clippy::unwrap_used, reason = "a test")]
 
@@ -169,16 +169,12 @@ fn blocks() -> Vec<(&'static str, &'static str)> {
 
 #[test]
 fn the_page_builds_a_cluster_of_three_machines_that_screens_a_container() {
-    let scan = std::env::var_os("PORTCULLIS_TEST_DATA").map(|data| PathBuf::from(data).join("n42/passthrough.n42"));
-    let Some(scan) = scan.filter(|scan| scan.exists()) else {
-        eprintln!("skipped: needs a recorded scan; set PORTCULLIS_TEST_DATA to the public input files");
-        return;
-    };
+    let scan = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../docs/samples/quiet.n42");
     let Some(mut network) = Network::make() else {
         eprintln!("skipped: network namespaces cannot be made here; run as root, with `ip`");
         return;
     };
-    std::fs::copy(scan, network.at("lane").join("scan.n42")).unwrap();
+    std::fs::copy(scan, network.at("lane").join("quiet.n42")).unwrap();
     let mut node_file = "";
     let mut ran = 0;
     for (kind, text) in blocks() {

@@ -14,7 +14,7 @@ use crate::evidence::Modality;
 use crate::finding::Finding;
 use crate::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo, Timestamp};
 
-pub use detector::{DetectorDescription, DetectorMaterial, EnergyWindow, WINDOWS_MAX};
+pub use detector::{DETECTORS_MAX, DetectorDescription, DetectorMaterial, EnergyWindow, WINDOWS_MAX};
 pub use image::{
     AbilityAssessment, AlarmDecision, BoundingBox, EnergyImage, ImageStrip, References, RowRange, STRIP_ENERGIES_MAX,
     STRIP_ROWS_MAX, STRIP_SAMPLES_MAX, THREAT_OBJECTS_MAX, TRANSMISSION_FULL, ThreatCategory, ThreatFlag, ThreatObject,

@@ -6,6 +6,9 @@
 //! - [`lanes`]: simulated lanes with every detector, from raw readings, to learn and to measure on
 //! - [`policy`]: fusion policies from labelled outcomes
 //! - [`radiation`]: what a few seconds of a spectrum tell about what is inside
+//! - [`recorded`]: how good a policy is on recorded files whose content is known
+//! - [`recording`], [`scan_file`], [`input_file`]: N42 records and images as the readings of a device
+//! - [`screening`]: one container judged without a cluster
 //! - [`risk`]: which declared goods items are fraud, from past outcomes
 //! - [`scan_file`]: X-ray images in TIFF, PNG, JPEG and PGM files, as strips for the interpreter
 //! - [`schedule`]: how long containers wait for lanes, by our planner and by simpler ways
@@ -16,13 +19,18 @@ mod boosting;
 mod estimate;
 pub mod evaluate;
 pub mod images;
+pub mod input_file;
 pub mod lanes;
 mod noise;
+mod parallel;
 pub mod policy;
 pub mod radiation;
+pub mod recorded;
+pub mod recording;
 pub mod risk;
 pub mod scan_file;
 pub mod schedule;
+pub mod screening;
 mod table;
 pub mod world;
 

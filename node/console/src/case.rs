@@ -109,7 +109,7 @@ pub(crate) fn mark() -> Markup {
     html! { span.sim title=(say!("exercise-means")) { (say!("exercise")) } }
 }
 
-fn why(case: &pb::Inspection, explanation: &pb::Explanation) -> Markup {
+pub(crate) fn why(case: &pb::Inspection, explanation: &pb::Explanation) -> Markup {
     let (unseen, would_change) = (verdict::unseen(case), verdict::would_change(case));
     html! {
         section.rule #why {
@@ -131,7 +131,7 @@ fn why(case: &pb::Inspection, explanation: &pb::Explanation) -> Markup {
     }
 }
 
-fn goods(case: &pb::Inspection) -> Markup {
+pub(crate) fn goods(case: &pb::Inspection) -> Markup {
     let Some(manifest) = &case.manifest else {
         return Markup::default();
     };
@@ -142,7 +142,7 @@ fn goods(case: &pb::Inspection) -> Markup {
     };
     html! {
         section.rule #manifest {
-            header { h2 { (source(pb::Modality::Manifest)) } span.s.m { (say!("from-system", name = &case.source)) } (evidence::adds(case, pb::Modality::Manifest)) }
+            header { h2 { (source(pb::Modality::Manifest)) } @if !case.source.is_empty() { span.s.m { (say!("from-system", name = &case.source)) } } (evidence::adds(case, pb::Modality::Manifest)) }
             @if manifest.goods.is_empty() { p.m { (say!("no-goods")) } } @else {
                 div.wide {
                     table {

@@ -26,8 +26,71 @@ fn line(points: impl IntoIterator<Item = (f64, f64)>) -> String {
     path
 }
 
-/// Counts a second by energy, of the container and of the empty lane.
+/// The spectrum, where the detectors resolve one, and the count rate during the pass.
 pub(crate) fn radiation(contents: &[Content]) -> Option<Markup> {
+    let (mut pass, mut background) = (Vec::new(), Vec::new());
+    for content in contents {
+        match content {
+            Content::Radiation(sample) => pass.push(sample),
+            Content::RadiationBackground(sample) => background.push(sample),
+            _ => {}
+        }
+    }
+    let charts = [spectrum(&pass, &background), count_rate(&pass, &background)];
+    charts.iter().any(Option::is_some).then(|| html! {
+        div.charts { @for chart in charts.iter().flatten() { div { (chart) } } }
+        p.s.m { (key("k1", &say!("key-container"))) " " (key("k2", &say!("key-empty-lane"))) " " (say!("counts-a-second")) }
+    })
+}
+
+/// Gamma counts a second over time; none for a single measurement.
+fn count_rate(pass: &[&pb::RadiationSample], background: &[&pb::RadiationSample]) -> Option<Markup> {
+    /// Leaves room for the labels of high rates.
+    const FROM: f64 = LEFT + 14.0;
+    let seconds =
+        |samples: &[&pb::RadiationSample]| -> f64 { samples.iter().map(|one| one.real_time_us as f64 / 1e6).sum() };
+    let rate = |samples: &[&pb::RadiationSample]| {
+        let detectors = samples.iter().flat_map(|sample| &sample.detectors);
+        let gamma = detectors.filter(|one| one.kind() == pb::RadiationKind::Gamma);
+        let counts: f64 = gamma.map(|one| one.counts as f64).sum();
+        (seconds(samples) > 0.0).then(|| counts / seconds(samples))
+    };
+    let mut steps = Vec::new();
+    let mut end = 0.0;
+    // More points than the chart has pixels show nothing more.
+    for samples in pass.chunks(pass.len().div_ceil(400).max(1)) {
+        let begin = end;
+        end += seconds(samples);
+        steps.extend(rate(samples).map(|rate| [(begin, rate), (end, rate)]));
+    }
+    let empty = rate(background);
+    let top = steps.iter().map(|step| step[0].1).chain(empty).fold(0.0, f64::max);
+    if steps.len() < 2 || top <= 0.0 {
+        return None;
+    }
+    let at = |(second, rate): (f64, f64)| {
+        (
+            FROM + second / end * (RIGHT - FROM),
+            BOTTOM - rate / top * (BOTTOM - TOP),
+        )
+    };
+    let level = |rate: f64| line([at((0.0, rate)), at((end, rate))]);
+    Some(html! {
+        svg viewBox="0 0 480 190" role="img" aria-label=(say!("count-rate-shows")) {
+            @for rate in [0.0, top / 2.0, top] {
+                path class="k0" d=(level(rate)) {}
+                text x=(FROM - 5.0) y=(format!("{:.1}", at((0.0, rate)).1 + 4.0)) text-anchor="end" { (format!("{rate:.0}")) }
+            }
+            @if let Some(empty) = empty { path class="k2" d=(level(empty)) {} }
+            path class="k1" d=(line(steps.iter().flatten().copied().map(at))) {}
+            text x=(FROM) y="183" { "0" }
+            text x=(RIGHT) y="183" text-anchor="end" { (format!("{end:.0} s")) }
+        }
+    })
+}
+
+/// Counts a second by energy, of the container and of the empty lane.
+fn spectrum(pass: &[&pb::RadiationSample], background: &[&pb::RadiationSample]) -> Option<Markup> {
     const KEV: f64 = 24.0;
     const MOST: f64 = 3_000.0;
     const LINES: [(f64, &str); 5] = [
@@ -37,7 +100,7 @@ pub(crate) fn radiation(contents: &[Content]) -> Option<Markup> {
         (1_461.0, "K-40"),
         (2_615.0, "Tl-208"),
     ];
-    let spectrum = |samples: Vec<&pb::RadiationSample>| {
+    let spectrum = |samples: &[&pb::RadiationSample]| {
         let mut bins = vec![0.0_f64; (MOST / KEV) as usize];
         let mut seconds = 0.0;
         for sample in samples {
@@ -47,14 +110,14 @@ pub(crate) fn radiation(contents: &[Content]) -> Option<Markup> {
                 .iter()
                 .filter_map(|detector| detector.spectrum.as_ref())
             {
-                for (channel, counts) in spectrum.counts.iter().enumerate() {
-                    let energy = spectrum
-                        .calibration_kev
-                        .iter()
-                        .rev()
-                        .fold(0.0, |sum, one| sum * channel as f64 + one);
-                    if let Some(bin) = bins.get_mut((energy / KEV).max(0.0) as usize) {
-                        *bin += f64::from(*counts);
+                let coefficients = spectrum.calibration_kev.iter().rev();
+                let edge = |channel: usize| coefficients.clone().fold(0.0, |sum, one| sum * channel as f64 + one) / KEV;
+                for (channel, counts) in spectrum.counts.iter().enumerate().filter(|(_, counts)| **counts > 0) {
+                    // A channel is shared among the bins that it overlaps, or wide channels would draw a comb.
+                    let (low, high) = (edge(channel), edge(channel + 1));
+                    let overlapped = bins.iter_mut().enumerate().skip(low.max(0.0) as usize);
+                    for (at, bin) in overlapped.take_while(|(at, _)| high > low && (*at as f64) < high) {
+                        *bin += f64::from(*counts) * (high.min(at as f64 + 1.0) - low.max(at as f64)) / (high - low);
                     }
                 }
             }
@@ -62,36 +125,21 @@ pub(crate) fn radiation(contents: &[Content]) -> Option<Markup> {
         let any = seconds > 0.0 && bins.iter().any(|bin| *bin > 0.0);
         any.then(|| bins.into_iter().map(|bin| bin / seconds).collect::<Vec<_>>())
     };
-    let container = spectrum(
-        contents
-            .iter()
-            .filter_map(|one| match one {
-                Content::Radiation(sample) => Some(sample),
-                _ => None,
-            })
-            .collect(),
-    )?;
-    let empty = spectrum(
-        contents
-            .iter()
-            .filter_map(|one| match one {
-                Content::RadiationBackground(sample) => Some(sample),
-                _ => None,
-            })
-            .collect(),
-    );
+    let (container, empty) = (spectrum(pass)?, spectrum(background));
     let x = |energy: f64| LEFT + energy / MOST * (RIGHT - LEFT);
-    // From 0.03 to 1,000 a second, by powers of ten.
-    let y = |rate: f64| BOTTOM - (rate.max(0.03).log10() + 1.52) / 4.52 * (BOTTOM - TOP);
+    // Five powers of ten, up to the one above the highest bin.
+    let top = container.iter().copied().fold(1.0, f64::max).log10().ceil() as i32;
+    let y = |rate: f64| TOP + (f64::from(top) - rate.log10()).clamp(0.0, 5.0) / 5.0 * (BOTTOM - TOP);
     let steps = |bins: &[f64]| {
         let corners = bins.iter().enumerate();
         line(corners.flat_map(|(at, rate)| [(x(at as f64 * KEV), y(*rate)), (x((at + 1) as f64 * KEV), y(*rate))]))
     };
     Some(html! {
         svg viewBox="0 0 480 190" role="img" aria-label=(say!("spectrum-shows")) {
-            @for rate in [0.1, 1.0, 10.0, 100.0, 1_000.0] {
+            @for power in top - 4..=top {
+                @let rate = 10.0_f64.powi(power);
                 path class="k0" d=(format!("M{LEFT} {:.1}H{RIGHT}", y(rate))) {}
-                text x="29" y=(format!("{:.1}", y(rate) + 4.0)) text-anchor="end" { (rate) }
+                text x="29" y=(format!("{:.1}", y(rate) + 4.0)) text-anchor="end" { @if (-2..4).contains(&power) { (rate) } @else { "1e" (power) } }
             }
             @for (energy, name) in LINES {
                 path class="k3" d=(format!("M{:.1} {TOP}V{BOTTOM}", x(energy))) {}
@@ -101,7 +149,6 @@ pub(crate) fn radiation(contents: &[Content]) -> Option<Markup> {
             path class="k1" d=(steps(&container)) {}
             @for energy in [0.0, 1_000.0, 2_000.0, 3_000.0] { text x=(format!("{:.1}", x(energy))) y="183" text-anchor=(if energy > 2_500.0 { "end" } else { "middle" }) { (energy) @if energy > 2_500.0 { " keV" } } }
         }
-        p.s.m { (key("k1", &say!("key-container"))) " " (key("k2", &say!("key-empty-lane"))) " " (say!("counts-a-second")) }
     })
 }
 

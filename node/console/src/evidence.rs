@@ -36,7 +36,9 @@ pub(crate) async fn all(asking: &Asking, case: &pb::Inspection) -> Markup {
         let read = readings::of(asking, case.number, &range.device).await;
         match (modality, read) {
             (pb::Modality::Radiography | pb::Modality::RadiographyAbove, Ok(contents)) => {
-                image.push(picture(case, evidence, &range.device, Picture::of(&contents), marked));
+                let address = format!("/case/{}/image?device={}", case.number, escape(&range.device));
+                let drawn = Picture::of(&contents).map(|picture| film(&picture, &places(evidence), marked, &address));
+                image.push(picture(case, evidence, drawn, marked));
                 marked += places(evidence).len();
             }
             (_, Ok(contents)) => {
@@ -94,7 +96,7 @@ pub(crate) fn adds(case: &pb::Inspection, modality: pb::Modality) -> Markup {
     }
 }
 
-fn section(case: &pb::Inspection, evidence: &pb::Evidence, chart: &Markup) -> Markup {
+pub(crate) fn section(case: &pb::Inspection, evidence: &pb::Evidence, chart: &Markup) -> Markup {
     html! {
         header { h2 { (source(evidence.modality())) } (adds(case, evidence.modality())) }
         (chart)
@@ -103,7 +105,7 @@ fn section(case: &pb::Inspection, evidence: &pb::Evidence, chart: &Markup) -> Ma
 }
 
 /// The first ones, and the rest when somebody wants it.
-fn findings(noted: &[pb::NotedFinding]) -> Markup {
+pub(crate) fn findings(noted: &[pb::NotedFinding]) -> Markup {
     const SHOWN: usize = 3;
     let list = |noted: &[pb::NotedFinding]| {
         let found = noted.iter().filter_map(|one| one.finding.as_ref());
@@ -117,19 +119,13 @@ fn findings(noted: &[pb::NotedFinding]) -> Markup {
 }
 
 /// Where findings lie in an image.
-fn places(evidence: &pb::Evidence) -> Vec<pb::ImagePlace> {
+pub(crate) fn places(evidence: &pb::Evidence) -> Vec<pb::ImagePlace> {
     let found = evidence.findings.iter().filter_map(|noted| noted.finding.as_ref());
     found.filter_map(|one| one.place).collect()
 }
 
-/// Its marks are numbered on from those of the image before.
-fn picture(
-    case: &pb::Inspection,
-    evidence: &pb::Evidence,
-    device: &str,
-    picture: Option<Picture>,
-    marked: usize,
-) -> Markup {
+/// An image, if it could be drawn, with its findings. Its marks are numbered on from those of the image before.
+pub(crate) fn picture(case: &pb::Inspection, evidence: &pb::Evidence, drawn: Option<Markup>, marked: usize) -> Markup {
     let places = places(evidence);
     let modality = evidence.modality();
     let id = match modality {
@@ -141,7 +137,6 @@ fn picture(
     let said: Vec<_> = found
         .filter(|one| one.place.is_none_or(|place| place.mass_kg == 0))
         .collect();
-    let address = format!("/case/{}/image?device={}", case.number, escape(device));
     html! {
         section.rule #(id) {
             header {
@@ -149,7 +144,7 @@ fn picture(
                 span.s.m { (say!("places-differ", count = places.len())) }
                 (adds(case, modality))
             }
-            @if let Some(picture) = picture { (film(&picture, &places, marked, &address)) } @else { p.s.m { (say!("no-drawing")) } }
+            @if let Some(drawn) = drawn { (drawn) } @else { p.s.m { (say!("no-drawing")) } }
             @if !places.is_empty() { (marks(&places, marked)) }
             ul.notes.s { @for one in said { li { (finding(one)) } } }
         }
@@ -167,12 +162,7 @@ fn film(picture: &Picture, places: &[pb::ImagePlace], marked: usize, address: &s
     html! {
         figure.xray {
             div.film tabindex="0" role="group" aria-label=(say!("film-keys")) data-deep=(format!("{address}&deep=1")) data-column=(picture.column_mm) {
-                div {
-                    img src=(address) width=(picture.width) height=(picture.height) alt=(say!("film-shows"));
-                    svg viewBox=(format!("0 0 {} {}", picture.width, picture.height)) {
-                        @for (at, place) in places.iter().enumerate() { (mark(marked + at + 1, place, picture)) }
-                    }
-                }
+                (marked_image(picture, places, marked, address))
             }
             div.tools hidden {
                 @for (at, (window, name)) in windows.iter().enumerate() { button data-w=(window) aria-pressed=[(at == 0).then_some("true")] { (name) } }
@@ -187,13 +177,28 @@ fn film(picture: &Picture, places: &[pb::ImagePlace], marked: usize, address: &s
     }
 }
 
+/// The image at `address`, with its marks over it.
+pub(crate) fn marked_image(picture: &Picture, places: &[pb::ImagePlace], marked: usize, address: &str) -> Markup {
+    html! {
+        div {
+            img src=(address) width=(picture.width) height=(picture.height) alt=(say!("film-shows"));
+            svg viewBox=(format!("0 0 {} {}", picture.width, picture.height)) {
+                @for (at, place) in places.iter().enumerate() { (mark(marked + at + 1, place, picture)) }
+            }
+        }
+    }
+}
+
 fn mark(number: usize, place: &pb::ImagePlace, picture: &Picture) -> Markup {
-    let x = f64::from(place.from_front_mm) / picture.column_mm;
-    let y = picture.roof + f64::from(place.below_roof_mm) / picture.row_mm;
-    let (width, height) = (
-        f64::from(place.width_mm) / picture.column_mm,
-        f64::from(place.height_mm) / picture.row_mm,
-    );
+    let [x, y, width, height] = match place.pixels {
+        Some(pixels) => [pixels.column, pixels.row, pixels.width, pixels.height].map(f64::from),
+        None => [
+            f64::from(place.from_front_mm) / picture.column_mm,
+            picture.roof + f64::from(place.below_roof_mm) / picture.row_mm,
+            f64::from(place.width_mm) / picture.column_mm,
+            f64::from(place.height_mm) / picture.row_mm,
+        ],
+    };
     let frame = |class: &str| {
         html! {
             rect class=(class) x=(format!("{x:.0}")) y=(format!("{y:.0}")) width=(format!("{width:.0}")) height=(format!("{height:.0}")) {}
@@ -288,6 +293,7 @@ mod tests {
             height_mm: 260,
             mass_kg: -22,
             from_above: false,
+            pixels: None,
         }];
         let shown = marks(&places, 0).into_string();
         assert!(shown.contains("Lighter") && shown.contains("−22 kg") && shown.contains("1.9 m from the front"));

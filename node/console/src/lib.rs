@@ -14,6 +14,7 @@
 //! | `practice` | cases that are over, to practise on |
 //! | `verdict`, `sums` | why a case is what it is: in words, and as the sum |
 //! | `evidence`, `charts`, `readings` | what was measured, and the X-ray image |
+//! | `report` | a case as one file, for `portcullis screen` |
 //! | `decision` | what an officer may decide, and signs |
 //!
 //! Everything can be read and done without scripts. They add what a page cannot: it stays up to date, has keys, and an X-ray image gets contrast and
@@ -39,6 +40,7 @@ mod policies;
 mod practice;
 mod queue;
 mod readings;
+mod report;
 mod sums;
 mod verdict;
 mod words;
@@ -53,6 +55,8 @@ use axum::routing::{get, post};
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
 use tower::util::BoxCloneSyncService;
+
+pub use report::Report;
 
 /// The services of the contract, as a node has them.
 pub type Backend = BoxCloneSyncService<Request<Body>, Response<Body>, Infallible>;

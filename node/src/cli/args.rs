@@ -23,12 +23,14 @@ use super::pki::PkiCommand;
 use super::policy::PolicyCommand;
 use super::retention::RetentionCommand;
 use super::risk::RiskCommand;
+use super::screening::ScreenArgs;
 use super::shell::ShellCommand;
 use super::span::parse_span;
 
 const EXAMPLES: &str = "\
 Examples:
   portcullis demo                                start a port on this machine
+  portcullis screen --image scan.png             judge your own files
   portcullis cluster status                      show health, leader and nodes
   portcullis inspection ls --stage under_review  list what waits for an officer
   portcullis inspection show MSKU1234565         explain a decision
@@ -305,6 +307,15 @@ pub enum ClientCommand {
     /// Show and manage the cluster: health, nodes, leadership, backups.
     #[command(subcommand)]
     Cluster(ClusterCommand),
+    /// Judge one container from its files, without a cluster.
+    ///
+    /// Runs the interpreters and the fusion rule of a lane on the files given, prints the verdict with its reasons, and lists what was
+    /// not checked. The exit code is 0 whatever the verdict is.
+    #[command(after_help = "\
+Examples:
+  portcullis screen --image scan.png --size-type 45G1 --report case.html
+  portcullis screen --declaration declaration.xml --n42 pass.n42")]
+    Screen(ScreenArgs),
     /// List, open and close lanes, or replay a recorded scan.
     #[command(subcommand)]
     Lane(LaneCommand),

@@ -36,12 +36,14 @@ mod policy;
 mod proof;
 mod readings;
 mod reasons;
+mod recordings;
 mod replay;
 mod request;
 mod retention;
 mod risk;
 mod ruling;
 mod screen;
+mod screening;
 mod sessions;
 mod shell;
 mod span;
@@ -75,10 +77,11 @@ pub use failure::Exit;
 pub use fault_spec::{FaultKind, FaultSpec};
 pub use lane::LaneCommand;
 pub use learning::{
-    EvaluateCommand, EvaluateFusionArgs, EvaluateLanesArgs, EvaluateRadiationArgs, EvaluateRiskArgs, ImagesTrainArgs,
-    PolicyLearnArgs, RiskTrainArgs, Sensors,
+    EvaluateCommand, EvaluateFusionArgs, EvaluateLanesArgs, EvaluateRadiationArgs, EvaluateRecordedArgs,
+    EvaluateRiskArgs, ImagesTrainArgs, PolicyArgs, PolicyLearnArgs, RiskTrainArgs, Sensors,
 };
 pub use retention::RetentionCommand;
+pub use screening::ScreenArgs;
 pub use shell::ShellCommand;
 
 use client::Cluster;
@@ -166,6 +169,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
         ClientCommand::Doctor(args) => return doctor::run(output, args).await,
         ClientCommand::Shell(command) => return shell::run(command),
         ClientCommand::Errors(args) => return reasons::list(output, args.code.as_deref()),
+        ClientCommand::Screen(args) => return screening::screen(output, args),
         ClientCommand::Evaluate(command) => return learning::evaluate(output, command),
         // Asks a cluster only for what is not in a file.
         ClientCommand::Policy(command) => return Box::pin(policy::run(global, output, command)).await,
@@ -195,6 +199,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
         | ClientCommand::Doctor(_)
         | ClientCommand::Shell(_)
         | ClientCommand::Errors(_)
+        | ClientCommand::Screen(_)
         | ClientCommand::Evaluate(_)
         | ClientCommand::Policy(_)
         | ClientCommand::Risk(_) => Ok(Exit::Ok),

@@ -166,8 +166,14 @@ fn lanes(count: u32, outfit: Outfit) -> anyhow::Result<(Vec<LaneSpec>, BTreeMap<
     let mut keys = BTreeMap::new();
     let lanes = (1..=count).map(|lane| simulated_lane(TERMINAL, lane, outfit, &mut keys));
     let mut lanes: Vec<_> = lanes.collect::<Result<_, _>>()?;
-    let spare = device(count + 1, DeviceKind::Sensor(Modality::Radiation), &mut keys)?;
-    lanes.push(lane_spec(TERMINAL, count + 1, vec![spare], false)?);
+    let spare =
+        [Modality::Radiation, Modality::Radiography].map(|one| device(count + 1, DeviceKind::Sensor(one), &mut keys));
+    lanes.push(lane_spec(
+        TERMINAL,
+        count + 1,
+        spare.into_iter().collect::<Result<_, _>>()?,
+        false,
+    )?);
     if outfit == Outfit::Full {
         for lane in 1..=count.div_ceil(LANES_TO_ONE_ABOVE) {
             lanes.push(simulated_lane(TERMINAL, count + 1 + lane, Outfit::Above, &mut keys)?);

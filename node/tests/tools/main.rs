@@ -9,3 +9,4 @@ mod demo;
 mod documents;
 mod judging;
 mod packages;
+mod screening;

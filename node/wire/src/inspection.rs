@@ -1,11 +1,12 @@
 //! Inspections as clients see them.
 
 use portcullis_domain::evidence::Evidence;
-use portcullis_domain::explanation::{Explanation, Sum, Term, explain, why_again};
+use portcullis_domain::explanation::{Explanation, Sum, Term, explain, explain_verdict, why_again};
 use portcullis_domain::finding::{Exercise, Finding, FindingCode};
-use portcullis_domain::fusion::Reason;
-use portcullis_domain::id::{EntryNo, PassNo, Timestamp};
+use portcullis_domain::fusion::{Reason, Verdict};
+use portcullis_domain::id::{Digest, EntryNo, PassNo, Timestamp};
 use portcullis_domain::inspection::{Adjudication, Conclusion, Inspection};
+use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::ruling::Awaited;
 use portcullis_domain::second_look::SecondLook;
@@ -95,6 +96,40 @@ pub fn encode_inspection(
         awaited: inspection.awaited(now).map(encode_awaited),
         exercise,
         second_look: inspection.second_look.as_ref().map(encode_second_look),
+    }
+}
+
+/// Writes a verdict that was reached without a cluster as an inspection, which then has no number, stage, times or log entries.
+/// `digest` names the policy that `policy` was derived from.
+pub fn encode_verdict(
+    policy: &Policy,
+    digest: Digest,
+    manifest: &Manifest,
+    evidence: &[Evidence],
+    verdict: &Verdict,
+) -> pb::Inspection {
+    let conclusion = Conclusion {
+        verdict: verdict.clone(),
+        policy: digest,
+        evidence: (0..).take(evidence.len()).collect(),
+        at: Timestamp::ZERO,
+        entry: EntryNo(0),
+    };
+    let explanation = explain_verdict(policy, manifest, &Vec::from_iter(evidence), verdict);
+    let encoded = |one: &Evidence| {
+        encode_evidence(
+            one,
+            EntryNo(0),
+            PassNo(u32::from(one.modality.is_measured())),
+            Timestamp::ZERO,
+        )
+    };
+    pb::Inspection {
+        manifest: Some(encode_manifest(manifest, false)),
+        evidence: evidence.iter().map(encoded).collect(),
+        conclusion: Some(encode_conclusion(&conclusion)),
+        explanation: Some(encode_explanation(&explanation)),
+        ..pb::Inspection::default()
     }
 }
 

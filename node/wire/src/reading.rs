@@ -20,8 +20,7 @@ use crate::vocabulary::{decode_finding, encode_finding};
 
 /// The longest reading, in bytes.
 pub const READING_BODY_MAX: usize = 1 << 20;
-/// The most detectors of one radiation sample.
-pub const DETECTORS_MAX: usize = 64;
+pub use portcullis_domain::reading::DETECTORS_MAX;
 /// The most energy channels of one spectrum.
 pub const CHANNELS_MAX: usize = 65_536;
 const COEFFICIENTS_MAX: usize = 16;
@@ -67,9 +66,25 @@ pub fn decode_reading(body: &[u8]) -> Result<Reading, InvalidField> {
 
 /// Writes the body of a reading: what its device signs.
 pub fn encode_reading(reading: &Reading) -> Vec<u8> {
-    use pb::reading_body::Content;
     let header = &reading.header;
-    let content = match &reading.content {
+    pb::ReadingBody {
+        device: header.device.to_string(),
+        boot: header.boot,
+        sequence: header.sequence,
+        captured_at_ms: header.captured_at.0,
+        inspection: header.inspection.map(|inspection| inspection.0),
+        equipment_id: header.equipment.as_ref().map(ToString::to_string).unwrap_or_default(),
+        sample: header.sample.0,
+        pass: header.pass.map(|pass| pass.0),
+        content: Some(encode_content(&reading.content)),
+    }
+    .encode_to_vec()
+}
+
+/// Writes what a device measured.
+pub fn encode_content(content: &ReadingContent) -> pb::reading_body::Content {
+    use pb::reading_body::Content;
+    match content {
         ReadingContent::Radiation(sample) => Content::Radiation(encode_radiation(sample)),
         ReadingContent::RadiationBackground(sample) => Content::RadiationBackground(encode_radiation(sample)),
         ReadingContent::Weighing(weighing) => Content::Weighing(pb::Weighing {
@@ -93,19 +108,7 @@ pub fn encode_reading(reading: &Reading) -> Vec<u8> {
         ReadingContent::ImageStrip(strip) => Content::ImageStrip(image::encode_strip(strip)),
         ReadingContent::ThreatReport(report) => Content::ThreatReport(image::encode_report(report)),
         ReadingContent::IonMobility(analysis) => Content::IonMobility(trace::encode_analysis(analysis)),
-    };
-    pb::ReadingBody {
-        device: header.device.to_string(),
-        boot: header.boot,
-        sequence: header.sequence,
-        captured_at_ms: header.captured_at.0,
-        inspection: header.inspection.map(|inspection| inspection.0),
-        equipment_id: header.equipment.as_ref().map(ToString::to_string).unwrap_or_default(),
-        sample: header.sample.0,
-        pass: header.pass.map(|pass| pass.0),
-        content: Some(content),
     }
-    .encode_to_vec()
 }
 
 /// Reads a signed reading without looking into its body.

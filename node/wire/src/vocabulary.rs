@@ -152,6 +152,24 @@ fn place(detail: &str) -> Option<pb::ImagePlace> {
         height_mm: millimetres(height)?,
         mass_kg: mass.and_then(|mass| mass.parse().ok()).unwrap_or(0),
         from_above: side.is_none(),
+        pixels: pixels(after),
+    })
+}
+
+/// The rectangle that follows a place: `(pixels 120,40 to 160,66)`.
+fn pixels(text: &str) -> Option<pb::PixelBox> {
+    let (corners, _) = text.split_once("(pixels ")?.1.split_once(')')?;
+    let (first, last) = corners.split_once(" to ")?;
+    let corner = |text: &str| -> Option<(u32, u32)> {
+        let (column, row) = text.split_once(',')?;
+        Some((column.parse().ok()?, row.parse().ok()?))
+    };
+    let ((column, row), (right, bottom)) = (corner(first)?, corner(last)?);
+    Some(pb::PixelBox {
+        column,
+        row,
+        width: right.checked_sub(column)?,
+        height: bottom.checked_sub(row)?,
     })
 }
 
@@ -204,8 +222,20 @@ mod tests {
             height_mm: 260,
             mass_kg: -22,
             from_above: false,
+            pixels: None,
         };
         assert_eq!(place(detail), Some(expected));
+        let pixels = Some(pb::PixelBox {
+            column: 120,
+            row: 40,
+            width: 40,
+            height: 26,
+        });
+        assert_eq!(
+            place(&format!("{detail} (pixels 120,40 to 160,66)")),
+            Some(pb::ImagePlace { pixels, ..expected })
+        );
+        assert_eq!(place(&format!("{detail} (pixels 120,40 to 100,66)")), Some(expected));
         for other in [
             "",
             "12 % of the quality of the empty coil is left",

@@ -1,5 +1,7 @@
 //! Type, resolution and energy windows of a gamma detector.
 
+/// The most detectors of one radiation sample.
+pub const DETECTORS_MAX: usize = 64;
 /// The most energy windows of one detector.
 pub const WINDOWS_MAX: usize = 32;
 

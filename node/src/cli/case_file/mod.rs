@@ -42,6 +42,25 @@ pub(super) fn text(answer: &v1::GetInspectionResponse, screen: Screen) -> String
     .concat()
 }
 
+/// What a verdict rests on, without the course of the inspection.
+pub(super) fn grounds(inspection: &v1::Inspection, screen: Screen) -> String {
+    let reasons = inspection.conclusion.iter().flat_map(|concluded| &concluded.reasons);
+    [
+        screen.section("Why", |screen| why::text(inspection, screen)),
+        screen.section("Reasons", |screen| {
+            screen.bullets(&reasons.map(reason).collect::<Vec<_>>())
+        }),
+        screen.section("Goods", |screen| goods(inspection, screen)),
+        screen.section("Findings about the declaration", |screen| {
+            findings(&inspection.findings, screen)
+        }),
+        screen.section("Findings about the evidence", |screen| {
+            evidence_findings(&inspection.evidence, screen)
+        }),
+    ]
+    .concat()
+}
+
 /// Why it was looked at again, or waits for it, and what the first look alone would have led to.
 fn second_look(inspection: &v1::Inspection, screen: Screen) -> String {
     let Some(look) = &inspection.second_look else {

@@ -113,11 +113,13 @@ Example:
     },
     /// Replay a recorded radiation scan of a container on an open lane.
     ///
-    /// The command acts as the lane's radiation portal: it signs the recorded samples and sends them as the device would.
+    /// The command acts as the lane's radiation portal, its X-ray scanner, or both: it signs the recorded samples and sends them as the
+    /// devices would.
     #[command(after_help = "\
 Example, in a demo with eight lanes:
   portcullis announce --equipment MSKU1234565 --goods \"steel pipes\"
-  portcullis lane replay --lane 9 --container MSKU1234565 --n42 scan.n42 --fast")]
+  portcullis lane replay --lane 9 --container MSKU1234565 --n42 scan.n42 --fast
+  portcullis lane replay --lane 9 --container MSKU1234565 --n42 scan.n42 --image scan.png")]
     Replay(ReplayArgs),
 }
 

@@ -3,6 +3,7 @@
 mod evaluate;
 mod figures;
 mod policy;
+mod recorded;
 mod risk;
 mod schedule;
 
@@ -15,13 +16,20 @@ use portcullis_simulator::Outfit;
 use super::failure::{Exit, Failure};
 use super::output::Output;
 
+pub use policy::PolicyArgs;
 pub(super) use policy::{learn, read as read_policy};
+pub use recorded::EvaluateRecordedArgs;
 pub use risk::{ImagesTrainArgs, RiskTrainArgs};
 pub(super) use risk::{read as read_model, train as train_risk, train_images};
 
 /// `portcullis evaluate`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum EvaluateCommand {
+    /// Measure a policy on recorded spectra, portal passes and X-ray images whose content is known, by detector.
+    #[command(after_help = "\
+Example:
+  portcullis evaluate recorded docs/samples")]
+    Recorded(EvaluateRecordedArgs),
     /// Measure a policy in a world whose statistics are known: missed threats, needless holds, and its own claims.
     #[command(after_help = "\
 Example:
@@ -213,6 +221,7 @@ pub struct PolicyLearnArgs {
 
 pub(super) fn evaluate(output: &mut Output, command: &EvaluateCommand) -> Result<Exit, Failure> {
     match command {
+        EvaluateCommand::Recorded(args) => recorded::evaluate(output, args),
         EvaluateCommand::Fusion(args) => evaluate::fusion(output, args),
         EvaluateCommand::Lanes(args) => evaluate::lanes(output, args),
         EvaluateCommand::Risk(args) => evaluate::risk(output, args),

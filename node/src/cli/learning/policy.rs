@@ -1,6 +1,6 @@
 //! `portcullis policy learn`: learning a policy and saying what it is worth.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use portcullis_config::{all_detectors_policy, policy_from_toml, policy_to_toml};
 use portcullis_detectors::LearnedModels;
@@ -13,7 +13,7 @@ use portcullis_simulator::Outfit;
 use serde_json::json;
 
 use super::figures::{Progress, figure, percent};
-use super::risk::models_for;
+use super::risk::{models_for, models_of};
 use super::{PolicyLearnArgs, Sensors};
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::files;
@@ -24,6 +24,26 @@ use crate::cli::screen::Screen;
 /// Containers that a policy is learned from, unless the command says otherwise.
 const WORLD_CONTAINERS: u64 = 200_000;
 const LANE_CONTAINERS: u64 = 4_000;
+
+/// The policy that files are judged by.
+#[derive(Debug, Clone, clap::Args)]
+pub struct PolicyArgs {
+    /// Policy file (TOML); by default the shipped policy, which the demo uses.
+    #[arg(long, value_name = "FILE")]
+    pub policy: Option<PathBuf>,
+    /// Trained model that the policy names, unless it is a shipped one. Repeatable.
+    #[arg(long = "model", value_name = "FILE", requires = "policy")]
+    pub models: Vec<PathBuf>,
+}
+
+impl PolicyArgs {
+    /// Reads the policy and its models.
+    pub(in crate::cli) fn load(&self) -> Result<(Policy, LearnedModels), Failure> {
+        let policy = self.policy.as_deref().map_or_else(|| shipped(Sensors::All), read)?;
+        let models = models_of(&policy, &self.models)?;
+        Ok((policy, models))
+    }
+}
 
 /// Reads a policy from its file.
 pub(in crate::cli) fn read(file: &Path) -> Result<Policy, Failure> {

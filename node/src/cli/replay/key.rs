@@ -8,20 +8,33 @@ use portcullis_domain::id::DeviceId;
 
 use crate::cli::failure::{Exit, Failure};
 
-/// Where the demo puts the keys of its devices.
-pub(super) fn usual_path(device: &DeviceId) -> PathBuf {
-    std::env::temp_dir()
-        .join("portcullis-demo")
-        .join("keys")
-        .join(format!("{device}.key"))
+/// The key file of a device. `given` is that file or its directory; by default the directory where the demo puts its keys.
+pub(super) fn path(given: Option<&Path>, device: &DeviceId) -> PathBuf {
+    let directory = match given {
+        Some(file) if !file.is_dir() => return file.to_owned(),
+        Some(directory) => directory.to_owned(),
+        None => std::env::temp_dir().join("portcullis-demo").join("keys"),
+    };
+    directory.join(format!("{device}.key"))
 }
 
-/// Reads a key.
-pub(super) fn load(path: &Path) -> Result<SigningKey, Failure> {
+/// The directory of a key file, or the directory itself.
+pub(super) fn directory_of(given: &Path) -> &Path {
+    match given.parent() {
+        _ if given.is_dir() => given,
+        Some(parent) if parent.is_dir() => parent,
+        _ => Path::new("."),
+    }
+}
+
+/// Reads a key, which `option` can name.
+pub(super) fn load(path: &Path, option: &str) -> Result<SigningKey, Failure> {
     let text = std::fs::read_to_string(path).map_err(|error| {
         Failure::new(Exit::Error, format!("cannot read the device's key: {error}"))
             .field(path.display().to_string())
-            .next("give the key with --key; a demo prints where its keys are when it starts")
+            .next(format!(
+                "give the key with {option}; a demo prints where its keys are when it starts"
+            ))
     })?;
     // The text must not turn up in an error: it is a secret.
     parse(&text).ok_or_else(|| {
@@ -65,10 +78,10 @@ mod tests {
     fn what_is_no_key_is_refused_without_repeating_it() {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), "5ec2e7").unwrap();
-        let failure = load(file.path()).unwrap_err();
+        let failure = load(file.path(), "--key").unwrap_err();
         assert!(!failure.to_string().contains("5ec2e7"), "{failure}");
         assert!(
-            load(Path::new("no-such.key"))
+            load(Path::new("no-such.key"), "--key")
                 .unwrap_err()
                 .to_string()
                 .contains("--key")

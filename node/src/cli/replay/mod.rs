@@ -1,24 +1,26 @@
-//! `portcullis lane replay`: acts as a lane's radiation portal and plays a recorded pass, as the real device would.
+//! `portcullis lane replay`: acts as a lane's radiation portal and X-ray scanner and plays recorded files, as the real devices would.
 
 mod key;
 mod player;
 mod port_clock;
-mod recording;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use clap::Args;
+use clap::{ArgGroup, Args};
 use portcullis_client::device::Author;
 use portcullis_domain::barrier::BarrierGuard;
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{DeviceId, LaneId};
+use portcullis_domain::reading::ReadingContent;
 use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
+use portcullis_wire::vocabulary::encode_modality;
 use serde_json::{Value, json};
 
-use self::player::{Player, ReplayResult};
+use self::player::{Crew, Player, ReplayResult, duration_us};
 use self::port_clock::PortClock;
-use self::recording::Recording;
 use super::client::Cluster;
 use super::failure::{Exit, Failure};
 use super::inspection::{equipment, get};
@@ -26,126 +28,224 @@ use super::json::to_json;
 use super::output::{Output, remark};
 use super::screen::Screen;
 use super::span::parse_span;
-use super::{case_file, lane, status, words};
+use super::{case_file, lane, recordings, status, words};
 
 /// `portcullis lane replay`.
 #[derive(Debug, Clone, Args)]
+#[command(group = ArgGroup::new("input").args(["n42", "image"]).required(true).multiple(true))]
 pub struct ReplayArgs {
-    /// Lane ID, such as 9. The lane must be open and have a radiation sensor.
+    /// Lane ID, such as 9. The lane must be open and have a sensor for each file.
     #[arg(long)]
     pub lane: LaneId,
     /// Container ID. The container must be announced.
     #[arg(long, value_name = "ID")]
     pub container: String,
-    /// Recorded scan (ANSI N42.42, form of 2006 or 2012).
+    /// Pass through a radiation portal (ANSI N42.42, 2006 or 2012).
     #[arg(long, value_name = "FILE")]
-    pub n42: PathBuf,
-    /// Recorded background (N42.42); by default the one in the scan's own file, or its quietest part.
-    #[arg(long, value_name = "FILE")]
+    pub n42: Option<PathBuf>,
+    /// Background of the portal (N42.42); by default the one in the pass's own file, or its quietest part.
+    #[arg(long, value_name = "FILE", requires = "n42")]
     pub background: Option<PathBuf>,
+    /// X-ray image from the side (TIFF, PNG, JPEG or PGM; 8 or 16 bits). It may show the whole truck.
+    #[arg(long, value_name = "FILE")]
+    pub image: Option<PathBuf>,
+    /// ISO 6346 size and type, such as 45G1, which gives the image its scale; by default the announced one.
+    #[arg(long, value_name = "CODE", requires = "image", value_parser = recordings::parse_size_type)]
+    pub size_type: Option<String>,
     /// Send samples as fast as the lane takes them instead of at their recorded pace.
     #[arg(long)]
     pub fast: bool,
-    /// Device ID to act as; by default the lane's radiation sensor.
+    /// Device ID to act as; by default the lane's sensor for the file. With both files, it names the portal.
     #[arg(long, value_name = "ID")]
     pub device: Option<String>,
-    /// Private key of the device (PKCS#8 PEM, or a 32-byte seed in hex); by default the one written by the demo.
+    /// Private key of that device (PKCS#8 PEM, or a 32-byte seed in hex), or a directory with DEVICE.key files; by default the
+    /// keys written by the demo.
     #[arg(long, value_name = "FILE", env = "PORTCULLIS_DEVICE_KEY", hide_env_values = true)]
     pub key: Option<PathBuf>,
+    /// With both files: device ID of the scanner; by default the lane's X-ray sensor.
+    #[arg(long, value_name = "ID", requires_all = ["n42", "image"])]
+    pub image_device: Option<String>,
+    /// With both files: private key of the scanner; by default DEVICE.key beside the portal's key.
+    #[arg(long, value_name = "FILE", requires_all = ["n42", "image"])]
+    pub image_key: Option<PathBuf>,
     /// Give up after this long without progress.
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_span)]
     pub patience: Duration,
 }
 
+/// The device that sends a file, as the command line chooses it.
+#[derive(Debug, Clone, Copy)]
+struct Choice<'a> {
+    modality: Modality,
+    device: Option<&'a str>,
+    /// A key file, or a directory of them.
+    key: Option<&'a Path>,
+    /// The options that choose device and key.
+    options: [&'static str; 2],
+}
+
+/// A device, and what it has to send.
+struct Part {
+    device: Author,
+    prelude: Vec<ReadingContent>,
+    samples: Vec<ReadingContent>,
+}
+
+/// What a device sent.
+struct Played {
+    device: DeviceId,
+    boot: u64,
+    recorded: usize,
+    result: ReplayResult,
+}
+
+impl ReplayArgs {
+    fn choice(&self, modality: Modality) -> Choice<'_> {
+        if modality == Modality::Radiation || self.n42.is_none() {
+            let options = ["--device", "--key"];
+            return Choice {
+                modality,
+                device: self.device.as_deref(),
+                key: self.key.as_deref(),
+                options,
+            };
+        }
+        let beside = self.key.as_deref().map(key::directory_of);
+        Choice {
+            modality,
+            device: self.image_device.as_deref(),
+            key: self.image_key.as_deref().or(beside),
+            options: ["--image-device", "--image-key"],
+        }
+    }
+}
+
 pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayArgs) -> Result<Exit, Failure> {
-    let recording = Recording::pass(&args.n42)?;
-    let measured = args.background.as_deref().map(Recording::background).transpose()?;
+    let portal = args
+        .n42
+        .as_deref()
+        .map(|file| recordings::portal(file, args.background.as_deref()))
+        .transpose()?;
     let equipment = equipment(&args.container)?;
     let definition = definition(cluster, args.lane).await?;
-    let device = device(&definition, &args)?;
+    let author = |modality| device(&definition, args.choice(modality));
+    let portal = portal
+        .map(|recording| author(Modality::Radiation).map(|device| (recording, device)))
+        .transpose()?;
+    let scanner = args
+        .image
+        .as_deref()
+        .map(|file| author(Modality::Radiography).map(|device| (file, device)))
+        .transpose()?;
+    let case = open_case(cluster, &equipment).await?;
 
-    let before = get(
-        cluster,
-        Target::EquipmentId(equipment.to_string()),
-        v1::InspectionView::Basic,
-    )
-    .await;
-    let before = before.map_err(|failure| match failure.exit {
-        Exit::NotFound => failure.next(format!("announce it: portcullis announce --equipment {equipment}")),
-        _ => failure,
-    })?;
-    let case = before.inspection.unwrap_or_default();
-    if case.conclusion.is_some() {
-        let stage = words::stage(case.stage);
-        return Err(Failure::new(
-            Exit::Precondition,
-            format!("{equipment} already has a conclusion (stage: {stage})"),
-        )
-        .field("--container")
-        .next(format!("see why: portcullis inspection show {equipment}"))
-        .next(format!(
-            "or report that it left, and announce it again: portcullis inspection depart {equipment}"
-        )));
+    let mut parts = Vec::new();
+    if let Some((recording, device)) = portal {
+        let background = match (&args.background, &recording.background) {
+            (Some(path), _) => format!("from {}", path.display()),
+            (None, Some(_)) => "from the same file".to_owned(),
+            (None, None) => "estimated from the scan".to_owned(),
+        };
+        let prelude = recording.prelude();
+        let samples: Vec<_> = recording.samples.into_iter().map(ReadingContent::Radiation).collect();
+        let seconds: f64 = samples.iter().map(|sample| duration_us(sample) as f64 / 1e6).sum();
+        let (total, lane, id) = (samples.len(), args.lane, device.id());
+        remark(format!(
+            "Replaying {total} samples ({seconds:.1} s) on {lane} as {id}; background {background}."
+        ));
+        parts.push(Part {
+            device,
+            prelude,
+            samples,
+        });
+    }
+    if let Some((file, device)) = scanner {
+        let announced = case.manifest.as_ref().map_or("", |manifest| &manifest.size_type);
+        let image = recordings::image(file, args.size_type.as_deref().unwrap_or(announced))?;
+        let assumed = image
+            .assumed
+            .map(|code| format!("; size {code} assumed, give the real one with --size-type"));
+        let (total, lane, id) = (image.strips.len(), args.lane, device.id());
+        remark(format!(
+            "Replaying {total} image strips on {lane} as {id}{}.",
+            assumed.unwrap_or_default()
+        ));
+        parts.push(Part {
+            device,
+            prelude: Vec::new(),
+            samples: image.strips,
+        });
     }
 
     let status = status::get(cluster).await?;
     let clock = PortClock::new(status.port_time_ms, status.port_speed_permille);
-    // The document of the background has findings of its own, which belong to the evidence as well.
-    let (documents, background) = match measured {
-        Some((document, background)) => (vec![document, recording.document.clone()], Some(background)),
-        None => (vec![recording.document.clone()], recording.background.clone()),
-    };
-    let total = recording.samples.len();
-    let seconds: f64 = recording
-        .samples
-        .iter()
-        .map(|sample| sample.real_time_us as f64 / 1e6)
-        .sum();
-    remark(format!(
-        "Replaying {total} samples ({seconds:.1} s) on {} as {}; background {}.",
-        args.lane,
-        device.id(),
-        match (&args.background, &background) {
-            (Some(path), _) => format!("from {}", path.display()),
-            (None, Some(_)) => "from the same file".to_owned(),
-            (None, None) => "estimated from the scan".to_owned(),
+    let crew = Crew::of(parts.len());
+    let plays = parts.into_iter().enumerate().map(|(at, part)| {
+        let (device, boot, recorded) = (part.device.id().clone(), part.device.boot(), part.samples.len());
+        let player = Player {
+            cluster,
+            device: part.device,
+            lane: args.lane,
+            equipment: equipment.clone(),
+            inspection: case.number,
+            crew: &crew,
+            leads: at == 0,
+            prelude: part.prelude,
+            samples: part.samples,
+            clock,
+            fast: args.fast,
+            patience: args.patience,
+            barrier: BarrierGuard::default(),
+            result: ReplayResult::default(),
+        };
+        async move {
+            let (result, answer) = player.play().await?;
+            Ok::<_, Failure>((
+                Played {
+                    device,
+                    boot,
+                    recorded,
+                    result,
+                },
+                answer.inspection,
+            ))
         }
-    ));
-    let (device_id, boot) = (device.id().clone(), device.boot());
-    let player = Player {
-        cluster,
-        device,
-        lane: args.lane,
-        equipment,
-        inspection: case.number,
-        documents,
-        background,
-        samples: recording.samples,
-        clock,
-        fast: args.fast,
-        patience: args.patience,
-        barrier: BarrierGuard::default(),
-        result: ReplayResult::default(),
-    };
-    let (result, case) = player.play().await?;
+    });
+    let (played, cases): (Vec<_>, Vec<_>) = futures::future::try_join_all(plays).await?.into_iter().unzip();
+    let case = cases.into_iter().flatten().next().unwrap_or_default();
     output.document(
-        || {
-            json!({
-                "lane": args.lane.0,
-                "device": device_id.as_str(),
-                "device_boot": boot,
-                "samples_recorded": total,
-                "samples_sent": result.sent,
-                "stopped_after_sample": result.stopped,
-                "passes": result.passes,
-                "refused": result.refused.iter().map(|one| to_json("DeviceRefusal", one)).collect::<Vec<_>>(),
-                "barrier": result.barrier.map(|open| if open { "open" } else { "closed" }),
-                "inspection": case.inspection.as_ref().map_or(Value::Null, |case| to_json("Inspection", case)),
-            })
-        },
-        |screen| text(&result, total, &case.inspection.clone().unwrap_or_default(), screen),
+        || json(args.lane, &played, &case),
+        |screen| text(&played, &case, screen),
     )?;
     Ok(Exit::Ok)
+}
+
+/// The inspection of a container that has no conclusion yet.
+async fn open_case(cluster: &Cluster, equipment: &EquipmentId) -> Result<v1::Inspection, Failure> {
+    let found = get(
+        cluster,
+        Target::EquipmentId(equipment.to_string()),
+        v1::InspectionView::Full,
+    )
+    .await;
+    let found = found.map_err(|failure| match failure.exit {
+        Exit::NotFound => failure.next(format!("announce it: portcullis announce --equipment {equipment}")),
+        _ => failure,
+    })?;
+    let case = found.inspection.unwrap_or_default();
+    if case.conclusion.is_none() {
+        return Ok(case);
+    }
+    let what = format!(
+        "{equipment} already has a conclusion (stage: {})",
+        words::stage(case.stage)
+    );
+    Err(Failure::new(Exit::Precondition, what)
+        .field("--container")
+        .next(format!("see why: portcullis inspection show {equipment}"))
+        .next(format!(
+            "or report that it left, and announce it again: portcullis inspection depart {equipment}"
+        )))
 }
 
 /// The lane's definition, from the cluster.
@@ -173,31 +273,27 @@ async fn definition(cluster: &Cluster, lane: LaneId) -> Result<v1::LaneDefinitio
 }
 
 /// The device to act as, with its key, checked against the lane's definition.
-fn device(definition: &v1::LaneDefinition, args: &ReplayArgs) -> Result<Author, Failure> {
-    let is_portal = |device: &&v1::Device| matches!(device.kind, Some(v1::device::Kind::Sensor(modality)) if modality == v1::Modality::Radiation as i32);
-    let name = match &args.device {
-        Some(name) => name.clone(),
-        None => definition.devices.iter().find(is_portal).map_or_else(
-            || format!("lane-{}-radiation", definition.lane),
-            |device| device.id.clone(),
-        ),
-    };
-    let id = DeviceId::new(name).map_err(|error| Failure::usage("--device", error.to_string()))?;
-    let defined = definition.devices.iter().find(|device| device.id == id.as_str());
-    let Some(defined) = defined.filter(is_portal) else {
-        let what = match defined {
-            Some(_) => format!("{id} is not a radiation sensor"),
-            None => format!("{id} is not a device of {}", args.lane),
+fn device(definition: &v1::LaneDefinition, choice: Choice<'_>) -> Result<Author, Failure> {
+    let (lane, modality, [device_option, key_option]) = (LaneId(definition.lane), choice.modality, choice.options);
+    let fits = |device: &&v1::Device| device.kind == Some(v1::device::Kind::Sensor(encode_modality(modality).into()));
+    let defined = definition.devices.iter().find(|device| match choice.device {
+        Some(name) => device.id == name,
+        None => fits(device),
+    });
+    let Some(defined) = defined.filter(fits) else {
+        let what = match (choice.device, defined) {
+            (Some(id), Some(_)) => format!("{id} is not a {modality} sensor"),
+            (Some(id), None) => format!("{id} is not a device of {lane}"),
+            (None, _) => format!("{lane} has no {modality} sensor"),
         };
         let known: Vec<&str> = definition.devices.iter().map(|device| device.id.as_str()).collect();
-        return Err(Failure::new(Exit::NotFound, what).field("--device").next(format!(
-            "{} has {}",
-            args.lane,
-            known.join(", ")
-        )));
+        return Err(Failure::new(Exit::NotFound, what)
+            .field(device_option)
+            .next(format!("{lane} has {}", known.join(", "))));
     };
-    let path = args.key.clone().unwrap_or_else(|| key::usual_path(&id));
-    let key = key::load(&path)?;
+    let id = DeviceId::new(&defined.id).map_err(|error| Failure::usage(device_option, error.to_string()))?;
+    let path = key::path(choice.key, &id);
+    let key = key::load(&path, key_option)?;
     // Grows with each start, as long as nobody sets the clock of this machine back.
     let boot = SystemTime::now()
         .duration_since(UNIX_EPOCH)
@@ -206,35 +302,64 @@ fn device(definition: &v1::LaneDefinition, args: &ReplayArgs) -> Result<Author, 
     if defined.public_key.as_ref() != device.public_key() {
         return Err(Failure::new(
             Exit::Denied,
-            format!(
-                "the key does not match the one that {} knows for {}",
-                args.lane,
-                device.id()
-            ),
+            format!("the key does not match the one that {lane} knows for {}", device.id()),
         )
         .field(path.display().to_string())
-        .next("give the device's own key with --key"));
+        .next(format!("give the device's own key with {key_option}")));
     }
     Ok(device)
 }
 
-fn text(result: &ReplayResult, total: usize, case: &v1::Inspection, screen: Screen) -> String {
-    let sent = match result.stopped {
-        Some(sample) => format!("; the lane had seen enough after sample {sample}"),
-        None => String::new(),
+/// The first device stands at the top level; `devices` has all of them.
+fn json(lane: LaneId, played: &[Played], case: &v1::Inspection) -> Value {
+    let of_device = |one: &Played| {
+        json!({
+            "device": one.device.as_str(),
+            "device_boot": one.boot,
+            "samples_recorded": one.recorded,
+            "samples_sent": one.result.sent,
+            "stopped_after_sample": one.result.stopped,
+            "passes": one.result.passes,
+            "refused": one.result.refused.iter().map(|one| to_json("DeviceRefusal", one)).collect::<Vec<_>>(),
+        })
     };
-    let refused = result
-        .refused
-        .iter()
-        .map(|one| format!("{} {}: {}", one.sequence, one.reason, one.detail));
-    let barrier = result.barrier.map(|open| if open { "open" } else { "closed" });
+    let mut json = played.first().map_or(Value::Null, of_device);
+    json["lane"] = json!(lane.0);
+    json["devices"] = played.iter().map(of_device).collect();
+    json["barrier"] = json!(barrier(played));
+    json["inspection"] = to_json("Inspection", case);
+    json
+}
+
+fn barrier(played: &[Played]) -> Option<&'static str> {
+    let open = played.iter().find_map(|one| one.result.barrier)?;
+    Some(if open { "open" } else { "closed" })
+}
+
+fn text(played: &[Played], case: &v1::Inspection, screen: Screen) -> String {
+    let sent = played.iter().map(|one| {
+        let stopped = one
+            .result
+            .stopped
+            .map(|sample| format!(", stopped by the lane after sample {sample}"));
+        format!(
+            "{} of {} samples as {}{}",
+            one.result.sent,
+            one.recorded,
+            one.device,
+            stopped.unwrap_or_default()
+        )
+    });
+    let refused = played.iter().flat_map(|one| &one.result.refused);
+    let refused = refused.map(|one| format!("{} {}: {}", one.sequence, one.reason, one.detail));
+    let passes = played.iter().map(|one| one.result.passes).max().unwrap_or(0);
     let why = case.explanation.as_ref().map(|why| why.sentence.clone());
     let facts = screen.facts(&[
         ("container", format!("{} (insp-{})", case.equipment_id, case.number)),
         ("stage", words::stage(case.stage)),
-        ("sent", format!("{} of {total} samples{sent}", result.sent)),
-        ("passes", result.passes.to_string()),
-        ("barrier", barrier.unwrap_or_default().to_owned()),
+        ("sent", sent.collect::<Vec<_>>().join("; ")),
+        ("passes", passes.to_string()),
+        ("barrier", barrier(played).unwrap_or_default().to_owned()),
         ("refused", refused.collect::<Vec<_>>().join("; ")),
         ("why", why.unwrap_or_default()),
     ]);
@@ -247,9 +372,6 @@ fn text(result: &ReplayResult, total: usize, case: &v1::Inspection, screen: Scre
 
 #[cfg(test)]
 mod tests {
-    use std::path::PathBuf;
-    use std::time::Duration;
-
     use super::*;
 
     fn definition(public_key: [u8; 32]) -> v1::LaneDefinition {
@@ -268,16 +390,12 @@ mod tests {
         }
     }
 
-    fn args(device: Option<&str>, key: &std::path::Path) -> ReplayArgs {
-        ReplayArgs {
-            lane: LaneId(9),
-            container: "DM1234".to_owned(),
-            n42: PathBuf::new(),
-            background: None,
-            fast: true,
-            device: device.map(str::to_owned),
-            key: Some(key.to_owned()),
-            patience: Duration::from_secs(1),
+    fn args<'a>(device: Option<&'a str>, key: &'a Path) -> Choice<'a> {
+        Choice {
+            modality: Modality::Radiation,
+            device,
+            key: Some(key),
+            options: ["--device", "--key"],
         }
     }
 
@@ -288,12 +406,12 @@ mod tests {
         let public_key = ed25519_dalek::SigningKey::from_bytes(&[7; 32])
             .verifying_key()
             .to_bytes();
-        let found = device(&definition(public_key), &args(None, file.path())).ok().unwrap();
+        let found = device(&definition(public_key), args(None, file.path())).ok().unwrap();
         assert_eq!(found.id().as_str(), "portal-9");
-        let failure = device(&definition([1; 32]), &args(None, file.path())).err().unwrap();
+        let failure = device(&definition([1; 32]), args(None, file.path())).err().unwrap();
         assert_eq!(failure.exit, Exit::Denied);
         for other in ["gate-9", "portal-8"] {
-            let failure = device(&definition(public_key), &args(Some(other), file.path()))
+            let failure = device(&definition(public_key), args(Some(other), file.path()))
                 .err()
                 .unwrap();
             assert_eq!(failure.exit, Exit::NotFound);

@@ -1,5 +1,6 @@
 //! Plays a recorded pass to a lane, over as many attachments and passes as it takes until there is a conclusion.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use portcullis_client::device::{Attachment, Author, Detached, Room, ToLane};
@@ -7,11 +8,12 @@ use portcullis_domain::barrier::{BarrierGuard, OrderRefusal};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{InspectionNo, LaneId, PassNo, SampleNo};
 use portcullis_domain::message::{DeviceReason, FromDevice, ToDevice};
-use portcullis_domain::reading::{RadiationSample, ReadingContent, SourceDocument};
+use portcullis_domain::reading::ReadingContent;
 use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_wire::device::Hello;
 use portcullis_wire::vocabulary::encode_device_reason;
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 use tonic::{Code, Status};
 
@@ -32,6 +34,49 @@ const TELL_EVERY: Duration = Duration::from_secs(5);
 /// The most refusals that are kept for the report.
 const REFUSED_MAX: usize = 100;
 
+/// What the devices of one replay share. A lane scans with the sensors that are attached when the container arrives, so it must not
+/// arrive before all are.
+pub(super) struct Crew {
+    /// How many devices are not attached.
+    absent: watch::Sender<usize>,
+    /// When any of them last made progress.
+    progress: Cell<Instant>,
+}
+
+impl Crew {
+    pub(super) fn of(devices: usize) -> Self {
+        Self {
+            absent: watch::Sender::new(devices),
+            progress: Cell::new(Instant::now()),
+        }
+    }
+
+    fn progressed(&self) {
+        self.progress.set(Instant::now());
+    }
+
+    async fn complete(&self) {
+        // The sender is ours, so the channel stays open.
+        let _ = self.absent.subscribe().wait_for(|absent| *absent == 0).await;
+    }
+}
+
+/// Counts a device as attached until it is dropped.
+struct Present<'a>(&'a Crew);
+
+impl<'a> Present<'a> {
+    fn new(crew: &'a Crew) -> Self {
+        crew.absent.send_modify(|absent| *absent -= 1);
+        Self(crew)
+    }
+}
+
+impl Drop for Present<'_> {
+    fn drop(&mut self) {
+        self.0.absent.send_modify(|absent| *absent += 1);
+    }
+}
+
 /// A device in front of its lane, with what it has to play.
 pub(super) struct Player<'a> {
     pub(super) cluster: &'a Cluster,
@@ -40,9 +85,12 @@ pub(super) struct Player<'a> {
     pub(super) equipment: EquipmentId,
     /// The open inspection of the container.
     pub(super) inspection: u64,
-    pub(super) documents: Vec<SourceDocument>,
-    pub(super) background: Option<RadiationSample>,
-    pub(super) samples: Vec<RadiationSample>,
+    pub(super) crew: &'a Crew,
+    /// This device tells the lane that the container has arrived.
+    pub(super) leads: bool,
+    /// Sent before each pass.
+    pub(super) prelude: Vec<ReadingContent>,
+    pub(super) samples: Vec<ReadingContent>,
     pub(super) clock: PortClock,
     pub(super) fast: bool,
     pub(super) patience: Duration,
@@ -94,19 +142,18 @@ enum Ended {
 impl Player<'_> {
     /// Plays until there is a conclusion.
     pub(super) async fn play(mut self) -> Result<(ReplayResult, v1::GetInspectionResponse), Failure> {
-        let mut progress = Instant::now();
         let mut told: Option<Instant> = None;
         let mut node = 0;
         loop {
             let why = match self.attach(node).await {
                 Err(status) if stream_may_go_on(&status) => status.message().to_owned(),
                 Err(status) => return Err(Failure::of_status(&status, CallKind::Read)),
-                Ok(attachment) => match self.perform(attachment, &mut progress).await? {
+                Ok(attachment) => match self.perform(attachment).await? {
                     Ended::Concluded(case) => return Ok((self.result, *case)),
                     Ended::Lost(why) => why,
                 },
             };
-            if progress.elapsed() > self.patience {
+            if self.crew.progress.get().elapsed() > self.patience {
                 return Err(self.gave_up(&why));
             }
             if told.is_none_or(|told| told.elapsed() > TELL_EVERY) {
@@ -149,22 +196,27 @@ impl Player<'_> {
     }
 
     /// One attachment, from the welcome to its end.
-    async fn perform(&mut self, mut attachment: Attachment, progress: &mut Instant) -> Result<Ended, Failure> {
+    async fn perform(&mut self, mut attachment: Attachment) -> Result<Ended, Failure> {
         let to_lane = attachment.to_lane();
         let mut pass = Pass::Waiting;
         let mut look = tokio::time::interval(LOOK_EVERY);
+        let crew = self.crew;
+        let (mut present, mut arrives) = (None, false);
         loop {
             let due = self.due(&pass);
             tokio::select! {
                 message = attachment.next() => match message {
                     Ok(ToDevice::Welcome { .. }) => {
-                        *progress = Instant::now();
-                        self.present(&to_lane).await;
+                        crew.progressed();
+                        self.send_prelude(&to_lane).await;
+                        present.get_or_insert_with(|| Present::new(crew));
+                        arrives = self.leads;
                     }
                     Ok(message) => {
-                        let again = self.hear(message, &mut pass, progress)?;
+                        let again = self.hear(message, &mut pass)?;
                         if again {
-                            self.present(&to_lane).await;
+                            self.send_prelude(&to_lane).await;
+                            arrives = self.leads;
                         }
                     }
                     Err(Detached::ByLane(reason)) => return Ok(Ended::Lost(reason.to_string())),
@@ -173,12 +225,16 @@ impl Player<'_> {
                     }
                     Err(Detached::Lost(status)) => return Err(Failure::of_status(&status, CallKind::Read)),
                 },
+                () = crew.complete(), if arrives => {
+                    arrives = false;
+                    to_lane.say(FromDevice::Arrived { equipment: self.equipment.clone() }).await;
+                }
                 room = when_due(&to_lane, due) => {
                     let Some(room) = room else { return Ok(Ended::Lost("the stream broke".to_owned())) };
-                    *progress = Instant::now();
+                    crew.progressed();
                     room.say(self.say(&mut pass));
                 }
-                _ = look.tick(), if self.result.passes > 0 => {
+                _ = look.tick(), if self.result.passes > 0 || !self.leads => {
                     let target = Target::Inspection(self.inspection);
                     // While the cluster changes its leader nobody may answer; the next look is soon.
                     if let Ok(case) = get(self.cluster, target, v1::InspectionView::Full).await
@@ -187,7 +243,11 @@ impl Player<'_> {
                         return Ok(Ended::Concluded(Box::new(case)));
                     }
                 }
-                () = sleep_until(*progress + self.patience) => {
+                () = sleep_until(crew.progress.get() + self.patience) => {
+                    // Another device may have made progress meanwhile.
+                    if crew.progress.get().elapsed() < self.patience {
+                        continue;
+                    }
                     let waits_for = match pass {
                         Pass::Waiting => "the lane did not start the pass",
                         Pass::Running { .. } | Pass::Ending { .. } => "the lane did not accept samples",
@@ -199,28 +259,18 @@ impl Player<'_> {
         }
     }
 
-    /// Sends what comes before a pass, and that the container is there.
-    async fn present(&mut self, to_lane: &ToLane) {
-        let mut contents: Vec<ReadingContent> = self
-            .documents
-            .iter()
-            .cloned()
-            .map(ReadingContent::SourceDocument)
-            .collect();
-        contents.extend(self.background.clone().map(ReadingContent::RadiationBackground));
-        for content in contents {
+    async fn send_prelude(&mut self, to_lane: &ToLane) {
+        for content in self.prelude.iter().cloned() {
             let now = self.clock.at(Instant::now());
             let reading = self
                 .device
                 .reading(content, now, None, Some(&self.equipment), SampleNo(0));
             to_lane.say(FromDevice::Reading(reading)).await;
         }
-        let equipment = self.equipment.clone();
-        to_lane.say(FromDevice::Arrived { equipment }).await;
     }
 
     /// Takes in what the lane says. True: the pass broke off, and the container has to be presented again.
-    fn hear(&mut self, message: ToDevice, pass: &mut Pass, progress: &mut Instant) -> Result<bool, Failure> {
+    fn hear(&mut self, message: ToDevice, pass: &mut Pass) -> Result<bool, Failure> {
         match message {
             ToDevice::Start {
                 inspection,
@@ -228,7 +278,7 @@ impl Player<'_> {
                 pass: number,
                 ..
             } if equipment == self.equipment => {
-                *progress = Instant::now();
+                self.crew.progressed();
                 self.result.passes += 1;
                 self.result.sent = 0;
                 self.result.stopped = None;
@@ -257,7 +307,7 @@ impl Player<'_> {
                 } = *pass
                     && running == inspection
                 {
-                    *progress = Instant::now();
+                    self.crew.progressed();
                     self.result.stopped = Some(sample.0);
                     *pass = Pass::Ending {
                         inspection,
@@ -282,7 +332,7 @@ impl Player<'_> {
                 reason,
                 detail,
             } => return self.refused(sequence, reason, detail, pass),
-            ToDevice::Continue { .. } | ToDevice::CallUp { .. } => *progress = Instant::now(),
+            ToDevice::Continue { .. } | ToDevice::CallUp { .. } => self.crew.progressed(),
             // Another container's, or of no concern to a device that is attached.
             ToDevice::Start { .. } | ToDevice::Welcome { .. } | ToDevice::Detached { .. } | ToDevice::PassReport(_) => {
             }
@@ -328,7 +378,7 @@ impl Player<'_> {
             Pass::Running {
                 started, next, port_us, ..
             } => {
-                let slice = self.samples.get(*next).map_or(0, |sample| sample.real_time_us);
+                let slice = self.samples.get(*next).map_or(0, duration_us);
                 Some(*started + self.clock.real(port_us.saturating_add(slice)))
             }
         }
@@ -345,7 +395,7 @@ impl Player<'_> {
         } = pass
             && let Some(sample) = self.samples.get(*next)
         {
-            *port_us = port_us.saturating_add(sample.real_time_us);
+            *port_us = port_us.saturating_add(duration_us(sample));
             *next += 1;
             self.result.sent = *next;
             let captured_at = if self.fast {
@@ -354,7 +404,7 @@ impl Player<'_> {
                 self.clock.at(*started + self.clock.real(*port_us))
             };
             let sample_no = SampleNo(u32::try_from(*next).unwrap_or(u32::MAX));
-            let content = ReadingContent::Radiation(sample.clone());
+            let content = sample.clone();
             let (about, equipment) = (Some((*inspection, *number)), Some(&self.equipment));
             let reading = self.device.reading(content, captured_at, about, equipment, sample_no);
             return FromDevice::Reading(reading);
@@ -369,6 +419,14 @@ impl Player<'_> {
             inspection,
             pass: number,
         }
+    }
+}
+
+/// How long a sample took. An image file does not say, so its strips are sent at once.
+pub(super) fn duration_us(sample: &ReadingContent) -> u64 {
+    match sample {
+        ReadingContent::Radiation(sample) => sample.real_time_us,
+        _ => 0,
     }
 }
 

@@ -1,73 +1,114 @@
-//! What was recorded: the samples of a pass, the document they were read from, and a background.
+//! An N42 file as the readings that a portal would send: the samples of a pass, and a background.
 
-use std::path::Path;
-
-use portcullis_client::channel::chain;
-use portcullis_detectors::n42::{Form, RadiationRecord, SampleClass, read};
+use portcullis_detectors::n42::{self, Form, RadiationRecord, SampleClass};
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::FINDINGS_MAX;
-use portcullis_domain::reading::{DetectorCounts, RadiationSample, SourceDocument, Spectrum};
-use portcullis_wire::reading::DETECTORS_MAX;
-
-use crate::cli::failure::Failure;
-use crate::cli::files;
+use portcullis_domain::reading::{
+    DETECTORS_MAX, DetectorCounts, RadiationSample, ReadingContent, SourceDocument, Spectrum,
+};
+use thiserror::Error;
 
 /// The longest detector name that a reading may carry, in bytes.
 const NAME_MAX: usize = 64;
 /// The most calibration coefficients that a reading may carry.
 const COEFFICIENTS_MAX: usize = 16;
 
+/// Why a file cannot serve as a pass or as a background.
+#[derive(Debug, Error)]
+pub enum RecordingError {
+    /// It is no N42 record.
+    #[error(transparent)]
+    Unreadable(#[from] n42::N42Error),
+    /// It has no pass.
+    #[error("the record has no measurement of a vehicle, only backgrounds or calibrations; give it as the background")]
+    NoPass,
+    /// It has no background.
+    #[error("the record has no counts that could be a background")]
+    NoBackground,
+    /// It has more detectors than a reading can carry.
+    #[error("a sample has {0} detectors and the limit is {DETECTORS_MAX}; split the record by detectors")]
+    Detectors(usize),
+}
+
 /// A recorded pass.
-#[derive(Debug)]
-pub(super) struct Recording {
-    pub(super) document: SourceDocument,
+#[derive(Debug, Clone)]
+pub struct Recording {
+    /// The files that it was read from, with their findings.
+    pub documents: Vec<SourceDocument>,
     /// In the order of the record.
-    pub(super) samples: Vec<RadiationSample>,
-    /// What the record itself says about the surroundings, summed.
-    pub(super) background: Option<RadiationSample>,
+    pub samples: Vec<RadiationSample>,
+    /// The empty lane, as one long sample.
+    pub background: Option<RadiationSample>,
+}
+
+/// A background that was recorded in a file of its own.
+#[derive(Debug, Clone)]
+pub struct Background {
+    document: SourceDocument,
+    sample: RadiationSample,
 }
 
 impl Recording {
-    /// Reads a pass.
-    pub(super) fn pass(path: &Path) -> Result<Self, Failure> {
-        let (document, record) = document(path)?;
-        let of_pass = |class| matches!(class, SampleClass::Foreground | SampleClass::Unspecified);
-        let samples = samples(&record, of_pass);
-        if samples.is_empty() {
-            let what = "the record has no measurement of a vehicle, only backgrounds or calibrations";
-            return Err(files::failure(path, what).next("give a recorded scan; a background goes to --background"));
+    /// Reads a pass, with the background that its file has, if any.
+    ///
+    /// # Errors
+    /// When the bytes are no N42 record of a pass that a portal could send.
+    pub fn read(bytes: &[u8]) -> Result<Self, RecordingError> {
+        let (document, record) = document(bytes)?;
+        let samples = samples(&record, |class| {
+            matches!(class, SampleClass::Foreground | SampleClass::Unspecified)
+        });
+        match samples.iter().map(|sample| sample.detectors.len()).max() {
+            None => Err(RecordingError::NoPass),
+            Some(many) if many > DETECTORS_MAX => Err(RecordingError::Detectors(many)),
+            Some(_) => Ok(Self {
+                documents: vec![document],
+                samples,
+                background: summed(samples_of(&record, SampleClass::Background)),
+            }),
         }
-        if let Some(many) = samples
-            .iter()
-            .map(|sample| sample.detectors.len())
-            .find(|count| *count > DETECTORS_MAX)
-        {
-            let what = format!("a sample has {many} detectors; a reading can have {DETECTORS_MAX}");
-            return Err(files::failure(path, what).next("split the record by detectors"));
-        }
-        let background = summed(samples_of(&record, SampleClass::Background));
-        Ok(Self {
-            document,
-            samples,
-            background,
-        })
     }
 
-    /// Reads a background: the background samples of a record, or all it has if it names none so.
-    pub(super) fn background(path: &Path) -> Result<(SourceDocument, RadiationSample), Failure> {
-        let (document, record) = document(path)?;
-        let named = summed(samples_of(&record, SampleClass::Background));
-        let any = || summed(samples(&record, |class| class != SampleClass::Calibration));
-        let none = || files::failure(path, "the record has no counts that could be a background");
-        let background = named.or_else(any).ok_or_else(none)?;
-        Ok((document, background))
+    /// The same pass against this background, instead of its own.
+    #[must_use]
+    pub fn against(mut self, background: Background) -> Self {
+        self.documents.insert(0, background.document);
+        self.background = Some(background.sample);
+        self
+    }
+
+    /// The readings that precede the pass.
+    pub fn prelude(&self) -> Vec<ReadingContent> {
+        let documents = self.documents.iter().cloned().map(ReadingContent::SourceDocument);
+        documents
+            .chain(self.background.clone().map(ReadingContent::RadiationBackground))
+            .collect()
+    }
+
+    /// All its readings, in the order in which a portal sends them.
+    pub fn into_readings(self) -> Vec<ReadingContent> {
+        let mut readings = self.prelude();
+        readings.extend(self.samples.into_iter().map(ReadingContent::Radiation));
+        readings
     }
 }
 
-fn document(path: &Path) -> Result<(SourceDocument, RadiationRecord), Failure> {
-    let bytes = files::read(path)?;
-    let record = read(&bytes)
-        .map_err(|error| files::failure(path, chain(&error)).next("use an ANSI N42.42 record, form of 2006 or 2012"))?;
+impl Background {
+    /// Reads the background samples of a record, or all its samples if it marks none as background.
+    ///
+    /// # Errors
+    /// When the bytes are no N42 record with counts.
+    pub fn read(bytes: &[u8]) -> Result<Self, RecordingError> {
+        let (document, record) = document(bytes)?;
+        let marked = summed(samples_of(&record, SampleClass::Background));
+        let any = || summed(samples(&record, |class| class != SampleClass::Calibration));
+        let sample = marked.or_else(any).ok_or(RecordingError::NoBackground)?;
+        Ok(Self { document, sample })
+    }
+}
+
+fn document(bytes: &[u8]) -> Result<(SourceDocument, RadiationRecord), RecordingError> {
+    let record = n42::read(bytes)?;
     let format = match record.form {
         Form::Form2006 => "n42-2006",
         Form::Form2012 => "n42-2012",
@@ -76,7 +117,7 @@ fn document(path: &Path) -> Result<(SourceDocument, RadiationRecord), Failure> {
     findings.truncate(FINDINGS_MAX);
     Ok((
         SourceDocument {
-            digest: Digest::of(&bytes),
+            digest: Digest::of(bytes),
             format: format.to_owned(),
             findings,
         },
@@ -139,12 +180,20 @@ fn summed(samples: Vec<RadiationSample>) -> Option<RadiationSample> {
 fn adds_up(known: &DetectorCounts, one: &DetectorCounts) -> bool {
     let channels = |spectrum: &Spectrum| (spectrum.calibration_kev.clone(), spectrum.counts.len());
     (&known.name, known.kind) == (&one.name, one.kind)
+        && known
+            .windows
+            .iter()
+            .map(|window| window.range_kev)
+            .eq(one.windows.iter().map(|window| window.range_kev))
         && known.spectrum.as_ref().map(channels) == one.spectrum.as_ref().map(channels)
 }
 
 fn add(sum: &mut DetectorCounts, one: &DetectorCounts) {
     sum.live_time_us = sum.live_time_us.saturating_add(one.live_time_us);
     sum.counts = sum.counts.saturating_add(one.counts);
+    for (sum, one) in sum.windows.iter_mut().zip(&one.windows) {
+        sum.counts = sum.counts.saturating_add(one.counts);
+    }
     if let (Some(sum), Some(one)) = (&mut sum.spectrum, &one.spectrum) {
         for (sum, counts) in sum.counts.iter_mut().zip(&one.counts) {
             *sum = sum.saturating_add(*counts);
@@ -154,20 +203,19 @@ fn add(sum: &mut DetectorCounts, one: &DetectorCounts) {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write as _;
-    use std::path::PathBuf;
+    use std::path::Path;
 
     use portcullis_detectors::radiation::PortalInterpreter;
     use portcullis_domain::evidence::ThreatFamily;
     use portcullis_domain::finding::FindingCode;
     use portcullis_domain::manifest::Manifest;
-    use portcullis_domain::reading::RadiationKind;
+    use portcullis_domain::reading::{EnergyWindow, RadiationKind};
 
     use super::*;
 
-    fn data(name: &str) -> Option<PathBuf> {
+    fn data(name: &str) -> Option<Vec<u8>> {
         let path = std::env::var_os("PORTCULLIS_TEST_DATA").map(|folder| Path::new(&folder).join("n42").join(name));
-        let found = path.filter(|path| path.exists());
+        let found = path.and_then(|path| std::fs::read(path).ok());
         if found.is_none() {
             eprintln!("skipped: {name} is not there; PORTCULLIS_TEST_DATA names the folder of public input files");
         }
@@ -176,20 +224,20 @@ mod tests {
 
     #[test]
     fn the_recorded_portal_pass_has_its_samples_timing_and_findings() {
-        let Some(path) = data("passthrough.n42") else { return };
-        let recording = Recording::pass(&path).unwrap();
+        let Some(bytes) = data("passthrough.n42") else { return };
+        let recording = Recording::read(&bytes).unwrap();
         assert_eq!(recording.samples.len(), 133);
         assert!(recording.samples.iter().all(|sample| sample.real_time_us == 250_000));
-        assert_eq!(recording.document.format, "n42-2006");
-        assert!(!recording.document.findings.is_empty());
+        assert_eq!(recording.documents[0].format, "n42-2006");
+        assert!(!recording.documents[0].findings.is_empty());
     }
 
     #[test]
     fn a_background_is_one_long_sample() {
-        let Some(path) = data("background_20100317.n42") else {
+        let Some(bytes) = data("background_20100317.n42") else {
             return;
         };
-        let (_, background) = Recording::background(&path).unwrap();
+        let background = Background::read(&bytes).unwrap().sample;
         assert!(background.real_time_us >= 500_000_000, "{}", background.real_time_us);
         assert!(
             background
@@ -201,21 +249,19 @@ mod tests {
 
     #[test]
     fn a_record_may_bring_its_own_background() {
-        let Some(path) = data("U235_Unshielded_6000.n42") else {
+        let Some(bytes) = data("U235_Unshielded_6000.n42") else {
             return;
         };
-        let recording = Recording::pass(&path).unwrap();
+        let recording = Recording::read(&bytes).unwrap();
         assert!(!recording.samples.is_empty() && recording.background.is_some());
     }
 
     #[test]
-    fn a_file_that_is_no_record_is_refused_with_its_name() {
-        let failure = Recording::pass(Path::new("no-such-file.n42")).unwrap_err();
-        assert_eq!(failure.field.as_deref(), Some("no-such-file.n42"));
-        let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(file.path(), "<N42InstrumentData><Measurement>").unwrap();
-        let failure = Recording::pass(file.path()).unwrap_err();
-        assert!(failure.what.contains("Measurement"), "{failure}");
+    fn a_record_without_a_pass_is_refused_with_the_cause() {
+        let error = Recording::read(b"<N42InstrumentData><Measurement>").unwrap_err();
+        assert!(matches!(error, RecordingError::Unreadable(_)), "{error}");
+        let error = Recording::read(&record(&[measurement("Background", 300, 0.0, 1)])).unwrap_err();
+        assert!(matches!(error, RecordingError::NoPass), "{error}");
     }
 
     #[test]
@@ -231,7 +277,12 @@ mod tests {
                     calibration_kev: vec![0.0, 3.0],
                     counts: counts.to_vec(),
                 }),
-                windows: Vec::new(),
+                windows: counts
+                    .map(|counts| EnergyWindow {
+                        range_kev: None,
+                        counts: counts.into(),
+                    })
+                    .into(),
                 description: Default::default(),
             }],
         };
@@ -241,6 +292,7 @@ mod tests {
         };
         assert_eq!((background.real_time_us, a.live_time_us, a.counts), (30, 18, 10));
         assert_eq!(a.spectrum.as_ref().unwrap().counts, [4, 6]);
+        assert_eq!((a.windows[0].counts, a.windows[1].counts), (4, 6));
         assert_eq!(b, &sample("b", [9, 9]).detectors[0]);
         assert_eq!(summed(Vec::new()), None);
     }
@@ -267,10 +319,8 @@ mod tests {
         )
     }
 
-    fn record(measurements: &[String]) -> tempfile::NamedTempFile {
-        let mut file = tempfile::NamedTempFile::new().unwrap();
-        write!(
-            file,
+    fn record(measurements: &[String]) -> Vec<u8> {
+        format!(
             "<RadInstrumentData xmlns=\"http://physics.nist.gov/N42/2011/N42\">\
              <RadDetectorInformation id=\"g\"><RadDetectorCategoryCode>Gamma</RadDetectorCategoryCode>\
              </RadDetectorInformation>\
@@ -280,19 +330,18 @@ mod tests {
              </RadInstrumentData>",
             measurements.concat()
         )
-        .unwrap();
-        file
+        .into_bytes()
     }
 
     #[test]
     fn gamma_rays_and_neutrons_are_judged_against_a_background_of_the_record_or_of_another() {
         let background = measurement("Background", 300, 0.0, 1);
         let scan = measurement("Foreground", 60, 400.0, 20);
-        let together = Recording::pass(record(&[background.clone(), scan.clone()]).path()).unwrap();
-        let (_, other) = Recording::background(record(&[background]).path()).unwrap();
-        let alone = Recording::pass(record(&[scan]).path()).unwrap();
-        for (recording, background) in [(&together, together.background.clone()), (&alone, Some(other))] {
-            let backgrounds = Vec::from_iter(background);
+        let together = Recording::read(&record(&[background.clone(), scan.clone()])).unwrap();
+        let other = Background::read(&record(&[background])).unwrap();
+        let apart = Recording::read(&record(&[scan])).unwrap().against(other);
+        for recording in [together, apart] {
+            let backgrounds = Vec::from_iter(recording.background);
             let mut portal = PortalInterpreter::new(&recording.samples[0], &backgrounds, &Manifest::default());
             for sample in &recording.samples {
                 portal.push(sample);

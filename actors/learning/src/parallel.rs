@@ -1,0 +1,37 @@
+//! Independent pieces of work on all processors.
+
+use std::num::NonZero;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc;
+use std::thread;
+
+/// What `make` returns for each item, in the order of the items. `progress` is told how many are done, of how many.
+pub(crate) fn map<I: Sync, T: Send>(
+    items: &[I],
+    make: &(dyn Fn(&I) -> T + Sync),
+    progress: &dyn Fn(u64, u64),
+) -> Vec<T> {
+    let next = AtomicUsize::new(0);
+    let mut made = Vec::with_capacity(items.len());
+    thread::scope(|scope| {
+        let (sender, receiver) = mpsc::channel();
+        for _ in 0..thread::available_parallelism().map_or(1, NonZero::get) {
+            let (sender, next) = (sender.clone(), &next);
+            scope.spawn(move || {
+                loop {
+                    let at = next.fetch_add(1, Ordering::Relaxed);
+                    if items.get(at).is_none_or(|item| sender.send((at, make(item))).is_err()) {
+                        break;
+                    }
+                }
+            });
+        }
+        drop(sender);
+        for one in receiver {
+            made.push(one);
+            progress(made.len() as u64, items.len() as u64);
+        }
+    });
+    made.sort_by_key(|(at, _)| *at);
+    made.into_iter().map(|(_, one)| one).collect()
+}

@@ -1,0 +1,171 @@
+//! A policy measured on recorded files whose content is known. Each file is judged alone, as by [`crate::screening`].
+
+pub mod labels;
+mod rates;
+
+use std::error::Error;
+use std::path::Path;
+
+use portcullis_detectors::LearnedModels;
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::policy::{Policy, Tier};
+use portcullis_domain::reading::ReadingContent;
+use serde::Serialize;
+
+use crate::recording::{Background, Recording};
+use crate::scan_file::Scan;
+use crate::screening::{Given, screen};
+use crate::{input_file, parallel};
+use labels::{Kind, Label};
+pub use rates::{Group, Rate};
+
+/// How a policy did on a folder.
+#[derive(Debug, Clone, Serialize)]
+pub struct Report {
+    /// Name of the policy.
+    pub policy: String,
+    /// All detectors of a kind together.
+    pub totals: Vec<Group>,
+    /// Each detector.
+    pub by_detector: Vec<Group>,
+    /// Each file that was read, in the order of the labels.
+    pub files: Vec<Scored>,
+    /// Files that could not be read. They are in no rate.
+    pub unreadable: Vec<Unreadable>,
+}
+
+/// The result for one file.
+#[derive(Debug, Clone, Serialize)]
+pub struct Scored {
+    /// Its path, from the folder.
+    pub file: String,
+    /// What it really shows.
+    pub class: String,
+    /// `release`, `review` or `exam`.
+    pub tier: &'static str,
+    /// Review or exam.
+    pub held: bool,
+    /// A gamma or neutron alarm was raised.
+    pub alarm: bool,
+    /// The nuclides that the officer is shown.
+    pub nuclides: Vec<String>,
+    /// Codes of all findings.
+    pub findings: Vec<&'static str>,
+}
+
+/// A file that could not be read.
+#[derive(Debug, Clone, Serialize)]
+pub struct Unreadable {
+    /// Its path, from the folder.
+    pub file: String,
+    /// Why not.
+    pub error: String,
+}
+
+/// Scores the files that the labels name. `progress` is told how many are done, of how many.
+pub fn evaluate(
+    folder: &Path,
+    labels: &[Label],
+    policy: &Policy,
+    models: &LearnedModels,
+    progress: &dyn Fn(u64, u64),
+) -> Report {
+    let score = |label: &Label| readings(folder, label).map(|sensor| score(label, sensor, policy, models));
+    let (mut scored, mut unreadable) = (Vec::new(), Vec::new());
+    for (label, result) in labels.iter().zip(parallel::map(labels, &score, progress)) {
+        match result {
+            Ok(one) => scored.push((label, one)),
+            Err(error) => unreadable.push(error),
+        }
+    }
+    Report {
+        policy: policy.name.clone(),
+        totals: rates::groups(&scored, |_| ""),
+        by_detector: rates::groups(&scored, |label| &label.set),
+        files: scored.into_iter().map(|(_, one)| one).collect(),
+        unreadable,
+    }
+}
+
+fn readings(folder: &Path, label: &Label) -> Result<(Modality, Vec<ReadingContent>), Unreadable> {
+    if label.kind == Kind::Image {
+        let strips = parse(folder, &label.file, |bytes| Scan::read(bytes)?.strips(&label.geometry))?;
+        return Ok((
+            Modality::Radiography,
+            strips.into_iter().map(ReadingContent::ImageStrip).collect(),
+        ));
+    }
+    let mut recording = parse(folder, &label.file, Recording::read)?;
+    if let Some(background) = &label.background {
+        let background = parse(folder, background, Background::read).map_err(|failed| Unreadable {
+            file: label.file.clone(),
+            error: format!("its background {}: {}", failed.file, failed.error),
+        })?;
+        recording = recording.against(background);
+    }
+    Ok((Modality::Radiation, recording.into_readings()))
+}
+
+fn parse<T, E: Error>(folder: &Path, file: &str, parse: impl FnOnce(&[u8]) -> Result<T, E>) -> Result<T, Unreadable> {
+    let unreadable = |error: &dyn Error| {
+        let causes = std::iter::successors(Some(error), |error| (*error).source());
+        Unreadable {
+            file: file.to_owned(),
+            error: causes.map(ToString::to_string).collect::<Vec<_>>().join(": "),
+        }
+    };
+    let bytes = input_file::read(&folder.join(file)).map_err(|error| unreadable(&error))?;
+    parse(&bytes).map_err(|error| unreadable(&error))
+}
+
+fn score(label: &Label, sensor: (Modality, Vec<ReadingContent>), policy: &Policy, models: &LearnedModels) -> Scored {
+    let given = Given {
+        manifest: label.manifest.clone(),
+        sensors: vec![sensor],
+        ..Given::default()
+    };
+    let screening = screen(policy, models, &given, Timestamp::ZERO);
+    let noted = screening.evidence.iter().flat_map(|evidence| &evidence.findings);
+    let findings: Vec<&Finding> = noted.map(|noted| &noted.finding).collect();
+    let identified = findings
+        .iter()
+        .filter(|finding| finding.code == FindingCode::NuclideFound);
+    Scored {
+        file: label.file.clone(),
+        class: label.class.clone(),
+        tier: screening.verdict.tier.as_str(),
+        held: screening.verdict.tier != Tier::Release,
+        alarm: findings
+            .iter()
+            .any(|finding| matches!(finding.code, FindingCode::GammaAlarm | FindingCode::NeutronAlarm)),
+        nuclides: identified
+            .flat_map(|finding| nuclides_in(&finding.detail))
+            .map(str::to_owned)
+            .collect(),
+        findings: findings.iter().map(|finding| finding.code.as_str()).collect(),
+    }
+}
+
+/// The words of a text that are written like `Co60` or `Tc99m`.
+fn nuclides_in(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| {
+        let mass = word.trim_start_matches(|c: char| c.is_ascii_alphabetic());
+        let digits = mass.strip_suffix('m').unwrap_or(mass);
+        word.starts_with(|c: char| c.is_ascii_uppercase())
+            && word.len() - mass.len() <= 2
+            && digits.parse::<u16>().is_ok()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nuclides_are_told_from_the_words_and_numbers_around_them() {
+        let found: Vec<&str> = nuclides_in("Tc99m with K40, 12 sigma at 140 keV; Sample3, NaI").collect();
+        assert_eq!(found, ["Tc99m", "K40"]);
+    }
+}

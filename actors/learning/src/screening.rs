@@ -1,0 +1,197 @@
+//! One container screened without a cluster, by the interpreters and the fusion rule that a lane runs.
+
+use portcullis_detectors::radiography::ImageWeighing;
+use portcullis_detectors::{Declared, Interpreter, LearnedModels, Trajectory, manifest};
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange};
+use portcullis_domain::fusion::{Case, FusionRule, Verdict};
+use portcullis_domain::id::{DeviceId, Digest, SampleNo, Timestamp};
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::policy::Policy;
+use portcullis_domain::reading::ReadingContent;
+
+/// What is known about a container.
+#[derive(Debug, Clone, Default)]
+pub struct Given {
+    /// Its number, if known.
+    pub equipment: Option<EquipmentId>,
+    /// What readings are compared with.
+    pub manifest: Manifest,
+    /// Whether the manifest is a declaration, and so evidence itself.
+    pub declared: bool,
+    /// The readings of each sensor, in the order in which it would send them.
+    pub sensors: Vec<(Modality, Vec<ReadingContent>)>,
+}
+
+/// The verdict on what was given.
+#[derive(Debug, Clone)]
+pub struct Screening {
+    /// One piece for each source.
+    pub evidence: Vec<Evidence>,
+    /// What follows from it.
+    pub verdict: Verdict,
+    /// The policy that gave the verdict: it requires only sources that were given.
+    pub policy: Policy,
+    /// Sources that the whole policy weighs or requires, and that were not given.
+    pub not_checked: Vec<Modality>,
+}
+
+/// A valid container number, for files that name none. No interpreter finds it odd.
+pub fn unnamed() -> EquipmentId {
+    EquipmentId::new("XXXU0000002").expect("it is a valid number")
+}
+
+/// Screens a container at the time `now`, which selects exchange rates. A source that was given and could not see counts as the
+/// policy says; one that was not given is listed, and does not hold the container.
+pub fn screen(policy: &Policy, models: &LearnedModels, given: &Given, now: Timestamp) -> Screening {
+    let equipment = given.equipment.clone().unwrap_or_else(unnamed);
+    let declared = Declared {
+        manifest: &given.manifest,
+        equipment: &equipment,
+    };
+    let papers = given
+        .declared
+        .then(|| manifest_evidence(declared, models, now))
+        .flatten();
+    let sensors = given.sensors.iter().filter_map(|(modality, readings)| {
+        let mut sample = 0;
+        let numbered = readings.iter().map(|content| {
+            sample += u32::from(!content.precedes_pass());
+            (SampleNo(sample), content)
+        });
+        sensor_evidence(*modality, numbered, declared, &models.images, now)
+    });
+    let evidence: Vec<Evidence> = papers.into_iter().chain(sensors).collect();
+
+    let is_given = |modality: Modality| match modality {
+        Modality::Manifest => given.declared,
+        _ => given.sensors.iter().any(|(sensor, _)| *sensor == modality),
+    };
+    let counts = |modality: Modality| {
+        let rescan = policy.look_again.is_some_and(|again| again.with == modality);
+        (policy.permille(modality) > 0 && !rescan) || policy.required.iter().any(|one| one.modality == modality)
+    };
+    let not_checked = Modality::ALL
+        .into_iter()
+        .filter(|one| counts(*one) && !is_given(*one))
+        .collect();
+    let mut policy = policy.clone();
+    policy.required.retain(|one| is_given(one.modality));
+    let case = Case {
+        manifest: &given.manifest,
+        evidence: &Vec::from_iter(&evidence),
+        passes: 0,
+        now,
+        adrift: &[],
+        findings: &[],
+    };
+    // Files are weighed to their end: there is no pass to stop.
+    let verdict = Verdict {
+        stopped: false,
+        ..FusionRule::AllEvidence.judge(&policy, &case)
+    };
+    Screening {
+        evidence,
+        verdict,
+        policy,
+        not_checked,
+    }
+}
+
+/// What a declaration says.
+pub(crate) fn manifest_evidence(declared: Declared<'_>, models: &LearnedModels, at: Timestamp) -> Option<Evidence> {
+    let mut known = Trajectory::default();
+    let interpretation = manifest::interpret(declared.manifest, declared.equipment, &models.manifests);
+    known.learn(SampleNo(0), interpretation, Ability::Clear);
+    evidence_of(&known, Modality::Manifest, models.manifests.version(), at)
+}
+
+/// What the readings of one sensor say; none if they say nothing.
+pub(crate) fn sensor_evidence(
+    modality: Modality,
+    readings: impl IntoIterator<Item = (SampleNo, impl std::borrow::Borrow<ReadingContent>)>,
+    declared: Declared<'_>,
+    images: &ImageWeighing,
+    at: Timestamp,
+) -> Option<Evidence> {
+    let mut interpreter = Interpreter::new(modality).weighing_images(images.clone());
+    let mut known = Trajectory::default();
+    let mut last = SampleNo(0);
+    for (sample, content) in readings {
+        let content = content.borrow();
+        if let ReadingContent::SourceDocument(document) = content {
+            document
+                .findings
+                .iter()
+                .for_each(|finding| known.note(last, finding.clone()));
+        } else if content.precedes_pass() {
+            interpreter.take_prelude(content);
+        } else {
+            last = sample;
+            if let Some(next) = interpreter.push(content, declared) {
+                known.learn(sample, next, Ability::Clear);
+            }
+        }
+    }
+    if let Some(whole) = interpreter.finish(declared) {
+        known.learn(last, whole, Ability::Clear);
+    }
+    evidence_of(&known, modality, interpreter.version(), at)
+}
+
+fn evidence_of(known: &Trajectory, modality: Modality, version: &str, at: Timestamp) -> Option<Evidence> {
+    known.latest()?;
+    let device = DeviceId::new(modality.as_str()).ok().filter(|_| modality.is_measured());
+    Some(Evidence {
+        modality,
+        readings: device.map(|device| ReadingRange {
+            device,
+            boot: 1,
+            first: 1,
+            last: 1,
+        }),
+        // The readings are not stored.
+        digest: Digest([0; 32]),
+        interpreter: version.to_owned(),
+        captured_at: at,
+        findings: known.findings().to_vec(),
+        steps: known.steps().to_vec(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::fusion::Reason;
+    use portcullis_domain::policy::Tier;
+
+    use super::*;
+
+    #[test]
+    fn the_number_of_an_unnamed_container_raises_no_finding() {
+        assert_eq!(unnamed().findings(), []);
+    }
+
+    #[test]
+    fn a_sensor_that_was_not_given_is_listed_and_one_that_saw_nothing_holds_the_container() {
+        let screened = |given: &Given| screen(&Policy::first(), &LearnedModels::none(), given, Timestamp(1));
+        let mut given = Given {
+            declared: true,
+            ..Given::default()
+        };
+        given.manifest.empty = true;
+        let papers = screened(&given);
+        assert_eq!(papers.verdict.tier, Tier::Release);
+        assert!(papers.not_checked.contains(&Modality::Radiation) && !papers.not_checked.contains(&Modality::Manifest));
+
+        given.sensors.push((Modality::Radiation, Vec::new()));
+        let silent = screened(&given);
+        assert_eq!(
+            silent.verdict.reasons,
+            [Reason::Missing {
+                modality: Modality::Radiation,
+                tier: Tier::Review
+            }]
+        );
+        assert!(!silent.not_checked.contains(&Modality::Radiation));
+    }
+}

@@ -1,0 +1,162 @@
+//! `portcullis evaluate recorded`: a policy measured on recorded files with labels.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use portcullis_learning::recorded::labels::{self, HONEST, Kind};
+use portcullis_learning::recorded::{self, Group, Rate, Report};
+
+use super::PolicyArgs;
+use super::figures::Progress;
+use crate::cli::failure::{Exit, Failure};
+use crate::cli::files;
+use crate::cli::output::{Output, remark};
+use crate::cli::screen::{Column, Screen};
+
+/// `portcullis evaluate recorded`.
+#[derive(Debug, Clone, Args)]
+pub struct EvaluateRecordedArgs {
+    /// Directory with labels.csv (or labels.xlsx) and the files that it names; see docs/evaluate.md.
+    #[arg(value_name = "DIR")]
+    pub dir: PathBuf,
+    /// Score only the detector of this name in the column `set`. Repeatable.
+    #[arg(long = "set", value_name = "NAME")]
+    pub sets: Vec<String>,
+    /// The policy to judge by.
+    #[command(flatten)]
+    pub policy: PolicyArgs,
+}
+
+pub(super) fn evaluate(output: &mut Output, args: &EvaluateRecordedArgs) -> Result<Exit, Failure> {
+    let (policy, models) = args.policy.load()?;
+    let file = labels_file(&args.dir)?;
+    let mut labels = labels::read(&files::read(&file)?).map_err(|error| {
+        files::failure(&file, error.to_string()).next("see the columns in docs/evaluate.md, under Recorded files")
+    })?;
+    if let Some(unknown) = args
+        .sets
+        .iter()
+        .find(|set| labels.iter().all(|label| label.set != **set))
+    {
+        return Err(Failure::usage(
+            "--set",
+            format!("no row of {} has the set {unknown:?}", file.display()),
+        ));
+    }
+    labels.retain(|label| args.sets.is_empty() || args.sets.contains(&label.set));
+    let progress = Progress::new("Screening");
+    let report = recorded::evaluate(&args.dir, &labels, &policy, &models, &|done, of| progress.at(done, of));
+    drop(progress);
+    let json = serde_json::to_value(&report).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
+    output.document(|| json, |screen| text(&report, screen))?;
+    if report.unreadable.is_empty() {
+        return Ok(Exit::Ok);
+    }
+    remark(format!(
+        "{} of {} files could not be read, and are in no rate.",
+        report.unreadable.len(),
+        labels.len()
+    ));
+    Ok(Exit::Error)
+}
+
+fn labels_file(dir: &Path) -> Result<PathBuf, Failure> {
+    let found = ["labels.csv", "labels.xlsx"]
+        .iter()
+        .map(|name| dir.join(name))
+        .find(|file| file.is_file());
+    found.ok_or_else(|| {
+        let what = if dir.is_dir() {
+            "the directory has no labels.csv"
+        } else {
+            "this is not a directory"
+        };
+        files::failure(dir, what).next("give a directory whose labels.csv has the columns file, kind and class")
+    })
+}
+
+fn text(report: &Report, screen: Screen) -> String {
+    let facts = screen.facts(&[
+        ("policy", report.policy.clone()),
+        ("files", report.files.len().to_string()),
+    ]);
+    let unreadable: Vec<String> = report
+        .unreadable
+        .iter()
+        .map(|one| format!("{}: {}", one.file, one.error))
+        .collect();
+    [
+        format!("{facts}\n\n"),
+        screen.section("By detector, with 95 % intervals; held is review or exam", |screen| {
+            table(&report.by_detector, screen)
+        }),
+        screen.section("All detectors", |screen| table(&report.totals, screen)),
+        screen.section("Files that could not be read", |screen| screen.bullets(&unreadable)),
+    ]
+    .concat()
+}
+
+fn table(groups: &[Group], screen: Screen) -> String {
+    const COLUMNS: [Column<'_>; 5] = [
+        Column::key("FILES").prose(),
+        Column::key("MEASURE").prose(),
+        Column::key("COUNT").number(),
+        Column::key("RATE").number(),
+        Column::key("INTERVAL").number(),
+    ];
+    let rows = groups.iter().flat_map(|group| {
+        let mut name = Some(name(group));
+        measures(group)
+            .into_iter()
+            .map(move |(measure, Rate { count, of, share })| {
+                vec![
+                    name.take().unwrap_or_default(),
+                    measure,
+                    format!("{count}/{of}"),
+                    format!("{:.0} %", share.value * 100.0),
+                    format!("{:.0} to {:.0}", share.low * 100.0, share.high * 100.0),
+                ]
+            })
+    });
+    if groups.is_empty() {
+        String::new()
+    } else {
+        screen.table(&COLUMNS, rows.collect())
+    }
+}
+
+fn name(group: &Group) -> String {
+    let name = match (group.set.as_str(), group.kind) {
+        ("", Kind::Spectrum) => "spectra",
+        ("", Kind::Counts) => "gross counts",
+        ("", Kind::Image) => "X-ray images",
+        (set, _) => set,
+    };
+    group
+        .seconds
+        .map_or_else(|| name.to_owned(), |seconds| format!("{name}, {seconds} s"))
+}
+
+fn measures(group: &Group) -> Vec<(String, Rate)> {
+    let of_honest = [("false alarms", &group.alarms), ("honest held", &group.held)];
+    let of_honest = of_honest
+        .into_iter()
+        .filter_map(|(name, rates)| Some((name.to_owned(), *rates.get(HONEST)?)));
+    // These two are shown together.
+    let shown = group
+        .held
+        .iter()
+        .filter(|(class, _)| ![HONEST, "natural", "medical"].contains(&class.as_str()));
+    let identified = [
+        ("nuclide identified", group.identified),
+        ("other nuclides identified", group.identified_others),
+    ];
+    of_honest
+        .chain(shown.map(|(class, rate)| (format!("{class} held"), *rate)))
+        .chain(
+            identified
+                .into_iter()
+                .filter_map(|(name, rate)| Some((name.to_owned(), rate?))),
+        )
+        .collect()
+}

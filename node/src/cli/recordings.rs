@@ -1,0 +1,64 @@
+//! Portal records and X-ray images that the command line names, as readings.
+
+use std::error::Error;
+use std::path::Path;
+
+use portcullis_client::channel::chain;
+use portcullis_domain::reading::ReadingContent;
+use portcullis_learning::input_file;
+use portcullis_learning::recording::{Background, Recording};
+use portcullis_learning::scan_file::{Geometry, Scan};
+
+use super::failure::Failure;
+use super::files;
+
+/// An image as a scanner would send it.
+pub(super) struct Image {
+    pub(super) strips: Vec<ReadingContent>,
+    /// The size and type that the scale of the image rests on, if none was given.
+    pub(super) assumed: Option<&'static str>,
+}
+
+/// Reads a recorded pass, against the background of another file if one is named.
+pub(super) fn portal(pass: &Path, background: Option<&Path>) -> Result<Recording, Failure> {
+    let recording = parse(pass, Recording::read)?;
+    Ok(match background {
+        Some(file) => recording.against(parse(file, Background::read)?),
+        None => recording,
+    })
+}
+
+/// Reads an image of a container of this size and type, which is empty if unknown.
+pub(super) fn image(file: &Path, size_type: &str) -> Result<Image, Failure> {
+    let scan = parse(file, Scan::read)?;
+    let geometry = Geometry {
+        size_type: (!size_type.is_empty()).then(|| size_type.to_owned()),
+        ..Geometry::default()
+    };
+    let strips = scan
+        .strips(&geometry)
+        .map_err(|error| files::failure(file, chain(&error)))?;
+    Ok(Image {
+        strips: strips.into_iter().map(ReadingContent::ImageStrip).collect(),
+        assumed: scan.size_type_assumed(&geometry),
+    })
+}
+
+/// Reads the value of `--size-type`.
+pub(super) fn parse_size_type(text: &str) -> Result<String, String> {
+    let code = text.trim().to_ascii_uppercase();
+    match code.as_bytes() {
+        [b'2' | b'4' | b'L' | b'M', rest @ ..] if rest.len() == 3 && rest.iter().all(u8::is_ascii_alphanumeric) => {
+            Ok(code)
+        }
+        _ => Err(
+            "expected the ISO 6346 code of a container of 20 to 48 feet, such as 22G1, 42G1, 45G1 or 45R1".to_owned(),
+        ),
+    }
+}
+
+fn parse<T, E: Error + 'static>(file: &Path, parse: impl FnOnce(&[u8]) -> Result<T, E>) -> Result<T, Failure> {
+    let bytes =
+        input_file::read(file).map_err(|error| files::failure(file, format!("cannot read the file: {error}")))?;
+    parse(&bytes).map_err(|error| files::failure(file, chain(&error)))
+}

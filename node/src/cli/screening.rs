@@ -1,0 +1,208 @@
+//! `portcullis screen`: one container's files, judged as a lane would judge them, without a cluster.
+
+use std::path::{Path, PathBuf};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use clap::{ArgGroup, Args};
+use portcullis_console::Report;
+use portcullis_detectors::declaration::DeclaredContainer;
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::finding::Finding;
+use portcullis_domain::id::Timestamp;
+use portcullis_learning::screening::{self, Given};
+use portcullis_proto::v1;
+use portcullis_wire::inspection::encode_verdict;
+use portcullis_wire::reading::encode_content;
+use portcullis_wire::vocabulary::{encode_finding, encode_modality};
+use serde_json::json;
+
+use super::failure::{Exit, Failure};
+use super::json::to_json;
+use super::learning::PolicyArgs;
+use super::output::Output;
+use super::screen::Screen;
+use super::{announce, case_file, files, inspection, recordings, words};
+
+/// `portcullis screen`.
+#[derive(Debug, Clone, Args)]
+#[command(group = ArgGroup::new("input").args(["declaration", "n42", "image"]).required(true).multiple(true))]
+pub struct ScreenArgs {
+    /// Customs declaration (WCO Data Model, XML).
+    #[arg(long, value_name = "FILE")]
+    pub declaration: Option<PathBuf>,
+    /// Container ID; chooses one of several in the declaration.
+    #[arg(long, value_name = "ID", requires = "declaration")]
+    pub equipment: Option<String>,
+    /// Pass through a radiation portal (ANSI N42.42, 2006 or 2012).
+    #[arg(long, value_name = "FILE")]
+    pub n42: Option<PathBuf>,
+    /// Background of the portal (N42.42); by default the one in the pass's own file, or its quietest part.
+    #[arg(long, value_name = "FILE", requires = "n42")]
+    pub background: Option<PathBuf>,
+    /// X-ray image from the side (TIFF, PNG, JPEG or PGM; 8 or 16 bits). It may show the whole truck.
+    #[arg(long, value_name = "FILE")]
+    pub image: Option<PathBuf>,
+    /// ISO 6346 size and type, such as 45G1, which gives the image its scale; by default that of the declaration.
+    #[arg(long, value_name = "CODE", value_parser = recordings::parse_size_type)]
+    pub size_type: Option<String>,
+    /// The policy to judge by.
+    #[command(flatten)]
+    pub policy: PolicyArgs,
+    /// Write an HTML page with the verdict, the marked image and the spectrum.
+    #[arg(long, value_name = "FILE")]
+    pub report: Option<PathBuf>,
+}
+
+/// The files of a container, read.
+#[derive(Default)]
+struct Inputs {
+    given: Given,
+    /// About the declaration.
+    findings: Vec<Finding>,
+    /// What was read and assumed, for people.
+    facts: Vec<(&'static str, String)>,
+    size_type_assumed: Option<&'static str>,
+}
+
+pub(super) fn screen(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failure> {
+    let (policy, models) = args.policy.load()?;
+    let Inputs {
+        given,
+        findings,
+        mut facts,
+        size_type_assumed,
+    } = Inputs::read(args)?;
+    facts.push(("policy", policy.name.clone()));
+    let now = SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .map_or(0, |since| since.as_secs() * 1_000);
+    let screened = screening::screen(&policy, &models, &given, Timestamp(now));
+    let case = v1::Inspection {
+        equipment_id: given.equipment.as_ref().map(ToString::to_string).unwrap_or_default(),
+        findings: findings.iter().map(encode_finding).collect(),
+        ..encode_verdict(
+            &screened.policy,
+            policy.digest(),
+            &given.manifest,
+            &screened.evidence,
+            &screened.verdict,
+        )
+    };
+    if let Some(file) = &args.report {
+        let readings = given.sensors.iter().flat_map(|(_, readings)| readings);
+        let report = Report {
+            case: &case,
+            readings: &readings.map(encode_content).collect::<Vec<_>>(),
+            not_checked: &screened
+                .not_checked
+                .iter()
+                .copied()
+                .map(encode_modality)
+                .collect::<Vec<_>>(),
+            inputs: &facts,
+        };
+        files::write(file, report.html())?;
+        facts.push(("report", file.display().to_string()));
+    }
+    output.document(
+        || {
+            json!({
+                "tier": screened.verdict.tier.as_str(),
+                "sentence": case.explanation.as_ref().map(|why| &why.sentence),
+                "not_checked": screened.not_checked.iter().map(|one| one.as_str()).collect::<Vec<_>>(),
+                "size_type_assumed": size_type_assumed,
+                "policy": policy.name,
+                "report": args.report.as_ref().map(|file| file.display().to_string()),
+                "inspection": to_json("Inspection", &case),
+            })
+        },
+        |screen| text(&case, &facts, &screened.not_checked, screen),
+    )?;
+    Ok(Exit::Ok)
+}
+
+impl Inputs {
+    fn read(args: &ScreenArgs) -> Result<Self, Failure> {
+        let mut inputs = Self::default();
+        let named = args.equipment.as_deref().map(inspection::equipment).transpose()?;
+        if let Some(file) = &args.declaration {
+            let (equipment, container) = container(file, named)?;
+            inputs.given = Given {
+                equipment,
+                manifest: container.manifest,
+                declared: true,
+                sensors: Vec::new(),
+            };
+            inputs.findings = container.findings;
+            inputs.facts.push(("declaration", file.display().to_string()));
+        }
+        if let Some(code) = &args.size_type {
+            let declared = std::mem::replace(&mut inputs.given.manifest.size_type, code.as_str().into());
+            let differs = !declared.is_empty() && declared != code.as_str();
+            let instead = if differs {
+                format!(", instead of the declared {declared}")
+            } else {
+                String::new()
+            };
+            inputs.facts.push(("size and type", format!("{code}{instead}")));
+        }
+        if let Some(file) = &args.image {
+            let image = recordings::image(file, &inputs.given.manifest.size_type)?;
+            inputs.given.sensors.push((Modality::Radiography, image.strips));
+            inputs.facts.push(("image", file.display().to_string()));
+            inputs.size_type_assumed = image.assumed;
+            let assumed = image
+                .assumed
+                .map(|code| format!("{code} assumed; give the real one with --size-type"));
+            inputs.facts.extend(assumed.map(|assumed| ("size and type", assumed)));
+        }
+        if let Some(file) = &args.n42 {
+            let recording = recordings::portal(file, args.background.as_deref())?;
+            inputs
+                .given
+                .sensors
+                .push((Modality::Radiation, recording.into_readings()));
+            inputs.facts.push(("portal record", file.display().to_string()));
+            inputs.facts.extend(
+                args.background
+                    .iter()
+                    .map(|file| ("background", file.display().to_string())),
+            );
+        }
+        Ok(inputs)
+    }
+}
+
+/// The one container that a declaration is about, and its number if anybody names it.
+fn container(file: &Path, named: Option<EquipmentId>) -> Result<(Option<EquipmentId>, DeclaredContainer), Failure> {
+    let unnamed = named.is_none()
+        && portcullis_detectors::declaration::read(&files::read(file)?).is_ok_and(|d| d.equipment.is_empty());
+    let named = if unnamed { Some(screening::unnamed()) } else { named };
+    match <[DeclaredContainer; 1]>::try_from(announce::declared(file, named)?) {
+        Ok([only]) => Ok(((!unnamed).then(|| only.equipment.clone()), only)),
+        Err(several) => {
+            let ids: Vec<&str> = several.iter().map(|one| one.equipment.as_str()).collect();
+            let what = format!("the declaration names {} containers", ids.len());
+            Err(files::failure(file, what).next(format!("choose one with --equipment: {}", ids.join(", "))))
+        }
+    }
+}
+
+fn text(case: &v1::Inspection, facts: &[(&str, String)], not_checked: &[Modality], screen: Screen) -> String {
+    let tier = case.conclusion.as_ref().map(|concluded| words::tier(concluded.tier));
+    let not_checked: Vec<&str> = not_checked
+        .iter()
+        .map(|one| one.instrument().trim_start_matches("the "))
+        .collect();
+    let head = [
+        ("verdict", tier.unwrap_or_default()),
+        ("not checked", not_checked.join(", ")),
+        ("container", case.equipment_id.clone()),
+    ];
+    format!(
+        "{}\n\n{}",
+        screen.facts(&[&head, facts].concat()),
+        case_file::grounds(case, screen)
+    )
+}

@@ -1,0 +1,229 @@
+//! `portcullis screen`, `evaluate recorded` and `lane replay` on the shipped samples and on outside files.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use crate::support::{Demo, Finished, portcullis, test_data};
+
+const WITHIN: Duration = Duration::from_secs(120);
+
+fn text(path: PathBuf) -> String {
+    path.into_os_string().into_string().unwrap()
+}
+
+fn sample(name: &str) -> String {
+    text(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/samples").join(name))
+}
+
+async fn run(arguments: &[&str]) -> Finished {
+    portcullis(arguments, WITHIN).await
+}
+
+async fn screen(arguments: &[&str]) -> Value {
+    run(&[&["screen"], arguments].concat()).await.good()
+}
+
+fn evidence<'a>(case: &'a Value, modality: &str) -> &'a Value {
+    let all = case["evidence"].as_array().unwrap();
+    all.iter()
+        .find(|one| one["modality"] == modality)
+        .unwrap_or_else(|| panic!("no {modality} in {case}"))
+}
+
+fn sentence(case: &Value) -> &str {
+    case["explanation"]["sentence"].as_str().unwrap()
+}
+
+#[tokio::test]
+async fn honest_samples_are_released_and_the_sensors_not_given_are_listed() {
+    let (declaration, image, pass) = (sample("declaration.xml"), sample("honest.png"), sample("quiet.n42"));
+    let screened = screen(&["--declaration", &declaration, "--image", &image, "--n42", &pass]).await;
+    assert_eq!(screened["tier"], "release", "{screened}");
+    assert_eq!(
+        screened["not_checked"],
+        json!(["magnetometer", "nqr", "trace", "weighbridge", "ocr"])
+    );
+    assert_eq!(screened["size_type_assumed"], Value::Null, "the declaration has one");
+}
+
+#[tokio::test]
+async fn the_report_shows_the_marked_image_and_the_spectrum_and_keeps_declared_text_as_text() {
+    let folder = tempfile::tempdir().unwrap();
+    let [declaration, report] = ["declaration.xml", "case.html"].map(|name| text(folder.path().join(name)));
+    let declared = std::fs::read_to_string(sample("declaration.xml")).unwrap();
+    std::fs::write(&declaration, declared.replace("Green coffee", "&lt;script&gt;")).unwrap();
+    let (image, pass) = (sample("hidden.png"), sample("caesium.n42"));
+    let screened = screen(&[
+        "--declaration",
+        &declaration,
+        "--image",
+        &image,
+        "--n42",
+        &pass,
+        "--report",
+        &report,
+    ])
+    .await;
+    assert_ne!(screened["tier"], "release");
+    assert!(sentence(&screened["inspection"]).contains("Cs137"), "{screened}");
+    let page = std::fs::read_to_string(&report).unwrap();
+    for part in [
+        "data:image/png;base64,",
+        r#"<g id="m1">"#,
+        "Gamma spectrum",
+        "Cs137",
+        "&lt;script&gt;",
+        "Not checked",
+    ] {
+        assert!(page.contains(part), "the page lacks {part}");
+    }
+    assert!(!page.contains("<script"));
+}
+
+#[tokio::test]
+async fn a_file_of_the_wrong_type_is_named_and_no_report_is_written() {
+    let folder = tempfile::tempdir().unwrap();
+    let report = folder.path().join("case.html");
+    for (option, file, named) in [
+        ("--n42", "honest.png", "PNG"),
+        ("--declaration", "honest.png", "PNG"),
+        ("--image", "quiet.n42", "N42"),
+    ] {
+        let refused = run(&["screen", option, &sample(file), "--report", report.to_str().unwrap()]).await;
+        assert_eq!(refused.code, Some(1), "{refused:?}");
+        assert!(
+            refused.stderr.contains(file) && refused.stderr.contains(named),
+            "{refused:?}"
+        );
+    }
+    assert!(!report.exists());
+    for unusable in [
+        &["screen"][..],
+        &["screen", "--image", "a.png", "--background", "b.n42"],
+        &["screen", "--image", "a.png", "--size-type", "40ft HC"],
+    ] {
+        assert_eq!(run(unusable).await.code, Some(2), "{unusable:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_labelled_folder_is_scored_by_detector_and_an_unreadable_file_fails_the_run() {
+    let report = run(&["evaluate", "recorded", &sample("")]).await.good();
+    let [spectra, images] = report["by_detector"].as_array().unwrap().as_slice() else {
+        panic!("{report}")
+    };
+    let counts = |rate: &Value| (rate["count"].as_u64().unwrap(), rate["of"].as_u64().unwrap());
+    assert_eq!(
+        [
+            &spectra["held"]["none"],
+            &spectra["held"]["industrial"],
+            &spectra["identified"]
+        ]
+        .map(counts),
+        [(0, 1), (1, 1), (1, 1)]
+    );
+    assert_eq!(
+        [&images["held"]["none"], &images["held"]["contraband"]].map(counts),
+        [(0, 1), (1, 1)]
+    );
+    assert!(
+        images["held"]["none"]["high"].as_f64().unwrap() > 0.7,
+        "one file proves little"
+    );
+
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::copy(sample("quiet.n42"), folder.path().join("quiet.n42")).unwrap();
+    std::fs::write(
+        folder.path().join("labels.csv"),
+        "file,kind,class\nquiet.n42,spectrum,none\ngone.png,image,none\n",
+    )
+    .unwrap();
+    let partial = run(&["evaluate", "recorded", folder.path().to_str().unwrap()]).await;
+    assert_eq!(partial.code, Some(1), "{partial:?}");
+    let report = partial.json();
+    assert_eq!(
+        (&report["files"][0]["tier"], &report["unreadable"][0]["file"]),
+        (&json!("release"), &json!("gone.png"))
+    );
+}
+
+#[tokio::test]
+async fn three_of_four_real_scans_are_released_uncut_as_well_as_cut() {
+    let Some(data) = test_data("screening real scans") else {
+        return;
+    };
+    let recorded = data.join("recorded");
+    let cut = run(&[
+        "evaluate",
+        "recorded",
+        recorded.to_str().unwrap(),
+        "--set",
+        "xray_laden",
+    ])
+    .await
+    .good();
+    let held = &cut["totals"][0]["held"]["none"];
+    assert!(held["of"] == 4 && held["count"].as_u64().unwrap() <= 1, "{cut}");
+    let mut held = Vec::new();
+    for (name, size_type) in [("00", "22G1"), ("01", "22G1"), ("02", "45G1"), ("03", "22G1")] {
+        let image = text(recorded.join(format!("xray-original/{name}.jpg")));
+        let screened = screen(&["--image", &image, "--size-type", size_type]).await;
+        held.extend((screened["tier"] != "release").then(|| screened["sentence"].clone()));
+    }
+    assert!(held.len() <= 1, "{held:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lane_and_screen_name_the_cobalt_in_real_files_with_or_without_a_price() {
+    let Some(data) = test_data("the main job on real input") else {
+        return;
+    };
+    let folder = tempfile::tempdir().unwrap();
+    let demo = Demo::start(folder.path(), &["--nodes", "1", "--lanes", "1", "--containers", "1"]).await;
+    let ask = async |arguments: &[&str]| {
+        run(&[arguments, &["--endpoint", &demo.endpoints[0]]].concat())
+            .await
+            .good()
+    };
+    let [pass, image] = ["n42/passthrough.n42", "recorded/xray-original/02.jpg"].map(|name| text(data.join(name)));
+    let files = ["--n42", &pass, "--image", &image, "--size-type", "45G1"];
+    let key = text(demo.dir.join("keys/lane-2-radiation.key"));
+    for (declaration, container) in [
+        ("wco-dm/declarations/TT_IM004a.xml", "TSTU2000013"),
+        ("faults-0.2/17-no-invoice-line.xml", "TSTU2000179"),
+    ] {
+        let declaration = text(data.join(declaration));
+        let declared = ["--declaration", &declaration, "--equipment", container];
+        ask(&[&["announce"], &declared[..]].concat()).await;
+        let replay = [
+            "lane",
+            "replay",
+            "--lane",
+            "2",
+            "--container",
+            container,
+            "--fast",
+            "--key",
+            &key,
+        ];
+        let played = ask(&[&replay[..], &files].concat()).await;
+        for device in played["devices"].as_array().unwrap() {
+            assert_eq!(
+                (&device["samples_sent"], &device["refused"]),
+                (&device["samples_recorded"], &json!([]))
+            );
+        }
+        let screened = screen(&[&declared[..], &files].concat()).await;
+        let (on_lane, offline) = (&played["inspection"], &screened["inspection"]);
+        for case in [on_lane, offline] {
+            assert_ne!(case["conclusion"]["tier"], "release");
+            assert!(sentence(case).contains("Co60"), "{}", sentence(case));
+            assert_ne!(evidence(case, "radiography")["total"]["ability"], "shielded", "{case}");
+        }
+        let weights = |case| evidence(case, "radiation")["total"]["weights"].clone();
+        assert_eq!(weights(on_lane), weights(offline));
+    }
+    demo.interrupt().await;
+}
