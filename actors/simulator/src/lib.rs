@@ -6,6 +6,7 @@
 //! - [`plan`]: [`PortPlan`] lists the [`Visit`]s: trucks, containers, declarations and the truth about them.
 //! - [`sensors`]: [`Sensors`] are response models of radiation portal, weighbridge, number camera, X-ray portal, trace detector,
 //!   resonance station and magnetometer arch. They are the simulator's own, so that interpreting is never tested on itself.
+//!   X-ray images show realistic [`Cargo`] or blocks; [`ScanTruth`] says where things really are in them.
 //! - [`pass`]: [`ReadingSource`] lists the readings of one device for one pass, in order; an [`Outfit`] says which devices
 //!   the lanes have.
 //! - [`assessment`]: [`Assessment`] compares decisions with the truth.
@@ -33,6 +34,6 @@ pub use arrivals::Arrivals;
 pub use assessment::Assessment;
 pub use pass::{Outfit, ReadingSource};
 pub use plan::{PortOptions, PortPlan, Visit};
-pub use sensors::Sensors;
+pub use sensors::{Cargo, Condition, HiddenObject, PixelBox, ScanTruth, Sensors};
 pub use truck::{SAMPLE_PERIOD_MS, Truck};
 pub use truth::{Concealed, RadiationSource, Shielding, SourceKind, Truth};

@@ -2,6 +2,7 @@
 
 mod normal;
 mod poisson;
+mod quantiles;
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
@@ -12,6 +13,7 @@ use sha2::{Digest as _, Sha256};
 
 pub(crate) use normal::Normal;
 use poisson::Poisson;
+pub(crate) use quantiles::fill_normal;
 
 const CONTEXT: &[u8] = b"portcullis.simulator.v1\0";
 

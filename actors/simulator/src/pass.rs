@@ -6,7 +6,7 @@ use portcullis_domain::manifest::GoodsItem;
 use portcullis_domain::reading::ReadingContent;
 
 use crate::plan::Visit;
-use crate::sensors::{Access, CARRIERS, Portal, Sensors, View};
+use crate::sensors::{Access, CARRIERS, Cargo, Condition, Portal, Sensors, View};
 use crate::truck::SAMPLE_PERIOD_MS;
 
 /// Which devices the lanes of a simulated port have.
@@ -58,6 +58,22 @@ impl ReadingSource {
     pub fn new(seed: u64, outfit: Outfit) -> Self {
         Self {
             sensors: Sensors::new(seed).with_portal(outfit.portal()),
+        }
+    }
+
+    /// The same with cargo drawn in this way in X-ray images.
+    #[must_use]
+    pub fn with_cargo(self, cargo: Cargo) -> Self {
+        Self {
+            sensors: self.sensors.with_cargo(cargo),
+        }
+    }
+
+    /// The same with every X-ray image of realistic cargo taken under one condition.
+    #[must_use]
+    pub fn with_condition(self, condition: Condition) -> Self {
+        Self {
+            sensors: self.sensors.with_condition(condition),
         }
     }
 

@@ -15,12 +15,14 @@ mod weighing;
 
 pub use nqr::{Access, CARRIERS};
 pub use radiation::{BACKGROUND_GAMMA_CPS, BACKGROUND_NEUTRON_CPS, GAMMA_DETECTORS, NEUTRON_DETECTORS, Portal};
+pub use radiography::{Cargo, Condition, HiddenObject, PixelBox, ScanTruth};
 
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::reading::{
     ImageStrip, IonMobility, MagneticProfile, NqrWaveform, RadiationSample, Recognition, SwabPurpose, Weighing,
 };
 
+use self::radiography::Scan;
 pub(crate) use self::radiography::{Radiograph, View};
 use crate::plan::Visit;
 
@@ -29,14 +31,18 @@ use crate::plan::Visit;
 pub struct Sensors {
     seed: u64,
     portal: Portal,
+    cargo: Cargo,
+    condition: Option<Condition>,
 }
 
 impl Sensors {
-    /// The devices of the port with this seed; the radiation portals count only.
+    /// The devices of the port with this seed; the radiation portals count only, and cargo is realistic.
     pub fn new(seed: u64) -> Self {
         Self {
             seed,
             portal: Portal::Counting,
+            cargo: Cargo::default(),
+            condition: None,
         }
     }
 
@@ -44,6 +50,21 @@ impl Sensors {
     #[must_use]
     pub fn with_portal(self, portal: Portal) -> Self {
         Self { portal, ..self }
+    }
+
+    /// The same with cargo drawn in this way in X-ray images.
+    #[must_use]
+    pub fn with_cargo(self, cargo: Cargo) -> Self {
+        Self { cargo, ..self }
+    }
+
+    /// The same with every X-ray image of realistic cargo taken under one condition.
+    #[must_use]
+    pub fn with_condition(self, condition: Condition) -> Self {
+        Self {
+            condition: Some(condition),
+            ..self
+        }
     }
 
     /// Five minutes of the empty portal: the same whatever lane or time.
@@ -74,7 +95,21 @@ impl Sensors {
 
     /// The whole image of a container, to be had strip by strip.
     pub(crate) fn radiograph<'a>(&self, visit: &'a Visit, view: View) -> Radiograph<'a> {
-        Radiograph::of(self.seed, visit, view)
+        Radiograph::of(self.seed, visit, view, self.cargo, self.condition)
+    }
+
+    /// Where things really are in the X-ray image from the side. None for block cargo.
+    pub fn scan_truth(&self, visit: &Visit) -> Option<ScanTruth> {
+        self.truth_seen_from(visit, View::Side)
+    }
+
+    /// Where things really are in the X-ray image from above. None for block cargo.
+    pub fn scan_truth_above(&self, visit: &Visit) -> Option<ScanTruth> {
+        self.truth_seen_from(visit, View::Above)
+    }
+
+    fn truth_seen_from(&self, visit: &Visit, view: View) -> Option<ScanTruth> {
+        (self.cargo == Cargo::Realistic).then(|| Scan::of(self.seed, visit, view, self.condition).truth())
     }
 
     /// The weighing in motion.

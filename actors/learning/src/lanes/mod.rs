@@ -8,6 +8,7 @@
 mod declarations;
 mod hiding;
 mod pass;
+mod scenario;
 
 use std::thread;
 
@@ -15,13 +16,14 @@ use portcullis_detectors::LearnedModels;
 use portcullis_detectors::radiography::View;
 use portcullis_domain::id::InvalidId;
 use portcullis_domain::manifest::Manifest;
-use portcullis_simulator::{Outfit, PortOptions, PortPlan, ReadingSource, Visit};
+use portcullis_simulator::{Cargo, Condition, Outfit, PortOptions, PortPlan, Visit};
 
 use crate::images::Image;
 use crate::policy::Labelled;
 
 pub use declarations::declarations;
 pub use hiding::Hiding;
+pub use scenario::Scenario;
 
 /// The terminal of the port.
 const TERMINAL: &str = "T1";
@@ -50,6 +52,16 @@ impl Drawing {
             clutter_percent: 100,
         }
     }
+
+    /// These containers with their cargo drawn in this way in X-ray images.
+    pub fn with_cargo(self, cargo: Cargo) -> Scenario {
+        Scenario::from(self).with_cargo(cargo)
+    }
+
+    /// These containers, each scanned under this condition.
+    pub fn with_condition(self, condition: Condition) -> Scenario {
+        Scenario::from(self).with_condition(condition)
+    }
 }
 
 /// Containers of the simulated port whose content is known, threats over-sampled and weighted back to how common they are
@@ -60,11 +72,12 @@ impl Drawing {
 /// None but those of the names of the port, which are valid.
 pub fn containers(
     outfit: Outfit,
-    drawing: Drawing,
+    scenario: impl Into<Scenario>,
     models: &LearnedModels,
     progress: &dyn Fn(u64, u64),
 ) -> Result<Vec<Labelled>, InvalidId> {
-    let source = ReadingSource::new(drawing.seed, outfit);
+    let scenario = scenario.into();
+    let source = scenario.source(outfit);
     let label = |visit: &Visit, weight| Labelled {
         manifest: Manifest::clone(&visit.announcement.manifest),
         evidence: pass::evidence(&source, outfit, visit, models),
@@ -77,15 +90,16 @@ pub fn containers(
         weight,
         at: pass::ends_at(visit),
     };
-    each(drawing, &label, progress)
+    each(scenario, &label, progress)
 }
 
 /// X-ray images of the simulated port in figures, with what was hidden; containers are drawn as by [`containers`].
 ///
 /// # Errors
 /// None but those of the names of the port, which are valid.
-pub fn images(drawing: Drawing, progress: &dyn Fn(u64, u64)) -> Result<Vec<Image>, InvalidId> {
-    let source = ReadingSource::new(drawing.seed, Outfit::Full);
+pub fn images(scenario: impl Into<Scenario>, progress: &dyn Fn(u64, u64)) -> Result<Vec<Image>, InvalidId> {
+    let scenario = scenario.into();
+    let source = scenario.source(Outfit::Full);
     let seen = |visit: &Visit, weight| {
         Some(Image {
             side: pass::look(&source, visit, View::Side)?,
@@ -94,15 +108,16 @@ pub fn images(drawing: Drawing, progress: &dyn Fn(u64, u64)) -> Result<Vec<Image
             weight,
         })
     };
-    Ok(each(drawing, &seen, progress)?.into_iter().flatten().collect())
+    Ok(each(scenario, &seen, progress)?.into_iter().flatten().collect())
 }
 
 /// Draws so many containers and has all processors make something of each, in order.
 fn each<T: Send>(
-    drawing: Drawing,
+    scenario: Scenario,
     make: &(dyn Fn(&Visit, f64) -> T + Sync),
     progress: &dyn Fn(u64, u64),
 ) -> Result<Vec<T>, InvalidId> {
+    let drawing = scenario.drawing();
     let natural = PortOptions {
         clutter_percent: drawing.clutter_percent,
         ..PortOptions::for_terminal(TERMINAL)?
@@ -112,7 +127,7 @@ fn each<T: Send>(
         ..natural.clone()
     };
     let plan = PortPlan::new(drawing.seed, drawing.containers, drawn.clone());
-    let label = |visit: &Visit| make(visit, visit.importance(&drawn, &natural));
+    let label = |visit: &Visit| make(&scenario.declared(visit), visit.importance(&drawn, &natural));
     let threads = thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let of = u64::from(drawing.containers);
     let mut all = Vec::with_capacity(plan.visits().len());
@@ -143,7 +158,8 @@ mod tests {
 
     #[test]
     fn every_detector_gives_evidence_of_every_container_and_weights_make_up_for_over_sampling() {
-        let drawn = containers(Outfit::Full, Drawing::new(6, 3), &LearnedModels::none(), &|_, _| ()).unwrap();
+        let blocks = Drawing::new(6, 3).with_cargo(Cargo::Blocks);
+        let drawn = containers(Outfit::Full, blocks, &LearnedModels::none(), &|_, _| ()).unwrap();
         for one in &drawn {
             let seen: Vec<Modality> = one.evidence.iter().map(|evidence| evidence.modality).collect();
             let first_look = Modality::ALL
@@ -156,7 +172,7 @@ mod tests {
             }
         }
         // The same again, whatever thread made it.
-        let again = containers(Outfit::Full, Drawing::new(6, 3), &LearnedModels::none(), &|_, _| ()).unwrap();
+        let again = containers(Outfit::Full, blocks, &LearnedModels::none(), &|_, _| ()).unwrap();
         for (one, other) in drawn.iter().zip(&again) {
             assert_eq!(one.evidence, other.evidence);
         }

@@ -5,7 +5,7 @@ use portcullis_detectors::radiography::RadiographyInterpreter;
 use portcullis_domain::evidence::{Ability, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::SampleNo;
-use portcullis_simulator::{Concealed, Sensors, Visit};
+use portcullis_simulator::{Cargo, Concealed, Sensors, Visit};
 
 use crate::common::plan;
 
@@ -13,7 +13,7 @@ const SEED: u64 = 11;
 
 /// The image of a visit, up to this share of its columns.
 fn look(seed: u64, visit: &Visit, share: f64) -> RadiographyInterpreter {
-    let sensors = Sensors::new(seed);
+    let sensors = Sensors::new(seed).with_cargo(Cargo::Blocks);
     let mut interpreter = RadiographyInterpreter::new();
     for strip in (1..=visit.pass_samples()).filter_map(|sample| sensors.radiography(visit, SampleNo(sample))) {
         if f64::from(strip.first_column) < share * f64::from(strip.columns_planned.unwrap()) {
@@ -243,7 +243,7 @@ fn a_wall_of_steel_shields_and_speaks_for_nobody() {
 #[test]
 fn an_image_is_the_same_whenever_it_is_taken_and_other_containers_look_otherwise() {
     let visits = dry(2);
-    let sensors = Sensors::new(SEED);
+    let sensors = Sensors::new(SEED).with_cargo(Cargo::Blocks);
     let middle = |visit: &Visit| SampleNo(visit.pass_samples() / 2);
     let strip = |visit: &Visit| sensors.radiography(visit, middle(visit)).unwrap();
     assert_eq!(strip(&visits[0]), strip(&visits[0]));

@@ -8,7 +8,7 @@ use std::sync::OnceLock;
 use portcullis_detectors::radiography::RadiographyInterpreter;
 use portcullis_domain::evidence::{ThreatFamily, Weights};
 use portcullis_domain::id::SampleNo;
-use portcullis_simulator::{PortOptions, PortPlan, Sensors};
+use portcullis_simulator::{Cargo, PortOptions, PortPlan, Sensors};
 
 /// One false alarm in so many honest containers.
 const FALSE_ALARMS_ONE_IN: usize = 20;
@@ -23,7 +23,7 @@ fn weights(seed: u64, containers: u32, hidden: Option<ThreatFamily>) -> Vec<Weig
     if let Some(family) = hidden {
         options.threat_permille[family.index()] = 1_000;
     }
-    let sensors = Sensors::new(seed);
+    let sensors = Sensors::new(seed).with_cargo(Cargo::Blocks);
     let plan = PortPlan::new(seed, containers, options);
     let weigh = |visit| {
         let mut interpreter = RadiographyInterpreter::new();

@@ -1,16 +1,14 @@
 //! What lies where in a container, as seen from its side and from above.
 //!
 //! Drawn from the declared goods and the truth, with a stream of its own: it belongs to the visit, so every pass of a
-//! container shows the same. Goods of one chapter are packed more or less densely from one container to the next, by a quarter,
-//! and among packages some are heavier or lighter than the others. Both are assumptions.
+//! container shows the same. Among packages some are heavier or lighter than the others, which is an assumption.
 
 use portcullis_domain::evidence::ThreatFamily;
 
-use super::matter::{
-    ALUMINIUM, BOTTLES, CELLULOSE, LEAD, MACHINES, Matter, POLYMER, POTASH, POWDER, SILICATE, STEEL, WET, ZIRCON,
-};
 use crate::noise::Noise;
 use crate::plan::Visit;
+use crate::sensors::radiography::matter::{CELLULOSE, Matter};
+use crate::sensors::radiography::packing::{Contraband, Kind};
 
 /// Inner width of a container, which the beam crosses, centimetres.
 pub(super) const DEPTH_CM: f64 = 235.0;
@@ -26,66 +24,6 @@ const MEMBERS_MM: (f64, f64) = (305.0, 45.0);
 const MEMBER: f64 = 14.6;
 /// Packages that stand side by side across the container.
 const ABREAST: usize = 5;
-
-/// How goods of a chapter are packed.
-struct Packing {
-    matter: Matter,
-    /// g/cm3, with all the air between.
-    density: f64,
-    /// Deviation of one unit from the next, seen through the whole depth.
-    uneven: f64,
-    /// On pallets, with gaps between them.
-    pallets: bool,
-}
-
-fn packing(chapter: u32) -> Packing {
-    let (matter, density, uneven, pallets) = match chapter {
-        9 => (CELLULOSE, 0.62, 0.006, false),
-        10 => (CELLULOSE, 0.78, 0.005, false),
-        17 => (CELLULOSE, 0.85, 0.004, false),
-        18 => (CELLULOSE, 0.55, 0.007, false),
-        1..=8 | 16 | 20 => (WET, 0.45, 0.02, true),
-        22 => (BOTTLES, 0.75, 0.02, true),
-        24 => (CELLULOSE, 0.40, 0.02, true),
-        25 => (SILICATE, 0.90, 0.008, false),
-        26 => (ZIRCON, 2.2, 0.006, false),
-        28..=38 if chapter != 31 => (BOTTLES, 0.80, 0.02, true),
-        31 => (POTASH, 1.05, 0.005, false),
-        39 | 40 => (POLYMER, 0.55, 0.02, true),
-        44 | 47 | 48 => (CELLULOSE, 0.60, 0.02, true),
-        68 | 69 => (SILICATE, 1.60, 0.03, true),
-        72 => (STEEL, 4.0, 0.05, true),
-        73 => (STEEL, 1.0, 0.08, true),
-        76 => (ALUMINIUM, 1.6, 0.04, true),
-        84..=87 => (MACHINES, 0.40, 0.15, true),
-        64 | 95 => (POLYMER, 0.18, 0.03, true),
-        _ => (CELLULOSE, 0.25, 0.03, true),
-    };
-    Packing {
-        matter,
-        density,
-        uneven,
-        pallets,
-    }
-}
-
-/// One kind of goods as it came into this container.
-struct Kind {
-    packing: Packing,
-    kg: f64,
-}
-
-impl Kind {
-    fn of(noise: &mut Noise, chapter: u32, kg: f64, clutter: f64) -> Self {
-        const SPREAD: f64 = 0.25;
-        // There is always air, but never more of the goods than they are dense.
-        let mut packing = packing(chapter);
-        packing.density *= libm::exp(clutter * SPREAD * noise.normal().clamp(-2.5, 1.5));
-        packing.uneven *= clutter;
-        packing.matter = packing.matter.varied(noise);
-        Self { packing, kg }
-    }
-}
 
 /// A run of one kind of goods along the container.
 struct Segment {
@@ -245,55 +183,22 @@ impl Stowage {
             segments: Vec::new(),
             blocks: Vec::new(),
         };
-        let truth = &visit.truth;
-        let hidden_kg: f64 = truth.concealed.iter().map(|c| c.mass_g as f64 / 1e3).sum();
-        let other_kg: f64 = truth
-            .concealed
-            .iter()
-            .filter(|c| c.family == ThreatFamily::Undeclared)
-            .map(|c| c.mass_g as f64 / 1e3)
-            .sum();
-        let honest_kg = (truth.true_mass_g as f64 / 1e3 - hidden_kg).max(0.0);
-        let declared_g: u64 = manifest.goods.iter().filter_map(|item| item.gross_mass_g).sum();
-        let mut kinds: Vec<(u32, f64)> = manifest
-            .goods
-            .iter()
-            .map(|item| {
-                let chapter = item.commodity_code.get(..2).and_then(|text| text.parse().ok());
-                let share = item.gross_mass_g.unwrap_or(0) as f64 / declared_g.max(1) as f64;
-                (chapter.unwrap_or(0), honest_kg * share)
-            })
-            .collect();
-        if other_kg > 0.0 {
-            // Goods that nobody declared are like any others.
-            kinds.push((0, other_kg));
-        }
-        if let Some(chapter) = truth.exchanged_for.and_then(|code| code.get(..2)?.parse().ok()) {
-            // Some of the declared goods stand before the doors.
-            let cover = noise.range(0.0, 0.3);
-            kinds.iter_mut().for_each(|(_, kg)| *kg *= cover);
-            kinds.insert(0, (chapter, honest_kg * (1.0 - cover)));
-        }
-        kinds.retain(|(_, kg)| *kg > 0.0);
+        let kinds = Kind::all_in(&mut noise, visit);
         stowage.load(&mut noise, &mut across, &kinds);
-        for concealed in &truth.concealed {
+        for concealed in &visit.truth.concealed {
             stowage.hide(&mut noise, &mut across, concealed.family, concealed.mass_g as f64 / 1e3);
         }
         stowage
     }
 
     /// Puts the kinds one behind the other, each with a length in proportion to its volume.
-    fn load(&mut self, noise: &mut Noise, across: &mut Noise, kinds: &[(u32, f64)]) {
-        let kinds: Vec<Kind> = kinds
-            .iter()
-            .map(|(chapter, kg)| Kind::of(noise, *chapter, *kg, self.clutter))
-            .collect();
+    fn load(&mut self, noise: &mut Noise, across: &mut Noise, kinds: &[Kind]) {
         let volume = |kind: &Kind| kind.kg * 1e3 / kind.packing.density;
         let whole: f64 = kinds.iter().map(volume).sum();
         let inside_mm = self.length_mm - 2.0 * CLEARANCE_MM;
         let mixed = if kinds.len() > 1 { 0.08 } else { 0.0 };
         let mut from_mm = CLEARANCE_MM;
-        for kind in &kinds {
+        for kind in kinds {
             let packing = &kind.packing;
             let length = inside_mm * volume(kind) / whole;
             let to_mm = from_mm + length;
@@ -349,14 +254,13 @@ impl Stowage {
     }
 
     fn hide(&mut self, noise: &mut Noise, across: &mut Noise, family: ThreatFamily, kg: f64) {
-        let (matter, density, most_kg) = match family {
-            ThreatFamily::Narcotics => (POWDER, 1.0, 120.0),
-            ThreatFamily::Explosives => (POWDER, 1.5, 150.0),
-            ThreatFamily::Weapons => (STEEL, 2.0, 200.0),
-            ThreatFamily::People => (WET, 1.0, 75.0),
-            ThreatFamily::Nuclear => (LEAD, 11.3, 1_200.0),
-            // Loaded with the goods.
-            ThreatFamily::Undeclared => return,
+        let Some(Contraband {
+            matter,
+            density,
+            most_kg,
+        }) = Contraband::of(family)
+        else {
+            return;
         };
         let mut left_kg = kg;
         while left_kg > 0.5 {

@@ -1,0 +1,145 @@
+//! What goods and contraband are made of, and how densely they are packed.
+//!
+//! Goods of one chapter are packed more or less densely from one container to the next, by a quarter. That is an assumption.
+
+use portcullis_domain::evidence::ThreatFamily;
+
+use super::matter::{
+    ALUMINIUM, BOTTLES, CELLULOSE, LEAD, MACHINES, Matter, POLYMER, POTASH, POWDER, SILICATE, STEEL, WET, ZIRCON,
+};
+use crate::noise::Noise;
+use crate::plan::Visit;
+
+/// How goods of a chapter are packed.
+pub(super) struct Packing {
+    pub(super) matter: Matter,
+    /// g/cm3, with all the air between.
+    pub(super) density: f64,
+    /// Deviation of one unit from the next, seen through the whole depth.
+    pub(super) uneven: f64,
+    /// On pallets, with gaps between them.
+    pub(super) pallets: bool,
+}
+
+fn packing(chapter: u32) -> Packing {
+    let (matter, density, uneven, pallets) = match chapter {
+        9 => (CELLULOSE, 0.62, 0.006, false),
+        10 => (CELLULOSE, 0.78, 0.005, false),
+        17 => (CELLULOSE, 0.85, 0.004, false),
+        18 => (CELLULOSE, 0.55, 0.007, false),
+        1..=8 | 16 | 20 => (WET, 0.45, 0.02, true),
+        22 => (BOTTLES, 0.75, 0.02, true),
+        24 => (CELLULOSE, 0.40, 0.02, true),
+        25 => (SILICATE, 0.90, 0.008, false),
+        26 => (ZIRCON, 2.2, 0.006, false),
+        28..=38 if chapter != 31 => (BOTTLES, 0.80, 0.02, true),
+        31 => (POTASH, 1.05, 0.005, false),
+        39 | 40 => (POLYMER, 0.55, 0.02, true),
+        44 | 47 | 48 => (CELLULOSE, 0.60, 0.02, true),
+        68 | 69 => (SILICATE, 1.60, 0.03, true),
+        72 => (STEEL, 4.0, 0.05, true),
+        73 => (STEEL, 1.0, 0.08, true),
+        76 => (ALUMINIUM, 1.6, 0.04, true),
+        84..=87 => (MACHINES, 0.40, 0.15, true),
+        64 | 95 => (POLYMER, 0.18, 0.03, true),
+        _ => (CELLULOSE, 0.25, 0.03, true),
+    };
+    Packing {
+        matter,
+        density,
+        uneven,
+        pallets,
+    }
+}
+
+/// One kind of goods as it came into this container.
+pub(super) struct Kind {
+    pub(super) packing: Packing,
+    pub(super) kg: f64,
+    /// Heading of the Harmonised System, four digits; 0 if unknown.
+    pub(super) heading: u32,
+}
+
+impl Kind {
+    /// The goods that are really in a container, from its front to its doors.
+    pub(super) fn all_in(noise: &mut Noise, visit: &Visit) -> Vec<Self> {
+        let (truth, manifest) = (&visit.truth, &visit.announcement.manifest);
+        let hidden_kg: f64 = truth.concealed.iter().map(|c| c.mass_g as f64 / 1e3).sum();
+        let other_kg: f64 = truth
+            .concealed
+            .iter()
+            .filter(|c| c.family == ThreatFamily::Undeclared)
+            .map(|c| c.mass_g as f64 / 1e3)
+            .sum();
+        let honest_kg = (truth.true_mass_g as f64 / 1e3 - hidden_kg).max(0.0);
+        let declared_g: u64 = manifest.goods.iter().filter_map(|item| item.gross_mass_g).sum();
+        let mut kinds: Vec<(u32, f64)> = manifest
+            .goods
+            .iter()
+            .map(|item| {
+                let share = item.gross_mass_g.unwrap_or(0) as f64 / declared_g.max(1) as f64;
+                (heading_of(&item.commodity_code).unwrap_or(0), honest_kg * share)
+            })
+            .collect();
+        if other_kg > 0.0 {
+            // Goods that nobody declared are like any others.
+            kinds.push((0, other_kg));
+        }
+        if let Some(heading) = truth.exchanged_for.and_then(heading_of) {
+            // Some of the declared goods stand before the doors.
+            let cover = noise.range(0.0, 0.3);
+            kinds.iter_mut().for_each(|(_, kg)| *kg *= cover);
+            kinds.insert(0, (heading, honest_kg * (1.0 - cover)));
+        }
+        kinds.retain(|(_, kg)| *kg > 0.0);
+        let clutter = f64::from(truth.clutter_percent) / 100.0;
+        kinds
+            .into_iter()
+            .map(|(heading, kg)| Self::of(noise, heading, kg, clutter))
+            .collect()
+    }
+
+    pub(super) fn of(noise: &mut Noise, heading: u32, kg: f64, clutter: f64) -> Self {
+        const SPREAD: f64 = 0.25;
+        // There is always air, but never more of the goods than they are dense.
+        let mut packing = packing(heading / 100);
+        packing.density *= libm::exp(clutter * SPREAD * noise.normal().clamp(-2.5, 1.5));
+        packing.uneven *= clutter;
+        packing.matter = packing.matter.varied(noise);
+        Self { packing, kg, heading }
+    }
+}
+
+/// The heading of a commodity code; of a code that names only a chapter, that chapter's heading 00.
+pub(super) fn heading_of(code: &str) -> Option<u32> {
+    let digits = |at| code.get(at..at + 2)?.parse::<u32>().ok();
+    Some(digits(0)? * 100 + digits(2).unwrap_or(0))
+}
+
+/// What a family of threats is made of.
+pub(super) struct Contraband {
+    pub(super) matter: Matter,
+    /// g/cm³, as packed.
+    pub(super) density: f64,
+    /// The most that is hidden in one place, kilograms.
+    pub(super) most_kg: f64,
+}
+
+impl Contraband {
+    /// None for undeclared goods, which are loaded with the others.
+    pub(super) fn of(family: ThreatFamily) -> Option<Self> {
+        let (matter, density, most_kg) = match family {
+            ThreatFamily::Narcotics => (POWDER, 1.0, 120.0),
+            ThreatFamily::Explosives => (POWDER, 1.5, 150.0),
+            ThreatFamily::Weapons => (STEEL, 2.0, 200.0),
+            ThreatFamily::People => (WET, 1.0, 75.0),
+            ThreatFamily::Nuclear => (LEAD, 11.3, 1_200.0),
+            ThreatFamily::Undeclared => return None,
+        };
+        Some(Self {
+            matter,
+            density,
+            most_kg,
+        })
+    }
+}

@@ -1,0 +1,179 @@
+//! Realistic cargo: loads as they are stowed, in a container on a truck, seen through a fan beam by scanners that differ.
+//!
+//! A [`Scene`] is a list of solids. Each column of the image cuts it across, the [`FanBeam`] projects the cut onto the detector rows,
+//! and the [`Detector`] turns what the rays met into pixels. Sizes and shares are assumptions, chosen to look like published scans.
+//!
+//! From above, the chassis under the floor is left out.
+
+mod attenuation;
+mod conditions;
+mod container;
+mod detector;
+mod fan_beam;
+mod loads;
+mod scene;
+mod solid;
+mod stacks;
+mod threats;
+mod truth;
+mod vehicle;
+
+use std::f64::consts::TAU;
+use std::ops::Range;
+
+use portcullis_domain::id::SampleNo;
+use portcullis_domain::reading::{EnergyImage, ImageStrip, RowRange};
+
+use self::attenuation::Attenuation;
+pub use self::conditions::Condition;
+use self::conditions::Conditions;
+use self::detector::Detector;
+use self::fan_beam::FanBeam;
+use self::scene::Scene;
+use self::solid::{Solid, Span};
+pub use self::truth::{HiddenObject, PixelBox, ScanTruth};
+use super::View;
+use crate::noise::Noise;
+use crate::plan::Visit;
+
+/// The image of one container: what is the same for all its strips is worked out once.
+pub(crate) struct Scan<'a> {
+    seed: u64,
+    visit: &'a Visit,
+    view: View,
+    conditions: Conditions,
+    scene: Scene,
+    beam: FanBeam,
+    attenuation: Attenuation,
+    detector: Detector,
+    /// The distance of two columns that the scanner states, millimetres.
+    column_mm: f64,
+    /// What each column really covers, millimetres behind the front of the container.
+    columns: Vec<Span>,
+    states_container_rows: bool,
+}
+
+/// A solid as the beam sees it.
+struct Absorber<'a> {
+    solid: &'a Solid,
+    /// g/cm³ of the reference matter that absorb as much.
+    density: f64,
+    /// It makes way for what is hidden.
+    is_goods: bool,
+}
+
+impl<'a> Scan<'a> {
+    pub(crate) fn of(seed: u64, visit: &'a Visit, view: View, forced: Option<Condition>) -> Self {
+        let conditions = Conditions::draw(seed, visit, view, forced);
+        let scene = Scene::of(seed, visit, view, conditions);
+        let mut noise = Noise::of_visit(seed, view.detectors(), u64::from(visit.index));
+        let column_mm = libm::round(noise.range(8.0, 15.0) * 10.0) / 10.0;
+        let row_mm = libm::round(column_mm * noise.range(0.95, 1.25) * 10.0) / 10.0;
+        let beam = FanBeam::draw(&mut noise, view, &scene, row_mm);
+        Self {
+            seed,
+            visit,
+            view,
+            conditions,
+            states_container_rows: noise.chance(500),
+            columns: columns(&mut noise, scene.scanned, column_mm),
+            column_mm,
+            attenuation: Attenuation::new(view, scene.main_matter, scene.solids().map(|solid| solid.matter)),
+            detector: Detector::draw(seed, visit, view, beam.rows(), conditions),
+            beam,
+            scene,
+        }
+    }
+
+    /// The columns that pass the beam in one second; none while no part of the image is before it.
+    pub(crate) fn strip(&self, sample: SampleNo) -> Option<ImageStrip> {
+        let truck = &self.visit.truck;
+        let middle_mm = truck.front_mm(sample.0) - f64::from(truck.box_from_mm);
+        let passed = Span::around(middle_mm, f64::from(truck.speed_mm_s));
+        let before = |x_mm: f64| self.columns.partition_point(|column| column.to <= x_mm);
+        let columns = before(passed.from)..before(passed.to);
+        (!columns.is_empty()).then(|| ImageStrip {
+            first_column: columns.start as u32,
+            columns_planned: Some(self.columns.len() as u32),
+            width: columns.len() as u32,
+            height: self.beam.rows() as u32,
+            column_um: libm::round(self.column_mm * 1_000.0) as u32,
+            row_um: libm::round(self.beam.row_mm() * 1_000.0) as u32,
+            container_rows: self.states_container_rows.then(|| self.container_rows()),
+            energies: vec![EnergyImage {
+                endpoint_kev: self.view.endpoint_kev(),
+                pixels: self.pixels(sample, columns),
+                references: self.detector.references(),
+            }],
+        })
+    }
+
+    /// The rows of the cargo space, halfway along the container.
+    fn container_rows(&self) -> RowRange {
+        let space = self.scene.container.cargo_space();
+        let rows = self.beam.rows_of(space.x.middle(), space.cut(space.x.middle()));
+        RowRange {
+            first: libm::ceil(rows.from) as u32,
+            end: rows.to as u32,
+        }
+    }
+
+    /// Column after column, each from the top down.
+    fn pixels(&self, sample: SampleNo, columns: Range<usize>) -> Vec<u16> {
+        let columns = &self.columns[columns];
+        let noise = Noise::of_reading(self.seed, &self.visit.equipment, self.view.modality(), sample);
+        let mut exposure = self.detector.exposure(noise, columns.len());
+        let mut projection = self.beam.projection();
+        let mut through = vec![0.0; self.beam.rows()];
+        let absorbers = self.absorbers(columns.iter().copied().fold(Span::EMPTY, Span::hull));
+        let mut ahead = absorbers.iter().peekable();
+        let (mut in_beam, mut cavities) = (Vec::new(), Vec::new());
+        for column in columns {
+            in_beam.extend(std::iter::from_fn(|| {
+                ahead.next_if(|next| next.solid.x.from < column.to)
+            }));
+            in_beam.retain(|absorber| absorber.solid.x.to > column.from);
+            self.scene.cavities_at(column.middle(), &mut cavities);
+            projection.begin(column.middle());
+            for absorber in &in_beam {
+                let covered = absorber.solid.x.common(*column);
+                let density = absorber.density * covered.length() / column.length();
+                let cavities = if absorber.is_goods { &cavities[..] } else { &[] };
+                let cut = absorber.solid.cut(covered.middle());
+                cut.without(cavities, &mut |part| projection.add(part, density));
+            }
+            projection.finish(&mut through);
+            self.attenuation.transmit(&mut through);
+            exposure.read(&through);
+        }
+        exposure.into_pixels()
+    }
+
+    /// What lies in a stretch of the vehicle, from front to back.
+    fn absorbers(&self, stretch: Span) -> Vec<Absorber<'_>> {
+        let goods = self.scene.goods.iter().map(|solid| (solid, true));
+        let mut absorbers: Vec<_> = goods
+            .chain(self.scene.rigid().map(|solid| (solid, false)))
+            .filter(|(solid, _)| solid.x.overlaps(stretch))
+            .map(|(solid, is_goods)| Absorber {
+                solid,
+                density: solid.density * self.attenuation.equivalent(solid.matter),
+                is_goods,
+            })
+            .collect();
+        absorbers.sort_by(|one, other| one.solid.x.from.total_cmp(&other.solid.x.from));
+        absorbers
+    }
+}
+
+/// What each column covers. The pulses are even and the truck's speed is not, so columns are wider here and narrower there.
+fn columns(noise: &mut Noise, scanned: Span, column_mm: f64) -> Vec<Span> {
+    let mean_mm = column_mm * noise.range(0.985, 1.015);
+    let variation = noise.spread(0.005, 0.10);
+    let (period_mm, phase) = (noise.range(3_000.0, 7_000.0), noise.range(0.0, TAU));
+    let column =
+        |from: f64| Span::from(from..from + mean_mm * (1.0 + variation * libm::sin(phase + TAU * from / period_mm)));
+    std::iter::successors(Some(column(scanned.from)), |last| Some(column(last.to)))
+        .take_while(|column| column.to <= scanned.to)
+        .collect()
+}

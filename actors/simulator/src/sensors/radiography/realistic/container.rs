@@ -1,0 +1,335 @@
+//! The container itself: frame, panels, floor, doors and reefer unit. Outer sizes are those of ISO 668.
+//!
+//! Tubes, channels and machines are solids of their mean density.
+
+use super::solid::{Shape, Solid, Span};
+use crate::noise::Noise;
+use crate::plan::Visit;
+use crate::sensors::radiography::matter::{ALUMINIUM, CELLULOSE, MACHINES, POLYMER, STEEL};
+
+/// g/cm³.
+pub(super) const STEEL_DENSITY: f64 = 7.85;
+/// From the centre line to the outside.
+const OUTER_MM: f64 = 1_219.0;
+/// From the floor down to the bottom of the corner castings, and from the ceiling up to their top.
+pub(super) const BASE_MM: f64 = 170.0;
+const TOP_MM: f64 = 35.0;
+/// A reefer unit reaches this far into the container.
+const REEFER_UNIT_MM: f64 = 560.0;
+const ACROSS: Span = Span {
+    from: -OUTER_MM,
+    to: OUTER_MM,
+};
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Container {
+    /// From its front to its doors.
+    pub(super) x: Span,
+    /// From the floor to the roof.
+    height: f64,
+    reefer: bool,
+}
+
+pub(super) fn steel(density: f64, x: impl Into<Span>, y: impl Into<Span>, z: impl Into<Span>) -> Solid {
+    Solid::new(STEEL, density, x, y, z)
+}
+
+/// A member of this width along the outside.
+fn outermost(width: f64) -> Span {
+    (OUTER_MM - width..OUTER_MM).into()
+}
+
+impl Container {
+    pub(super) fn of(visit: &Visit, reefer: bool) -> Self {
+        let mut size = visit.announcement.manifest.size_type.chars();
+        let (length, height) = (size.next(), size.next());
+        let high_cube = height == Some('5') || length == Some('L');
+        Self {
+            x: Span::starting(0.0, f64::from(visit.truck.box_to_mm - visit.truck.box_from_mm)),
+            height: if high_cube { 2_690.0 } else { 2_390.0 },
+            reefer,
+        }
+    }
+
+    /// A dry container of the same size, this far behind it.
+    pub(super) fn twin(self, gap: f64) -> Self {
+        Self {
+            x: self.x.shifted(self.x.length() + gap),
+            reefer: false,
+            ..self
+        }
+    }
+
+    /// The space that it takes up.
+    pub(super) fn outline(&self) -> Solid {
+        steel(0.0, self.x, -BASE_MM..self.height + TOP_MM, ACROSS)
+    }
+
+    /// The space that goods can fill.
+    pub(super) fn cargo_space(&self) -> Solid {
+        let (front, lining) = if self.reefer {
+            (REEFER_UNIT_MM + 20.0, 75.0)
+        } else {
+            (70.0, 44.0)
+        };
+        let ceiling = self.height - if self.reefer { 110.0 } else { 0.0 };
+        steel(
+            0.0,
+            self.x.from + front..self.x.to - 110.0,
+            0.0..ceiling,
+            ACROSS.widened(-lining),
+        )
+    }
+
+    /// The space of the reefer unit, if it has one.
+    pub(super) fn reefer_unit(&self) -> Option<Solid> {
+        self.reefer.then(|| {
+            steel(
+                0.0,
+                Span::starting(self.x.from, REEFER_UNIT_MM),
+                0.0..self.height,
+                ACROSS.widened(-150.0),
+            )
+        })
+    }
+
+    pub(super) fn solids(&self, noise: &mut Noise) -> Vec<Solid> {
+        let mut solids = Vec::new();
+        self.frame(noise, &mut solids);
+        self.doors(&mut solids);
+        if self.reefer {
+            self.insulated_panels(noise, &mut solids);
+            self.machinery(noise, &mut solids);
+        } else {
+            self.corrugated_panels(noise, &mut solids);
+        }
+        solids
+    }
+
+    /// Rails, corner posts and castings, and the cross-members under the floor.
+    fn frame(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
+        let Self { x, height, .. } = *self;
+        let gauge = noise.range(0.8, 1.25);
+        let top_rail = Span::from(height - 45.0..height + 15.0);
+        let mut side = vec![
+            steel(0.8 * gauge, x, top_rail, outermost(60.0)),
+            steel(STEEL_DENSITY, x, Span::starting(top_rail.from, 3.0), outermost(60.0)),
+            steel(STEEL_DENSITY, x, Span::starting(top_rail.to, 3.0), outermost(60.0)),
+            steel(1.1 * gauge, x, -160.0..0.0, outermost(50.0)),
+            steel(STEEL_DENSITY, x, -164.0..-158.0, outermost(50.0)),
+        ];
+        let post = noise.range(130.0, 230.0);
+        for (end, inwards) in [(x.from, 1.0), (x.to, -1.0)] {
+            let reaching = |length: f64| Span::around(end + inwards * length / 2.0, length);
+            side.push(steel(0.55 * gauge, reaching(post), 0.0..height, outermost(120.0)));
+            side.push(steel(1.2 * gauge, reaching(55.0), 0.0..height, outermost(120.0)));
+            for y in [-BASE_MM, height + TOP_MM - 118.0] {
+                side.extend(steel(3.2, reaching(178.0), Span::starting(y, 118.0), outermost(162.0)).bored(0.35));
+            }
+            // Header and sill.
+            solids.push(steel(0.3, reaching(110.0), height - 100.0..height + 15.0, ACROSS));
+            solids.push(steel(0.5, reaching(130.0), -160.0..0.0, ACROSS));
+        }
+        solids.extend(side.into_iter().flat_map(Solid::on_both_sides));
+        for bay in x.widened(-200.0).every(noise.range(280.0, 380.0)) {
+            solids.push(steel(
+                0.55 * gauge,
+                Span::around(bay.middle(), 24.0),
+                -150.0..-28.0,
+                ACROSS,
+            ));
+        }
+    }
+
+    /// Two leaves with hinges, and four locking rods with their cams and handles.
+    fn doors(&self, solids: &mut Vec<Solid>) {
+        let (end, leaf) = (self.x.to, Span::from(0.0..self.height - 100.0));
+        solids.push(steel(0.36, end - 95.0..end - 50.0, leaf, ACROSS));
+        let mut side = Vec::new();
+        for z in [260.0, 780.0] {
+            side.push(steel(
+                3.0,
+                end - 42.0..end - 10.0,
+                leaf.widened(90.0),
+                Span::around(z, 34.0),
+            ));
+            side.push(steel(
+                2.0,
+                end - 45.0..end,
+                Span::around(leaf.at(0.3) + z / 5.0, 50.0),
+                z..z + 380.0,
+            ));
+            for share in [0.0, 0.12, 0.55, 0.88, 1.0] {
+                side.push(steel(
+                    2.5,
+                    end - 50.0..end,
+                    Span::around(leaf.at(share), 80.0),
+                    Span::around(z, 110.0),
+                ));
+            }
+        }
+        for hinge in leaf.split(4) {
+            side.push(steel(
+                2.5,
+                end - 60.0..end,
+                Span::around(hinge.middle(), 90.0),
+                outermost(170.0),
+            ));
+        }
+        solids.extend(side.into_iter().flat_map(Solid::on_both_sides));
+    }
+
+    /// Walls, roof and plywood floor of a dry container, with its lashing rings.
+    fn corrugated_panels(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
+        const CORRUGATION_MM: f64 = 278.0;
+        let Self { x, height, .. } = *self;
+        let sheet = noise.range(1.55, 2.0);
+        let wall = |x: Span, thickness: f64| {
+            steel(
+                STEEL_DENSITY,
+                x,
+                0.0..height,
+                Span::starting(OUTER_MM - 25.0, thickness),
+            )
+        };
+        solids.extend(wall(x, sheet).on_both_sides());
+        // The beam crosses the flanks of the corrugation at an angle.
+        for flank in x.widened(-200.0).every(CORRUGATION_MM / 2.0) {
+            solids.extend(wall(flank.scaled(0.45), 0.14 * sheet).on_both_sides());
+        }
+        for bay in x.every(noise.range(1_100.0, 1_500.0)) {
+            let ring = steel(
+                STEEL_DENSITY,
+                Span::around(bay.middle(), 64.0),
+                height - 115.0..height - 45.0,
+                1_170.0..1_177.0,
+            );
+            solids.extend(
+                ring.shaped(Shape::Wheel)
+                    .bored(0.65)
+                    .into_iter()
+                    .flat_map(Solid::on_both_sides),
+            );
+        }
+        solids.push(steel(
+            STEEL_DENSITY,
+            x,
+            Span::starting(height, noise.range(1.6, 2.0)),
+            ACROSS,
+        ));
+        solids.push(steel(0.36, x.from + 15.0..x.from + 60.0, 0.0..height, ACROSS));
+        solids.push(Solid::new(CELLULOSE, 0.7, x, -28.0..0.0, ACROSS));
+    }
+
+    /// Foam between two skins, stiffeners, and a floor of aluminium T-sections.
+    fn insulated_panels(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
+        let Self { x, height, .. } = *self;
+        let density = noise.range(0.27, 0.35);
+        solids.extend(steel(density, x, 0.0..height, outermost(70.0)).on_both_sides());
+        for bay in x.every(noise.range(550.0, 1_150.0)) {
+            solids.extend(
+                steel(
+                    0.08,
+                    Span::around(bay.to, 45.0).moved_into(x),
+                    0.0..height,
+                    outermost(70.0),
+                )
+                .on_both_sides(),
+            );
+        }
+        solids.push(steel(0.2, x, height - 90.0..height, ACROSS));
+        solids.push(Solid::new(ALUMINIUM, 0.5, x, -60.0..0.0, ACROSS));
+    }
+
+    /// The reefer unit: evaporator and fans above, condenser, compressor and controls below, a bulkhead behind.
+    fn machinery(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
+        let (front, top) = (self.x.from, self.height);
+        let wide = Span::around(0.0, 1_750.0);
+        let parts = [
+            (POLYMER, 0.03, 20.0..500.0, 0.0..top, wide, Shape::Cuboid),
+            (ALUMINIUM, 0.25, 20.0..45.0, 0.5 * top..top, wide, Shape::Cuboid),
+            (ALUMINIUM, 0.2, 60.0..460.0, 0.60 * top..0.69 * top, wide, Shape::Cuboid),
+            (ALUMINIUM, 0.1, 50.0..480.0, 0.80 * top..0.84 * top, wide, Shape::Cuboid),
+            (
+                MACHINES,
+                2.2,
+                190.0..350.0,
+                0.82 * top..0.91 * top,
+                Span::around(-450.0, 160.0),
+                Shape::Drum,
+            ),
+            (
+                MACHINES,
+                2.2,
+                190.0..350.0,
+                0.82 * top..0.91 * top,
+                Span::around(450.0, 160.0),
+                Shape::Drum,
+            ),
+            (
+                ALUMINIUM,
+                0.35,
+                60.0..380.0,
+                0.30 * top..0.46 * top,
+                Span::around(0.0, 900.0),
+                Shape::Bale,
+            ),
+            (
+                MACHINES,
+                2.0,
+                110.0..300.0,
+                0.35 * top..0.42 * top,
+                Span::around(0.0, 170.0),
+                Shape::Cushion,
+            ),
+            (
+                MACHINES,
+                0.5,
+                30.0..260.0,
+                0.24 * top..0.48 * top,
+                Span::around(720.0, 400.0),
+                Shape::Cuboid,
+            ),
+            (
+                STEEL,
+                2.4,
+                70.0..370.0,
+                70.0..440.0,
+                Span::around(-250.0, 420.0),
+                Shape::Dome,
+            ),
+            (
+                STEEL,
+                1.5,
+                240.0..370.0,
+                250.0..720.0,
+                Span::around(350.0, 130.0),
+                Shape::Drum,
+            ),
+        ];
+        for (matter, density, x, y, z, shape) in parts {
+            let x = Span::from(x).shifted(front + noise.range(-15.0, 15.0));
+            let y = Span::from(y)
+                .shifted(noise.range(-40.0, 40.0))
+                .moved_into((0.0..top).into());
+            solids.push(Solid::new(matter, density * noise.range(0.75, 1.3), x, y, z).shaped(shape));
+        }
+        for _ in 0..6 {
+            let (x, y) = (front + noise.range(60.0, 440.0), noise.range(200.0, 0.4 * top));
+            let pipe = Span::around(noise.range(-700.0, 700.0), 22.0);
+            solids.push(steel(
+                4.0,
+                Span::around(x, 22.0),
+                Span::starting(y, noise.range(300.0, 800.0)),
+                pipe,
+            ));
+        }
+        solids.push(Solid::new(
+            ALUMINIUM,
+            0.22,
+            front + REEFER_UNIT_MM - 35.0..front + REEFER_UNIT_MM,
+            0.0..top,
+            ACROSS,
+        ));
+    }
+}

@@ -1,0 +1,175 @@
+//! From transmission to pixels: dose, noise, scatter, unsteady pulses, dead rows and the scanner's output format.
+
+use portcullis_domain::reading::{References, TRANSMISSION_FULL};
+
+use super::conditions::Conditions;
+use crate::noise::{Noise, fill_normal};
+use crate::plan::Visit;
+use crate::sensors::radiography::{View, references};
+
+/// Scattered quanta that reach a pixel whatever is in the beam, as a share of open beam.
+const SCATTER_OF_BEAM: f32 = 1e-5;
+/// The beam wanders by this much, and forgets it over some fifty columns.
+const BEAM_DRIFT: f64 = 0.006;
+const BEAM_MEMORY: f64 = 0.98;
+/// White in an 8-bit image.
+const WHITE: f32 = 255.0;
+
+/// What a scanner sends.
+enum Output {
+    Raw(References),
+    Corrected,
+    EightBit,
+}
+
+/// The source and the detectors of one scanner.
+pub(super) struct Detector {
+    output: Output,
+    /// Variance of a pixel in open beam, and that of the electronics, with open beam as 1.
+    quantum_variance: f32,
+    electronic_variance: f32,
+    /// Scattered quanta that reach a pixel, as a share of all that come through to its column.
+    scatter: f32,
+    /// Standard deviation of one pulse from the next.
+    pulse_jitter: f64,
+    /// What each row really reads without beam, and how much more in open beam.
+    dark: Vec<f32>,
+    gain: Vec<f32>,
+    dead_rows: Vec<u32>,
+}
+
+impl Detector {
+    pub(super) fn draw(seed: u64, visit: &Visit, view: View, rows: usize, conditions: Conditions) -> Self {
+        let mut noise = Noise::of_pass(seed, &visit.equipment, view.modality());
+        let quanta = noise.spread(120_000.0, 1_000_000.0);
+        let electronic = noise.range(12.0, 36.0) / quanta;
+        let (scatter, pulse_jitter) = (noise.spread(1e-4, 8e-4), noise.spread(0.001, 0.03));
+        let (raw, gain_error) = (noise.chance(600), noise.spread(0.0005, 0.004));
+        let output = match (conditions.eight_bit, raw) {
+            (true, _) => Output::EightBit,
+            (false, true) => Output::Raw(references(seed, view, rows as u32)),
+            (false, false) => Output::Corrected,
+        };
+        let (dark, mut gain): (Vec<f32>, Vec<f32>) = match &output {
+            Output::Raw(References { dark, air }) => dark
+                .iter()
+                .zip(air)
+                .map(|(dark, air)| (f32::from(*dark), f32::from(air - dark)))
+                .unzip(),
+            Output::Corrected => (vec![0.0; rows], vec![f32::from(TRANSMISSION_FULL); rows]),
+            Output::EightBit => (vec![0.0; rows], vec![WHITE; rows]),
+        };
+        // Gains have drifted since they were calibrated, which leaves faint horizontal streaks.
+        gain.iter_mut()
+            .for_each(|gain| *gain *= (1.0 + gain_error * noise.normal()) as f32);
+        let dead_rows = if conditions.dead_rows {
+            dead_rows(&mut noise, rows)
+        } else {
+            Vec::new()
+        };
+        dead_rows.iter().for_each(|row| gain[*row as usize] = 0.0);
+        Self {
+            output,
+            quantum_variance: (1.0 / quanta) as f32,
+            electronic_variance: (electronic * electronic) as f32,
+            scatter: scatter as f32,
+            // A scanner that corrects its pixels takes out most of the pulses' jitter too.
+            pulse_jitter: if raw && !conditions.eight_bit {
+                pulse_jitter
+            } else {
+                pulse_jitter / 3.0
+            },
+            dark,
+            gain,
+            dead_rows,
+        }
+    }
+
+    /// What the scanner sends with raw pixels.
+    pub(super) fn references(&self) -> Option<References> {
+        match &self.output {
+            Output::Raw(references) => Some(references.clone()),
+            Output::Corrected | Output::EightBit => None,
+        }
+    }
+
+    pub(super) fn dead_rows(&self) -> &[u32] {
+        &self.dead_rows
+    }
+
+    /// Starts a strip of so many columns.
+    pub(super) fn exposure(&self, mut noise: Noise, columns: usize) -> Exposure<'_> {
+        Exposure {
+            detector: self,
+            // Where the beam has wandered to by now must not depend on the samples before: it starts anew at each.
+            drift: noise.normal(),
+            noise,
+            units: vec![0.0; self.gain.len()],
+            pixels: Vec::with_capacity(columns * self.gain.len()),
+        }
+    }
+}
+
+/// One to four rows, in order; some are neighbours.
+fn dead_rows(noise: &mut Noise, rows: usize) -> Vec<u32> {
+    let mut dead: Vec<u32> = Vec::new();
+    for _ in 0..noise.between(1, 4) {
+        let neighbour = dead
+            .last()
+            .and_then(|last| last.checked_sub(1))
+            .filter(|_| noise.chance(300));
+        dead.push(neighbour.unwrap_or_else(|| noise.below(rows as u64) as u32));
+    }
+    dead.sort_unstable();
+    dead.dedup();
+    dead
+}
+
+/// A strip while it is read out.
+pub(super) struct Exposure<'a> {
+    detector: &'a Detector,
+    noise: Noise,
+    drift: f64,
+    /// One column: first its noise, then what its rows read.
+    units: Vec<f32>,
+    pixels: Vec<u16>,
+}
+
+impl Exposure<'_> {
+    /// Reads one pulse that met these transmissions.
+    pub(super) fn read(&mut self, through: &[f32]) {
+        let Self {
+            detector, noise, units, ..
+        } = self;
+        self.drift = BEAM_MEMORY * self.drift + (1.0 - BEAM_MEMORY * BEAM_MEMORY).sqrt() * noise.normal();
+        let pulse = detector.pulse_jitter * noise.normal().clamp(-2.5, 2.5);
+        let beam = (1.0 + BEAM_DRIFT * self.drift.clamp(-2.5, 2.5) + pulse) as f32;
+        // Every eighth row tells well enough how much comes through.
+        let mean = through.iter().step_by(8).sum::<f32>() / through.len().div_ceil(8) as f32;
+        let scattered = detector.scatter * mean + SCATTER_OF_BEAM;
+        fill_normal(noise, units);
+        let rows = detector.dark.iter().zip(&detector.gain);
+        for ((unit, through), (dark, gain)) in units.iter_mut().zip(through).zip(rows) {
+            let signal = beam * (through + scattered);
+            let deviation = (detector.quantum_variance * signal + detector.electronic_variance).sqrt();
+            *unit = dark + gain * (signal + deviation * *unit);
+        }
+        match detector.output {
+            Output::EightBit => {
+                let grey = |unit: &f32| f32::from(rounded(unit.min(WHITE))) * (f32::from(TRANSMISSION_FULL) / WHITE);
+                self.pixels.extend(units.iter().map(grey).map(rounded));
+            }
+            Output::Raw(_) | Output::Corrected => self.pixels.extend(units.iter().copied().map(rounded)),
+        }
+    }
+
+    pub(super) fn into_pixels(self) -> Vec<u16> {
+        self.pixels
+    }
+}
+
+/// The nearest 16-bit value. Adding 2²³ leaves it in the low bits of the float, which unlike a cast is done for many pixels at once.
+fn rounded(units: f32) -> u16 {
+    const INTEGRAL: f32 = 8_388_608.0;
+    (units.clamp(0.0, f32::from(u16::MAX)) + INTEGRAL).to_bits() as u16
+}

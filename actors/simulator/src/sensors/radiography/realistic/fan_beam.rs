@@ -1,0 +1,176 @@
+//! The geometry of a scanner: a point source, and rows of detectors that are evenly spaced in the object plane.
+//!
+//! What is nearer to the source is magnified. So the top of a load is a ramp and not a step, and the roof is a band from the
+//! near rail down to the far one.
+
+use super::scene::Scene;
+use super::solid::{Cut, Span};
+use super::vehicle::CAB_TOP_MM;
+use crate::noise::Noise;
+use crate::sensors::radiography::View;
+
+pub(super) struct FanBeam {
+    view: View,
+    /// From the source to the object plane, which is the middle of the container.
+    distance: f64,
+    /// Where the source is along the line of detectors: its height from the side, its offset from above.
+    source: f64,
+    /// The middle of the container.
+    centre: (f64, f64),
+    /// How much the image rises for a unit of its length.
+    tilt: f64,
+    /// The upper edge of the image in the object plane.
+    top: f64,
+    row_mm: f64,
+    /// Centimetres of each row's ray for a millimetre of depth.
+    obliquity: Vec<f64>,
+}
+
+impl FanBeam {
+    pub(super) fn draw(noise: &mut Noise, view: View, scene: &Scene, row_mm: f64) -> Self {
+        let (distance, source) = match view {
+            View::Side => (noise.range(4_700.0, 7_500.0), noise.range(-250.0, 450.0)),
+            View::Above => (noise.range(6_000.0, 9_000.0), noise.range(-250.0, 250.0)),
+        };
+        let degrees = (0.7 * noise.normal()).clamp(-2.0, 2.0) * if view == View::Side { 1.0 } else { 0.4 };
+        let outline = scene.container.outline();
+        let mut beam = Self {
+            view,
+            distance,
+            source,
+            centre: (outline.x.middle(), outline.y.middle()),
+            tilt: libm::tan(degrees.to_radians()),
+            top: 0.0,
+            row_mm,
+            obliquity: Vec::new(),
+        };
+        // The image holds the container and a cab at either end of the scan, some air, and more or less of the chassis.
+        let tallest = Cut {
+            y: outline.y.hull((0.0..CAB_TOP_MM).into()),
+            z: outline.z,
+        };
+        let held = beam
+            .rows_of(scene.scanned.from, tallest)
+            .hull(beam.rows_of(scene.scanned.to, tallest));
+        let air = noise.range(120.0, 350.0);
+        let below = if view == View::Side {
+            noise.range(250.0, 1_000.0)
+        } else {
+            air
+        };
+        beam.top = air - held.from * row_mm;
+        let rows = (held.length() + (air + below) / row_mm) as usize;
+        beam.obliquity = (0..rows)
+            .map(|row| libm::hypot(1.0, (beam.top - (row as f64 + 0.5) * row_mm - source) / distance) / 10.0)
+            .collect();
+        beam
+    }
+
+    pub(super) fn rows(&self) -> usize {
+        self.obliquity.len()
+    }
+
+    /// Distance of two rows in the object plane.
+    pub(super) fn row_mm(&self) -> f64 {
+        self.row_mm
+    }
+
+    /// Rows that the image descends for a millimetre of its length.
+    pub(super) fn descent(&self) -> f64 {
+        -self.tilt / self.row_mm
+    }
+
+    /// The rows that a cut at `x` falls on.
+    pub(super) fn rows_of(&self, x: f64, cut: Cut) -> Span {
+        let ([upper, lower], _) = self.edges(self.level_row(x), cut);
+        upper.hull(lower)
+    }
+
+    /// The row of the ray that meets the object plane squarely.
+    fn level_row(&self, x: f64) -> f64 {
+        (self.top - self.source) / self.row_mm + self.descent() * (x - self.centre.0)
+    }
+
+    /// The rows that the upper and the lower edge of a cut are spread over, and its depth along the beam.
+    #[inline]
+    fn edges(&self, level_row: f64, cut: Cut) -> ([Span; 2], f64) {
+        let (across, depth) = match self.view {
+            View::Side => (cut.y, cut.z),
+            View::Above => (cut.z, (self.centre.1 - cut.y.to..self.centre.1 - cut.y.from).into()),
+        };
+        let scale = self.distance / self.row_mm;
+        let (near, far) = (scale / (self.distance + depth.from), scale / (self.distance + depth.to));
+        let edge = |at: f64| {
+            let off = at - self.source;
+            Span::around(level_row - off * (near + far) / 2.0, off.abs() * (near - far))
+        };
+        ([edge(across.to), edge(across.from)], depth.length())
+    }
+
+    pub(super) fn projection(&self) -> Projection<'_> {
+        Projection {
+            beam: self,
+            level_row: 0.0,
+            bends: vec![0.0; self.rows() + 1],
+        }
+    }
+}
+
+/// The mass along the rays of one column.
+///
+/// A rectangle casts a ramp up and a ramp down. Only the bends of the ramps are noted, and summed twice at the end, so a
+/// rectangle costs the same however many rows it covers.
+pub(super) struct Projection<'a> {
+    beam: &'a FanBeam,
+    level_row: f64,
+    /// Second differences from row to row.
+    bends: Vec<f64>,
+}
+
+impl Projection<'_> {
+    /// Starts the column at `x`.
+    pub(super) fn begin(&mut self, x: f64) {
+        // A row is read in its middle.
+        self.level_row = self.beam.level_row(x) - 0.5;
+        self.bends.fill(0.0);
+    }
+
+    /// Adds a cut of this density, g/cm³.
+    #[inline]
+    pub(super) fn add(&mut self, cut: Cut, density: f64) {
+        let ([upper, lower], depth) = self.beam.edges(self.level_row, cut);
+        self.ramp(upper, density * depth);
+        self.ramp(lower, -density * depth);
+    }
+
+    #[inline]
+    fn ramp(&mut self, rows: Span, rise: f64) {
+        // The focal spot and the size of a detector blur even a sharp edge.
+        const BLUR_ROWS: f64 = 1.2;
+        let rows = rows.widened(BLUR_ROWS / 2.0);
+        let slope = rise / rows.length();
+        self.bend(rows.from, slope);
+        self.bend(rows.to, -slope);
+    }
+
+    #[inline]
+    fn bend(&mut self, row: f64, slope: f64) {
+        // Above the image the weights extrapolate, which is exact for a straight line.
+        let next = (row + 1.0) as u32;
+        if let Some([first, second]) = self.bends.get_mut(next as usize..next as usize + 2) {
+            let part = f64::from(next) - row;
+            *first += slope * part;
+            *second += slope * (1.0 - part);
+        }
+    }
+
+    /// Writes the g/cm² that each ray meets.
+    pub(super) fn finish(&self, areal: &mut [f32]) {
+        let (mut slope, mut sum) = (0.0, 0.0);
+        for ((areal, bend), obliquity) in areal.iter_mut().zip(&self.bends).zip(&self.beam.obliquity) {
+            slope += bend;
+            sum += slope;
+            *areal = (sum * obliquity) as f32;
+        }
+    }
+}

@@ -1,0 +1,280 @@
+//! How goods are stowed: the kind of load follows their heading, and its size their mass.
+//!
+//! Densities here are only relative. The scene scales them to the true mass.
+
+use std::f64::consts::{FRAC_PI_4, TAU};
+
+use super::container::{Container, STEEL_DENSITY};
+use super::solid::{Shape, Solid, Span};
+use super::stacks::{self, Unit};
+use crate::noise::Noise;
+use crate::sensors::radiography::matter::CELLULOSE;
+use crate::sensors::radiography::packing::Kind;
+
+/// Nothing is loaded nearer to the ceiling than this, millimetres.
+const HEADROOM_MM: f64 = 90.0;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Load {
+    Stacked(Unit),
+    Heaps,
+    Liner,
+    Tyres,
+    Coils,
+    Crates,
+}
+
+/// The loads that goods of a heading come in, each with its share.
+fn usual_loads(heading: u32) -> &'static [(Load, u32)] {
+    use Load::{Coils, Crates, Heaps, Liner, Stacked, Tyres};
+    use Unit::{Bale, BigBag, Carton, Drum, Pallet, Sack};
+    match (heading / 100, heading % 100) {
+        (9 | 10 | 17 | 18, _) => &[(Stacked(Sack), 5), (Stacked(BigBag), 3), (Liner, 2)],
+        (25 | 26 | 31, _) => &[(Stacked(BigBag), 5), (Heaps, 3), (Stacked(Sack), 2)],
+        (39, 1..=14) => &[(Stacked(Sack), 3), (Stacked(BigBag), 4), (Liner, 3)],
+        (22, 7) | (28 | 29 | 32 | 38, _) => &[(Stacked(Drum), 7), (Stacked(Pallet), 3)],
+        (24 | 44 | 47 | 52, _) => &[(Stacked(Bale), 1)],
+        (48, _) => &[(Stacked(Pallet), 3), (Stacked(Bale), 2)],
+        (61..=63, _) => &[(Stacked(Carton), 4), (Stacked(Bale), 1)],
+        (40, 11 | 12) => &[(Tyres, 1)],
+        (72, _) => &[(Coils, 4), (Crates, 1)],
+        (76, _) => &[(Crates, 3), (Coils, 1)],
+        (68 | 69 | 73, _) => &[(Crates, 1), (Stacked(Pallet), 1)],
+        (84 | 87, _) => &[(Crates, 3), (Stacked(Pallet), 4), (Stacked(Carton), 3)],
+        (1..=8 | 16 | 20 | 22, _) => &[(Stacked(Pallet), 3), (Stacked(Carton), 2)],
+        _ => &[(Stacked(Carton), 4), (Stacked(Pallet), 1)],
+    }
+}
+
+/// One kind of goods and the part of the container that it may fill.
+pub(super) struct Lot<'a> {
+    pub(super) kind: &'a Kind,
+    pub(super) x: Span,
+    pub(super) z: Span,
+    pub(super) ceiling: f64,
+    /// How uneven the goods are, against what is usual.
+    pub(super) clutter: f64,
+}
+
+/// The solids of each kind. Kinds stand one behind the other, each with room in proportion to its volume.
+pub(super) fn stow(noise: &mut Noise, container: &Container, kinds: &[Kind], clutter: f64) -> Vec<Vec<Solid>> {
+    let space = container.cargo_space();
+    // Even a little of something dense needs its floor.
+    let claim = |kind: &Kind| volume(kind) + 3e9;
+    let mut unplaced: f64 = kinds.iter().map(claim).sum();
+    let mut from = space.x.from;
+    let place = |kind| {
+        let x = Span::starting(from, (space.x.to - from) * claim(kind) / unplaced);
+        let lot = Lot {
+            kind,
+            x,
+            z: space.z,
+            ceiling: space.y.to - HEADROOM_MM,
+            clutter,
+        };
+        let solids = lot.solids(noise);
+        from = solids.iter().map(|solid| solid.x.to).fold(from, f64::max).min(x.to);
+        unplaced -= claim(kind);
+        solids
+    };
+    kinds.iter().map(place).collect()
+}
+
+/// mm³, with all the air between.
+fn volume(kind: &Kind) -> f64 {
+    kind.kg * 1e6 / kind.packing.density
+}
+
+impl Lot<'_> {
+    fn solids(&self, noise: &mut Noise) -> Vec<Solid> {
+        let load = noise.pick(usual_loads(self.kind.heading), |load| load.1);
+        match load.map_or(Load::Crates, |load| load.0) {
+            Load::Stacked(unit) => stacks::stack(noise, self, unit),
+            Load::Heaps => self.heaps(noise),
+            Load::Liner => self.liner(noise),
+            Load::Tyres => self.tyres(noise),
+            Load::Coils => self.coils(noise),
+            Load::Crates => self.crates(noise),
+        }
+    }
+
+    /// A cuboid of the goods.
+    pub(super) fn goods(&self, x: Span, y: impl Into<Span>, z: Span) -> Solid {
+        Solid::new(self.kind.packing.matter, self.kind.packing.density, x, y, z)
+    }
+
+    /// The stretch that the goods fill from wall to wall, and how high, when they are piled at least this high.
+    pub(super) fn piled(&self, least_height: f64) -> (Span, f64) {
+        let side_area = volume(self.kind) / self.z.length();
+        let height = (side_area / self.x.length()).max(least_height).min(self.ceiling);
+        let length = (side_area / height).max(500.0).min(self.x.length());
+        (
+            Span::starting(self.x.from, length),
+            (side_area / length).clamp(60.0, self.ceiling),
+        )
+    }
+
+    /// Bulk poured into one or several heaps.
+    fn heaps(&self, noise: &mut Noise) -> Vec<Solid> {
+        let (x, height) = self.piled(350.0);
+        let heaps: Vec<[f64; 3]> = x
+            .every(noise.range(2_200.0, 7_000.0))
+            .map(|part| {
+                [
+                    part.at(noise.range(0.35, 0.65)),
+                    part.length() * noise.range(0.28, 0.42),
+                    noise.range(0.8, 1.2),
+                ]
+            })
+            .collect();
+        let surface = |at: f64| {
+            let heap = |[middle, width, size]: &[f64; 3]| size * libm::exp(-libm::pow((at - middle) / width, 2.0));
+            let toe = ((x.to - at) / 900.0).clamp(0.0, 1.0);
+            1.7 * height * toe * heaps.iter().map(heap).sum::<f64>()
+        };
+        self.bulk(x, noise.range(0.2, 0.45), surface)
+    }
+
+    /// Bulk in a liner: nearly level, and sloping down to a bulkhead at the doors.
+    fn liner(&self, noise: &mut Noise) -> Vec<Solid> {
+        let (x, height) = self.piled(700.0);
+        let (slope, bulkhead) = (noise.range(0.4, 0.7), noise.range(0.3, 0.7) * height);
+        let (wave, period, phase) = (
+            noise.range(0.01, 0.06),
+            noise.range(2_500.0, 6_000.0),
+            noise.range(0.0, TAU),
+        );
+        let surface = |at: f64| {
+            let level = 1.08 * height * (1.0 + wave * libm::sin(phase + TAU * at / period));
+            level.min(bulkhead + slope * (x.to - at))
+        };
+        self.bulk(x, noise.range(0.03, 0.15), surface)
+    }
+
+    /// Bulk up to a surface along the centre line, which is lower by the share `camber` at the walls.
+    fn bulk(&self, x: Span, camber: f64, surface: impl Fn(f64) -> f64) -> Vec<Solid> {
+        let mut solids = Vec::new();
+        for slice in x.every(160.0) {
+            let ends = [slice.from, slice.to].map(|at| surface(at).min(self.ceiling));
+            for z in self.z.split(7) {
+                let out = 2.0 * z.middle() / self.z.length();
+                let [front, back] = ends.map(|top| top * (1.0 - camber * out * out));
+                let solid = self.goods(slice, 0.0..f64::midpoint(front, back), z);
+                solids.push(solid.sloped(0.0, (back - front) / slice.length()));
+            }
+        }
+        solids
+    }
+
+    /// Tyres laced in layers that lean one way and the other.
+    fn tyres(&self, noise: &mut Noise) -> Vec<Solid> {
+        let (x, height) = self.piled(self.ceiling * noise.range(0.8, 1.0));
+        let diameter = noise.range(580.0, 760.0);
+        let (lean, room) = (noise.range(0.3, 0.6), Span::from(0.0..self.ceiling));
+        let mut solids = Vec::new();
+        for (level, layer) in Span::from(0.0..height).every(0.42 * diameter).enumerate() {
+            let lean = if level % 2 == 0 { lean } else { -lean };
+            for place in x.every(0.8 * diameter) {
+                for z in self.z.split(3) {
+                    let along = Span::around(place.middle() + 45.0 * noise.normal(), diameter).moved_into(self.x);
+                    let y = Span::around(layer.middle() + 20.0 * noise.normal(), diameter * noise.range(0.5, 0.7));
+                    let slope = lean + 0.08 * noise.normal();
+                    let tyre = self
+                        .goods(along, y.moved_into(room.widened(-40.0)), z)
+                        .shaped(Shape::Wheel);
+                    solids.extend(tyre.sloped(slope, slope).bored(0.64));
+                }
+            }
+        }
+        solids
+    }
+
+    /// A few coils on timber, eye to the sky or to the side.
+    fn coils(&self, noise: &mut Noise) -> Vec<Solid> {
+        const BORE: f64 = 0.42;
+        let density = if self.kind.heading / 100 == 76 {
+            2.6
+        } else {
+            0.95 * STEEL_DENSITY
+        };
+        let count = libm::ceil(self.kind.kg / (density * noise.range(600.0, 1_100.0))).min(self.x.length() / 1_300.0);
+        let count = (count as usize).max(1);
+        let upright = noise.chance(500);
+        let mut solids = Vec::new();
+        for place in self.x.split(count) {
+            let width = noise.range(900.0, 1_300.0);
+            let face = self.kind.kg * 1e6 / density / count as f64 / width;
+            let diameter = (face / (FRAC_PI_4 * (1.0 - BORE * BORE)))
+                .sqrt()
+                .min(0.95 * place.length())
+                .min(2_000.0);
+            let x = Span::around(place.at(noise.range(0.42, 0.58)), diameter).moved_into(place);
+            let (shape, high, wide) = if upright {
+                (Shape::Drum, width, diameter)
+            } else {
+                (Shape::Wheel, diameter, width)
+            };
+            let z = Span::around(noise.range(-80.0, 80.0), wide);
+            let coil = Solid::new(self.kind.packing.matter, density, x, Span::starting(120.0, high), z);
+            solids.extend(coil.shaped(shape).bored(BORE));
+            solids.push(Solid::new(
+                CELLULOSE,
+                0.25,
+                x.widened(90.0).common(place),
+                0.0..120.0,
+                z.widened(150.0),
+            ));
+        }
+        solids
+    }
+
+    /// Wooden crates of several sizes with room between them. Uneven goods lie in them as separate pieces.
+    fn crates(&self, noise: &mut Noise) -> Vec<Solid> {
+        let (x, height) = self.piled(noise.range(450.0, 900.0));
+        let spread = Span::around(
+            self.x.middle(),
+            (x.length() * noise.range(1.2, 1.8)).min(self.x.length()),
+        );
+        let abreast = noise.between(1, 2) as usize;
+        let mut solids = Vec::new();
+        for place in spread.every(noise.range(1_100.0, 2_300.0)) {
+            let along = place.scaled(noise.range(0.78, 0.96));
+            for z in self.z.split(abreast) {
+                let (x, z) = (
+                    along.shifted(noise.range(-20.0, 20.0)),
+                    z.scaled(noise.range(0.75, 0.95)),
+                );
+                let top = (160.0 + height * noise.range(0.9, 1.35)).min(self.ceiling);
+                let wood = |density, x: Span, y: Span| Solid::new(CELLULOSE, density, x, y, z);
+                solids.push(wood(0.2, x, (0.0..110.0).into()));
+                solids.push(wood(0.02, x, (110.0..top).into()));
+                solids.push(wood(0.2, x, (top - 30.0..top).into()));
+                solids
+                    .extend([x.from, x.to - 25.0].map(|end| wood(0.2, Span::starting(end, 25.0), (110.0..top).into())));
+                let inside = Span::from(110.0..110.0 + (top - 140.0) * noise.range(0.8, 1.0));
+                self.fill(noise, self.goods(x.scaled(0.92), inside, z), &mut solids);
+            }
+        }
+        solids
+    }
+
+    /// Adds a package. Where goods are uneven, much of its mass is in a few pieces of any shape.
+    pub(super) fn fill(&self, noise: &mut Noise, mut package: Solid, solids: &mut Vec<Solid>) {
+        let in_pieces = (3.0 * self.kind.packing.uneven).min(0.6);
+        if in_pieces > 0.08 {
+            let pieces = (package.x.length() / 350.0).clamp(1.0, 5.0) as usize;
+            for _ in 0..pieces {
+                let mut within = |span: Span| {
+                    Span::around(span.at(noise.unit()), span.length() * noise.range(0.3, 0.8)).moved_into(span)
+                };
+                let (x, y) = (within(package.x), within(package.y));
+                let shapes = [Shape::Cuboid, Shape::Wheel, Shape::Cushion, Shape::Dome];
+                let density = 3.5 * in_pieces * package.density / pieces as f64;
+                let piece = Solid::new(package.matter, density, x, y, package.z);
+                solids.push(piece.shaped(shapes[noise.below(4) as usize]));
+            }
+            package.density *= 1.0 - in_pieces;
+        }
+        solids.push(package);
+    }
+}

@@ -1,0 +1,130 @@
+//! Everything that passes the beam with one container.
+//!
+//! Each part has a stream of its own that belongs to the visit, so every pass and both views show the same.
+
+use super::conditions::Conditions;
+use super::container::Container;
+use super::solid::{Cut, Solid, Span, set_mass};
+use super::threats::{self, Hidden};
+use super::{loads, vehicle};
+use crate::goods::{CATALOGUE, Cargo};
+use crate::noise::Noise;
+use crate::plan::Visit;
+use crate::sensors::radiography::View;
+use crate::sensors::radiography::matter::{Matter, STEEL};
+use crate::sensors::radiography::packing::{Kind, heading_of};
+
+/// Between two 20-foot containers on one chassis, millimetres (ISO 668).
+const TWIN_GAP_MM: f64 = 76.0;
+
+pub(super) struct Scene {
+    /// The announced container.
+    pub(super) container: Container,
+    /// Another one on the same chassis.
+    pub(super) second: Option<Container>,
+    /// The load of the announced container, before what is hidden displaces some of it.
+    pub(super) goods: Vec<Solid>,
+    pub(super) hidden: Vec<Hidden>,
+    /// What most of the load is made of.
+    pub(super) main_matter: Matter,
+    /// Where the beam is on.
+    pub(super) scanned: Span,
+    /// Where there are no goods because something is hidden.
+    cavities: Vec<Solid>,
+    /// The containers themselves, the load of the second one, and the vehicle.
+    surroundings: Vec<Solid>,
+}
+
+impl Scene {
+    pub(super) fn of(seed: u64, visit: &Visit, view: View, conditions: Conditions) -> Self {
+        let stream = |aspect| Noise::of_visit(seed, aspect, u64::from(visit.index));
+        let container = Container::of(visit, conditions.reefer);
+        let mut surroundings = container.solids(&mut stream("container"));
+
+        let mut noise = stream("load");
+        let kinds = Kind::all_in(&mut noise, visit);
+        let clutter = f64::from(visit.truth.clutter_percent) / 100.0;
+        let mut lots = loads::stow(&mut noise, &container, &kinds, clutter);
+        let hidden = threats::hide(
+            &mut stream("hiding places"),
+            &visit.truth,
+            &visit.truck,
+            &container,
+            &lots.concat(),
+        );
+        let cavities: Vec<Solid> = hidden.iter().flat_map(Hidden::cavities).copied().collect();
+        for (lot, kind) in lots.iter_mut().zip(&kinds) {
+            set_mass(lot, &cavities, kind.kg);
+        }
+
+        let second = conditions.two_boxes.then(|| container.twin(TWIN_GAP_MM));
+        if let Some(second) = &second {
+            surroundings.extend(with_any_load(&mut stream("second container"), second));
+        }
+        let carried = second.map_or(container.x, |second| second.x.hull(container.x));
+        let mut noise = stream("vehicle");
+        let chassis = vehicle::chassis_under(&mut noise, &visit.truck, carried);
+        let mut scanned = Span::from(carried.from - noise.range(250.0, 800.0)..chassis.to.max(carried.to + 100.0));
+        scanned.to = if noise.chance(300) { scanned.to } else { carried.to } + noise.range(250.0, 800.0);
+        if view == View::Side {
+            surroundings.extend(vehicle::running_gear(&mut noise, &visit.truck, chassis));
+        }
+        if conditions.cab {
+            surroundings.extend(vehicle::cab(&mut stream("cab"), &visit.truck));
+            scanned.from -= f64::from(visit.truck.box_from_mm);
+        }
+
+        let heaviest = kinds.iter().max_by(|one, other| one.kg.total_cmp(&other.kg));
+        Self {
+            container,
+            second,
+            goods: lots.concat(),
+            hidden,
+            main_matter: heaviest.map_or(STEEL, |kind| kind.packing.matter),
+            scanned,
+            cavities,
+            surroundings,
+        }
+    }
+
+    /// Everything but the goods.
+    pub(super) fn rigid(&self) -> impl Iterator<Item = &Solid> {
+        self.surroundings
+            .iter()
+            .chain(self.hidden.iter().flat_map(|hidden| &hidden.solids))
+    }
+
+    pub(super) fn solids(&self) -> impl Iterator<Item = &Solid> {
+        self.goods.iter().chain(self.rigid())
+    }
+
+    /// Replaces `cuts` by the places at `x` where goods have made way.
+    pub(super) fn cavities_at(&self, x: f64, cuts: &mut Vec<Cut>) {
+        cuts.clear();
+        cuts.extend(
+            self.cavities
+                .iter()
+                .filter(|cavity| cavity.x.contains(x))
+                .map(|cavity| cavity.cut(x)),
+        );
+    }
+}
+
+/// A container that is empty or holds one kind of dry goods.
+fn with_any_load(noise: &mut Noise, container: &Container) -> Vec<Solid> {
+    let mut solids = container.solids(noise);
+    let goods = noise.pick(CATALOGUE, |goods| {
+        goods.share * u32::from(goods.cargo == Cargo::Standard)
+    });
+    if let Some(heading) = goods
+        .and_then(|goods| heading_of(goods.code))
+        .filter(|_| noise.chance(750))
+    {
+        let kg = noise.range(3_000.0, 14_000.0);
+        let kind = Kind::of(noise, heading, kg, 1.0);
+        let mut load = loads::stow(noise, container, &[kind], 1.0).concat();
+        set_mass(&mut load, &[], kg);
+        solids.extend(load);
+    }
+    solids
+}

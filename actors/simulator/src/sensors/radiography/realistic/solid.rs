@@ -1,0 +1,344 @@
+//! The solids that scenes are built from.
+//!
+//! Lengths are millimetres: `x` runs from the front of the container to its doors, `y` up from its floor, and `z` across from its
+//! centre line, away from the source of the side view. Every cut across a solid is a rectangle, which makes it cheap to project.
+
+use std::ops::Range;
+
+use crate::sensors::radiography::matter::Matter;
+
+/// A stretch of one axis.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) struct Span {
+    pub(super) from: f64,
+    pub(super) to: f64,
+}
+
+impl From<Range<f64>> for Span {
+    fn from(range: Range<f64>) -> Self {
+        Self {
+            from: range.start,
+            to: range.end,
+        }
+    }
+}
+
+impl Span {
+    /// Its hull with any span is that span.
+    pub(super) const EMPTY: Self = Self {
+        from: f64::INFINITY,
+        to: f64::NEG_INFINITY,
+    };
+
+    pub(super) fn around(middle: f64, length: f64) -> Self {
+        (middle - length / 2.0..middle + length / 2.0).into()
+    }
+
+    pub(super) fn starting(from: f64, length: f64) -> Self {
+        (from..from + length).into()
+    }
+
+    pub(super) fn length(self) -> f64 {
+        self.to - self.from
+    }
+
+    pub(super) fn middle(self) -> f64 {
+        self.at(0.5)
+    }
+
+    /// The point this share of the way along.
+    pub(super) fn at(self, share: f64) -> f64 {
+        self.from + share * self.length()
+    }
+
+    pub(super) fn contains(self, point: f64) -> bool {
+        (self.from..self.to).contains(&point)
+    }
+
+    pub(super) fn overlaps(self, other: Self) -> bool {
+        self.from < other.to && other.from < self.to
+    }
+
+    pub(super) fn common(self, other: Self) -> Self {
+        (self.from.max(other.from)..self.to.min(other.to)).into()
+    }
+
+    pub(super) fn hull(self, other: Self) -> Self {
+        (self.from.min(other.from)..self.to.max(other.to)).into()
+    }
+
+    pub(super) fn shifted(self, by: f64) -> Self {
+        (self.from + by..self.to + by).into()
+    }
+
+    /// Longer by this much at each end.
+    pub(super) fn widened(self, by: f64) -> Self {
+        (self.from - by..self.to + by).into()
+    }
+
+    /// So many times as long, about its middle.
+    pub(super) fn scaled(self, factor: f64) -> Self {
+        Self::around(self.middle(), self.length() * factor)
+    }
+
+    /// Moved as little as needed to lie within `room`; centred there if it is too long.
+    pub(super) fn moved_into(self, room: Self) -> Self {
+        let play = (room.length() - self.length()).max(0.0) / 2.0;
+        Self::around(
+            self.middle().clamp(room.middle() - play, room.middle() + play),
+            self.length(),
+        )
+    }
+
+    /// So many equal parts.
+    pub(super) fn split(self, parts: usize) -> impl Iterator<Item = Self> + Clone {
+        let length = self.length() / parts as f64;
+        (0..parts).map(move |part| Self::starting(self.from + part as f64 * length, length))
+    }
+
+    /// Equal parts of about this length, at least one.
+    pub(super) fn every(self, length: f64) -> impl Iterator<Item = Self> + Clone {
+        self.split((libm::round(self.length() / length) as usize).max(1))
+    }
+}
+
+/// A solid cut across the container.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) struct Cut {
+    pub(super) y: Span,
+    pub(super) z: Span,
+}
+
+impl Cut {
+    /// Calls `keep` with the rectangles that are left when `holes` are taken out.
+    pub(super) fn without(self, holes: &[Self], keep: &mut impl FnMut(Self)) {
+        let hit = |hole: &Self| hole.y.overlaps(self.y) && hole.z.overlaps(self.z);
+        let Some(at) = holes.iter().position(hit) else {
+            return keep(self);
+        };
+        let (y, z) = (self.y.common(holes[at].y), self.z.common(holes[at].z));
+        let around: [(Span, Span); 4] = [
+            ((self.y.from..y.from).into(), self.z),
+            ((y.to..self.y.to).into(), self.z),
+            (y, (self.z.from..z.from).into()),
+            (y, (z.to..self.z.to).into()),
+        ];
+        for (y, z) in around {
+            if y.length() > 0.0 && z.length() > 0.0 {
+                Self { y, z }.without(&holes[at + 1..], keep);
+            }
+        }
+    }
+}
+
+/// How a solid narrows towards its front and back.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) enum Shape {
+    Cuboid,
+    /// A cylinder that stands upright.
+    Drum,
+    /// A cylinder that lies across the container.
+    Wheel,
+    /// Rounded all over: a sack, a holdall.
+    Cushion,
+    /// A cuboid with rounded corners.
+    Bale,
+    /// Flat below, bulging at the sides, with a domed top.
+    Dome,
+}
+
+/// A body of one matter and density.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) struct Solid {
+    pub(super) x: Span,
+    /// Halfway along `x`.
+    pub(super) y: Span,
+    pub(super) z: Span,
+    pub(super) matter: Matter,
+    /// g/cm³; negative for a hollow in another solid.
+    pub(super) density: f64,
+    shape: Shape,
+    /// How much its bottom and its top rise for a unit of `x`.
+    slopes: (f64, f64),
+}
+
+impl Solid {
+    /// A cuboid.
+    pub(super) fn new(
+        matter: Matter,
+        density: f64,
+        x: impl Into<Span>,
+        y: impl Into<Span>,
+        z: impl Into<Span>,
+    ) -> Self {
+        Self {
+            x: x.into(),
+            y: y.into(),
+            z: z.into(),
+            matter,
+            density,
+            shape: Shape::Cuboid,
+            slopes: (0.0, 0.0),
+        }
+    }
+
+    pub(super) fn shaped(self, shape: Shape) -> Self {
+        Self { shape, ..self }
+    }
+
+    pub(super) fn sloped(self, bottom: f64, top: f64) -> Self {
+        Self {
+            slopes: (bottom, top),
+            ..self
+        }
+    }
+
+    /// Itself and its mirror image on the other side of the centre line.
+    pub(super) fn on_both_sides(self) -> [Self; 2] {
+        [
+            self,
+            Self {
+                z: (-self.z.to..-self.z.from).into(),
+                ..self
+            },
+        ]
+    }
+
+    /// A ring: itself and a bore along its axis, of this share of its diameter.
+    pub(super) fn bored(self, share: f64) -> [Self; 2] {
+        let (y, z) = match self.shape {
+            Shape::Drum => (self.y, self.z.scaled(share)),
+            _ => (self.y.scaled(share), self.z),
+        };
+        [
+            self,
+            Self {
+                x: self.x.scaled(share),
+                y,
+                z,
+                density: -self.density,
+                ..self
+            },
+        ]
+    }
+
+    /// Rounded across the container too, as slices that shrink towards its sides.
+    pub(super) fn rounded(self) -> impl Iterator<Item = Self> {
+        let slices = self.z.split(5).zip([0.66, 0.92, 1.0, 0.92, 0.66]);
+        slices.map(move |(z, size)| Self {
+            x: self.x.scaled(size),
+            y: self.y.scaled(size),
+            z,
+            ..self
+        })
+    }
+
+    /// All the heights that it reaches.
+    pub(super) fn heights(&self) -> Span {
+        let half = self.x.length() / 2.0;
+        (self.y.from - self.slopes.0.abs() * half..self.y.to + self.slopes.1.abs() * half).into()
+    }
+
+    /// The cut at a point of its length.
+    #[inline]
+    pub(super) fn cut(&self, x: f64) -> Cut {
+        let along = x - self.x.middle();
+        let (mut y, mut z) = (self.y, self.z);
+        if self.shape != Shape::Cuboid {
+            let out = 2.0 * along / self.x.length();
+            let square = out * out;
+            // What is left of a diameter here: of a circle, and the higher the power, the nearer to a square.
+            let chord = |power: f64| (1.0 - power).max(0.0).sqrt();
+            match self.shape {
+                Shape::Cuboid => {}
+                Shape::Drum => z = z.scaled(chord(square)),
+                Shape::Wheel => y = y.scaled(chord(square)),
+                Shape::Cushion => y = y.scaled(chord(square * square * square)),
+                Shape::Bale => {
+                    let left = 0.7 + 0.3 * chord(square * square * square * square);
+                    (y, z) = (y.scaled(left), z.scaled(left));
+                }
+                Shape::Dome => {
+                    y.to = y.at(0.72 + 0.28 * chord(square));
+                    z = z.scaled(chord(square * square * square));
+                }
+            }
+        }
+        let bottom = y.from + self.slopes.0 * along;
+        Cut {
+            y: (bottom..(y.to + self.slopes.1 * along).max(bottom)).into(),
+            z,
+        }
+    }
+
+    /// Its mass outside of `cavities`, kilograms.
+    fn kg(&self, cavities: &[Self]) -> f64 {
+        let near: Vec<&Self> = cavities.iter().filter(|cavity| cavity.x.overlaps(self.x)).collect();
+        let slices = if self.shape == Shape::Cuboid && near.is_empty() {
+            1
+        } else {
+            16
+        };
+        let (mut mm3, mut holes) = (0.0, Vec::new());
+        for slice in self.x.split(slices) {
+            let x = slice.middle();
+            holes.clear();
+            holes.extend(
+                near.iter()
+                    .filter(|cavity| cavity.x.contains(x))
+                    .map(|cavity| cavity.cut(x)),
+            );
+            self.cut(x).without(&holes, &mut |part| {
+                mm3 += slice.length() * part.y.length() * part.z.length()
+            });
+        }
+        self.density * mm3 / 1e6
+    }
+}
+
+/// The mass of solids outside of `cavities`, kilograms.
+pub(super) fn mass_kg(solids: &[Solid], cavities: &[Solid]) -> f64 {
+    solids.iter().map(|solid| solid.kg(cavities)).sum()
+}
+
+/// Scales densities so that what is left of the solids outside of `cavities` has this mass.
+pub(super) fn set_mass(solids: &mut [Solid], cavities: &[Solid], kg: f64) {
+    let drawn_kg = mass_kg(solids, cavities);
+    if drawn_kg > 0.0 {
+        solids.iter_mut().for_each(|solid| solid.density *= kg / drawn_kg);
+    }
+}
+
+/// The smallest upright box around solids: its `x`, `y` and `z`.
+pub(super) fn bounds(solids: &[Solid]) -> [Span; 3] {
+    solids.iter().fold([Span::EMPTY; 3], |[x, y, z], solid| {
+        [x.hull(solid.x), y.hull(solid.heights()), z.hull(solid.z)]
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::f64::consts::FRAC_PI_4;
+
+    use super::*;
+    use crate::sensors::radiography::matter::WET;
+
+    fn cubic_metre() -> Solid {
+        Solid::new(WET, 1.0, 0.0..1_000.0, 0.0..1_000.0, 0.0..1_000.0)
+    }
+
+    #[test]
+    fn a_ring_weighs_its_cylinder_less_its_bore() {
+        for shape in [Shape::Drum, Shape::Wheel] {
+            let kg = mass_kg(&cubic_metre().shaped(shape).bored(0.5), &[]);
+            assert!((kg / (750.0 * FRAC_PI_4) - 1.0).abs() < 0.01, "{shape:?}: {kg}");
+        }
+    }
+
+    #[test]
+    fn cavities_that_overlap_are_taken_out_once() {
+        let cavity = |y: Range<f64>| Solid::new(WET, 0.0, 0.0..500.0, y, 250.0..750.0);
+        let kg = mass_kg(&[cubic_metre()], &[cavity(200.0..600.0), cavity(400.0..1_200.0)]);
+        assert!((kg - 800.0).abs() < 1e-6, "{kg}");
+    }
+}

@@ -1,0 +1,209 @@
+//! Loads of like units, stacked in rows across the container: cartons, pallets, big bags, sacks, bales and drums.
+
+use std::f64::consts::TAU;
+use std::ops::Range;
+
+use super::loads::Lot;
+use super::solid::{Shape, Solid, Span};
+use crate::noise::Noise;
+use crate::sensors::radiography::matter::CELLULOSE;
+
+/// Height of a pallet, millimetres.
+const PALLET_MM: f64 = 140.0;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Unit {
+    Carton,
+    Pallet,
+    BigBag,
+    Sack,
+    Bale,
+    Drum,
+}
+
+/// How units are built and stacked. Lengths are millimetres; a load draws its own from each range.
+struct Pattern {
+    shape: Shape,
+    length: Range<f64>,
+    height: Range<f64>,
+    abreast: usize,
+    /// Between one row and the next.
+    gap: Range<f64>,
+    /// A small load is stacked this high rather than spread over the floor.
+    least_height: Range<f64>,
+    /// Standard deviation of a row's lean, as a slope.
+    lean: f64,
+    /// Standard deviation of a unit's place in its row.
+    jitter: f64,
+    /// Height of a unit against that of its layer: soft ones settle into each other.
+    settling: f64,
+    /// Of a thousand loads, those on pallets.
+    palletised: u32,
+}
+
+impl Unit {
+    #[rustfmt::skip]
+    fn pattern(self) -> Pattern {
+        let (shape, length, height, abreast, gap, least_height, lean, jitter, settling, palletised) = match self {
+            Self::Carton => (Shape::Cuboid, 320.0..720.0, 260.0..480.0, 4, 8.0..40.0, 1_200.0..2_500.0, 0.018, 7.0, 0.985, 0),
+            Self::Pallet => (Shape::Cuboid, 1_000.0..1_250.0, 200.0..380.0, 2, 35.0..110.0, 700.0..1_900.0, 0.014, 7.0, 0.985, 1_000),
+            Self::BigBag => (Shape::Dome, 950.0..1_200.0, 950.0..1_400.0, 2, 5.0..50.0, 800.0..1_200.0, 0.02, 25.0, 1.08, 500),
+            Self::Sack => (Shape::Cushion, 600.0..950.0, 170.0..260.0, 4, 0.0..15.0, 600.0..1_600.0, 0.02, 35.0, 1.08, 0),
+            Self::Bale => (Shape::Bale, 600.0..1_350.0, 500.0..800.0, 3, 15.0..60.0, 1_100.0..2_300.0, 0.012, 12.0, 1.0, 0),
+            Self::Drum => (Shape::Drum, 590.0..610.0, 860.0..900.0, 4, 5.0..20.0, 860.0..900.0, 0.002, 5.0, 0.95, 400),
+        };
+        Pattern { shape, length, height, abreast, gap, least_height, lean, jitter, settling, palletised }
+    }
+}
+
+fn any(noise: &mut Noise, range: &Range<f64>) -> f64 {
+    noise.range(range.start, range.end)
+}
+
+/// One load while it is being stacked.
+struct Stacking<'a> {
+    lot: &'a Lot<'a>,
+    unit: Unit,
+    pattern: Pattern,
+    /// Where the lowest layer begins.
+    base: f64,
+    layer_height: f64,
+    /// Phase of the wave in which soft layers sag.
+    sag_phase: f64,
+    solids: Vec<Solid>,
+}
+
+/// The solids of a lot that is stacked in these units.
+pub(super) fn stack(noise: &mut Noise, lot: &Lot<'_>, unit: Unit) -> Vec<Solid> {
+    let pattern = unit.pattern();
+    let base = if noise.chance(pattern.palletised) {
+        PALLET_MM
+    } else {
+        0.0
+    };
+    let (x, height) = lot.piled(any(noise, &pattern.least_height));
+    let room = lot.ceiling - base;
+    let layers = libm::round(height.min(room) / any(noise, &pattern.height)).max(1.0);
+    let layer_height = match unit {
+        Unit::Drum => pattern.height.end.min(room / layers),
+        _ => height.min(room) / layers,
+    };
+    let (gap, rows) = (any(noise, &pattern.gap), x.every(any(noise, &pattern.length)));
+    // Loose units step down towards the doors, so that they do not fall out.
+    let steps = match unit {
+        Unit::Carton | Unit::Sack => noise.range(0.0, 0.3) * x.length(),
+        _ => 0.0,
+    };
+    let sag_phase = noise.range(0.0, TAU);
+    let mut stacking = Stacking {
+        lot,
+        unit,
+        pattern,
+        base,
+        layer_height,
+        sag_phase,
+        solids: Vec::new(),
+    };
+    for row in rows {
+        let down = ((row.middle() - (x.to - steps)) / steps.max(1.0)).max(0.0);
+        let layers = libm::round(layers * (1.0 - 0.7 * down)).max(1.0) as usize;
+        let gap = (gap * noise.range(0.3, 1.7)).min(0.2 * row.length());
+        stacking.row(noise, row.widened(-gap / 2.0), layers);
+    }
+    let mut solids = stacking.solids;
+    // Here and there a package holds something else.
+    if noise.chance((250.0 * lot.clutter) as u32) && matches!(unit, Unit::Carton | Unit::Pallet) {
+        for _ in 0..noise.between(1, 3) {
+            let odd = noise.below(solids.len() as u64) as usize;
+            solids[odd].density *= noise.spread(0.4, 2.2);
+        }
+    }
+    solids
+}
+
+impl Stacking<'_> {
+    /// One row from wall to wall. Its layers lean and wander together, which makes the gap to the next row crooked.
+    fn row(&mut self, noise: &mut Noise, x: Span, layers: usize) {
+        let Pattern {
+            lean, jitter, abreast, ..
+        } = self.pattern;
+        let lean = lean * self.lot.clutter * noise.normal();
+        let mut offset = 0.0;
+        let offsets: Vec<f64> = (0..layers)
+            .map(|layer| {
+                offset += lean * self.layer_height + 0.4 * jitter * noise.normal();
+                // Sacks are laid in bond, like bricks.
+                let bond = if self.unit == Unit::Sack && layer % 2 == 1 {
+                    0.3 * x.length()
+                } else {
+                    0.0
+                };
+                offset + bond
+            })
+            .collect();
+        let squeeze = match self.unit {
+            Unit::Drum => 1.0,
+            Unit::BigBag => noise.range(0.88, 1.04),
+            _ => noise.range(0.96, 1.01),
+        };
+        for z in self.lot.z.split(abreast) {
+            let z = z.scaled(0.97);
+            if self.base > 0.0 {
+                self.pallet(x, z);
+            }
+            let short = layers > 2 && noise.chance(170);
+            let height = self.layer_height * squeeze * noise.range(0.985, 1.015);
+            for (layer, offset) in offsets[..layers - usize::from(short)].iter().enumerate() {
+                let x = x.shifted(offset + jitter * noise.normal()).moved_into(self.lot.x);
+                let y = Span::starting(self.base + layer as f64 * height, height * self.pattern.settling);
+                self.unit(noise, x, y, z);
+            }
+        }
+    }
+
+    fn unit(&mut self, noise: &mut Noise, x: Span, y: Span, z: Span) {
+        let room = Span::from(0.0..self.lot.ceiling + 60.0);
+        let (y, slope) = match self.unit {
+            Unit::Sack => {
+                let (angle, depth) = (self.sag_phase + x.middle() / 420.0, 0.035 * y.from);
+                (
+                    y.shifted(depth * libm::sin(angle)),
+                    depth / 420.0 * libm::cos(angle) + 0.04 * noise.normal(),
+                )
+            }
+            Unit::BigBag => (y, 0.06 * noise.normal()),
+            Unit::Drum => (y, 0.0),
+            _ => (y, 0.01 * noise.normal()),
+        };
+        let bottom_slope = if y.from > self.base + 50.0 { slope } else { 0.0 };
+        let mut solid = self
+            .lot
+            .goods(x, y.common(room), z)
+            .shaped(self.pattern.shape)
+            .sloped(bottom_slope, slope);
+        solid.density *= (1.0 + 2.0 * self.lot.kind.packing.uneven * noise.normal()).max(0.2);
+        match self.unit {
+            Unit::Carton | Unit::Pallet => self.lot.fill(noise, solid, &mut self.solids),
+            Unit::Drum => {
+                // The shell stands above the level of the liquid.
+                let mut shell = solid;
+                shell.density = 0.9;
+                solid.y.to = solid.y.at(noise.range(0.88, 0.93));
+                self.solids.extend(shell.bored(0.96));
+                self.solids.push(solid);
+            }
+            Unit::BigBag | Unit::Sack | Unit::Bale => self.solids.push(solid),
+        }
+    }
+
+    /// A deck on three bearers.
+    fn pallet(&mut self, x: Span, z: Span) {
+        self.solids
+            .push(Solid::new(CELLULOSE, 0.35, x, PALLET_MM - 35.0..PALLET_MM, z));
+        for share in [0.06, 0.5, 0.94] {
+            let bearer = Span::around(x.at(share), 0.11 * x.length());
+            self.solids
+                .push(Solid::new(CELLULOSE, 0.25, bearer, 0.0..PALLET_MM - 35.0, z));
+        }
+    }
+}

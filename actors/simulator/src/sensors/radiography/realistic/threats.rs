@@ -1,0 +1,264 @@
+//! What is hidden, in what shape, and where.
+
+use portcullis_domain::evidence::ThreatFamily;
+
+use super::container::Container;
+use super::solid::{Shape, Solid, Span, bounds, mass_kg, set_mass};
+use crate::noise::Noise;
+use crate::sensors::radiography::packing::Contraband;
+use crate::truck::Truck;
+use crate::truth::{SourceGeometry, Truth};
+
+/// Of a thousand reefers with narcotics, those that have some in the unit, and the most that fits there in kilograms.
+const IN_REEFER_UNIT_PERMILLE: u32 = 500;
+const REEFER_UNIT_KG: f64 = 70.0;
+
+/// What is hidden in one place.
+pub(super) struct Hidden {
+    pub(super) family: ThreatFamily,
+    pub(super) kg: f64,
+    pub(super) in_reefer_unit: bool,
+    pub(super) solids: Vec<Solid>,
+    /// The room that people clear for themselves.
+    room: Option<Solid>,
+}
+
+impl Hidden {
+    /// Where it leaves no room for goods.
+    pub(super) fn cavities(&self) -> &[Solid] {
+        self.room.as_ref().map_or(&self.solids, std::slice::from_ref)
+    }
+}
+
+/// Hides everything that is concealed in a container with these goods.
+pub(super) fn hide(
+    noise: &mut Noise,
+    truth: &Truth,
+    truck: &Truck,
+    container: &Container,
+    goods: &[Solid],
+) -> Vec<Hidden> {
+    let space = container.cargo_space();
+    let mut hidden = Vec::new();
+    for concealed in &truth.concealed {
+        let family = concealed.family;
+        let Some(contraband) = Contraband::of(family) else {
+            continue;
+        };
+        let mut left_kg = concealed.mass_g as f64 / 1e3;
+        let prefers_unit = family == ThreatFamily::Narcotics && noise.chance(IN_REEFER_UNIT_PERMILLE);
+        if let Some(unit) = container.reefer_unit().filter(|_| prefers_unit) {
+            let kg = left_kg.min(REEFER_UNIT_KG);
+            left_kg -= kg;
+            let solids = in_reefer_unit(noise, &contraband, kg, &unit);
+            hidden.push(Hidden {
+                family,
+                kg,
+                in_reefer_unit: true,
+                solids,
+                room: None,
+            });
+        }
+        while left_kg > 0.5 {
+            // Some hide it in one place, some in several.
+            let divisible = !matches!(family, ThreatFamily::People | ThreatFamily::Nuclear);
+            let share = if divisible && noise.chance(250) {
+                noise.range(0.25, 0.6)
+            } else {
+                1.0
+            };
+            let kg = left_kg.min(contraband.most_kg * share);
+            left_kg -= kg;
+            let mut solids = shaped(noise, family, &contraband, kg);
+            let x = source_position(truth, truck).filter(|_| family == ThreatFamily::Nuclear);
+            place(noise, &mut solids, x, &space, goods);
+            let room = (family == ThreatFamily::People).then(|| {
+                let [x, y, _] = bounds(&solids);
+                Solid::new(contraband.matter, 0.0, x.widened(40.0), y.widened(40.0), space.z)
+            });
+            hidden.push(Hidden {
+                family,
+                kg,
+                in_reefer_unit: false,
+                solids,
+                room,
+            });
+        }
+    }
+    hidden
+}
+
+/// Where the radiation portal sees the illicit source, which is the last one that the truth lists.
+fn source_position(truth: &Truth, truck: &Truck) -> Option<f64> {
+    match truth.sources.last()?.place {
+        SourceGeometry::Point { behind_front_mm, .. } => behind_front_mm.checked_sub(truck.box_from_mm).map(f64::from),
+        SourceGeometry::Volume => None,
+    }
+}
+
+/// Moves an object into the goods, at `x` if that is given, or onto the floor where there are none.
+fn place(noise: &mut Noise, solids: &mut [Solid], x: Option<f64>, space: &Solid, goods: &[Solid]) {
+    let [long, high, wide] = bounds(solids);
+    let among = goods
+        .get(noise.below(goods.len() as u64) as usize)
+        .map_or(space.x, |solid| solid.x);
+    let middle = x.unwrap_or_else(|| among.at(noise.unit()));
+    let x = Span::around(middle, long.length()).moved_into(space.x.widened(-100.0));
+    let here = goods.iter().filter(|solid| solid.x.contains(x.middle()));
+    let top = here.map(|solid| solid.y.to).fold(0.0, f64::max);
+    let y = noise.range(0.0, (top - high.length()).max(0.0));
+    let z = Span::around(space.z.at(noise.unit()), wide.length()).moved_into(space.z);
+    for solid in solids {
+        solid.x = solid.x.shifted(x.from - long.from);
+        solid.y = solid.y.shifted(y - high.from);
+        solid.z = solid.z.shifted(z.from - wide.from);
+    }
+}
+
+/// An object of this mass and of the contraband's density, anywhere.
+fn shaped(noise: &mut Noise, family: ThreatFamily, contraband: &Contraband, kg: f64) -> Vec<Solid> {
+    let part = |[x, y, z]: [f64; 3], [long, high, wide]: [f64; 3]| {
+        let (x, y, z) = (Span::around(x, long), Span::around(y, high), Span::around(z, wide));
+        Solid::new(contraband.matter, contraband.density, x, y, z)
+    };
+    let mut solids = match family {
+        ThreatFamily::People => person(noise, part),
+        ThreatFamily::Nuclear => cask(noise, part),
+        ThreatFamily::Weapons if noise.chance(500) => long_arms(noise, part),
+        _ if noise.chance(400) => bricks(noise, part),
+        _ => holdalls(noise, kg, part),
+    };
+    let scale = libm::cbrt(kg / mass_kg(&solids, &[]));
+    for solid in &mut solids {
+        for span in [&mut solid.x, &mut solid.y, &mut solid.z] {
+            *span = (span.from * scale..span.to * scale).into();
+        }
+    }
+    solids
+}
+
+/// Makes a cuboid of contraband from its middle and its size.
+trait Part: Fn([f64; 3], [f64; 3]) -> Solid {}
+impl<F: Fn([f64; 3], [f64; 3]) -> Solid> Part for F {}
+
+/// Soft bags of some 30 kg, thrown on a pile.
+fn holdalls(noise: &mut Noise, kg: f64, part: impl Part) -> Vec<Solid> {
+    let bags = libm::ceil(kg / noise.range(22.0, 45.0)) as usize;
+    let high = noise.between(1, 2) as usize;
+    let bag = |number: usize| {
+        let middle = [
+            noise.range(-170.0, 170.0),
+            (number % high) as f64 * 230.0 + noise.range(-40.0, 40.0),
+            (number / high) as f64 * 300.0,
+        ];
+        let size = [noise.range(420.0, 680.0), noise.range(240.0, 340.0), 320.0];
+        let slope = 0.2 * noise.normal().clamp(-2.0, 2.0);
+        part(middle, size).shaped(Shape::Cushion).sloped(slope, slope).rounded()
+    };
+    (0..bags).flat_map(bag).collect()
+}
+
+/// Bricks or boxes in layers of unequal length.
+fn bricks(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
+    let (long, wide, slope) = (
+        noise.range(350.0, 800.0),
+        noise.range(300.0, 550.0),
+        0.05 * noise.normal(),
+    );
+    let layers = noise.between(3, 6);
+    let layer = |number: u64| {
+        let middle = [noise.range(-50.0, 50.0), number as f64 * 95.0, noise.range(-30.0, 30.0)];
+        let size = [long * noise.range(0.65, 1.0), 95.0, wide * noise.range(0.8, 1.0)];
+        part(middle, size).shaped(Shape::Bale).sloped(slope, slope)
+    };
+    (0..layers).map(layer).collect()
+}
+
+/// Bundles of rifles, head to tail: barrels, receivers and magazines.
+fn long_arms(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
+    let (mut solids, lean) = (Vec::new(), 0.1 * noise.normal());
+    for number in 0..noise.between(3, 5) {
+        let (x, y) = (noise.range(-70.0, 70.0), number as f64 * 95.0);
+        let (facing, slope) = (if number % 2 == 0 { 1.0 } else { -1.0 }, lean + 0.04 * noise.normal());
+        for (along, below, long, high) in [
+            (270.0, 0.0, 460.0, 32.0),
+            (-120.0, 12.0, 320.0, 75.0),
+            (-380.0, 25.0, 200.0, 55.0),
+            (-20.0, 85.0, 60.0, 80.0),
+        ] {
+            let middle = [x + facing * along, y - below + slope * facing * along, 0.0];
+            solids.push(part(middle, [long, high, 380.0]).sloped(slope, slope));
+        }
+    }
+    solids
+}
+
+/// A shielding cask with its lid, or a shielded box.
+fn cask(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
+    let shape = [Shape::Drum, Shape::Wheel, Shape::Bale][noise.below(3) as usize];
+    let high = if shape == Shape::Wheel {
+        400.0
+    } else {
+        noise.range(320.0, 600.0)
+    };
+    let lid = part([0.0, high / 2.0 + 20.0, 0.0], [220.0, 50.0, 220.0]).shaped(Shape::Drum);
+    vec![part([0.0; 3], [400.0, high, 400.0]).shaped(shape), lid]
+}
+
+/// Somebody who stands, sits with knees drawn up, or lies.
+fn person(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
+    // Along, up, length, height, width and slope of head, trunk, hips, thighs and shins.
+    const POSTURES: [[[f64; 6]; 5]; 3] = [
+        [
+            [20.0, 1_600.0, 195.0, 235.0, 160.0, 0.0],
+            [0.0, 1_220.0, 260.0, 620.0, 440.0, 0.0],
+            [-10.0, 900.0, 250.0, 280.0, 340.0, 0.0],
+            [10.0, 640.0, 170.0, 520.0, 300.0, 0.0],
+            [-10.0, 230.0, 120.0, 480.0, 210.0, 0.0],
+        ],
+        [
+            [70.0, 820.0, 195.0, 235.0, 160.0, 0.0],
+            [0.0, 440.0, 270.0, 620.0, 440.0, 0.3],
+            [30.0, 120.0, 310.0, 240.0, 340.0, 0.0],
+            [300.0, 290.0, 420.0, 210.0, 300.0, 0.8],
+            [590.0, 240.0, 300.0, 200.0, 210.0, -1.3],
+        ],
+        [
+            [0.0, 130.0, 235.0, 195.0, 160.0, 0.0],
+            [400.0, 130.0, 620.0, 260.0, 440.0, 0.0],
+            [720.0, 125.0, 280.0, 250.0, 340.0, 0.0],
+            [990.0, 170.0, 500.0, 175.0, 300.0, 0.3],
+            [1_400.0, 150.0, 470.0, 125.0, 210.0, -0.35],
+        ],
+    ];
+    let posture = POSTURES[[0, 1, 1, 2][noise.below(4) as usize]];
+    let facing = if noise.chance(500) { 1.0 } else { -1.0 };
+    let limb = |[along, up, long, high, wide, slope]: [f64; 6]| {
+        let slope = facing * slope + 0.08 * noise.normal();
+        let middle = [facing * along + noise.range(-15.0, 15.0), up, 0.0];
+        part(middle, [long, high, wide])
+            .shaped(Shape::Wheel)
+            .sloped(slope, slope)
+            .rounded()
+    };
+    posture.into_iter().flat_map(limb).collect()
+}
+
+/// Bricks behind the evaporator's access panels, or beside the compressor.
+fn in_reefer_unit(noise: &mut Noise, contraband: &Contraband, kg: f64, unit: &Solid) -> Vec<Solid> {
+    let bottom = unit.y.at(if noise.chance(700) {
+        noise.range(0.69, 0.76)
+    } else {
+        noise.range(0.1, 0.2)
+    });
+    let (long, high) = (noise.range(220.0, 340.0), noise.range(160.0, 300.0));
+    let wide = (kg * 1e6 / contraband.density / (long * high)).min(unit.z.length());
+    let z = Span::around(unit.z.at(noise.unit()), wide).moved_into(unit.z);
+    let layer = |y| {
+        let x = Span::around(unit.x.at(noise.range(0.42, 0.55)), long * noise.range(0.85, 1.15));
+        Solid::new(contraband.matter, contraband.density, x, y, z).shaped(Shape::Bale)
+    };
+    let mut solids: Vec<Solid> = Span::starting(bottom, high).split(3).map(layer).collect();
+    set_mass(&mut solids, &[], kg);
+    solids
+}

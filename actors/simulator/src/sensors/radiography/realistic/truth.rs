@@ -1,0 +1,102 @@
+//! Where things really are in an image, for tests and evaluations to compare with.
+
+use std::ops::Range;
+
+use portcullis_domain::evidence::ThreatFamily;
+
+use super::Scan;
+use super::solid::{Solid, Span};
+
+/// An upright rectangle of pixels.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PixelBox {
+    /// Columns of the whole image, from the front of the vehicle.
+    pub columns: Range<u32>,
+    /// Rows, from the top.
+    pub rows: Range<u32>,
+}
+
+impl PixelBox {
+    /// Whether the two have a pixel in common.
+    pub fn overlaps(&self, other: &Self) -> bool {
+        let meet = |one: &Range<u32>, other: &Range<u32>| one.start < other.end && other.start < one.end;
+        meet(&self.columns, &other.columns) && meet(&self.rows, &other.rows)
+    }
+}
+
+/// What is hidden in one place.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HiddenObject {
+    /// What kind of threat it is.
+    pub family: ThreatFamily,
+    /// Its mass, grams.
+    pub mass_g: u64,
+    /// It is in the reefer unit and not in the cargo space.
+    pub in_reefer_unit: bool,
+    /// The pixels that it falls on.
+    pub bounds: PixelBox,
+}
+
+/// What an X-ray image really shows. Each box holds all of its object, magnified and tilted as it is in the image.
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub struct ScanTruth {
+    /// The announced container, from corner casting to corner casting.
+    pub outline: PixelBox,
+    /// The space that its goods can fill.
+    pub cargo_space: PixelBox,
+    /// Its reefer unit.
+    pub reefer_unit: Option<PixelBox>,
+    /// Another container on the same chassis, always behind the announced one.
+    pub second_container: Option<PixelBox>,
+    /// Rows that the container descends from one column to the next.
+    pub tilt: f64,
+    /// The tractor's cab is in the image.
+    pub cab_in_view: bool,
+    /// The image has 256 grey levels.
+    pub eight_bit: bool,
+    /// Rows that read as if there were no beam, in order.
+    pub dead_rows: Vec<u32>,
+    /// What is hidden. Undeclared goods are loaded like any others and are not listed.
+    pub hidden: Vec<HiddenObject>,
+}
+
+impl Scan<'_> {
+    pub(crate) fn truth(&self) -> ScanTruth {
+        let container = &self.scene.container;
+        let hidden = self.scene.hidden.iter().map(|hidden| HiddenObject {
+            family: hidden.family,
+            mass_g: libm::round(hidden.kg * 1e3) as u64,
+            in_reefer_unit: hidden.in_reefer_unit,
+            bounds: self.pixel_box(&hidden.solids),
+        });
+        ScanTruth {
+            outline: self.pixel_box(&[container.outline()]),
+            cargo_space: self.pixel_box(&[container.cargo_space()]),
+            reefer_unit: container.reefer_unit().map(|unit| self.pixel_box(&[unit])),
+            second_container: self.scene.second.map(|second| self.pixel_box(&[second.outline()])),
+            tilt: self.beam.descent() * self.column_mm,
+            cab_in_view: self.conditions.cab,
+            eight_bit: self.conditions.eight_bit,
+            dead_rows: self.detector.dead_rows().to_vec(),
+            hidden: hidden.collect(),
+        }
+    }
+
+    fn pixel_box(&self, solids: &[Solid]) -> PixelBox {
+        let (mut x, mut rows) = (Span::EMPTY, Span::EMPTY);
+        for solid in solids {
+            x = x.hull(solid.x);
+            for at in solid.x.split(16).map(|slice| slice.from).chain([solid.x.to]) {
+                rows = rows.hull(self.beam.rows_of(at, solid.cut(at)));
+            }
+        }
+        let first = self.columns.partition_point(|column| column.to <= x.from);
+        let end = self.columns.partition_point(|column| column.from < x.to);
+        PixelBox {
+            columns: first as u32..end as u32,
+            rows: rows.from as u32..(libm::ceil(rows.to) as u32).min(self.beam.rows() as u32),
+        }
+    }
+}
