@@ -2,7 +2,7 @@
 //!
 //! `cargo run --release -p portcullis-learning --example container_cost -- [containers] [seed]`. With `--evidence`, what was
 //! read and what it weighs instead, a line for each container and modality, so that two versions can be compared with `diff`;
-//! threats are common there. One thread, no cluster.
+//! threats are common there. With `--blocks`, X-ray images show block cargo. One thread, no cluster.
 #![allow(clippy::print_stdout, reason = "that is what it is for")]
 
 use std::fmt::Write as _;
@@ -13,7 +13,7 @@ use portcullis_detectors::{Declared, Interpreter, Trajectory};
 use portcullis_domain::evidence::{Ability, Modality};
 use portcullis_domain::id::{Digest, InvalidId, SampleNo};
 use portcullis_domain::reading::ReadingContent;
-use portcullis_simulator::{Outfit, PortOptions, PortPlan, ReadingSource, Visit};
+use portcullis_simulator::{Cargo, Outfit, PortOptions, PortPlan, ReadingSource, Visit};
 
 /// Containers whose readings are made, and then interpreted, before the clock is read: it counts in steps of some
 /// milliseconds, and a container has two megabytes of readings.
@@ -30,17 +30,23 @@ fn main() -> Result<(), InvalidId> {
     let containers: u32 = numbers.next().unwrap_or(100);
     let seed = u64::from(numbers.next().unwrap_or(7));
     let mut options = PortOptions::for_terminal("T1")?;
-    if arguments.iter().any(|argument| argument == "--evidence") {
-        options.threat_permille = COMMON_THREATS;
-        print_evidence(&PortPlan::new(seed, containers, options));
+    let given = |flag: &str| arguments.iter().any(|argument| argument == flag);
+    let cargo = if given("--blocks") {
+        Cargo::Blocks
     } else {
-        print_cost(&PortPlan::new(seed, containers, options));
+        Cargo::Realistic
+    };
+    let source = ReadingSource::new(seed, Outfit::Full).with_cargo(cargo);
+    if given("--evidence") {
+        options.threat_permille = COMMON_THREATS;
+        print_evidence(source, &PortPlan::new(seed, containers, options));
+    } else {
+        print_cost(source, &PortPlan::new(seed, containers, options));
     }
     Ok(())
 }
 
-fn print_cost(plan: &PortPlan) {
-    let source = ReadingSource::new(plan.seed(), Outfit::Full);
+fn print_cost(source: ReadingSource, plan: &PortPlan) {
     // What is worked out once in a process is not the cost of a container.
     if let Some(first) = plan.visits().first() {
         let all = Outfit::Full.modalities().iter();
@@ -111,8 +117,7 @@ fn interpret(readings: &Readings, modality: Modality, visit: &Visit) -> Trajecto
     known
 }
 
-fn print_evidence(plan: &PortPlan) {
-    let source = ReadingSource::new(plan.seed(), Outfit::Full);
+fn print_evidence(source: ReadingSource, plan: &PortPlan) {
     for visit in plan.visits() {
         for modality in Outfit::Full.modalities().iter().copied() {
             let readings: Readings = source.readings(modality, visit).collect();

@@ -64,3 +64,22 @@ impl Scenario {
         visit
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use portcullis_simulator::{PortOptions, PortPlan};
+
+    use super::*;
+
+    #[test]
+    fn a_forced_reefer_unit_is_in_the_image_and_in_the_declaration() {
+        let drawing = Drawing::new(10, 3);
+        let reefers = drawing.with_condition(Condition::Reefer);
+        for visit in PortPlan::new(3, 10, PortOptions::for_terminal("T1").unwrap()).visits() {
+            let truth = reefers.source(Outfit::Full).sensors().scan_truth(visit).unwrap();
+            assert!(truth.reefer_unit.is_some());
+            assert!(reefers.declared(visit).announcement.manifest.size_type.ends_with("R1"));
+            assert_eq!(*drawing.with_condition(Condition::Cab).declared(visit), *visit);
+        }
+    }
+}

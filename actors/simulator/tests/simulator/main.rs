@@ -9,6 +9,7 @@ mod plan;
 mod quantum;
 mod radiography;
 mod radiography_families;
+mod realistic_cargo;
 mod responses;
 mod trace;
 mod weighing_and_numbers;

@@ -67,8 +67,10 @@ impl<'a> Scan<'a> {
         let conditions = Conditions::draw(seed, visit, view, forced);
         let scene = Scene::of(seed, visit, view, conditions);
         let mut noise = Noise::of_visit(seed, view.detectors(), u64::from(visit.index));
-        let column_mm = libm::round(noise.range(8.0, 15.0) * 10.0) / 10.0;
-        let row_mm = libm::round(column_mm * noise.range(0.95, 1.25) * 10.0) / 10.0;
+        // Some scanners send their images scaled down.
+        let (finest, coarsest) = if noise.chance(200) { (15.0, 25.0) } else { (8.0, 14.0) };
+        let column_mm = libm::round(noise.range(finest, coarsest) * 10.0) / 10.0;
+        let row_mm = libm::round(column_mm * noise.range(0.75, 1.15) * 10.0) / 10.0;
         let beam = FanBeam::draw(&mut noise, view, &scene, row_mm);
         Self {
             seed,
@@ -123,8 +125,17 @@ impl<'a> Scan<'a> {
         let columns = &self.columns[columns];
         let noise = Noise::of_reading(self.seed, &self.visit.equipment, self.view.modality(), sample);
         let mut exposure = self.detector.exposure(noise, columns.len());
+        self.project(columns, |rays| {
+            self.attenuation.transmit(rays);
+            exposure.read(rays);
+        });
+        exposure.into_pixels()
+    }
+
+    /// Calls `each` with the g/cm² that the rays of a column meet, column after column.
+    fn project(&self, columns: &[Span], mut each: impl FnMut(&mut [f32])) {
         let mut projection = self.beam.projection();
-        let mut through = vec![0.0; self.beam.rows()];
+        let mut areal = vec![0.0; self.beam.rows()];
         let absorbers = self.absorbers(columns.iter().copied().fold(Span::EMPTY, Span::hull));
         let mut ahead = absorbers.iter().peekable();
         let (mut in_beam, mut cavities) = (Vec::new(), Vec::new());
@@ -142,11 +153,9 @@ impl<'a> Scan<'a> {
                 let cut = absorber.solid.cut(covered.middle());
                 cut.without(cavities, &mut |part| projection.add(part, density));
             }
-            projection.finish(&mut through);
-            self.attenuation.transmit(&mut through);
-            exposure.read(&through);
+            projection.finish(&mut areal);
+            each(&mut areal);
         }
-        exposure.into_pixels()
     }
 
     /// What lies in a stretch of the vehicle, from front to back.
@@ -176,4 +185,40 @@ fn columns(noise: &mut Noise, scanned: Span, column_mm: f64) -> Vec<Span> {
     std::iter::successors(Some(column(scanned.from)), |last| Some(column(last.to)))
         .take_while(|column| column.to <= scanned.to)
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::{PortOptions, PortPlan};
+
+    /// The mass of everything in the image, by the pixel size that the scanner states.
+    fn image_kg(scan: &Scan<'_>) -> f64 {
+        let mut areal = 0.0;
+        scan.project(&scan.columns, |rays| areal += f64::from(rays.iter().sum::<f32>()));
+        areal * scan.column_mm * scan.beam.row_mm() / 1e5
+    }
+
+    #[test]
+    fn the_load_adds_its_true_mass_to_the_image() {
+        let plan = PortPlan::new(3, 60, PortOptions::for_terminal("T").unwrap());
+        for view in [View::Side, View::Above] {
+            let mut errors = Vec::new();
+            for visit in plan.visits().iter().filter(|visit| visit.truth.true_mass_g > 2_000_000) {
+                let mut scan = Scan::of(3, visit, view, None);
+                let laden_kg = image_kg(&scan);
+                scan.scene.goods.clear();
+                scan.scene.hidden.clear();
+                errors.push((laden_kg - image_kg(&scan)) * 1e3 / visit.truth.true_mass_g as f64 - 1.0);
+            }
+            errors.sort_by(f64::total_cmp);
+            let (least, median, most) = (errors[0], errors[errors.len() / 2], errors[errors.len() - 1]);
+            eprintln!(
+                "{view:?}, {} loads: {least:+.3} to {most:+.3}, median {median:+.3}",
+                errors.len()
+            );
+            // A fan beam magnifies what is near its source, and from above a low load is far from it.
+            assert!(median.abs() < 0.1 && least > -0.2 && most < 0.2, "{view:?}: {errors:?}");
+        }
+    }
 }

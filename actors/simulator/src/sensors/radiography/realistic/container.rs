@@ -237,7 +237,9 @@ impl Container {
                 .on_both_sides(),
             );
         }
-        solids.push(steel(0.2, x, height - 90.0..height, ACROSS));
+        for skin in [height - 90.0, height] {
+            solids.push(steel(STEEL_DENSITY, x, Span::starting(skin, 1.0), ACROSS));
+        }
         solids.push(Solid::new(ALUMINIUM, 0.5, x, -60.0..0.0, ACROSS));
     }
 

@@ -9,6 +9,9 @@ use super::vehicle::CAB_TOP_MM;
 use crate::noise::Noise;
 use crate::sensors::radiography::View;
 
+/// What is thinner than this is sheet metal.
+const SHEET_MM: f64 = 4.0;
+
 pub(super) struct FanBeam {
     view: View,
     /// From the source to the object plane, which is the middle of the container.
@@ -29,7 +32,7 @@ pub(super) struct FanBeam {
 impl FanBeam {
     pub(super) fn draw(noise: &mut Noise, view: View, scene: &Scene, row_mm: f64) -> Self {
         let (distance, source) = match view {
-            View::Side => (noise.range(4_700.0, 7_500.0), noise.range(-250.0, 450.0)),
+            View::Side => (noise.spread(4_400.0, 7_500.0), noise.range(-450.0, 450.0)),
             View::Above => (noise.range(6_000.0, 9_000.0), noise.range(-250.0, 250.0)),
         };
         let degrees = (0.7 * noise.normal()).clamp(-2.0, 2.0) * if view == View::Side { 1.0 } else { 0.4 };
@@ -100,9 +103,14 @@ impl FanBeam {
         };
         let scale = self.distance / self.row_mm;
         let (near, far) = (scale / (self.distance + depth.from), scale / (self.distance + depth.to));
+        // Both faces of a sheet are spread alike, or the band that it casts would darken towards one end.
+        let sheet = across.length() < SHEET_MM;
         let edge = |at: f64| {
-            let off = at - self.source;
-            Span::around(level_row - off * (near + far) / 2.0, off.abs() * (near - far))
+            let spread = if sheet { across.from } else { at } - self.source;
+            Span::around(
+                level_row - (at - self.source) * (near + far) / 2.0,
+                spread.abs() * (near - far),
+            )
         };
         ([edge(across.to), edge(across.from)], depth.length())
     }

@@ -1,11 +1,11 @@
 //! How goods are stowed: the kind of load follows their heading, and its size their mass.
 //!
-//! Densities here are only relative. The scene scales them to the true mass.
+//! Solids are drawn with nominal densities, which are then scaled to the true mass.
 
 use std::f64::consts::{FRAC_PI_4, TAU};
 
 use super::container::{Container, STEEL_DENSITY};
-use super::solid::{Shape, Solid, Span};
+use super::solid::{Shape, Solid, Span, set_mass};
 use super::stacks::{self, Unit};
 use crate::noise::Noise;
 use crate::sensors::radiography::matter::CELLULOSE;
@@ -56,8 +56,8 @@ pub(super) struct Lot<'a> {
     pub(super) clutter: f64,
 }
 
-/// The solids of each kind. Kinds stand one behind the other, each with room in proportion to its volume.
-pub(super) fn stow(noise: &mut Noise, container: &Container, kinds: &[Kind], clutter: f64) -> Vec<Vec<Solid>> {
+/// The solids of a load. Its kinds stand one behind the other, each with room in proportion to its volume.
+pub(super) fn stow(noise: &mut Noise, container: &Container, kinds: &[Kind], clutter: f64) -> Vec<Solid> {
     let space = container.cargo_space();
     // Even a little of something dense needs its floor.
     let claim = |kind: &Kind| volume(kind) + 3e9;
@@ -72,17 +72,21 @@ pub(super) fn stow(noise: &mut Noise, container: &Container, kinds: &[Kind], clu
             ceiling: space.y.to - HEADROOM_MM,
             clutter,
         };
-        let solids = lot.solids(noise);
+        let mut solids = lot.solids(noise);
+        set_mass(&mut solids, &[], kind.kg);
         from = solids.iter().map(|solid| solid.x.to).fold(from, f64::max).min(x.to);
         unplaced -= claim(kind);
         solids
     };
-    kinds.iter().map(place).collect()
+    kinds.iter().flat_map(place).collect()
 }
 
 /// mm³, with all the air between.
 fn volume(kind: &Kind) -> f64 {
-    kind.kg * 1e6 / kind.packing.density
+    /// Laced tyres are mostly air: this share of the density of other rubber goods.
+    const LACED: f64 = 0.33;
+    let laced = matches!(usual_loads(kind.heading), [(Load::Tyres, _)]);
+    kind.kg * 1e6 / (kind.packing.density * if laced { LACED } else { 1.0 })
 }
 
 impl Lot<'_> {
@@ -168,7 +172,7 @@ impl Lot<'_> {
 
     /// Tyres laced in layers that lean one way and the other.
     fn tyres(&self, noise: &mut Noise) -> Vec<Solid> {
-        let (x, height) = self.piled(self.ceiling * noise.range(0.8, 1.0));
+        let (x, height) = self.piled(self.ceiling * noise.range(0.6, 1.0));
         let diameter = noise.range(580.0, 760.0);
         let (lean, room) = (noise.range(0.3, 0.6), Span::from(0.0..self.ceiling));
         let mut solids = Vec::new();
@@ -260,8 +264,8 @@ impl Lot<'_> {
 
     /// Adds a package. Where goods are uneven, much of its mass is in a few pieces of any shape.
     pub(super) fn fill(&self, noise: &mut Noise, mut package: Solid, solids: &mut Vec<Solid>) {
-        let in_pieces = (3.0 * self.kind.packing.uneven).min(0.6);
-        if in_pieces > 0.08 {
+        let in_pieces = (2.2 * self.kind.packing.uneven).min(0.6);
+        if in_pieces > 0.06 {
             let pieces = (package.x.length() / 350.0).clamp(1.0, 5.0) as usize;
             for _ in 0..pieces {
                 let mut within = |span: Span| {

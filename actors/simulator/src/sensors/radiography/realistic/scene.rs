@@ -44,17 +44,18 @@ impl Scene {
         let mut noise = stream("load");
         let kinds = Kind::all_in(&mut noise, visit);
         let clutter = f64::from(visit.truth.clutter_percent) / 100.0;
-        let mut lots = loads::stow(&mut noise, &container, &kinds, clutter);
+        let mut goods = loads::stow(&mut noise, &container, &kinds, clutter);
         let hidden = threats::hide(
             &mut stream("hiding places"),
             &visit.truth,
             &visit.truck,
             &container,
-            &lots.concat(),
+            &goods,
         );
         let cavities: Vec<Solid> = hidden.iter().flat_map(Hidden::cavities).copied().collect();
-        for (lot, kind) in lots.iter_mut().zip(&kinds) {
-            set_mass(lot, &cavities, kind.kg);
+        if !cavities.is_empty() {
+            // What was displaced is still on board.
+            set_mass(&mut goods, &cavities, kinds.iter().map(|kind| kind.kg).sum());
         }
 
         let second = conditions.two_boxes.then(|| container.twin(TWIN_GAP_MM));
@@ -78,7 +79,7 @@ impl Scene {
         Self {
             container,
             second,
-            goods: lots.concat(),
+            goods,
             hidden,
             main_matter: heaviest.map_or(STEEL, |kind| kind.packing.matter),
             scanned,
@@ -122,9 +123,38 @@ fn with_any_load(noise: &mut Noise, container: &Container) -> Vec<Solid> {
     {
         let kg = noise.range(3_000.0, 14_000.0);
         let kind = Kind::of(noise, heading, kg, 1.0);
-        let mut load = loads::stow(noise, container, &[kind], 1.0).concat();
-        set_mass(&mut load, &[], kg);
-        solids.extend(load);
+        solids.extend(loads::stow(noise, container, &[kind], 1.0));
     }
     solids
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::solid::{bounds, mass_kg};
+    use super::*;
+    use crate::plan::{PortOptions, PortPlan};
+
+    #[test]
+    fn goods_and_what_is_hidden_have_the_true_mass_and_stay_inside_the_container() {
+        let options = PortOptions {
+            threat_permille: [150; 6],
+            ..PortOptions::for_terminal("T").unwrap()
+        };
+        for visit in PortPlan::new(3, 500, options).visits() {
+            let scene = Scene::of(3, visit, View::Side, Conditions::draw(3, visit, View::Side, None));
+            let hidden: Vec<Solid> = scene.hidden.iter().flat_map(|hidden| hidden.solids.clone()).collect();
+            let kg = mass_kg(&scene.goods, &scene.cavities) + mass_kg(&hidden, &[]);
+            assert!(
+                (kg - visit.truth.true_mass_g as f64 / 1e3).abs() < 2.0,
+                "{}: {kg}",
+                visit.index
+            );
+            let outline = bounds(&[scene.container.outline()]);
+            for (content, room) in bounds(&[scene.goods, hidden].concat()).into_iter().zip(outline) {
+                // The box around a sloping solid is somewhat larger than the solid.
+                let room = room.widened(if room == outline[1] { 150.0 } else { 0.0 });
+                assert_eq!(content.hull(room), room, "{}", visit.index);
+            }
+        }
+    }
 }

@@ -259,7 +259,7 @@ impl Solid {
                     (y, z) = (y.scaled(left), z.scaled(left));
                 }
                 Shape::Dome => {
-                    y.to = y.at(0.72 + 0.28 * chord(square));
+                    y.to = y.at(0.8 + 0.2 * chord(square));
                     z = z.scaled(chord(square * square * square));
                 }
             }

@@ -29,7 +29,7 @@ struct Pattern {
     abreast: usize,
     /// Between one row and the next.
     gap: Range<f64>,
-    /// A small load is stacked this high rather than spread over the floor.
+    /// A small load is stacked this high, unless it is spread over the floor.
     least_height: Range<f64>,
     /// Standard deviation of a row's lean, as a slope.
     lean: f64,
@@ -48,7 +48,7 @@ impl Unit {
             Self::Carton => (Shape::Cuboid, 320.0..720.0, 260.0..480.0, 4, 8.0..40.0, 1_200.0..2_500.0, 0.018, 7.0, 0.985, 0),
             Self::Pallet => (Shape::Cuboid, 1_000.0..1_250.0, 200.0..380.0, 2, 35.0..110.0, 700.0..1_900.0, 0.014, 7.0, 0.985, 1_000),
             Self::BigBag => (Shape::Dome, 950.0..1_200.0, 950.0..1_400.0, 2, 5.0..50.0, 800.0..1_200.0, 0.02, 25.0, 1.08, 500),
-            Self::Sack => (Shape::Cushion, 600.0..950.0, 170.0..260.0, 4, 0.0..15.0, 600.0..1_600.0, 0.02, 35.0, 1.08, 0),
+            Self::Sack => (Shape::Cushion, 600.0..950.0, 170.0..260.0, 4, 0.0..15.0, 600.0..1_600.0, 0.02, 35.0, 1.2, 0),
             Self::Bale => (Shape::Bale, 600.0..1_350.0, 500.0..800.0, 3, 15.0..60.0, 1_100.0..2_300.0, 0.012, 12.0, 1.0, 0),
             Self::Drum => (Shape::Drum, 590.0..610.0, 860.0..900.0, 4, 5.0..20.0, 860.0..900.0, 0.002, 5.0, 0.95, 400),
         };
@@ -81,7 +81,13 @@ pub(super) fn stack(noise: &mut Noise, lot: &Lot<'_>, unit: Unit) -> Vec<Solid> 
     } else {
         0.0
     };
-    let (x, height) = lot.piled(any(noise, &pattern.least_height));
+    // Most shippers spread a small load over the floor, for the sake of the axles.
+    let least_height = if noise.chance(600) {
+        pattern.height.start.max(450.0)
+    } else {
+        any(noise, &pattern.least_height)
+    };
+    let (x, height) = lot.piled(least_height);
     let room = lot.ceiling - base;
     let layers = libm::round(height.min(room) / any(noise, &pattern.height)).max(1.0);
     let layer_height = match unit {
@@ -147,7 +153,10 @@ impl Stacking<'_> {
             _ => noise.range(0.96, 1.01),
         };
         for z in self.lot.z.split(abreast) {
-            let z = z.scaled(0.97);
+            let (x, z) = (
+                x.shifted(1.3 * jitter * noise.normal()).moved_into(self.lot.x),
+                z.scaled(0.985),
+            );
             if self.base > 0.0 {
                 self.pallet(x, z);
             }

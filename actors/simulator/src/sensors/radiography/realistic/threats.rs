@@ -59,6 +59,7 @@ pub(super) fn hide(
                 room: None,
             });
         }
+        let camp = (family == ThreatFamily::People).then(|| camp(noise, left_kg / contraband.most_kg, &space, goods));
         while left_kg > 0.5 {
             // Some hide it in one place, some in several.
             let divisible = !matches!(family, ThreatFamily::People | ThreatFamily::Nuclear);
@@ -70,9 +71,15 @@ pub(super) fn hide(
             let kg = left_kg.min(contraband.most_kg * share);
             left_kg -= kg;
             let mut solids = shaped(noise, family, &contraband, kg);
-            let x = source_position(truth, truck).filter(|_| family == ThreatFamily::Nuclear);
-            place(noise, &mut solids, x, &space, goods);
-            let room = (family == ThreatFamily::People).then(|| {
+            if let Some(camp) = &camp {
+                let x = camp.x.at(noise.unit());
+                place(noise, &mut solids, x, camp, &[]);
+            } else {
+                let source = source_position(truth, truck).filter(|_| family == ThreatFamily::Nuclear);
+                let x = source.unwrap_or_else(|| among(noise, goods, &space));
+                place(noise, &mut solids, x, &space, goods);
+            }
+            let room = camp.map(|_| {
                 let [x, y, _] = bounds(&solids);
                 Solid::new(contraband.matter, 0.0, x.widened(40.0), y.widened(40.0), space.z)
             });
@@ -96,14 +103,26 @@ fn source_position(truth: &Truth, truck: &Truck) -> Option<f64> {
     }
 }
 
-/// Moves an object into the goods, at `x` if that is given, or onto the floor where there are none.
-fn place(noise: &mut Noise, solids: &mut [Solid], x: Option<f64>, space: &Solid, goods: &[Solid]) {
+/// The part of the cargo space where so many people stay together: behind the goods if there is room, or else among them.
+fn camp(noise: &mut Noise, people: f64, space: &Solid, goods: &[Solid]) -> Solid {
+    let length = (1_900.0 + 250.0 * people).min(0.45 * space.x.length());
+    let free = Span::from(goods.iter().map(|solid| solid.x.to).fold(space.x.from, f64::max)..space.x.to);
+    let within = if free.length() > length { free } else { space.x };
+    let mut camp = *space;
+    camp.x = Span::around(within.at(noise.unit()), length).moved_into(within);
+    camp
+}
+
+/// A point along the container where there are goods, if there are any.
+fn among(noise: &mut Noise, goods: &[Solid], space: &Solid) -> f64 {
+    let package = goods.get(noise.below(goods.len() as u64) as usize);
+    package.unwrap_or(space).x.at(noise.unit())
+}
+
+/// Moves an object into the goods near `x`, or onto the floor where there are none.
+fn place(noise: &mut Noise, solids: &mut [Solid], x: f64, space: &Solid, goods: &[Solid]) {
     let [long, high, wide] = bounds(solids);
-    let among = goods
-        .get(noise.below(goods.len() as u64) as usize)
-        .map_or(space.x, |solid| solid.x);
-    let middle = x.unwrap_or_else(|| among.at(noise.unit()));
-    let x = Span::around(middle, long.length()).moved_into(space.x.widened(-100.0));
+    let x = Span::around(x, long.length()).moved_into(space.x.widened(-100.0));
     let here = goods.iter().filter(|solid| solid.x.contains(x.middle()));
     let top = here.map(|solid| solid.y.to).fold(0.0, f64::max);
     let y = noise.range(0.0, (top - high.length()).max(0.0));

@@ -29,7 +29,12 @@ pub(super) fn running_gear(noise: &mut Noise, truck: &Truck, chassis: Span) -> V
     let mut solids = Vec::new();
     let bottom = chassis_frame(noise, chassis, &mut solids);
     let last_axle = chassis.to - noise.range(0.09, 0.17) * chassis.length();
-    for number in 0..noise.between(2, 3) {
+    let axles = if chassis.length() > 8_000.0 {
+        noise.between(2, 3)
+    } else {
+        2
+    };
+    for number in 0..axles {
         axle(last_axle - number as f64 * AXLE_PITCH_MM, &mut solids);
     }
     // Landing gear, air tank, and a tool box or side guard.
@@ -156,7 +161,7 @@ fn tractor_frame(noise: &mut Noise, truck: &Truck, solids: &mut Vec<Solid>) {
 /// A cab over the engine, without its driver.
 pub(super) fn cab(noise: &mut Noise, truck: &Truck) -> Vec<Solid> {
     let bumper = -f64::from(truck.box_from_mm);
-    let (length, roof) = (noise.range(1_900.0, 2_400.0), CAB_TOP_MM - noise.range(100.0, 550.0));
+    let (length, roof) = (noise.range(2_100.0, 3_100.0), CAB_TOP_MM - noise.range(100.0, 550.0));
     let (floor, sill) = (-50.0, 700.0);
     let (shell, window) = (Span::from(80.0..length), Span::from(sill..roof - 220.0));
     let (skin, pillar) = (Span::from(1_150.0..1_153.0), Span::from(1_080.0..1_160.0));

@@ -1,0 +1,296 @@
+//! X-ray images of realistic cargo against the truth about them, without any interpreter.
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::evidence::{Modality, ThreatFamily};
+use portcullis_domain::id::Digest;
+use portcullis_domain::reading::{ImageStrip, ReadingContent, TRANSMISSION_FULL};
+use portcullis_simulator::goods::CATALOGUE;
+use portcullis_simulator::{Cargo, Concealed, Condition, Outfit, PixelBox, ReadingSource, Visit};
+
+use crate::common::plan;
+
+const SEED: u64 = 11;
+const VIEWS: [Modality; 2] = [Modality::Radiography, Modality::RadiographyAbove];
+
+fn source(condition: Condition) -> ReadingSource {
+    ReadingSource::new(SEED, Outfit::Full).with_condition(condition)
+}
+
+fn strips(source: ReadingSource, view: Modality, visit: &Visit) -> Vec<ImageStrip> {
+    let strip = |(_, content)| match content {
+        ReadingContent::ImageStrip(strip) => strip,
+        other => panic!("{other:?}"),
+    };
+    source.readings(view, visit).map(strip).collect()
+}
+
+/// Transmission, by column and row.
+fn image(source: ReadingSource, view: Modality, visit: &Visit) -> Vec<Vec<f64>> {
+    let mut columns = Vec::new();
+    for strip in strips(source, view, visit) {
+        let energy = &strip.energies[0];
+        let through = |(row, pixel): (usize, &u16)| {
+            let references = energy.references.as_ref();
+            let (dark, air) = references.map_or((0, TRANSMISSION_FULL), |known| (known.dark[row], known.air[row]));
+            (f64::from(*pixel) - f64::from(dark)) / f64::from(air - dark)
+        };
+        let pixels = energy.pixels.chunks(strip.height as usize);
+        columns.extend(pixels.map(|column| column.iter().enumerate().map(through).collect()));
+    }
+    columns
+}
+
+fn mean(image: &[Vec<f64>], area: &PixelBox) -> f64 {
+    let columns = &image[area.columns.start as usize..area.columns.end as usize];
+    let pixels = columns
+        .iter()
+        .flat_map(|column| &column[area.rows.start as usize..area.rows.end as usize]);
+    pixels.sum::<f64>() / (area.columns.len() * area.rows.len()) as f64
+}
+
+/// Visits of empty containers whose size and type code begins so.
+fn empty(size_type: &str, count: usize) -> Vec<Visit> {
+    let plan = plan(SEED, 600);
+    let fits =
+        |visit: &&Visit| visit.truth.true_mass_g == 0 && visit.announcement.manifest.size_type.starts_with(size_type);
+    let visits: Vec<Visit> = plan.visits().iter().filter(fits).take(count).cloned().collect();
+    assert_eq!(visits.len(), count);
+    visits
+}
+
+fn hiding(visit: &Visit, family: ThreatFamily, kg: u64) -> Visit {
+    let (mut visit, mass_g) = (visit.clone(), kg * 1_000);
+    visit.truth.concealed.push(Concealed { family, mass_g });
+    visit.truth.true_mass_g += mass_g;
+    visit
+}
+
+#[test]
+fn block_cargo_reads_as_it_did_in_version_0_2() {
+    let source = ReadingSource::new(SEED, Outfit::Full).with_cargo(Cargo::Blocks);
+    let mut bytes = Vec::new();
+    for (visit, family) in plan(SEED, 6).visits().iter().zip(ThreatFamily::ALL) {
+        for strip in VIEWS
+            .iter()
+            .flat_map(|view| strips(source, *view, &hiding(visit, family, 300)))
+        {
+            bytes.extend(strip.energies[0].pixels.iter().flat_map(|pixel| pixel.to_be_bytes()));
+        }
+        assert_eq!(source.sensors().scan_truth(visit), None);
+    }
+    assert_eq!(
+        Digest::of(&bytes).to_string(),
+        "ef8425a00101301bc2a63b39d7fa34c1185bfb50431943b150e48257779a6ef8"
+    );
+}
+
+#[test]
+fn strips_join_up_to_the_planned_image_and_are_the_same_whenever_they_are_taken() {
+    for (visit, condition) in plan(SEED, 12).visits().iter().zip(Condition::ALL.into_iter().cycle()) {
+        for view in VIEWS {
+            let taken = strips(source(condition), view, visit);
+            let mut next = 0;
+            for strip in &taken {
+                assert_eq!((strip.first_column, strip.height), (next, taken[0].height));
+                assert_eq!(strip.energies[0].pixels.len() as u32, strip.width * strip.height);
+                next += strip.width;
+            }
+            assert_eq!(Some(next), taken[0].columns_planned);
+            assert!(taken == strips(source(condition), view, visit));
+        }
+    }
+}
+
+#[test]
+fn scanners_differ() {
+    let source = ReadingSource::new(SEED, Outfit::Full);
+    let first = |visit| strips(source, Modality::Radiography, visit).swap_remove(0);
+    let plan = plan(SEED, 12);
+    let firsts: Vec<ImageStrip> = plan.visits().iter().map(first).collect();
+    let kinds = |of: fn(&ImageStrip) -> u32| firsts.iter().map(of).collect::<BTreeSet<_>>().len();
+    assert!(kinds(|strip| strip.column_um) > 8);
+    assert_eq!(kinds(|strip| strip.container_rows.is_some().into()), 2);
+    assert_eq!(kinds(|strip| strip.energies[0].references.is_some().into()), 2);
+}
+
+#[test]
+fn pixels_are_about_as_dark_as_the_mass_of_the_goods_makes_them() {
+    /// Of cellulose in these beams, cm²/g. It is only a mean: the thicker a load, the harder the beam.
+    const ATTENUATION: [f64; 2] = [0.049, 0.040];
+    let laden = plan(SEED, 20)
+        .visits()
+        .iter()
+        .find(|visit| !visit.announcement.manifest.goods.is_empty())
+        .cloned();
+    let item = laden.unwrap().announcement.manifest.goods[0].clone();
+    let light = CATALOGUE
+        .iter()
+        .filter(|goods| ["09", "24", "40", "61", "94"].contains(&&goods.code[..2]));
+    for (goods, empty) in light.zip(empty("4", 6)) {
+        let mut visit = empty.clone();
+        visit.truth.true_mass_g = 2_000_000;
+        visit.announcement.manifest.goods.push(item.clone());
+        visit.announcement.manifest.goods[0].commodity_code = goods.code.into();
+        for (view, attenuation) in VIEWS.into_iter().zip(ATTENUATION) {
+            let source = source(Condition::Plain);
+            let (with, without) = (image(source, view, &visit), image(source, view, &empty));
+            let pairs = with.iter().flatten().zip(without.iter().flatten());
+            let absorbed: f64 = pairs
+                .map(|(with, without)| (without.max(1e-3) / with.max(1e-3)).ln())
+                .sum();
+            let strip = &strips(source, view, &visit)[0];
+            let kg = absorbed / attenuation * f64::from(strip.column_um) * f64::from(strip.row_um) / 1e11;
+            eprintln!("{} {view} {kg:.0}", goods.code);
+            assert!(
+                (kg / 2_000.0 - 1.0).abs() < 0.25,
+                "{}, {view}: {kg:.0} kg",
+                goods.description
+            );
+        }
+    }
+}
+
+#[test]
+fn what_is_hidden_darkens_its_box_and_nothing_else() {
+    let families = ThreatFamily::ALL
+        .into_iter()
+        .filter(|family| *family != ThreatFamily::Undeclared);
+    let source = source(Condition::Plain);
+    for (empty, family) in empty("2", 5).iter().zip(families) {
+        let visit = hiding(empty, family, 150);
+        let truths = [
+            source.sensors().scan_truth(&visit),
+            source.sensors().scan_truth_above(&visit),
+        ];
+        for (view, truth) in VIEWS.into_iter().zip(truths.map(Option::unwrap)) {
+            let (with, without) = (image(source, view, &visit), image(source, view, empty));
+            assert!(
+                truth
+                    .hidden
+                    .iter()
+                    .map(|object| object.mass_g)
+                    .sum::<u64>()
+                    .abs_diff(150_000)
+                    <= 500
+            );
+            for object in &truth.hidden {
+                assert_eq!(object.family, family);
+                assert!(
+                    mean(&with, &object.bounds) < 0.9 * mean(&without, &object.bounds),
+                    "{view}: {object:?}"
+                );
+            }
+            for (column, (with, without)) in (0..).zip(with.iter().zip(&without)) {
+                for row in (0..with.len() as u32).filter(|row| without[*row as usize] - with[*row as usize] > 0.2) {
+                    let near = PixelBox {
+                        columns: column - 1..column + 2,
+                        rows: row - 2..row + 3,
+                    };
+                    assert!(
+                        truth.hidden.iter().any(|object| object.bounds.overlaps(&near)),
+                        "{family}: {near:?}"
+                    );
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn narcotics_are_sometimes_in_the_reefer_unit() {
+    let sensors = source(Condition::Reefer).sensors();
+    let mut in_unit = 0;
+    for visit in empty("", 20) {
+        let truth = sensors
+            .scan_truth(&hiding(&visit, ThreatFamily::Narcotics, 50))
+            .unwrap();
+        for object in &truth.hidden {
+            assert_eq!(
+                object.bounds.overlaps(truth.reefer_unit.as_ref().unwrap()),
+                object.in_reefer_unit
+            );
+            in_unit += u32::from(object.in_reefer_unit);
+        }
+    }
+    assert!((4..=16).contains(&in_unit), "{in_unit}");
+}
+
+#[test]
+fn the_outline_has_air_above_it_and_the_far_roof_rail_about_a_third_of_the_way_down() {
+    let source = source(Condition::Plain);
+    for visit in empty("22G", 6) {
+        let (image, outline) = (
+            image(source, VIEWS[0], &visit),
+            source.sensors().scan_truth(&visit).unwrap().outline,
+        );
+        assert!(
+            mean(
+                &image,
+                &PixelBox {
+                    rows: 0..outline.rows.start,
+                    ..outline.clone()
+                }
+            ) > 0.98
+        );
+        let column = &image[outline.columns.start.midpoint(outline.columns.end) as usize];
+        let at = |share: f64| outline.rows.start as usize + (share * outline.rows.len() as f64) as usize;
+        let rail = (at(0.12)..at(0.8))
+            .min_by(|one, other| column[*one].total_cmp(&column[*other]))
+            .unwrap();
+        assert!((at(0.2)..at(0.5)).contains(&rail), "row {rail} of {outline:?}");
+        // The roof lies between the rails.
+        assert!(column[rail] < column[at(0.15)] && column[at(0.15)] < column[at(0.65)]);
+    }
+}
+
+#[test]
+fn a_forced_condition_shows_in_the_image_and_no_other_does() {
+    let visit = &empty("22G", 1)[0];
+    for condition in Condition::ALL {
+        let truth = source(condition).sensors().scan_truth(visit).unwrap();
+        let image = image(source(condition), VIEWS[0], visit);
+        let PixelBox { columns, rows } = truth.outline.clone();
+        let (end, high) = (image.len() as u32, rows.start + rows.len() as u32 / 2);
+        let shaded = |columns| {
+            mean(
+                &image,
+                &PixelBox {
+                    columns,
+                    rows: high..high + 20,
+                },
+            ) < 0.95
+        };
+        let dead: Vec<u32> = (0..image[0].len() as u32)
+            .filter(|row| image.iter().all(|column| column[*row as usize] == 0.0))
+            .collect();
+        let levels: BTreeSet<u64> = image
+            .iter()
+            .step_by(20)
+            .flatten()
+            .map(|through| through.to_bits())
+            .collect();
+        let front = PixelBox {
+            columns: columns.start + 20..columns.start + 30,
+            rows: high..rows.end - 50,
+        };
+        for (each, stated, seen) in [
+            (Condition::Cab, truth.cab_in_view, shaded(0..columns.start - 1)),
+            (
+                Condition::Reefer,
+                truth.reefer_unit.is_some(),
+                mean(&image, &front) < 0.5,
+            ),
+            (
+                Condition::TwoBoxes,
+                truth.second_container.is_some(),
+                shaded(columns.end + 1..end),
+            ),
+            (Condition::DeadRows, !truth.dead_rows.is_empty(), !dead.is_empty()),
+            (Condition::EightBit, truth.eight_bit, levels.len() <= 256),
+        ] {
+            assert_eq!([stated, seen], [each == condition; 2], "{each:?} under {condition:?}");
+        }
+        assert_eq!(dead, truth.dead_rows);
+    }
+}
