@@ -1,5 +1,6 @@
 //! Loads of like units, stacked in rows across the container: cartons, pallets, big bags, sacks, bales and drums.
 
+use std::collections::BTreeMap;
 use std::f64::consts::TAU;
 use std::ops::Range;
 
@@ -70,6 +71,8 @@ struct Stacking<'a> {
     layer_height: f64,
     /// Phase of the wave in which soft layers sag.
     sag_phase: f64,
+    /// Where the last unit ends, for each place across and each layer.
+    backs: BTreeMap<(usize, usize), f64>,
     solids: Vec<Solid>,
 }
 
@@ -108,6 +111,7 @@ pub(super) fn stack(noise: &mut Noise, lot: &Lot<'_>, unit: Unit) -> Vec<Solid> 
         base,
         layer_height,
         sag_phase,
+        backs: BTreeMap::new(),
         solids: Vec::new(),
     };
     for row in rows {
@@ -152,7 +156,7 @@ impl Stacking<'_> {
             Unit::BigBag => noise.range(0.88, 1.04),
             _ => noise.range(0.96, 1.01),
         };
-        for z in self.lot.z.split(abreast) {
+        for (place, z) in self.lot.z.split(abreast).enumerate() {
             let (x, z) = (
                 x.shifted(1.3 * jitter * noise.normal()).moved_into(self.lot.x),
                 z.scaled(0.985),
@@ -164,10 +168,22 @@ impl Stacking<'_> {
             let height = self.layer_height * squeeze * noise.range(0.985, 1.015);
             for (layer, offset) in offsets[..layers - usize::from(short)].iter().enumerate() {
                 let x = x.shifted(offset + jitter * noise.normal()).moved_into(self.lot.x);
+                let x = self.behind_the_last(x, (place, layer));
                 let y = Span::starting(self.base + layer as f64 * height, height * self.pattern.settling);
                 self.unit(noise, x, y, z);
             }
         }
+    }
+
+    /// A unit that leans on the one in front of it is squeezed and does not reach into it; only rounded ends nest a little.
+    fn behind_the_last(&mut self, x: Span, place: (usize, usize)) -> Span {
+        let nesting = if self.unit == Unit::Sack {
+            0.08 * x.length()
+        } else {
+            0.0
+        };
+        let back = self.backs.insert(place, x.to).unwrap_or(x.from);
+        ((back - nesting).clamp(x.from, x.at(0.7))..x.to).into()
     }
 
     fn unit(&mut self, noise: &mut Noise, x: Span, y: Span, z: Span) {
