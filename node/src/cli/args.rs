@@ -17,7 +17,7 @@ use super::doctor::DoctorArgs;
 use super::drill::DrillCommand;
 use super::fault_spec::FaultSpec;
 use super::lane::LaneCommand;
-use super::learning::{EvaluateCommand, Sensors};
+use super::learning::{Cargo, EvaluateCommand, Sensors};
 use super::login::LoginArgs;
 use super::pki::PkiCommand;
 use super::policy::PolicyCommand;
@@ -179,6 +179,9 @@ pub struct DemoArgs {
     /// Detectors on each lane.
     #[arg(long, value_enum, default_value_t)]
     pub sensors: Sensors,
+    /// Cargo in X-ray images [default: realistic].
+    #[arg(long, value_enum)]
+    pub cargo: Option<Cargo>,
     /// Stop once every container has a conclusion, and print a report.
     #[arg(long)]
     pub until_done: bool,

@@ -77,8 +77,8 @@ pub use failure::Exit;
 pub use fault_spec::{FaultKind, FaultSpec};
 pub use lane::LaneCommand;
 pub use learning::{
-    EvaluateCommand, EvaluateFusionArgs, EvaluateLanesArgs, EvaluateRadiationArgs, EvaluateRecordedArgs,
-    EvaluateRiskArgs, ImagesTrainArgs, PolicyArgs, PolicyLearnArgs, RiskTrainArgs, Sensors,
+    Cargo, Condition, EvaluateCommand, EvaluateFusionArgs, EvaluateLanesArgs, EvaluateRadiationArgs,
+    EvaluateRecordedArgs, EvaluateRiskArgs, ImagesTrainArgs, PolicyArgs, PolicyLearnArgs, RiskTrainArgs, Sensors,
 };
 pub use retention::RetentionCommand;
 pub use screening::ScreenArgs;

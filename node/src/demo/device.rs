@@ -15,7 +15,7 @@ use portcullis_domain::id::{DeviceId, InspectionNo, LaneId, PassNo, SampleNo};
 use portcullis_domain::lane::{DeviceKind, LaneSpec};
 use portcullis_domain::message::{FromDevice, ToDevice};
 use portcullis_server::clock::{PortTime, unix_ms};
-use portcullis_simulator::{Arrivals, Outfit, PortOptions, PortPlan, ReadingSource};
+use portcullis_simulator::{Arrivals, Cargo, Outfit, PortOptions, PortPlan, ReadingSource};
 use portcullis_wire::device::Hello;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
@@ -88,6 +88,14 @@ impl Port {
             strangers: false,
             scene: None,
             done: None,
+        }
+    }
+
+    /// Its X-ray images show this cargo.
+    pub(crate) fn with_cargo(self, cargo: Cargo) -> Self {
+        Self {
+            source: self.source.with_cargo(cargo),
+            ..self
         }
     }
 

@@ -4,7 +4,7 @@ use std::hint::black_box;
 use std::thread::available_parallelism;
 use std::time::Instant;
 
-use portcullis_simulator::{Outfit, PortOptions, PortPlan, ReadingSource};
+use portcullis_simulator::{PortOptions, PortPlan, ReadingSource};
 
 use super::cluster::TERMINAL;
 use crate::cli::{DemoArgs, Sensors};
@@ -27,17 +27,18 @@ pub(super) fn choose_speed(args: &DemoArgs) -> f64 {
     };
     let port_s = f64::from(containers) * CYCLE_S / f64::from(args.lanes) + 2.0 * CYCLE_S;
     let machine_s = match args.sensors {
-        Sensors::All => f64::from(containers) * container_s(args.seed, args.sensors.outfit()),
+        Sensors::All => f64::from(containers) * container_s(args),
         Sensors::Basic => 0.0,
     };
     (port_s / WORK_S.max(machine_s)).clamp(1.0, 600.0).round()
 }
 
 /// Real seconds that this machine needs for one container.
-fn container_s(seed: u64, outfit: Outfit) -> f64 {
+fn container_s(args: &DemoArgs) -> f64 {
+    let (seed, outfit) = (args.seed, args.sensors.outfit());
     let options = PortOptions::for_terminal(TERMINAL).unwrap_or_else(|_| unreachable!("a valid label"));
     let plan = PortPlan::new(seed, TRIED, options);
-    let source = ReadingSource::new(seed, outfit);
+    let source = ReadingSource::new(seed, outfit).with_cargo(args.cargo.unwrap_or_default().into());
     let began = Instant::now();
     for visit in plan.visits() {
         for modality in outfit.modalities() {

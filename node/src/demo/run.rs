@@ -29,7 +29,7 @@ use super::progress::Progress;
 use super::report::{Containers, Latency, Report, Truth, decisions, replica};
 use super::rpc::Nodes;
 use crate::certificates::Certificates;
-use crate::cli::{DemoArgs, Format, Sensors};
+use crate::cli::{Cargo, DemoArgs, Format, Sensors};
 
 /// A demo that is not ready after this time has failed.
 const READY_WITHIN: Duration = Duration::from_secs(30);
@@ -48,6 +48,7 @@ const ENDLESS: u32 = 20_000;
 /// What kept it from working, or that a promise was broken.
 pub async fn run(args: DemoArgs, format: Format) -> anyhow::Result<ExitCode> {
     let started = Instant::now();
+    Cargo::chosen(args.cargo, args.sensors).map_err(|why| anyhow::anyhow!("--cargo: {why}"))?;
     let speed = args.speed.unwrap_or_else(|| choose_speed(&args));
     let clock = PortClock {
         origin: Timestamp(MONDAY_MORNING_MS),
@@ -118,7 +119,8 @@ impl<'a> Demo<'a> {
         let nodes = Nodes::new(&cluster.addresses());
         let count = args.containers.unwrap_or(ENDLESS);
         let lanes = (args.lanes, args.sensors.outfit());
-        let port = Arc::new(Port::new(args.seed, count, lanes, clock, nodes.clone(), stop));
+        let port = Port::new(args.seed, count, lanes, clock, nodes.clone(), stop);
+        let port = Arc::new(port.with_cargo(args.cargo.unwrap_or_default().into()));
         let mut faults = args.faults.clone();
         faults.sort_by_key(|fault| std::cmp::Reverse(fault.at_percent));
         Self {

@@ -10,8 +10,6 @@ mod hiding;
 mod pass;
 mod scenario;
 
-use std::thread;
-
 use portcullis_detectors::LearnedModels;
 use portcullis_detectors::radiography::View;
 use portcullis_domain::id::InvalidId;
@@ -19,6 +17,7 @@ use portcullis_domain::manifest::Manifest;
 use portcullis_simulator::{Cargo, Condition, Outfit, PortOptions, PortPlan, Visit};
 
 use crate::images::Image;
+use crate::parallel;
 use crate::policy::Labelled;
 
 pub use declarations::declarations;
@@ -29,8 +28,6 @@ pub use scenario::Scenario;
 const TERMINAL: &str = "T1";
 /// How many of a thousand containers hide a threat of each family, so that some hundred containers show all of them.
 const OVER_SAMPLED: [u32; 6] = [70, 40, 40, 60, 60, 70];
-/// Containers of a thread between two reports of progress.
-const BATCH: usize = 4;
 
 /// Which containers are drawn from the simulated port.
 #[derive(Debug, Clone, Copy)]
@@ -128,26 +125,7 @@ fn each<T: Send>(
     };
     let plan = PortPlan::new(drawing.seed, drawing.containers, drawn.clone());
     let label = |visit: &Visit| make(&scenario.declared(visit), visit.importance(&drawn, &natural));
-    let threads = thread::available_parallelism().map_or(1, std::num::NonZero::get);
-    let of = u64::from(drawing.containers);
-    let mut all = Vec::with_capacity(plan.visits().len());
-    for batch in plan.visits().chunks(threads * BATCH) {
-        let label = &label;
-        thread::scope(|scope| {
-            let parts: Vec<_> = batch
-                .chunks(BATCH)
-                .map(|part| scope.spawn(move || part.iter().map(label).collect::<Vec<_>>()))
-                .collect();
-            for part in parts {
-                match part.join() {
-                    Ok(part) => all.extend(part),
-                    Err(panic) => std::panic::resume_unwind(panic),
-                }
-            }
-        });
-        progress(all.len() as u64, of);
-    }
-    Ok(all)
+    Ok(parallel::map(plan.visits(), &label, progress))
 }
 
 #[cfg(test)]

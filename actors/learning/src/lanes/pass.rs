@@ -1,11 +1,13 @@
 //! One pass of a container before every detector of a lane.
 
 use portcullis_detectors::radiography::{ImageWeighing, Look, RadiographyInterpreter, View};
-use portcullis_detectors::{Declared, Interpreter, LearnedModels, Trajectory, manifest};
-use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange};
-use portcullis_domain::id::{DeviceId, Digest, SampleNo, Timestamp};
+use portcullis_detectors::{Declared, LearnedModels};
+use portcullis_domain::evidence::{Evidence, Modality};
+use portcullis_domain::id::Timestamp;
 use portcullis_domain::reading::ReadingContent;
 use portcullis_simulator::{Outfit, ReadingSource, Visit};
+
+use crate::screening::{manifest_evidence, sensor_evidence};
 
 /// When the pass is over, on the port's clock: without a queue, after the way to the lane.
 pub(super) fn ends_at(visit: &Visit) -> Timestamp {
@@ -19,10 +21,7 @@ pub(super) fn evidence(source: &ReadingSource, outfit: Outfit, visit: &Visit, mo
         manifest: &visit.announcement.manifest,
         equipment: &visit.equipment,
     };
-    let mut papers = Trajectory::default();
-    let interpretation = manifest::interpret(declared.manifest, declared.equipment, &models.manifests);
-    papers.learn(SampleNo(0), interpretation, Ability::Clear);
-    let papers = evidence_of(&papers, Modality::Manifest, models.manifests.version(), visit);
+    let papers = manifest_evidence(declared, models, ends_at(visit));
     let devices = outfit.modalities().iter();
     let devices = devices.filter_map(|modality| device(source, *modality, visit, declared, &models.images));
     papers.into_iter().chain(devices).collect()
@@ -45,23 +44,13 @@ fn device(
     declared: Declared<'_>,
     images: &ImageWeighing,
 ) -> Option<Evidence> {
-    let mut interpreter = Interpreter::new(modality).weighing_images(images.clone());
-    let mut known = Trajectory::default();
-    let mut last = SampleNo(0);
-    for (sample, content) in source.readings(modality, visit) {
-        if content.precedes_pass() {
-            interpreter.take_prelude(&content);
-            continue;
-        }
-        last = sample;
-        if let Some(next) = interpreter.push(&content, declared) {
-            known.learn(sample, next, Ability::Clear);
-        }
-    }
-    if let Some(whole) = interpreter.finish(declared) {
-        known.learn(last, whole, Ability::Clear);
-    }
-    evidence_of(&known, modality, interpreter.version(), visit)
+    sensor_evidence(
+        modality,
+        source.readings(modality, visit),
+        declared,
+        images,
+        ends_at(visit),
+    )
 }
 
 /// The whole X-ray image of a container in figures, from the side or from above; none if it did not show all of the load.
@@ -78,28 +67,4 @@ pub(super) fn look(source: &ReadingSource, visit: &Visit, view: View) -> Option<
     }
     interpreter.finish();
     interpreter.look(&visit.announcement.manifest)
-}
-
-/// The evidence that knowledge of a pass amounts to; none if nothing was seen.
-fn evidence_of(known: &Trajectory, modality: Modality, version: &str, visit: &Visit) -> Option<Evidence> {
-    known.latest()?;
-    let device = DeviceId::new(modality.as_str()).ok();
-    let readings = device
-        .filter(|_| modality != Modality::Manifest)
-        .map(|device| ReadingRange {
-            device,
-            boot: 1,
-            first: 1,
-            last: 1,
-        });
-    Some(Evidence {
-        modality,
-        readings,
-        // Readings are made and dropped, not kept.
-        digest: Digest([0; 32]),
-        interpreter: version.to_owned(),
-        captured_at: ends_at(visit),
-        findings: known.findings().to_vec(),
-        steps: known.steps().to_vec(),
-    })
 }

@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::figures::{Progress, figure, percent, plain};
 use super::policy::{lane_containers, learned, read, shipped, world};
 use super::risk::{models_of, records};
-use super::{EvaluateFusionArgs, EvaluateLanesArgs, EvaluateRadiationArgs, EvaluateRiskArgs};
+use super::{Cargo, EvaluateFusionArgs, EvaluateLanesArgs, EvaluateRadiationArgs, EvaluateRiskArgs, Sensors};
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::files;
 use crate::cli::output::Output;
@@ -60,7 +60,18 @@ pub(super) fn lanes(output: &mut Output, args: &EvaluateLanesArgs) -> Result<Exi
         clutter_percent: args.clutter,
         ..Drawing::new(args.containers, args.seed)
     };
-    let containers = lane_containers(args.sensors.outfit(), drawing, &models)?;
+    let cargo = Cargo::chosen(args.cargo, args.sensors).map_err(|why| Failure::usage("--cargo", why))?;
+    let scenario = match args.condition {
+        None => drawing.with_cargo(cargo),
+        Some(_) if args.sensors == Sensors::Basic || args.cargo == Some(Cargo::Blocks) => {
+            return Err(Failure::usage(
+                "--condition",
+                "conditions apply to X-ray images of realistic cargo only",
+            ));
+        }
+        Some(condition) => drawing.with_condition(condition.into()),
+    };
+    let containers = lane_containers(args.sensors.outfit(), scenario, &models)?;
     let report = json(&portcullis_learning::evaluate::lanes(&policy, &containers, None))?;
     output.document(|| report.clone(), |screen| lanes_text(&report, screen))?;
     Ok(Exit::Ok)

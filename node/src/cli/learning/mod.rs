@@ -1,5 +1,6 @@
 //! Commands that learn from labelled data and say how good what was learned is. They ask no cluster.
 
+mod cargo;
 mod evaluate;
 mod figures;
 mod policy;
@@ -16,6 +17,7 @@ use portcullis_simulator::Outfit;
 use super::failure::{Exit, Failure};
 use super::output::Output;
 
+pub use cargo::{Cargo, Condition};
 pub use policy::PolicyArgs;
 pub(super) use policy::{learn, read as read_policy};
 pub use recorded::EvaluateRecordedArgs;
@@ -95,6 +97,12 @@ pub struct EvaluateLanesArgs {
     /// How unevenly goods are packed, in percent of what models and policy were learned from.
     #[arg(long, value_name = "PERCENT", default_value_t = 100, value_parser = clap::value_parser!(u32).range(0..=400))]
     pub clutter: u32,
+    /// Cargo in X-ray images [default: realistic].
+    #[arg(long, value_enum)]
+    pub cargo: Option<Cargo>,
+    /// Scan all realistic cargo under one condition; by default conditions are mixed.
+    #[arg(long, value_enum)]
+    pub condition: Option<Condition>,
 }
 
 /// Detectors of simulated lanes.
@@ -196,6 +204,9 @@ pub struct PolicyLearnArgs {
     /// Model that weighs X-ray images, with --lanes.
     #[arg(long, value_name = "FILE", requires = "lanes")]
     pub image_model: Option<PathBuf>,
+    /// Cargo in X-ray images, with --lanes [default: realistic].
+    #[arg(long, value_enum, conflicts_with_all = ["world", "outcomes"])]
+    pub cargo: Option<Cargo>,
     /// Number of containers [default: 200000 with --world, 4000 with --lanes].
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     pub containers: Option<u64>,

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use portcullis_config::{all_detectors_policy, policy_from_toml, policy_to_toml};
 use portcullis_detectors::LearnedModels;
 use portcullis_domain::policy::Policy;
-use portcullis_learning::lanes::Drawing;
+use portcullis_learning::lanes::{Drawing, Scenario};
 use portcullis_learning::policy::outcomes::{Outcomes, OutcomesError, OutcomesSummary};
 use portcullis_learning::policy::{Labelled, LearnOptions, Learned, learn_in};
 use portcullis_learning::world::World;
@@ -75,11 +75,11 @@ pub(super) fn learned(world: &World, containers: u64, options: &LearnOptions) ->
 /// Labelled containers of simulated lanes.
 pub(super) fn lane_containers(
     outfit: Outfit,
-    drawing: Drawing,
+    scenario: Scenario,
     models: &LearnedModels,
 ) -> Result<Vec<Labelled>, Failure> {
     let progress = Progress::new("Scanning");
-    portcullis_learning::lanes::containers(outfit, drawing, models, &|done, of| progress.at(done, of))
+    portcullis_learning::lanes::containers(outfit, scenario, models, &|done, of| progress.at(done, of))
         .map_err(|error| Failure::new(Exit::Error, error.to_string()))
 }
 
@@ -129,7 +129,8 @@ fn learn_lanes(args: &PolicyLearnArgs, base: Option<Policy>, options: LearnOptio
         base,
         ..options
     };
-    let samples = lane_containers(Outfit::Full, Drawing::new(count, args.seed), &models)?;
+    let scenario = Drawing::new(count, args.seed).with_cargo(args.cargo.unwrap_or_default().into());
+    let samples = lane_containers(Outfit::Full, scenario, &models)?;
     let progress = Progress::new("Learning");
     let learned = portcullis_learning::policy::learn(&samples, &options, &|done, of| progress.at(done, of))
         .map_err(|error| Failure::new(Exit::Error, error.to_string()))?;

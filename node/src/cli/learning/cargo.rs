@@ -1,0 +1,65 @@
+//! Options that say what simulated X-ray images show.
+
+use clap::ValueEnum;
+use portcullis_simulator as simulator;
+
+use super::Sensors;
+
+/// Cargo in simulated X-ray images.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
+pub enum Cargo {
+    /// Cartons, bags, bales, bulk and coils on a truck, seen through a fan beam by scanners that differ.
+    #[default]
+    Realistic,
+    /// Flat rectangles in a parallel beam, for comparison and quick tests.
+    Blocks,
+}
+
+/// A condition under which every container is scanned.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Condition {
+    /// None of the others.
+    Plain,
+    /// The cab is in the image.
+    Cab,
+    /// The container has a refrigeration unit.
+    Reefer,
+    /// A 20-foot container has a second one behind it.
+    TwoBoxes,
+    /// Some detector rows are dead, and the scanner does not report it.
+    DeadRows,
+    /// The image has 8 bits.
+    EightBit,
+}
+
+impl Cargo {
+    /// The cargo that `--cargo` chose, or why the option has no use with these sensors.
+    pub(crate) fn chosen(option: Option<Self>, sensors: Sensors) -> Result<simulator::Cargo, &'static str> {
+        match (option, sensors) {
+            (Some(_), Sensors::Basic) => Err("--sensors basic has no X-ray scanner; leave out one of the two options"),
+            _ => Ok(option.unwrap_or_default().into()),
+        }
+    }
+}
+
+impl From<Cargo> for simulator::Cargo {
+    fn from(cargo: Cargo) -> Self {
+        match cargo {
+            Cargo::Realistic => Self::Realistic,
+            Cargo::Blocks => Self::Blocks,
+        }
+    }
+}
+
+impl From<Condition> for simulator::Condition {
+    fn from(condition: Condition) -> Self {
+        match condition {
+            Condition::Plain => Self::Plain,
+            Condition::Cab => Self::Cab,
+            Condition::Reefer => Self::Reefer,
+            Condition::TwoBoxes => Self::TwoBoxes,
+            Condition::DeadRows => Self::DeadRows,
+            Condition::EightBit => Self::EightBit,
+        }
+    }
+}
