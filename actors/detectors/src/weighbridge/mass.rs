@@ -2,6 +2,16 @@
 
 use crate::interpretation::log_sum;
 
+/// The least and the most that undeclared goods add in the model, kilograms.
+const ADDED_KG: (f64, f64) = (50.0, 12_000.0);
+/// The least and the largest share of the declared mass that is missing in the model.
+const MISSING_SHARE: (f64, f64) = (0.05, 0.9);
+
+/// The difference from the declared mass that is nearest to `excess` among those that the model covers; kilograms.
+pub(super) fn nearest_modelled(excess: f64, declared_kg: f64) -> f64 {
+    excess.clamp(-MISSING_SHARE.1 * declared_kg, ADDED_KG.1)
+}
+
 /// Natural-log likelihood ratio of goods that differ from the declared mass by this much, for undeclared goods; kilograms.
 /// Whatever measures the mass of a load can use it with its own deviation.
 pub(crate) fn log_likelihood_ratio(excess: f64, declared_kg: f64, sigma: f64) -> f64 {
@@ -22,9 +32,9 @@ pub(crate) fn log_likelihood_ratio(excess: f64, declared_kg: f64, sigma: f64) ->
     let mut threat = vec![f64::ln(0.35) + honest];
     for step in 0..STEPS {
         let at = f64::from(step) / f64::from(STEPS - 1);
-        let added = 50.0 * (240.0_f64.ln() * at).exp();
+        let added = ADDED_KG.0 * ((ADDED_KG.1 / ADDED_KG.0).ln() * at).exp();
         threat.push(f64::ln(0.5) + even + gauss(added, careful));
-        let missing = declared_kg * (0.05 + 0.85 * at);
+        let missing = declared_kg * (MISSING_SHARE.0 + (MISSING_SHARE.1 - MISSING_SHARE.0) * at);
         threat.push(f64::ln(0.15) + even + gauss(-missing, careful));
     }
     log_sum(&threat) - honest

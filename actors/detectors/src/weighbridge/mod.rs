@@ -8,7 +8,9 @@
 //! - *Undeclared goods*: a third is too light to be noticed; half adds 50 kg to 12 t, evenly in the logarithm; the rest
 //!   has had goods taken out or exchanged and is too light.
 //!
-//! 50 kg among 14 t stay unseen by any scale, and the weight is then close to zero, as it should be.
+//! 50 kg among 14 t stay unseen by any scale, and the weight is then close to zero, as it should be. A difference that is larger than
+//! the model allows for weighs as the largest that it does, and never for innocence. A declared mass or tare that no container can
+//! have is in another unit, or that of a whole consignment, and is not used.
 //!
 //! # Axles
 //! Axles must add up to the whole. If they do, they say where the load lies: something heavy at one end of a load
@@ -25,14 +27,14 @@ use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::Weighing;
 
 use self::axles::{Axles, Length, Sound};
-use self::scale::{Tare, container, sigma_kg, speed_kmh, vehicle};
+use self::scale::{Tare, container, is_tare, sigma_kg, speed_kmh, vehicle};
 use crate::interpretation::{Interpretation, WEIGHT_CAP, milli_decibans};
 
 pub(crate) use self::mass::log_likelihood_ratio;
 pub use self::scale::SPEED_MAX_KMH;
 
 /// Name and version of this interpreter.
-pub const VERSION: &str = "weighbridge-gaussian/2";
+pub const VERSION: &str = "weighbridge-gaussian/3";
 
 /// No road train that a port lane takes is heavier, kilograms.
 pub const GROSS_MAX_KG: i64 = 80_000;
@@ -74,19 +76,25 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
     let box_sigma = sigma_kg(weighing).hypot(vehicle.sigma_kg).hypot(unsure_kg);
     let box_kg = weighing.gross_mass_kg as f64 - vehicle.kg;
     findings.extend(over_rating(box_kg, box_sigma));
-    let declared_kg = manifest.declared_mass_g().map(|grams| grams as f64 / 1_000.0);
-    let Some(declared_kg) = declared_kg.filter(|kg| *kg > 0.0 || manifest.empty) else {
-        findings.push(Finding::new(
-            FindingCode::MassUnknown,
-            "gross_mass_g",
-            "the manifest declares no mass, so the weighing proves nothing",
-        ));
-        return Interpretation {
-            weights: Weights::ZERO,
-            ability: Ability::Degraded,
-            findings,
-        };
+    let declared_kg = match declared_kg(manifest) {
+        Ok(kg) => kg,
+        Err(unknown) => {
+            findings.push(unknown);
+            return Interpretation {
+                weights: Weights::ZERO,
+                ability: Ability::Degraded,
+                findings,
+            };
+        }
     };
+    if let Some(grams) = manifest.tare_mass_g.filter(|grams| !is_tare(*grams)) {
+        let detail = format!(
+            "no container has a tare of {} kg; {:.0} kg was assumed",
+            grams / 1_000,
+            container.kg
+        );
+        findings.push(Finding::new(FindingCode::InputNotWeighed, "tare_mass_g", detail));
+    }
     if weighing.vehicle_mass_kg.is_none() {
         let axles = weighing.axles_kg.len();
         let detail = format!("a vehicle of {axles} axles was taken to have {:.0} kg", vehicle.kg);
@@ -96,16 +104,35 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
     let goods_kg = box_kg - container.kg;
     let dunnage_kg = if manifest.empty { DUNNAGE_KG } else { 0.0 };
     let sigma = box_sigma.hypot(container.sigma_kg).hypot(dunnage_kg);
-    findings.extend(beyond_tolerance(goods_kg, declared_kg, sigma));
+    let mismatch = beyond_tolerance(goods_kg, declared_kg, sigma);
+    let excess = goods_kg - declared_kg;
+    let modelled = mass::nearest_modelled(excess, declared_kg);
+    let of_mass = match mismatch.is_some() && modelled != excess {
+        true => log_likelihood_ratio(modelled, declared_kg, sigma).max(0.0),
+        false => log_likelihood_ratio(excess, declared_kg, sigma),
+    };
+    findings.extend(mismatch);
     let (uneven, finding) = position(sound.as_ref(), goods_kg, container, manifest);
     findings.extend(finding);
-    let ratio = log_likelihood_ratio(goods_kg - declared_kg, declared_kg, sigma) + uneven;
-    let weight = milli_decibans(ratio, -WEIGHT_CAP, WEIGHT_CAP);
+    let weight = milli_decibans(of_mass + uneven, -WEIGHT_CAP, WEIGHT_CAP);
     Interpretation {
         weights: Weights::ZERO.with(ThreatFamily::Undeclared, weight),
         ability,
         findings,
     }
+}
+
+/// The declared mass of the goods in kilograms, or a finding that says why there is none to compare with.
+fn declared_kg(manifest: &Manifest) -> Result<f64, Finding> {
+    let detail = match manifest.declared_mass_g().map(|grams| grams as f64 / 1_000.0) {
+        Some(kg) if kg > GROSS_MAX_KG as f64 => {
+            format!("no container holds the declared {kg:.0} kg, so the weighing proves nothing")
+        }
+        Some(kg) if kg > 0.0 => return Ok(kg),
+        _ if manifest.empty => return Ok(0.0),
+        _ => "the manifest declares no mass, so the weighing proves nothing".to_owned(),
+    };
+    Err(Finding::new(FindingCode::MassUnknown, "gross_mass_g", detail))
 }
 
 fn impossible(weighing: &Weighing) -> Option<String> {

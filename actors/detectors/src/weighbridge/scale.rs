@@ -73,9 +73,14 @@ pub(super) fn vehicle(weighing: &Weighing) -> Tare {
         })
 }
 
+/// Whether an empty container can weigh so many grams: from a 10-foot box to a heavy flat rack or tank. Working values.
+pub(super) fn is_tare(grams: u64) -> bool {
+    (500_000..=15_000_000).contains(&grams)
+}
+
 /// The empty container: as declared, else as usual for its length (the first sign of ISO 6346 size codes).
 pub(super) fn container(manifest: &Manifest) -> Tare {
-    if let Some(grams) = manifest.tare_mass_g {
+    if let Some(grams) = manifest.tare_mass_g.filter(|grams| is_tare(*grams)) {
         return Tare {
             kg: grams as f64 / 1_000.0,
             sigma_kg: 50.0,

@@ -143,6 +143,47 @@ fn a_container_declared_empty_that_is_not_stands_out() {
     assert!(undeclared(&interpret(&scale(22_000), &empty)) > 8_000);
 }
 
+#[test]
+fn a_difference_beyond_the_model_never_speaks_for_innocence() {
+    // Tonnes declared as kilograms, and a load that is all but gone.
+    for (goods_kg, declared_kg) in [(20_000, 20), (100, 25_000)] {
+        let result = weigh(goods_kg, declared_kg);
+        assert!(undeclared(&result) > 0, "{result:?}");
+    }
+}
+
+#[test]
+fn a_mass_or_tare_that_no_container_has_is_not_weighed() {
+    let grams_as_kilograms = weigh(14_000, 14_000_000);
+    assert_eq!(
+        (grams_as_kilograms.weights, grams_as_kilograms.ability),
+        (Weights::ZERO, Ability::Degraded)
+    );
+    assert_eq!(grams_as_kilograms.findings[0].code, FindingCode::MassUnknown);
+    let with_tare = |tare_mass_g| {
+        let declared = Manifest {
+            tare_mass_g,
+            ..manifest(Some(14_000))
+        };
+        interpret(&scale(32_000), &declared)
+    };
+    for grams in [0, 3_900, 3_900_000_000] {
+        let result = with_tare(Some(grams));
+        assert_eq!(result.weights, with_tare(None).weights);
+        assert_eq!(result.findings[0].code, FindingCode::InputNotWeighed);
+    }
+}
+
+#[test]
+fn an_empty_container_needs_no_declared_mass() {
+    let empty = Manifest {
+        empty: true,
+        goods: Vec::new(),
+        ..manifest(None)
+    };
+    assert!(undeclared(&interpret(&scale(22_000), &empty)) > 8_000);
+}
+
 /// Five axles of a road train with so much in the box, of which the trailer's axles carry a share.
 fn on_axles(goods_kg: f64, share: f64) -> Weighing {
     let group = 3_300.0 + 0.62 * 3_900.0 + share * goods_kg;
