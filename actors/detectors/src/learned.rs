@@ -71,8 +71,8 @@ impl LearnedModels {
         }
     }
 
-    /// The models that a policy names, from wherever `find` has them. One that it does not have, or that is of the wrong kind, is
-    /// noted as unreadable: rules weigh in its place, and say so.
+    /// The models that a policy names, with its exchange rates, from wherever `find` has them.
+    /// One that it does not have, or that is of the wrong kind, is noted as unreadable: rules weigh in its place, and say so.
     pub fn of(policy: &Policy, find: impl Fn(&Digest) -> Option<LearnedModel>) -> Self {
         let manifests = policy
             .manifest_models
@@ -83,7 +83,8 @@ impl LearnedModels {
                     Some(LearnedModel::Image(_)) | None => None,
                 };
                 models.with(one.family, found)
-            });
+            })
+            .with_rates(policy.exchange_rates.clone());
         let images = match policy.image_model.map(|digest| find(&digest)) {
             None => ImageWeighing::Rules,
             Some(Some(LearnedModel::Image(model))) => ImageWeighing::Learned(model),

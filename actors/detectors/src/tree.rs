@@ -60,6 +60,33 @@ impl Tree {
         value
     }
 
+    /// Like [`walk`](Self::walk) with some values unknown: at a split on one of these it goes both ways, in the proportion of the
+    /// training rows, and the step counts for nothing. That proportion follows from the nodes, since the value of each is the mean
+    /// of its children's.
+    pub(crate) fn walk_averaging(&self, values: &[Option<i32>], shares: &mut [f64]) {
+        let node = |at: u16| self.nodes.get(usize::from(at));
+        let mut open = Vec::from_iter(node(0).map(|root| (root, 1.0)));
+        while let Some((here, reach)) = open.pop() {
+            let Some(split) = here.split else { continue };
+            let at = usize::from(split.feature);
+            let (Some(left), Some(right), Some(share)) = (node(split.left), node(split.right), shares.get_mut(at))
+            else {
+                continue;
+            };
+            if let Some(value) = values.get(at).copied().flatten() {
+                let next = if value <= split.threshold { left } else { right };
+                *share += reach * f64::from(next.value - here.value);
+                open.push((next, reach));
+            } else {
+                let to_left = match left.value - right.value {
+                    0 => 0.5,
+                    apart => (f64::from(here.value - right.value) / f64::from(apart)).clamp(0.0, 1.0),
+                };
+                open.extend([(left, reach * to_left), (right, reach * (1.0 - to_left))]);
+            }
+        }
+    }
+
     /// Refuses what is not a tree, and else returns the greatest sum of steps, each without its sign, on any way down.
     pub(crate) fn check(&self, features: usize) -> Result<i64, String> {
         let count = self.nodes.len();

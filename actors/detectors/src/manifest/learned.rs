@@ -2,9 +2,10 @@
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
-use portcullis_domain::manifest::{GoodsItem, Manifest};
+use portcullis_domain::manifest::Manifest;
 
-use crate::risk::{DeclaredItem, RiskModel};
+use super::inputs::Screening;
+use crate::risk::RiskModel;
 
 /// Papers alone never weigh more than this for or against a family, milli-decibans: a likelihood ratio of about 30.
 pub const LEARNED_CAP: i32 = 15_000;
@@ -16,16 +17,27 @@ pub(super) struct Weighed {
     /// Milli-decibans.
     pub(super) weight: i32,
     pub(super) finding: Finding,
+    /// Whether the model abstained on other items.
+    pub(super) partial: bool,
 }
 
 /// The weight of the item that speaks most for the family: the model's odds over the odds of all declarations that it was
-/// learned from. Nothing without goods items.
-pub(super) fn weigh(model: &RiskModel, family: ThreatFamily, manifest: &Manifest) -> Option<Weighed> {
-    let scored = manifest
+/// learned from. Nothing if the model can weigh no item.
+pub(super) fn weigh(
+    model: &RiskModel,
+    family: ThreatFamily,
+    manifest: &Manifest,
+    screening: &mut Screening<'_>,
+) -> Option<Weighed> {
+    let scored: Vec<_> = manifest
         .goods
         .iter()
-        .map(|item| (item, model.score(&declared_item(manifest, item))));
-    let (item, score) = scored.max_by_key(|(item, score)| (score.total, std::cmp::Reverse(item.sequence)))?;
+        .filter_map(|item| Some((item, model.score_in_manifest(&screening.admit(model, item)?))))
+        .collect();
+    let partial = scored.len() < manifest.goods.len();
+    let (item, score) = scored
+        .into_iter()
+        .max_by_key(|(item, score)| (score.total, std::cmp::Reverse(item.sequence)))?;
     let ratio = i64::from(score.total) - i64::from(model.parts().prior);
     let weight = ratio.clamp(-i64::from(LEARNED_CAP), i64::from(LEARNED_CAP)) as i32;
     let named = model.explain(&score, NAMED);
@@ -48,26 +60,11 @@ pub(super) fn weigh(model: &RiskModel, family: ThreatFamily, manifest: &Manifest
         terms.join(", ")
     );
     let finding = Finding::new(FindingCode::DeclarationWeighed, family.as_str(), detail);
-    Some(Weighed { weight, finding })
-}
-
-/// A goods item as the model sees it: what the decision log holds of it. What only customs systems know (office, parties,
-/// duties) stays empty, in learning as in weighing.
-pub fn declared_item(manifest: &Manifest, item: &GoodsItem) -> DeclaredItem {
-    DeclaredItem {
-        // National codes are longer; the first six digits are the same everywhere.
-        hs6: item.commodity_code.chars().take(6).collect(),
-        departure: manifest.dispatch_country.to_string(),
-        origin: item.origin.to_string(),
-        net_mass_g: item.net_mass_g.or(item.gross_mass_g).unwrap_or(0),
-        price: item
-            .amount
-            .as_ref()
-            .and_then(|amount| u64::try_from(amount.hundredths).ok())
-            .unwrap_or(0)
-            .saturating_mul(10),
-        ..DeclaredItem::default()
-    }
+    Some(Weighed {
+        weight,
+        finding,
+        partial,
+    })
 }
 
 /// Milli-decibans as decibans with a sign.
@@ -80,6 +77,7 @@ fn decibans(milli: i64) -> String {
 #[cfg(test)]
 mod tests {
     use portcullis_domain::evidence::{Ability, Weights};
+    use portcullis_domain::manifest::GoodsItem;
 
     use super::super::{ManifestModels, interpret};
     use super::*;
@@ -202,7 +200,7 @@ mod tests {
         assert_eq!(known.ability, Ability::Degraded);
         assert_eq!(known.findings.last().unwrap().code, FindingCode::ModelUnreadable);
         assert!(known.weights.of(ThreatFamily::Narcotics) > 0);
-        assert_eq!(models.version(), "manifest-rules/1");
+        assert_eq!(models.version(), "manifest-rules/2");
     }
 
     #[test]
@@ -210,7 +208,7 @@ mod tests {
         let models = narcotics(5_000);
         let version = models.version();
         assert!(
-            version.starts_with("manifest-learned/1:") && version.len() <= 64,
+            version.starts_with("manifest-learned/2:") && version.len() <= 64,
             "{version}"
         );
         assert_eq!(version, narcotics(5_000).version());

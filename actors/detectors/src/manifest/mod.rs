@@ -3,7 +3,12 @@
 //! A declaration is evidence like any other: what the models say is a log-likelihood ratio, how much more often such goods
 //! items were declared for containers of the family than for others. Names of people and firms are not used: the decision
 //! log holds them sealed, and a weight must follow from what the log holds.
+//!
+//! Unknown is not a value. An input that is missing, outside a model's training data, or in a currency without an exchange rate is
+//! not weighed, and a finding says so. Where that leaves a model nothing to go by, the rules weigh.
 
+mod currency;
+mod inputs;
 mod learned;
 mod rules;
 
@@ -11,20 +16,25 @@ use std::sync::Arc;
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Ability, ThreatFamily};
+use portcullis_domain::exchange::ExchangeRates;
 use portcullis_domain::finding::{Finding, FindingCode};
-use portcullis_domain::id::Digest;
+use portcullis_domain::id::{Digest, Timestamp};
 use portcullis_domain::manifest::Manifest;
 
+use self::currency::Exchange;
+use self::inputs::Screening;
 use crate::interpretation::Interpretation;
 use crate::risk::RiskModel;
 
-pub use learned::{LEARNED_CAP, declared_item};
+pub use inputs::declared_item;
+pub use learned::LEARNED_CAP;
+pub(crate) use rules::is_explosive_or_radioactive;
 pub use rules::{Applied, CAP, applied};
 
 /// Name and version of weighing by rules alone.
-const RULES_VERSION: &str = "manifest-rules/1";
+const RULES_VERSION: &str = "manifest-rules/2";
 /// Name and version of weighing with learned models; a digest of which models follows.
-const LEARNED_VERSION: &str = "manifest-learned/1";
+const LEARNED_VERSION: &str = "manifest-learned/2";
 
 /// The learned models that weigh manifests, one for each of some families.
 #[derive(Debug, Clone)]
@@ -32,6 +42,7 @@ pub struct ManifestModels {
     models: Vec<(ThreatFamily, Arc<RiskModel>)>,
     /// Families whose model is named and cannot be read here.
     unreadable: Vec<ThreatFamily>,
+    rates: Option<Arc<ExchangeRates>>,
     version: String,
 }
 
@@ -41,6 +52,7 @@ impl ManifestModels {
         Self {
             models: Vec::new(),
             unreadable: Vec::new(),
+            rates: None,
             version: RULES_VERSION.to_owned(),
         }
     }
@@ -57,6 +69,13 @@ impl ManifestModels {
         self.models.sort_by_key(|(family, _)| *family);
         self.unreadable.sort_unstable();
         self.version = version_of(&self.models);
+        self
+    }
+
+    /// Has prices converted into the currency of each model by these rates.
+    #[must_use]
+    pub fn with_rates(mut self, rates: Option<ExchangeRates>) -> Self {
+        self.rates = rates.map(Arc::new);
         self
     }
 
@@ -81,14 +100,43 @@ fn version_of(models: &[(ThreatFamily, Arc<RiskModel>)]) -> String {
 
 /// Weighs what is declared about a container. A family with a model takes the model's weight, with one finding that says
 /// what it consists of; all others take that of the rules.
+///
+/// Prices are converted by the exchange rates that are valid `at` that time.
+pub fn interpret_at(
+    manifest: &Manifest,
+    equipment: &EquipmentId,
+    models: &ManifestModels,
+    at: Timestamp,
+) -> Interpretation {
+    weigh(manifest, equipment, models, Some(at))
+}
+
+/// Like [`interpret_at`] without a time, and so without exchange rates: only prices in a model's own currency are weighed.
 pub fn interpret(manifest: &Manifest, equipment: &EquipmentId, models: &ManifestModels) -> Interpretation {
+    weigh(manifest, equipment, models, None)
+}
+
+fn weigh(
+    manifest: &Manifest,
+    equipment: &EquipmentId,
+    models: &ManifestModels,
+    at: Option<Timestamp>,
+) -> Interpretation {
     let mut known = rules::weigh(manifest, equipment);
+    let table = models.rates.as_deref();
+    let mut screening = Screening::new(manifest, Exchange { table, at });
+    let mut sums = Vec::new();
     for (family, model) in &models.models {
-        if let Some(weighed) = learned::weigh(model, *family, manifest) {
+        let Some(weighed) = learned::weigh(model, *family, manifest, &mut screening) else {
+            continue;
+        };
+        // Familiar goods do not vouch for those that were left to the rules.
+        if !weighed.partial || weighed.weight >= known.weights.of(*family) {
             known.weights = known.weights.with(*family, weighed.weight);
-            known.findings.push(weighed.finding);
+            sums.push(weighed.finding);
         }
     }
+    known.findings.extend(screening.findings().chain(sums));
     for family in &models.unreadable {
         // The rules' weight is sound, but not what the policy counts on.
         known.ability = known.ability.max(Ability::Degraded);

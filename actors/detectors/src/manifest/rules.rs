@@ -4,6 +4,9 @@
 //! they are there so that an odd declaration is looked at sooner, and cannot condemn a container (see [`CAP`]). No rule
 //! uses a country, a name or a person. Legal goods that resemble a threat (arms, explosives, radioactive material) weigh
 //! for their family because they must be told apart from it by a sensor, not because declaring them is suspicious.
+//!
+//! A mass, code or seal that is not stated weighs nothing, since many sources have no field for it. It only forfeits what speaks
+//! for a complete declaration.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
@@ -108,8 +111,13 @@ pub fn applied(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Applied> {
     let laden = !manifest.empty;
     let blank = laden && goods.is_empty();
     rule(blank, "a laden container without goods items", undeclared, 2_000);
-    let massless = laden && !blank && manifest.declared_mass_g().is_none_or(|mass| mass == 0);
-    rule(massless, "no mass is declared", undeclared, 1_000);
+    let mass = manifest.declared_mass_g();
+    rule(
+        laden && !blank && mass == Some(0),
+        "a mass of zero is declared",
+        undeclared,
+        1_000,
+    );
     rule(
         any(net_above_gross),
         "a net mass above the gross mass",
@@ -123,16 +131,10 @@ pub fn applied(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Applied> {
         1_500,
     );
     rule(
-        any(odd_code),
-        "a goods code that is missing or of odd length",
+        any(|item| !item.commodity_code.is_empty() && odd_code(item)),
+        "a goods code of odd length",
         undeclared,
         1_000,
-    );
-    rule(
-        laden && manifest.seals.is_empty(),
-        "no seal is declared",
-        undeclared,
-        500,
     );
     let odd_id = !equipment.findings().is_empty();
     rule(odd_id, "the container number deviates from ISO 6346", undeclared, 500);
@@ -142,24 +144,21 @@ pub fn applied(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Applied> {
         undeclared,
         2_000,
     );
-    let sound = laden && !blank && !massless && !odd_id && !any(net_above_gross) && !any(is_vague) && !any(odd_code);
+    let complete = mass.is_some_and(|mass| mass > 0) && !any(odd_code);
+    let sound = laden && !blank && complete && !odd_id && !any(net_above_gross) && !any(is_vague);
     rule(sound, "a complete and consistent declaration", undeclared, -1_000);
     for (code, family, weight, statement) in CHAPTERS.into_iter().chain(HEADINGS) {
         let declared = goods.iter().any(|item| item.commodity_code.starts_with(code));
         rule(declared, statement, family, weight);
     }
-    let class_one = |item: &GoodsItem| item.dangerous_goods.is_some_and(|number| (4..=512).contains(&number));
+    let class_one = |item: &GoodsItem| item.dangerous_goods.is_some_and(is_explosive);
     rule(
         goods.iter().any(class_one),
         "dangerous goods of class 1",
         ThreatFamily::Explosives,
         1_000,
     );
-    let class_seven = |item: &GoodsItem| {
-        item.dangerous_goods.is_some_and(|number| {
-            (2908..=2919).contains(&number) || (2977..=2978).contains(&number) || (3321..=3333).contains(&number)
-        })
-    };
+    let class_seven = |item: &GoodsItem| item.dangerous_goods.is_some_and(is_radioactive);
     rule(
         goods.iter().any(class_seven),
         "dangerous goods of class 7",
@@ -167,6 +166,21 @@ pub fn applied(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Applied> {
         1_000,
     );
     rules
+}
+
+/// Whether a UN number is of class 1.
+fn is_explosive(number: u16) -> bool {
+    (4..=512).contains(&number)
+}
+
+/// Whether a UN number is of class 7.
+fn is_radioactive(number: u16) -> bool {
+    matches!(number, 2908..=2919 | 2977..=2978 | 3321..=3333)
+}
+
+/// Whether the rules weigh a UN number.
+pub(crate) fn is_explosive_or_radioactive(number: u16) -> bool {
+    is_explosive(number) || is_radioactive(number)
 }
 
 fn findings(manifest: &Manifest) -> Vec<Finding> {
@@ -217,15 +231,17 @@ fn net_above_gross(item: &GoodsItem) -> bool {
     matches!((item.net_mass_g, item.gross_mass_g), (Some(net), Some(gross)) if net > gross)
 }
 
-/// HS codes have 6 digits, national ones 8 to 11.
+/// HS codes have 6 digits, national ones 8 to 12.
 fn odd_code(item: &GoodsItem) -> bool {
     let code = &item.commodity_code;
-    !matches!(code.len(), 6 | 8 | 10 | 11) || !code.bytes().all(|byte| byte.is_ascii_digit())
+    !matches!(code.len(), 6 | 8..=12) || !code.bytes().all(|byte| byte.is_ascii_digit())
 }
 
 fn is_vague(item: &GoodsItem) -> bool {
     let description = item.description.to_lowercase();
-    description.trim().chars().count() < 3 || VAGUE.iter().any(|words| description.contains(words))
+    // A code says what the goods are where a source sends no words.
+    let wordless = description.trim().chars().count() < 3 && odd_code(item);
+    wordless || VAGUE.iter().any(|words| description.contains(words))
 }
 
 #[cfg(test)]
@@ -259,6 +275,24 @@ mod tests {
     }
 
     #[test]
+    fn what_is_not_stated_weighs_neither_for_nor_against() {
+        let undeclared = |change: fn(&mut Manifest)| {
+            let mut manifest = cocoa();
+            change(&mut manifest);
+            weigh(&manifest, &number()).weights.of(ThreatFamily::Undeclared)
+        };
+        assert_eq!(undeclared(|manifest| manifest.goods[0].gross_mass_g = None), 0);
+        assert_eq!(undeclared(|manifest| manifest.goods[0].commodity_code = "".into()), 0);
+        assert_eq!(undeclared(|manifest| manifest.seals.clear()), -1_000);
+        assert_eq!(undeclared(|manifest| manifest.goods[0].description = "".into()), -1_000);
+        assert_eq!(undeclared(|manifest| manifest.gross_mass_g = Some(0)), 1_000);
+        assert_eq!(
+            undeclared(|manifest| manifest.goods[0].commodity_code = "1804000".into()),
+            1_000
+        );
+    }
+
+    #[test]
     fn declared_arms_explosives_and_radioactive_material_weigh_for_their_family() {
         for (code, family) in [
             ("93062100", ThreatFamily::Weapons),
@@ -275,7 +309,7 @@ mod tests {
     fn a_manifest_that_says_nothing_was_not_really_seen() {
         let result = weigh(&Manifest::default(), &number());
         assert_eq!(result.ability, Ability::Degraded);
-        assert_eq!(result.weights.of(ThreatFamily::Undeclared), 2_500);
+        assert_eq!(result.weights.of(ThreatFamily::Undeclared), 2_000);
         assert_eq!(result.findings[0].code, FindingCode::ElementMissing);
     }
 
@@ -298,6 +332,7 @@ mod tests {
             net_mass_g: Some(2),
             gross_mass_g: Some(1),
             description: "various".into(),
+            commodity_code: "123".into(),
             ..GoodsItem::default()
         };
         let odd = EquipmentId::new("DM1234").unwrap();

@@ -5,11 +5,13 @@ use portcullis_domain::codec::{Canonical, CodecError, Reader};
 use super::feature::Feature;
 use super::item::Field;
 use super::tables::{Category, CategoryTable, PriceTable, UsualPrice};
-use super::{ALGORITHM, ModelParts, RiskModel};
+use super::{ALGORITHM, ModelParts, RiskModel, TrainingData};
 use crate::tree::{self, put_list, put_trees, take_list, take_trees, within};
 
 /// What the bytes of every model begin with; the algorithm follows.
 const MAGIC: [u8; 6] = *b"PCRISK";
+/// The algorithm of models that record no training data.
+const FIRST_ALGORITHM: u16 = 1;
 
 /// Greatest length of a model's name in bytes.
 const NAME: usize = 200;
@@ -117,6 +119,23 @@ fn take_feature(from: &mut Reader<'_>) -> Result<Feature, CodecError> {
     })
 }
 
+fn put_training_data(data: &TrainingData, out: &mut Vec<u8>) {
+    data.currency.put(out);
+    put_list(&data.ranges, out, |(least, greatest), out| {
+        least.put(out);
+        greatest.put(out);
+    });
+}
+
+fn take_training_data(from: &mut Reader<'_>) -> Result<TrainingData, CodecError> {
+    Ok(TrainingData {
+        currency: Canonical::take(from)?,
+        ranges: take_list(from, FEATURES, "ranges", |from| {
+            Ok((i32::take(from)?, i32::take(from)?))
+        })?,
+    })
+}
+
 /// Refuses lists that are longer than a reader accepts.
 pub(super) fn check_sizes(parts: &ModelParts) -> Result<(), String> {
     within("bytes in the name", parts.name.len(), NAME)?;
@@ -146,7 +165,10 @@ impl Canonical for RiskModel {
             trees,
         } = self.parts();
         MAGIC.put(out);
-        ALGORITHM.put(out);
+        match self.training_data {
+            Some(_) => ALGORITHM.put(out),
+            None => FIRST_ALGORITHM.put(out),
+        }
         name.put(out);
         prior.put(out);
         put_list(categories, out, put_table);
@@ -154,6 +176,9 @@ impl Canonical for RiskModel {
         put_list(features, out, put_feature);
         bias.put(out);
         put_trees(trees, out);
+        if let Some(data) = &self.training_data {
+            put_training_data(data, out);
+        }
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -164,9 +189,10 @@ impl Canonical for RiskModel {
             ));
         }
         let algorithm = u16::take(from)?;
-        if algorithm != ALGORITHM {
-            let why =
-                format!("algorithm {algorithm} is not known; this version knows {ALGORITHM}: train the model again");
+        if !(FIRST_ALGORITHM..=ALGORITHM).contains(&algorithm) {
+            let why = format!(
+                "algorithm {algorithm} is not known; this version knows up to {ALGORITHM}: train the model again"
+            );
             return Err(invalid("risk model", why));
         }
         let parts = ModelParts {
@@ -178,6 +204,11 @@ impl Canonical for RiskModel {
             bias: i32::take(from)?,
             trees: take_trees(from)?,
         };
-        Self::new(parts).map_err(|error| invalid("risk model", error.to_string()))
+        let data = (algorithm > FIRST_ALGORITHM).then(|| take_training_data(from));
+        let model = match data.transpose()? {
+            Some(data) => Self::new(parts).and_then(|model| model.trained_on(data)),
+            None => Self::new(parts),
+        };
+        model.map_err(|error| invalid("risk model", error.to_string()))
     }
 }

@@ -1,5 +1,6 @@
 //! The numbers that the trees ask about.
 
+use super::input::{Input, Inputs};
 use super::item::{DeclaredItem, Field};
 use super::tables::{Category, CategoryTable, MISSING, PriceTable, log_quantity, log_unit_price};
 
@@ -43,14 +44,30 @@ impl Feature {
         }
     }
 
-    /// In words, for explanations; the same for the same model.
-    pub(super) fn words(self, categories: &[CategoryTable], prices: &[PriceTable]) -> String {
-        let fields = self
-            .category_table()
+    /// The fields that make the key of its table; none if it reads no table.
+    pub(super) fn fields<'a>(self, categories: &'a [CategoryTable], prices: &'a [PriceTable]) -> &'a [Field] {
+        self.category_table()
             .and_then(|at| categories.get(usize::from(at)))
             .map(|table| table.fields.as_slice())
-            .or_else(|| Some(prices.get(usize::from(self.price_table()?))?.fields.as_slice()));
-        let of = join(fields.unwrap_or_default());
+            .or_else(|| Some(prices.get(usize::from(self.price_table()?))?.fields.as_slice()))
+            .unwrap_or_default()
+    }
+
+    /// The inputs that it is computed from. If one of them is missing, so is the feature.
+    pub fn inputs(self, categories: &[CategoryTable], prices: &[PriceTable]) -> Inputs {
+        let quantities: &[Input] = match self {
+            Self::Price => &[Input::Price],
+            Self::Mass => &[Input::Mass],
+            Self::UnitPrice | Self::Overprice(_) => &[Input::Price, Input::Mass],
+            Self::Odds(_) | Self::CriticalOdds(_) | Self::Count(_) | Self::Unseen(_) | Self::TaxRate => &[],
+        };
+        let of_key = self.fields(categories, prices).iter().copied().filter_map(Input::of);
+        of_key.chain(quantities.iter().copied()).collect()
+    }
+
+    /// In words, for explanations; the same for the same model.
+    pub(super) fn words(self, categories: &[CategoryTable], prices: &[PriceTable]) -> String {
+        let of = join(self.fields(categories, prices));
         match self {
             Self::Odds(_) => format!("{of}: past finds"),
             Self::CriticalOdds(_) => format!("{of}: past critical finds"),
@@ -100,6 +117,10 @@ impl<'a> Known<'a> {
             table: Some(table),
             category: table.look_up(item),
         }
+    }
+
+    pub(super) fn is_seen(self) -> bool {
+        self.category.is_some()
     }
 
     fn odds(self) -> i32 {

@@ -6,12 +6,18 @@
 //! without a remainder: what an officer reads is all that was decided on.
 //!
 //! A value that the model never saw takes the odds of all declarations, has no count, and sets the feature
-//! "never seen". Training is elsewhere; this module only scores.
+//! "never seen". A missing [`Input`] is not a value: a model that records its [`TrainingData`] was trained with inputs left out
+//! at random, and has branches for that; in any other, a split on what is missing is averaged over both ways. Either way, a feature
+//! that is missing contributes nothing.
+//!
+//! Training is elsewhere; this module only scores.
 
 mod bytes;
 mod feature;
+mod input;
 mod item;
 mod tables;
+mod training_data;
 
 #[cfg(test)]
 mod tests;
@@ -22,11 +28,15 @@ use thiserror::Error;
 
 pub use crate::tree::{NODE_LIMIT, Node, Split, Tree};
 pub use feature::{Feature, Known};
+pub use input::{Input, Inputs};
 pub use item::{DeclaredItem, Field};
 pub use tables::{Category, CategoryTable, MISSING, PriceTable, UsualPrice, log_quantity, log_unit_price};
+pub use training_data::{SIMULATED_CURRENCY, TrainingData};
 
-/// Version of the way of scoring; a model of another one is refused.
-pub const ALGORITHM: u16 = 1;
+use training_data::Coverage;
+
+/// The latest version of the way of scoring; a model of a later one is refused. Models of version 1 record no [`TrainingData`].
+pub const ALGORITHM: u16 = 2;
 
 /// No walk through all trees may add up to more than this without signs, in milli-decibans. It keeps every sum far inside 32
 /// bits, however the walk goes.
@@ -62,7 +72,9 @@ pub struct ModelParts {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RiskModel {
     parts: ModelParts,
+    training_data: Option<TrainingData>,
     names: Vec<String>,
+    coverage: Vec<Coverage>,
 }
 
 /// How risky an item is, and why.
@@ -98,7 +110,33 @@ impl RiskModel {
             .iter()
             .map(|feature| feature.words(&parts.categories, &parts.prices))
             .collect();
-        Ok(Self { parts, names })
+        Ok(Self {
+            coverage: Coverage::of_features(&parts),
+            parts,
+            training_data: None,
+            names,
+        })
+    }
+
+    /// Records the data that it was trained on, with inputs left out.
+    pub fn trained_on(mut self, data: TrainingData) -> Result<Self, InvalidModel> {
+        data.check(&self.parts)?;
+        for (feature, range) in self.coverage.iter_mut().zip(&data.ranges) {
+            feature.range = *range;
+        }
+        self.training_data = Some(data);
+        Ok(self)
+    }
+
+    /// Records the currency of the prices that it was trained on, an ISO 4217 code.
+    pub fn priced_in(mut self, currency: &str) -> Result<Self, InvalidModel> {
+        let data = self.training_data.take().ok_or_else(|| InvalidModel {
+            why: "a model of algorithm 1 cannot record a currency; train it again".to_owned(),
+        })?;
+        self.trained_on(TrainingData {
+            currency: Some(currency.to_owned()),
+            ..data
+        })
     }
 
     /// What it is made of.
@@ -118,6 +156,11 @@ impl RiskModel {
 
     /// Scores one item.
     pub fn score(&self, item: &DeclaredItem) -> Score {
+        self.score_with(item, |_, _, _| true)
+    }
+
+    /// Scores an item by the features that are `usable`, averaging over the others.
+    fn score_with(&self, item: &DeclaredItem, usable: impl Fn(Feature, &Coverage, &[Known<'_>]) -> bool) -> Score {
         let ModelParts {
             categories,
             prices,
@@ -127,14 +170,21 @@ impl RiskModel {
             ..
         } = &self.parts;
         let known: Vec<Known<'_>> = categories.iter().map(|table| Known::new(table, item)).collect();
-        let values: Vec<i32> = features
-            .iter()
-            .map(|feature| feature.value(item, &known, prices))
-            .collect();
-        let mut contributions = vec![0; features.len()];
-        let sum: i32 = trees.iter().map(|tree| tree.walk(&values, &mut contributions)).sum();
+        let missing = Inputs::missing_from(item);
+        let value = |(feature, coverage): (&Feature, &Coverage)| match coverage.inputs.intersects(missing) {
+            true => self.training_data.is_some().then_some(MISSING),
+            false => usable(*feature, coverage, &known).then(|| feature.value(item, &known, prices)),
+        };
+        let values: Vec<Option<i32>> = features.iter().zip(&self.coverage).map(value).collect();
+        let mut contributions = contributions(trees, &values);
+        // Inputs were left out at random, so what the step into their branch is worth is noise.
+        for (contribution, coverage) in contributions.iter_mut().zip(&self.coverage) {
+            if coverage.inputs.intersects(missing) {
+                *contribution = 0;
+            }
+        }
         Score {
-            total: bias + sum,
+            total: bias + contributions.iter().sum::<i32>(),
             bias: *bias,
             contributions,
         }
@@ -153,6 +203,22 @@ impl RiskModel {
         terms.truncate(most);
         terms
     }
+}
+
+/// What each feature adds in all trees. Averages need only the four basic operations, which round alike on every platform.
+fn contributions(trees: &[Tree], values: &[Option<i32>]) -> Vec<i32> {
+    if let Some(values) = values.iter().copied().collect::<Option<Vec<i32>>>() {
+        let mut shares = vec![0; values.len()];
+        for tree in trees {
+            tree.walk(&values, &mut shares);
+        }
+        return shares;
+    }
+    let mut shares = vec![0.0; values.len()];
+    for tree in trees {
+        tree.walk_averaging(values, &mut shares);
+    }
+    shares.into_iter().map(|share| libm::round(share) as i32).collect()
 }
 
 fn check(parts: &ModelParts) -> Result<(), String> {

@@ -65,14 +65,19 @@ pub struct PriceTable {
 }
 
 impl PriceTable {
+    /// The usual price of such an item; nothing if too few were seen.
+    pub fn look_up(&self, item: &DeclaredItem) -> Option<&UsualPrice> {
+        let key = item.key(&self.fields);
+        let at = self
+            .prices
+            .binary_search_by(|price| price.key.as_str().cmp(&key))
+            .ok()?;
+        self.prices.get(at)
+    }
+
     /// The usual logarithm of the unit price for such an item, in milli-decibans.
     pub fn usual(&self, item: &DeclaredItem) -> i32 {
-        let key = item.key(&self.fields);
-        self.prices
-            .binary_search_by(|price| price.key.as_str().cmp(&key))
-            .ok()
-            .and_then(|at| self.prices.get(at))
-            .map_or(self.otherwise, |price| price.median)
+        self.look_up(item).map_or(self.otherwise, |price| price.median)
     }
 }
 

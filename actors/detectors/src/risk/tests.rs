@@ -99,6 +99,49 @@ fn a_value_that_was_never_seen_takes_the_prior_and_says_so() {
 }
 
 #[test]
+fn a_split_on_a_missing_input_is_averaged_over_both_ways() {
+    let model = RiskModel::new(parts()).unwrap();
+    assert_eq!(model.score(&item("XX", 0)).contributions, [-700, 1_100, 0]);
+    // Of the training rows 12/19 went left at the root, and 2/13 of those on to the price.
+    assert_eq!(model.score(&item("", 2_000)).contributions, [0, 0, 24]);
+    assert_eq!(model.score(&item("", 0)).total, -5_500);
+}
+
+fn training_data() -> TrainingData {
+    TrainingData {
+        currency: None,
+        ranges: vec![(-9_000, 2_000), (0, 1), (10_000, 50_000)],
+    }
+}
+
+#[test]
+fn a_model_that_was_trained_with_inputs_left_out_takes_its_own_branch_for_them() {
+    let model = RiskModel::new(parts()).unwrap().trained_on(training_data()).unwrap();
+    assert_eq!(model.score(&item("XX", 0)).contributions, [-700, 1_100, 0]);
+    assert_eq!(
+        model.score(&item("", 2_000)).contributions,
+        [0, 0, 0],
+        "it leads away from the price"
+    );
+}
+
+#[test]
+fn training_data_and_currency_come_back_from_the_bytes_and_are_checked() {
+    let first = RiskModel::new(parts()).unwrap();
+    assert_eq!(to_bytes(&first)[..8], *b"PCRISK\0\x01");
+    assert!(first.clone().priced_in("KRW").is_err());
+    let trained = first.clone().trained_on(training_data()).unwrap();
+    assert!(trained.clone().priced_in("won").is_err());
+    let model = trained.priced_in("KRW").unwrap();
+    let read: RiskModel = from_bytes(&to_bytes(&model)).unwrap();
+    assert_eq!((read.currency(), &read), (Some("KRW"), &model));
+    let mut short = training_data();
+    short.ranges.pop();
+    let error = first.trained_on(short).unwrap_err();
+    assert!(error.to_string().contains("2 ranges for 3 features"), "{error}");
+}
+
+#[test]
 fn odds_become_the_probability_that_they_stand_for() {
     assert_eq!(probability_ppm(0), 500_000);
     assert_eq!(probability_ppm(10_000), 909_091);
@@ -132,9 +175,9 @@ fn bytes_that_are_cut_short_or_of_something_else_are_refused() {
 #[test]
 fn a_model_for_another_way_of_scoring_is_refused() {
     let mut bytes = to_bytes(&RiskModel::new(parts()).unwrap());
-    bytes[7] = 2;
+    bytes[7] = 3;
     let error = from_bytes::<RiskModel>(&bytes).unwrap_err();
-    assert!(error.to_string().contains("algorithm 2 is not known"), "{error}");
+    assert!(error.to_string().contains("algorithm 3 is not known"), "{error}");
 }
 
 #[test]

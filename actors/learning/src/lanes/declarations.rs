@@ -10,7 +10,8 @@ use crate::risk::Record;
 
 /// The goods items of so many containers, with whether the container held a threat of the family, as lanes see them:
 /// with what a manifest in the decision log says. Threats are as common as they are there: papers cost no scanning, so many
-/// containers take the place of over-sampling.
+/// containers take the place of over-sampling. All prices are in
+/// [`SIMULATED_CURRENCY`](portcullis_detectors::risk::SIMULATED_CURRENCY).
 ///
 /// # Errors
 /// None but those of the names of the port, which are valid.

@@ -6,11 +6,12 @@
 //!
 //! Trees are boosted on single numbers: the smoothed odds of fraud of each value (of a field, or of some together), how often
 //! it was seen, prices and masses. The odds of a training row never come from its own outcome. Rows are never drawn twice:
-//! that ruins the calibration and buys no ranking.
+//! that ruins the calibration and buys no ranking. Some rows have inputs left out at random, so that the model can do without them.
 
 mod days;
 mod encode;
 mod evaluate;
+mod gaps;
 mod measures;
 mod records;
 mod train;

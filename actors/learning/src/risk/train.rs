@@ -1,9 +1,10 @@
 //! Learning a risk model: trees and calibration are chosen on the later part, then all is learned again from everything.
 
-use portcullis_detectors::risk::{InvalidModel, ModelParts, RiskModel};
+use portcullis_detectors::risk::{InvalidModel, ModelParts, RiskModel, TrainingData};
 use thiserror::Error;
 
 use super::encode::Encoding;
+use super::gaps;
 use super::records::Record;
 use crate::boosting::{self, Boosted, Calibration, Choice, Growth, Rows, fit};
 
@@ -160,7 +161,7 @@ impl TrainOptions {
 ///
 /// A first model learns from the earlier part; the later part decides how many trees it takes and how scores become odds.
 /// The model that is returned learns from all records with these choices. `progress` is told how many trees of how many
-/// are done.
+/// are done. The records do not say which currency their prices are in: [`RiskModel::priced_in`] adds that.
 pub fn train(records: &[Record], options: &TrainOptions, progress: &dyn Fn(u64, u64)) -> Result<RiskModel, TrainError> {
     let later = (records.len() as f64 * options.later_share.clamp(0.0, 1.0)) as usize;
     let (early, later) = records.split_at(records.len() - later);
@@ -196,7 +197,8 @@ fn outcomes(records: &[Record]) -> Vec<bool> {
 fn weights(records: &[Record], options: &TrainOptions) -> Vec<f64> {
     records
         .iter()
-        .map(|record| if record.critical { options.critical_weight } else { 1.0 })
+        .zip(gaps::neutral_weights(records))
+        .map(|(record, weight)| weight * if record.critical { options.critical_weight } else { 1.0 })
         .collect()
 }
 
@@ -209,8 +211,10 @@ fn choose(
     options.check()?;
     enough("the earlier part", early)?;
     enough("the later part", later)?;
-    let (encoding, matrix) = Encoding::learn(early, options.folds, options.smoothing, options.seed);
-    let numbers = encoding.numbers(later);
+    let (encoding, mut matrix) = Encoding::learn(early, options.folds, options.smoothing, options.seed);
+    let mut numbers = encoding.numbers(later);
+    gaps::leave_out(&mut matrix, early, &encoding, options.seed);
+    gaps::leave_out(&mut numbers, later, &encoding, options.seed);
     let all = 2 * options.trees as u64;
     let none = vec![0.0; early.len().max(later.len())];
     let rows = |matrix, of: &'_ [Record], outcomes, weights| Rows {
@@ -233,7 +237,12 @@ fn finish(
     options: &TrainOptions,
     progress: &dyn Fn(u64, u64),
 ) -> Result<RiskModel, TrainError> {
-    let (encoding, matrix) = Encoding::learn(records, options.folds, options.smoothing, options.seed);
+    let (encoding, mut matrix) = Encoding::learn(records, options.folds, options.smoothing, options.seed);
+    let data = TrainingData {
+        currency: None,
+        ranges: gaps::ranges(&matrix),
+    };
+    gaps::leave_out(&mut matrix, records, &encoding, options.seed);
     let all = (options.trees + choice.trees) as u64;
     let mut done = options.trees as u64;
     let rows = Rows {
@@ -247,12 +256,8 @@ fn finish(
         progress(done, all);
         true
     });
-    Ok(to_model(
-        name(records, options),
-        encoding,
-        &boosted,
-        choice.calibration,
-    )?)
+    let model = to_model(name(records, options), encoding, &boosted, choice.calibration)?;
+    Ok(model.trained_on(data)?)
 }
 
 /// What a model was learned from, for people. Days are the ten characters that the reader of records makes sure of; those of

@@ -93,6 +93,41 @@ fn what_decides_in_the_trade_decides_in_the_model_and_is_named() {
     assert!(model.score(&item).probability_ppm() < 250_000);
 }
 
+/// How much leaving out its price changes the score of an item on average, milli-decibans.
+fn shift_without_price(model: &RiskModel) -> i32 {
+    let shift = |record: Record| {
+        let without = DeclaredItem {
+            price: 0,
+            ..record.item.clone()
+        };
+        model.score(&without).total - model.score(&record.item).total
+    };
+    trade(500, 9).into_iter().map(shift).sum::<i32>() / 500
+}
+
+#[test]
+fn a_missing_price_is_not_taken_for_a_low_one() {
+    let mut records = trade(4_000, 1);
+    for record in records.iter_mut().filter(|record| record.item.price < 80_000) {
+        record.fraud = true;
+    }
+    // The average item is 2.5 dB less risky than one that may be cheap; a cheap one is over 15 dB more so.
+    let shift = shift_without_price(&train(&records, &quick(), &|_, _| {}).unwrap());
+    assert!((0..3_500).contains(&shift), "{shift}");
+}
+
+#[test]
+fn a_price_that_only_frauds_or_only_honest_traders_leave_out_teaches_nothing() {
+    for fraud in [true, false] {
+        let mut records = trade(4_000, 1);
+        for record in records.iter_mut().filter(|record| record.fraud == fraud).step_by(4) {
+            record.item.price = 0;
+        }
+        let shift = shift_without_price(&train(&records, &quick(), &|_, _| {}).unwrap());
+        assert!(shift.abs() < 1_000, "left out by fraud = {fraud}: {shift}");
+    }
+}
+
 #[test]
 fn a_later_sample_is_ranked_and_its_probabilities_come_true() {
     let report = evaluate(&trade(6_000, 1), &trade(4_000, 2), None, &quick(), &|_, _| {}).unwrap();

@@ -6,6 +6,7 @@ use std::time::Instant;
 use clap::{ArgGroup, Args, ValueEnum};
 use portcullis_config::shipped_models;
 use portcullis_detectors::radiography::ImageWeighing;
+use portcullis_detectors::risk::SIMULATED_CURRENCY;
 use portcullis_detectors::{LearnedModel, LearnedModels};
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::evidence::ThreatFamily;
@@ -19,15 +20,18 @@ use serde_json::json;
 use super::figures::Progress;
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::files;
-use crate::cli::output::Output;
+use crate::cli::output::{Output, remark};
 
 /// `portcullis risk train`.
 #[derive(Debug, Clone, Args)]
 #[command(group = ArgGroup::new("source").required(true).args(["train", "simulated"]))]
 pub struct RiskTrainArgs {
-    /// Declarations to train on, with outcomes, in time order.
+    /// Declarations to train on, with outcomes, in time order (CSV or xlsx).
     #[arg(long, value_name = "CSV")]
     pub train: Option<PathBuf>,
+    /// Currency of the prices in --train (ISO 4217); by default the base currency of the policy's exchange rates.
+    #[arg(long, value_name = "CODE", conflicts_with = "simulated", value_parser = currency)]
+    pub currency: Option<String>,
     /// Train on declarations of a simulated port instead, for threats of this family.
     #[arg(long, value_name = "FAMILY", value_parser = family)]
     pub simulated: Option<ThreatFamily>,
@@ -76,6 +80,14 @@ pub(super) fn family(word: &str) -> Result<ThreatFamily, String> {
         let known = ThreatFamily::ALL.map(ThreatFamily::as_str).join(", ");
         format!("{word:?} is not a threat family: {known}")
     })
+}
+
+/// An ISO 4217 code, in capitals.
+fn currency(code: &str) -> Result<String, String> {
+    match code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_alphabetic()) {
+        true => Ok(code.to_ascii_uppercase()),
+        false => Err(format!("{code:?} is not an ISO 4217 code, such as EUR")),
+    }
 }
 
 /// `FAMILY=FILE`.
@@ -128,6 +140,7 @@ pub(super) fn models_for(
     images: Option<&Path>,
 ) -> Result<LearnedModels, Failure> {
     let mut models = LearnedModels::none();
+    models.manifests = models.manifests.with_rates(policy.exchange_rates.clone());
     policy.manifest_models = Vec::new();
     for (family, file) in manifests {
         let LearnedModel::Manifest(read) = read(file)? else {
@@ -219,6 +232,18 @@ pub(in crate::cli) fn train(output: &mut Output, args: &RiskTrainArgs) -> Result
             }
         })?;
     drop(progress);
+    let priced_in = args.simulated.map(|_| SIMULATED_CURRENCY).or(args.currency.as_deref());
+    if priced_in.is_none() && args.fields == Fields::Manifest {
+        remark(
+            "Without --currency, prices are weighed only under a policy with exchange rates, as in its base currency.",
+        );
+    }
+    let model = match priced_in {
+        Some(code) => model
+            .priced_in(code)
+            .map_err(|error| Failure::usage("--currency", error.to_string()))?,
+        None => model,
+    };
     let fit_s = begun.elapsed().as_secs_f64();
     let to = &args.to;
     let bytes = to_bytes(&model);
@@ -233,7 +258,7 @@ pub(in crate::cli) fn train(output: &mut Output, args: &RiskTrainArgs) -> Result
         || {
             json!({
                 "model": to, "digest": digest, "bytes": bytes.len(), "rows": declared.len(), "trees": trees,
-                "features": features, "fit_s": fit_s, "fits_the_log": fits,
+                "features": features, "fit_s": fit_s, "fits_the_log": fits, "currency": priced_in,
             })
         },
         |screen| {
@@ -246,6 +271,7 @@ pub(in crate::cli) fn train(output: &mut Output, args: &RiskTrainArgs) -> Result
                     format!("{} bytes{}", bytes.len(), if fits { "" } else { &too_large }),
                 ),
                 ("declarations", declared.len().to_string()),
+                ("currency", priced_in.unwrap_or("not stated").to_owned()),
                 ("trees", trees.to_string()),
                 ("features", features.to_string()),
                 ("training time", format!("{fit_s:.1} s")),
@@ -269,6 +295,12 @@ mod tests {
                 .unwrap_err()
                 .contains("narcotics, explosives")
         );
+    }
+
+    #[test]
+    fn a_currency_is_three_letters() {
+        assert_eq!(currency("krw").as_deref(), Ok("KRW"));
+        assert!(currency("euro").unwrap_err().contains("ISO 4217"));
     }
 
     #[test]

@@ -1,0 +1,122 @@
+//! Which inputs of a goods item a model may weigh: those that are stated, in its currency, and within its training data.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::manifest::{GoodsItem, Manifest};
+
+use super::currency::Exchange;
+use crate::risk::{DeclaredItem, Input, RiskModel};
+
+/// The most findings about the inputs of one manifest.
+const FINDINGS_MAX: usize = 16;
+
+/// A goods item as the model sees it: what the decision log holds of it, with the price in the currency that it is stated in. What
+/// only customs systems know (office, parties, duties) stays empty, in learning as in weighing.
+pub fn declared_item(manifest: &Manifest, item: &GoodsItem) -> DeclaredItem {
+    let stated = |mass: Option<u64>| mass.filter(|grams| *grams > 0);
+    DeclaredItem {
+        // National codes are longer; the first six digits are the same everywhere.
+        hs6: item.commodity_code.chars().take(6).collect(),
+        departure: manifest.dispatch_country.to_string(),
+        origin: item.origin.to_string(),
+        net_mass_g: stated(item.net_mass_g).or(item.gross_mass_g).unwrap_or(0),
+        price: item
+            .amount
+            .as_ref()
+            .and_then(|amount| u64::try_from(amount.hundredths).ok())
+            .unwrap_or(0)
+            .saturating_mul(10),
+        ..DeclaredItem::default()
+    }
+}
+
+/// Prepares the goods items of one manifest for models, and collects what was converted or left out.
+pub(super) struct Screening<'a> {
+    manifest: &'a Manifest,
+    exchange: Exchange<'a>,
+    /// The numbers of the goods items that each remark applies to.
+    remarks: BTreeMap<(FindingCode, Input, String), BTreeSet<u32>>,
+}
+
+impl<'a> Screening<'a> {
+    pub(super) fn new(manifest: &'a Manifest, exchange: Exchange<'a>) -> Self {
+        Self {
+            manifest,
+            exchange,
+            remarks: BTreeMap::new(),
+        }
+    }
+
+    /// The item with only those inputs that the model may weigh. None if the model abstains: nothing is left, or the goods are
+    /// foreign to its training data.
+    pub(super) fn admit(&mut self, model: &RiskModel, goods: &GoodsItem) -> Option<DeclaredItem> {
+        let mut item = declared_item(self.manifest, goods);
+        if model.reads(Input::Price) {
+            self.convert_price(model, goods, &mut item);
+        }
+        if !Input::Code.is_missing(&item) && !model.has_seen(Input::Code, &item) && !model.expects_new_goods() {
+            let why = "these goods are not in the training data, so rules weighed them instead of the model";
+            self.remark(FindingCode::InputNotWeighed, Input::Code, goods, why);
+            return None;
+        }
+        let inputs = || Input::ALL.into_iter().filter(|input| model.reads(*input));
+        for input in inputs() {
+            if let Some(why) = objection(model, input, &item) {
+                self.remark(FindingCode::InputNotWeighed, input, goods, why);
+                input.remove(&mut item);
+            }
+        }
+        inputs().any(|input| !input.is_missing(&item)).then_some(item)
+    }
+
+    /// Puts the price into the model's currency, or removes it. A model that records none is taken to use the base currency.
+    fn convert_price(&mut self, model: &RiskModel, goods: &GoodsItem, item: &mut DeclaredItem) {
+        let stated = goods.amount.as_ref().filter(|_| item.price > 0);
+        let stated = stated.map(|amount| amount.currency.as_str());
+        let why = match (stated, model.currency().or(self.exchange.base())) {
+            (None, _) => "not stated".to_owned(),
+            (Some(_), None) => "the model records no currency, and the policy has no exchange rates".to_owned(),
+            (Some(from), Some(to)) if from == to => return,
+            (Some(from), Some(to)) => match self.exchange.rate(from, to) {
+                None => format!("the policy has no valid exchange rate from {from} to {to}"),
+                Some(rate) => {
+                    item.price = rate.convert(item.price);
+                    let detail = format!("converted at 1 {from} = {:.6} {to}", rate.approximately());
+                    return self.remark(FindingCode::CurrencyConverted, Input::Price, goods, detail);
+                }
+            },
+        };
+        Input::Price.remove(item);
+        self.remark(FindingCode::PriceNotWeighed, Input::Price, goods, why);
+    }
+
+    fn remark(&mut self, code: FindingCode, input: Input, goods: &GoodsItem, detail: impl Into<String>) {
+        let items = self.remarks.entry((code, input, detail.into())).or_default();
+        items.insert(goods.sequence);
+    }
+
+    /// One finding for each remark, however many items and models it applies to.
+    pub(super) fn findings(self) -> impl Iterator<Item = Finding> {
+        let findings = self.remarks.into_iter().filter_map(|((code, input, detail), items)| {
+            let first = items.first()?;
+            let detail = match items.len() - 1 {
+                0 => format!("goods item {first}: {detail}"),
+                more => format!("goods item {first} and {more} more: {detail}"),
+            };
+            Some(Finding::new(code, input.name(), detail))
+        });
+        findings.take(FINDINGS_MAX)
+    }
+}
+
+/// Why an input is not weighed, once those before it in [`Input::ALL`] are settled. A missing price has its own finding.
+fn objection(model: &RiskModel, input: Input, item: &DeclaredItem) -> Option<&'static str> {
+    let lacks = |needed: Input| model.reads(needed) && needed.is_missing(item);
+    match input {
+        _ if input.is_missing(item) => (input != Input::Price).then_some("not stated"),
+        Input::Mass | Input::Price if lacks(Input::Code) => Some("it cannot be judged without a known commodity code"),
+        Input::Price if lacks(Input::Mass) => Some("it cannot be judged without a usable mass"),
+        _ => (!model.has_seen(input, item)).then_some("outside the training data"),
+    }
+}

@@ -1,0 +1,81 @@
+//! Missing inputs in training: a model learns what the other inputs say without them, and nothing from their absence.
+
+use std::collections::BTreeMap;
+
+use portcullis_detectors::risk::{Input, Inputs, MISSING};
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
+
+use super::encode::Encoding;
+use super::records::Record;
+use crate::boosting::Matrix;
+
+/// Of a hundred rows, so many have inputs left out in a model for manifests, which often lack some.
+const MANIFEST_ROWS_PERCENT: u32 = 15;
+/// The same in a model with fields that only customs systems know: their records are nearly always complete.
+const CUSTOMS_ROWS_PERCENT: u32 = 5;
+/// Keeps these draws apart from those of the folds, which have the same seed.
+const STREAM: u64 = 1;
+
+/// Of a hundred rows with inputs left out, so many lose this one.
+fn percent(input: Input) -> u32 {
+    match input {
+        Input::Price => 80,
+        Input::Mass => 50,
+        Input::Code => 40,
+        Input::Origin | Input::Departure => 35,
+    }
+}
+
+/// Marks as missing every number that is computed from an input which its record lacks, or which is left out at random.
+pub(super) fn leave_out(matrix: &mut Matrix, records: &[Record], encoding: &Encoding, seed: u64) {
+    let mut fields = encoding.categories.iter().flat_map(|table| &table.fields);
+    let rows_percent = match fields.all(|field| Input::of(*field).is_some()) {
+        true => MANIFEST_ROWS_PERCENT,
+        false => CUSTOMS_ROWS_PERCENT,
+    };
+    let mut rng = ChaCha8Rng::seed_from_u64(seed);
+    rng.set_stream(STREAM);
+    let mut chance = |percent: u32| rng.next_u32() % 100 < percent;
+    let of_record = |record: &Record| {
+        let has_gaps = chance(rows_percent);
+        let missing = |input: &Input| (has_gaps && chance(percent(*input))) || input.is_missing(&record.item);
+        Input::ALL.into_iter().filter(missing).collect()
+    };
+    let gaps: Vec<Inputs> = records.iter().map(of_record).collect();
+    for (feature, column) in encoding.features.iter().zip(matrix) {
+        let needed = feature.inputs(&encoding.categories, &encoding.prices);
+        for (value, _) in column.iter_mut().zip(&gaps).filter(|(_, gaps)| gaps.intersects(needed)) {
+            *value = MISSING;
+        }
+    }
+}
+
+/// A weight of at most 1 for each record, with which fraud is as common among those that lack the same inputs as among all.
+/// Complete records weigh 1.
+pub(super) fn neutral_weights(records: &[Record]) -> Vec<f64> {
+    let mut all = [0.0_f64; 2];
+    let mut groups: BTreeMap<Inputs, [f64; 2]> = BTreeMap::new();
+    for record in records {
+        all[usize::from(record.fraud)] += 1.0;
+        groups.entry(Inputs::missing_from(&record.item)).or_default()[usize::from(record.fraud)] += 1.0;
+    }
+    groups.remove(&Inputs::default());
+    let weight = |record: &Record| {
+        let (own, other) = (usize::from(record.fraud), usize::from(!record.fraud));
+        let group = groups.get(&Inputs::missing_from(&record.item));
+        group.map_or(1.0, |group| {
+            (group[other] * all[own] / (group[own] * all[other])).min(1.0)
+        })
+    };
+    records.iter().map(weight).collect()
+}
+
+/// The least and the greatest number of each feature; `(MISSING, MISSING)` for one that no row has.
+pub(super) fn ranges(matrix: &Matrix) -> Vec<(i32, i32)> {
+    let range = |column: &Vec<i32>| {
+        let stated = || column.iter().copied().filter(|value| *value != MISSING);
+        stated().min().zip(stated().max()).unwrap_or((MISSING, MISSING))
+    };
+    matrix.iter().map(range).collect()
+}
