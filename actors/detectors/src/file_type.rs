@@ -140,7 +140,9 @@ fn of_text(text: &str, cut: bool) -> Option<&'static str> {
 /// Types of XML and HTML, by the first element that is known: it may stand inside an envelope.
 fn of_markup(text: &str) -> &'static str {
     let mut elements = text.split('<').skip(1).filter_map(|tag| {
-        let name = tag.split(|c: char| c.is_whitespace() || c == '>').next()?;
+        let name = tag
+            .split(|c: char| c.is_whitespace() || matches!(c, '>' | '/'))
+            .next()?;
         name.rsplit(':').next()
     });
     let known = elements.find_map(|name| match name {

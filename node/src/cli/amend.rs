@@ -8,7 +8,7 @@ use portcullis_wire::announcement::encode_declaration;
 use portcullis_wire::vocabulary::encode_finding;
 use serde_json::json;
 
-use super::announce::{declared, port_time};
+use super::announce::{amended, port_time};
 use super::args::RequestOptions;
 use super::client::Cluster;
 use super::failure::{Exit, Failure};
@@ -34,7 +34,7 @@ pub struct AmendArgs {
     /// Priority; higher goes first (0 = ordinary).
     #[arg(long)]
     pub priority: Option<u8>,
-    /// New customs declaration (WCO Data Model, XML).
+    /// New customs declaration or complete correction (WCO Data Model, XML).
     #[arg(long, value_name = "FILE")]
     pub declaration: Option<PathBuf>,
     /// Reference of the declaration that the new one replaces, if there are several.
@@ -49,7 +49,7 @@ pub(super) async fn amend(cluster: &Cluster, output: &mut Output, args: AmendArg
     let context = context(&args.options, None)?;
     let container = equipment(&args.container)?;
     let declaration = match &args.declaration {
-        Some(path) => declared(path, Some(container.clone()))?.into_iter().next(),
+        Some(path) => amended(path, container.clone())?,
         None => None,
     };
     let findings = declaration.iter().flat_map(|declared| &declared.findings);

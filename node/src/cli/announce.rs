@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use portcullis_client::channel::chain;
-use portcullis_detectors::declaration::{self, DeclaredContainer};
+use portcullis_detectors::declaration::{self, Declaration, DeclarationError, DeclaredContainer};
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -181,12 +181,40 @@ impl Announced {
 /// The containers of a declaration. `named` chooses one of several, or stands in for the one that the declaration
 /// leaves out or names otherwise.
 pub(super) fn declared(path: &Path, named: Option<EquipmentId>) -> Result<Vec<DeclaredContainer>, Failure> {
+    containers_of(path, named, declaration::read)
+}
+
+/// What a declaration, or a complete correction of one, says about a container that is announced.
+pub(super) fn amended(path: &Path, container: EquipmentId) -> Result<Option<DeclaredContainer>, Failure> {
+    let containers = containers_of(path, Some(container), declaration::read_amendment)?;
+    Ok(containers.into_iter().next())
+}
+
+/// What to do about a file that was refused.
+fn next_step(error: &DeclarationError) -> &'static str {
+    match error {
+        DeclarationError::Correction | DeclarationError::PartialCorrection => {
+            "portcullis inspection amend CONTAINER --declaration FILE"
+        }
+        DeclarationError::Cancellation { .. } => "portcullis inspection withdraw CONTAINER --reason TEXT",
+        DeclarationError::FileType { .. } => {
+            "without a declaration: portcullis announce --equipment CONTAINER --goods TEXT"
+        }
+        _ => "nothing was announced",
+    }
+}
+
+fn containers_of(
+    path: &Path,
+    named: Option<EquipmentId>,
+    read: fn(&[u8]) -> Result<Declaration, DeclarationError>,
+) -> Result<Vec<DeclaredContainer>, Failure> {
     let file = path.display().to_string();
     let bytes = files::read(path)?;
-    let mut declaration = declaration::read(&bytes).map_err(|error| {
+    let mut declaration = read(&bytes).map_err(|error| {
         Failure::new(Exit::Error, chain(&error))
             .field(file.clone())
-            .next("nothing was announced")
+            .next(next_step(&error))
     })?;
     if let Some(named) = &named {
         match declaration.equipment.as_mut_slice() {
@@ -250,10 +278,10 @@ fn by_hand(equipment: EquipmentId, goods: &[String]) -> Result<DeclaredContainer
     let goods = (1..)
         .zip(goods)
         .map(|(sequence, description)| {
-            if description.len() > TEXT_MAX {
+            if description.chars().count() > TEXT_MAX {
                 return Err(Failure::usage(
                     "--goods",
-                    format!("a description is longer than {TEXT_MAX} bytes"),
+                    format!("a description is longer than {TEXT_MAX} characters"),
                 ));
             }
             Ok(GoodsItem {
@@ -290,7 +318,7 @@ pub(super) async fn port_time(
     let Some(text) = text else { return Ok(None) };
     let bad = || {
         Failure::usage(option, format!("{text:?} is not a time"))
-            .next("use a time in UTC such as 2026-03-01T12:00Z, or +90m for 90 minutes from now")
+            .next("use a time such as 2026-03-01T12:00Z or 2026-03-01T14:00+02:00, or +90m for 90 minutes from now")
     };
     match text.strip_prefix('+') {
         Some(span) => {
@@ -387,6 +415,27 @@ mod tests {
         let by_hand = by_hand(equipment("DM1234").unwrap(), &["Cocoa butter".to_owned()]).unwrap();
         assert_eq!(by_hand.manifest.goods[0].description, "Cocoa butter");
         assert_eq!(default_id(&announcement(by_hand)), None);
+    }
+
+    #[test]
+    fn a_correction_amends_and_a_cancellation_or_a_table_says_what_to_do_instead() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let container = || equipment("MSKU1234565").unwrap();
+        let refusal = || declared(file.path(), Some(container())).unwrap_err().to_string();
+        let message = |function: u8| {
+            format!(
+                "<Declaration><FunctionCode>{function}</FunctionCode><GoodsShipment><GovernmentAgencyGoodsItem><Commodity>\
+                 <Description>Tea</Description></Commodity></GovernmentAgencyGoodsItem></GoodsShipment></Declaration>"
+            )
+        };
+        std::fs::write(file.path(), message(4)).unwrap();
+        assert!(refusal().contains("inspection amend"), "{}", refusal());
+        let corrected = amended(file.path(), container()).unwrap().unwrap();
+        assert_eq!(corrected.manifest.goods[0].description, "Tea");
+        std::fs::write(file.path(), message(1)).unwrap();
+        assert!(refusal().contains("inspection withdraw"), "{}", refusal());
+        std::fs::write(file.path(), "Container,Goods\nMSKU1234565,tea\n").unwrap();
+        assert!(refusal().contains("this is a CSV table"), "{}", refusal());
     }
 
     #[test]

@@ -1,10 +1,22 @@
 //! What a declaration says about each of its containers.
 
 use portcullis_domain::finding::{Finding, FindingCode};
-use portcullis_domain::manifest::{Document, FINDINGS_MAX, GoodsItem, Manifest, Party, Personal};
+use portcullis_domain::id::Digest;
+use portcullis_domain::manifest::{Document, FINDINGS_MAX, GoodsItem, Manifest, Party, PartyRole, Personal, TEXT_MAX};
 use portcullis_domain::text::Text;
 
 use super::{Declaration, DeclaredContainer, Equipment};
+
+/// Hexadecimal digits of the tag that tells declarants apart: enough for those who share a container, and too few to single one out
+/// among all traders.
+const TAG_DIGITS: usize = 4;
+/// Who gave a declaration its reference: the first of these that it names.
+const ISSUERS: [PartyRole; 4] = [
+    PartyRole::Declarant,
+    PartyRole::Agent,
+    PartyRole::Importer,
+    PartyRole::Exporter,
+];
 
 impl Declaration {
     /// What is declared about each container, in document order.
@@ -18,6 +30,7 @@ impl Declaration {
                 .goods
                 .iter()
                 .any(|goods| goods.equipment.len() != 1 && !goods.elsewhere);
+        let lacks_masses = self.goods.iter().any(|goods| goods.item.gross_mass_g.is_none());
         let parties: Vec<Party> = self
             .parties
             .iter()
@@ -41,6 +54,17 @@ impl Declaration {
                         format!("{} containers share goods; masses were left out", self.equipment_named),
                     ));
                 }
+                if let Some(grams) = self
+                    .gross_mass_g
+                    .filter(|_| !self.is_alone() && !shared && lacks_masses)
+                {
+                    let detail = format!("{grams} g is the mass in all containers together, and was not used");
+                    findings.push(Finding::new(
+                        FindingCode::ElementUnused,
+                        "Declaration/TotalGrossMassMeasure",
+                        detail,
+                    ));
+                }
                 findings.truncate(FINDINGS_MAX);
                 DeclaredContainer {
                     equipment: equipment.id.clone(),
@@ -49,6 +73,23 @@ impl Declaration {
                 }
             })
             .collect()
+    }
+
+    /// What tells this declaration from others about the same container. A trader's reference is unique for that trader alone, so
+    /// it gets a tag: `2026-0001@3fa9`. The tag is a short hash of the reference and the declarant, and so differs between the
+    /// declarations of one declarant. Customs' reference is unique as it is.
+    fn reference(&self) -> Option<String> {
+        let Some(local) = &self.local_reference else {
+            return self.movement_reference.clone();
+        };
+        let named = |issuer: PartyRole| self.parties.iter().find(|(role, _)| *role == issuer);
+        let Some((_, issuer)) = ISSUERS.into_iter().find_map(named) else {
+            return Some(local.clone());
+        };
+        let issuer = issuer.replace(char::is_whitespace, "").to_uppercase();
+        let digest = Digest::of(format!("{local}\0{issuer}").as_bytes()).to_string();
+        let stem = (0..TEXT_MAX - TAG_DIGITS).rev().find_map(|end| local.get(..end))?;
+        Some(format!("{stem}@{}", digest.get(..TAG_DIGITS)?))
     }
 
     /// Whether everything that is declared is in one container.
@@ -70,17 +111,15 @@ impl Declaration {
             _ => None,
         });
         let goods: Vec<GoodsItem> = goods.collect();
-        let by_item = goods.iter().all(|item| item.gross_mass_g.is_some());
+        let by_item = goods
+            .iter()
+            .all(|item| item.gross_mass_g.is_some_and(|grams| grams > 0));
         let version = self.model_version.as_deref().unwrap_or("unknown");
         Manifest {
             document: Some(Document {
                 digest: self.digest,
                 format: format!("wco-dm/{version}").into(),
-                reference: self
-                    .local_reference
-                    .as_ref()
-                    .or(self.movement_reference.as_ref())
-                    .map(Text::from),
+                reference: self.reference().map(Text::from),
             }),
             gross_mass_g: self.gross_mass_g.filter(|_| alone && !by_item),
             goods,

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::equipment::{EQUIPMENT_ID_MAX, EquipmentId};
 use portcullis_domain::finding::FindingCode;
+use portcullis_domain::manifest::SEALS_MAX;
 
 use super::reader::Reader;
 use super::{DeclarationError, EQUIPMENT_MAX, Equipment, shortened};
@@ -22,7 +23,8 @@ pub(super) enum ContainerReference {
 #[derive(Default)]
 pub(super) struct Containers {
     pub(super) known: Vec<Equipment>,
-    ids: BTreeSet<EquipmentId>,
+    /// Where each of them is in `known`.
+    places: BTreeMap<EquipmentId, usize>,
     by_sequence: BTreeMap<String, EquipmentId>,
     /// Those whose ids cannot be read, as they are written.
     pub(super) unreadable: BTreeSet<String>,
@@ -36,7 +38,7 @@ impl Reader {
         containers: &mut Containers,
     ) -> Result<ContainerReference, DeclarationError> {
         let sequence = element.text_at(&["SequenceNumeric"]).unwrap_or_default();
-        let Some(written) = element.text_at(&["ID"]) else {
+        let Some(written) = element.child("ID").and_then(|id| self.take(id)) else {
             // A goods item may name a container of the consignment by its number alone.
             if let Some(id) = containers.by_sequence.get(sequence) {
                 return Ok(ContainerReference::Known(id.clone()));
@@ -59,20 +61,14 @@ impl Reader {
                 return Ok(ContainerReference::Unreadable);
             }
         };
-        if !containers.ids.contains(&id) {
-            if containers.known.len() >= EQUIPMENT_MAX {
+        let at = *containers.places.entry(id.clone()).or_insert(containers.known.len());
+        if at == containers.known.len() {
+            if at >= EQUIPMENT_MAX {
                 return Err(DeclarationError::Limit {
                     what: "containers",
                     limit: EQUIPMENT_MAX,
                 });
             }
-            let seals = element
-                .children("Seal")
-                .take(100)
-                .filter_map(|seal| self.text(seal, "ID"))
-                .collect();
-            let size_type = self.text(element, "CharacteristicCode").unwrap_or_default();
-            containers.ids.insert(id.clone());
             if !sequence.is_empty() {
                 containers
                     .by_sequence
@@ -81,10 +77,25 @@ impl Reader {
             }
             containers.known.push(Equipment {
                 id: id.clone(),
-                size_type,
-                seals,
+                size_type: String::new(),
+                seals: Vec::new(),
             });
         }
+        self.add_details(element, &mut containers.known[at]);
         Ok(ContainerReference::Known(id))
+    }
+
+    /// Adds what one mention of a container says about it.
+    fn add_details(&mut self, element: &Element<'_>, known: &mut Equipment) {
+        for seal in element.children("Seal") {
+            if known.seals.len() < SEALS_MAX
+                && let Some(seal) = self.text(seal, "ID").filter(|seal| !known.seals.contains(seal))
+            {
+                known.seals.push(seal);
+            }
+        }
+        if known.size_type.is_empty() {
+            known.size_type = self.text(element, "CharacteristicCode").unwrap_or_default();
+        }
     }
 }

@@ -1,11 +1,13 @@
 //! Goods items: what they are, how much there is, and which containers they name.
 
 use portcullis_domain::finding::FindingCode;
-use portcullis_domain::manifest::{Amount, GOODS_ITEMS_MAX, GoodsItem};
+use portcullis_domain::manifest::{Amount, GOODS_ITEMS_MAX, GoodsItem, TEXT_MAX};
 
 use super::equipment::{ContainerReference, Containers};
 use super::reader::Reader;
+use super::values::normalised;
 use super::{DeclarationError, Goods, shortened};
+use crate::manifest::is_explosive_or_radioactive;
 use crate::xml::Element;
 
 impl Reader {
@@ -62,32 +64,30 @@ impl Reader {
                 ContainerReference::Known(_) | ContainerReference::Nothing => {}
             }
         }
-        let (gross, net) = self.masses(commodity, &here);
-        let packages: u64 = element
-            .children("Packaging")
-            .filter_map(|packaging| packaging.text_at(&["QuantityQuantity"]))
-            .filter_map(|count| count.parse::<u32>().ok())
-            .map(u64::from)
-            .sum();
-        let has_packages = element.child("Packaging").is_some();
-        let origin = element
+        // Some profiles put the measures beside the commodity.
+        let measure = commodity
+            .into_iter()
+            .chain([element])
+            .find_map(|parent| parent.child("GoodsMeasure"));
+        let (gross, net) = self.masses(measure, &here);
+        // Type 1 is the origin proper, type 2 the one that a preference is claimed for.
+        let (proper, others): (Vec<_>, Vec<_>) = element
             .children("Origin")
-            .find(|origin| origin.text_at(&["TypeCode"]) == Some("1"))
-            .or_else(|| element.child("Origin"))
-            .and_then(|origin| origin.text_at(&["CountryCode"]))
-            .unwrap_or_default();
+            .partition(|origin| origin.text_at(&["TypeCode"]) == Some("1"));
+        let origins = proper
+            .into_iter()
+            .chain(others)
+            .filter_map(|origin| origin.child("CountryCode"));
+        let origin = self.take_first(origins).unwrap_or_default();
         let item = GoodsItem {
             sequence,
             commodity_code: self.commodity_code(commodity, &here).into(),
-            description: commodity
-                .and_then(|parent| self.text(parent, "Description"))
-                .unwrap_or_default()
-                .into(),
+            description: self.description(commodity, &here).into(),
             gross_mass_g: gross,
             net_mass_g: net,
-            packages: has_packages.then(|| u32::try_from(packages).unwrap_or(u32::MAX)),
+            packages: self.packages(element, &here),
             origin: self.country(origin, &here("Origin/CountryCode")).into(),
-            amount: self.amount(commodity, &here),
+            amount: self.price(element, &here),
             dangerous_goods: self.dangerous_goods(commodity, &here),
         };
         Ok(Goods {
@@ -97,54 +97,43 @@ impl Reader {
         })
     }
 
-    /// `TSP` is the eight-digit code of the Combined Nomenclature, `TRC` the two digits that TARIC adds.
-    fn commodity_code(&mut self, commodity: Option<&Element<'_>>, here: &impl Fn(&str) -> String) -> String {
-        let class = |kind: &str| {
-            commodity
-                .into_iter()
-                .flat_map(|parent| parent.children("Classification"))
-                .find(|class| class.text_at(&["IdentificationTypeCode"]) == Some(kind))
-                .and_then(|class| class.text_at(&["ID"]))
-        };
-        let Some(main) = class("TSP") else {
-            self.note(
-                FindingCode::CommodityCodeOdd,
-                &here("Classification"),
-                "there is no code of type TSP",
-            );
-            return String::new();
-        };
-        let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-        let parts = |c: char| c == '.' || c.is_whitespace();
-        let joined = main.replace(parts, "");
-        let main = if main.contains(parts) && digits(&joined) {
-            let detail = format!("{:?} was read as {joined}", shortened(main));
-            self.note(FindingCode::ValueSpelling, &here("Classification/ID"), detail);
-            joined.as_str()
-        } else {
-            main
-        };
-        if !digits(main) || !matches!(main.len(), 6 | 8 | 10) {
+    /// All descriptions of the goods, cut to the characters that a manifest may hold.
+    fn description(&mut self, commodity: Option<&Element<'_>>, here: &impl Fn(&str) -> String) -> String {
+        let elements = commodity.into_iter().flat_map(|parent| &parent.children);
+        let describes = |element: &&Element<'_>| element.name.ends_with("Description") || element.name == "Name";
+        let mut texts: Vec<&str> = elements
+            .filter(describes)
+            .filter_map(|element| self.take(element))
+            .collect();
+        texts.dedup();
+        let mut text = normalised(&texts.join("; "));
+        if let Some((end, _)) = text.char_indices().nth(TEXT_MAX) {
             let detail = format!(
-                "{:?} is not 6, 8 or 10 digits",
-                main.chars().take(40).collect::<String>()
+                "the text has {} characters and was cut to {TEXT_MAX}",
+                text.chars().count()
             );
-            self.note(FindingCode::CommodityCodeOdd, &here("Classification/ID"), detail);
-            if !digits(main) || main.len() > 11 {
-                return String::new();
-            }
+            self.note(FindingCode::ValueUnreadable, &here("Description"), detail);
+            text.truncate(end);
         }
-        let added = class("TRC").filter(|added| main.len() == 8 && added.len() == 2 && digits(added));
-        format!("{main}{}", added.unwrap_or_default())
+        text
+    }
+
+    /// The packages of all kinds together; none if no number is stated.
+    fn packages(&mut self, item: &Element<'_>, here: &impl Fn(&str) -> String) -> Option<u32> {
+        let counts = item
+            .children("Packaging")
+            .filter_map(|packaging| packaging.child("QuantityQuantity"));
+        let counts = counts.filter_map(|count| {
+            let text = self.take(count)?;
+            self.number(text, 0, &here("Packaging"), "number of packages")
+        });
+        counts
+            .reduce(u64::saturating_add)
+            .map(|sum| u32::try_from(sum).unwrap_or(u32::MAX))
     }
 
     /// Gross and net mass in grams.
-    fn masses(
-        &mut self,
-        commodity: Option<&Element<'_>>,
-        here: &impl Fn(&str) -> String,
-    ) -> (Option<u64>, Option<u64>) {
-        let measure = commodity.and_then(|parent| parent.child("GoodsMeasure"));
+    fn masses(&mut self, measure: Option<&Element<'_>>, here: &impl Fn(&str) -> String) -> (Option<u64>, Option<u64>) {
         let gross = measure.and_then(|parent| parent.child("GrossMassMeasure"));
         let net = measure.and_then(|parent| {
             parent
@@ -169,33 +158,65 @@ impl Reader {
         (gross, net)
     }
 
-    fn amount(&mut self, commodity: Option<&Element<'_>>, here: &impl Fn(&str) -> String) -> Option<Amount> {
-        let element = commodity?.at(&["InvoiceLine", "ItemChargeAmount"])?;
-        let field = here("ItemChargeAmount");
-        let hundredths = self.number(element.trimmed(), 2, &field, "sum of money")?;
-        let currency = element.attribute("currencyID").unwrap_or_default().to_ascii_uppercase();
-        let proper = currency.len() == 3 && currency.bytes().all(|byte| byte.is_ascii_uppercase());
-        match i64::try_from(hundredths) {
-            Ok(hundredths) if proper => Some(Amount {
-                hundredths,
-                currency: currency.into(),
-            }),
-            _ => {
-                let (written, currency) = (shortened(element.trimmed()), shortened(&currency));
-                let detail = format!("{written:?} in currency {currency:?} cannot be used; it was left out");
-                self.note(FindingCode::ValueUnreadable, &field, detail);
-                None
+    /// What the goods are worth: as invoiced, or else by the first other value that is stated and not zero.
+    fn price(&mut self, item: &Element<'_>, here: &impl Fn(&str) -> String) -> Option<Amount> {
+        const OTHERS: [&[&str]; 3] = [
+            &["StatisticalValueAmount"],
+            &["CustomsValueAmount"],
+            &["Commodity", "ValueAmount"],
+        ];
+        let mut price = item
+            .child("Commodity")
+            .and_then(|commodity| self.invoiced(commodity, here));
+        for element in OTHERS.into_iter().filter_map(|path| item.at(path)) {
+            if price.as_ref().is_none_or(|price| price.hundredths == 0) {
+                price = self.amount(element, here).or(price);
             }
         }
+        price
     }
 
-    fn dangerous_goods(&mut self, commodity: Option<&Element<'_>>, here: &impl Fn(&str) -> String) -> Option<u16> {
-        let written = commodity?.text_at(&["DangerousGoods", "UNDGID"])?;
-        let number = written.trim_start_matches("UN").trim().parse().ok();
-        if number.is_none() {
-            let detail = format!("{:?} is not a UN number", written.chars().take(40).collect::<String>());
-            self.note(FindingCode::ValueUnreadable, &here("DangerousGoods/UNDGID"), detail);
+    /// The sum of the invoice lines. A part of them would pass for a low price, so it is all or none.
+    fn invoiced(&mut self, commodity: &Element<'_>, here: &impl Fn(&str) -> String) -> Option<Amount> {
+        let lines = commodity
+            .children("InvoiceLine")
+            .filter_map(|line| line.child("ItemChargeAmount"));
+        let amounts: Vec<Option<Amount>> = lines.map(|line| self.amount(line, here)).collect();
+        let mut amounts = amounts.into_iter().collect::<Option<Vec<Amount>>>()?.into_iter();
+        let first = amounts.next()?;
+        let sum = amounts.try_fold(first, |sum, line| {
+            let hundredths = sum.hundredths.saturating_add(line.hundredths);
+            (sum.currency == line.currency).then_some(Amount { hundredths, ..sum })
+        });
+        if sum.is_none() {
+            let detail = "the invoice lines are in different currencies; they were left out";
+            self.note(FindingCode::ValueUnreadable, &here("ItemChargeAmount"), detail);
         }
-        number
+        sum
+    }
+
+    /// A manifest holds one UN number for each item: the first of class 1 or 7, or else the first.
+    fn dangerous_goods(&mut self, commodity: Option<&Element<'_>>, here: &impl Fn(&str) -> String) -> Option<u16> {
+        let mut stated: Vec<(&Element<'_>, u16)> = Vec::new();
+        for element in commodity?
+            .children("DangerousGoods")
+            .flat_map(|goods| goods.children("UNDGID"))
+        {
+            match element.trimmed().trim_start_matches("UN").trim().parse() {
+                Ok(number) => stated.push((element, number)),
+                Err(_) => {
+                    if let Some(written) = self.take(element) {
+                        let detail = format!("{:?} is not a UN number", shortened(written));
+                        self.note(FindingCode::ValueUnreadable, &here("DangerousGoods/UNDGID"), detail);
+                    }
+                }
+            }
+        }
+        let numbers = stated.iter().map(|(_, number)| *number);
+        let chosen = numbers.min_by_key(|number| !is_explosive_or_radioactive(*number))?;
+        for (element, _) in stated.iter().filter(|(_, number)| *number == chosen) {
+            self.mark_used(element);
+        }
+        Some(chosen)
     }
 }

@@ -1,27 +1,35 @@
-//! Reader of WCO Data Model declarations (3.6, in the profile of the United Kingdom's declaration system).
+//! Reader of WCO Data Model declarations (3.6), in the profile of the United Kingdom and those like it.
 //!
 //! One declaration may name several containers and several goods items. Equipment stands under the consignment or under
 //! a goods item's commodity, depending on the declaration: both are read. Traders' XML is seldom tidy, so whatever
 //! leaves containers and goods readable is a finding; only what is no declaration, or is not there at all, is refused. Nothing
 //! that is declared is given to another container because its own could not be read.
+//!
+//! An element that carries goods, mass, value or time is used or reported as `ELEMENT_UNUSED`, wherever and however often it stands.
 
+mod classification;
 mod containers;
 mod equipment;
+mod function;
 mod goods;
 mod reader;
+mod units;
+mod unused;
 mod values;
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
-use portcullis_domain::manifest::{FINDINGS_MAX, GoodsItem, Manifest, PartyRole};
+use portcullis_domain::manifest::{GoodsItem, Manifest, PartyRole};
 use thiserror::Error;
 
+use crate::file_type;
 use crate::xml::{Element, Limits, Place, Source, XmlError};
+use function::Function;
 use reader::Reader;
 
 /// Name and version of this reader.
-pub const VERSION: &str = "wco-declaration/1";
+pub const VERSION: &str = "wco-declaration/2";
 
 /// The most containers of one declaration.
 pub const EQUIPMENT_MAX: usize = 200;
@@ -148,18 +156,57 @@ pub enum DeclarationError {
         /// The limit.
         limit: usize,
     },
+    /// A file of another type.
+    #[error("this is {found}, not a declaration; give a WCO Data Model declaration (XML)")]
+    FileType {
+        /// What it is, with its article.
+        found: &'static str,
+    },
+    /// A complete correction, which [`read_amendment`] takes.
+    #[error("this is a correction of an earlier declaration; amend the announcement with it")]
+    Correction,
+    /// A correction that cannot take the place of the declaration.
+    #[error("this correction holds only what changes; amend the announcement with the complete corrected declaration")]
+    PartialCorrection,
+    /// A cancellation.
+    #[error("this is a cancellation of an earlier declaration (FunctionCode {code}); withdraw the announcement")]
+    Cancellation {
+        /// The stated function code.
+        code: String,
+    },
 }
 
-/// Reads a declaration.
+/// Reads an original declaration.
 ///
 /// # Errors
 /// [`DeclarationError`] names the element, the place where it has one, the reason and what to do.
 pub fn read(bytes: &[u8]) -> Result<Declaration, DeclarationError> {
+    read_as(bytes, &[Function::Original]).map_err(|error| with_file_type(error, bytes))
+}
+
+/// Reads a declaration that is to replace an earlier one: an original, or a correction that repeats everything.
+///
+/// # Errors
+/// As [`read`], except for [`DeclarationError::Correction`].
+pub fn read_amendment(bytes: &[u8]) -> Result<Declaration, DeclarationError> {
+    read_as(bytes, &[Function::Original, Function::Correction]).map_err(|error| with_file_type(error, bytes))
+}
+
+/// Says what a file is instead of why it is no declaration, where that can be told.
+fn with_file_type(error: DeclarationError, bytes: &[u8]) -> DeclarationError {
+    if !matches!(error, DeclarationError::Xml(_) | DeclarationError::Root { .. }) {
+        return error;
+    }
+    match file_type::name_of(bytes) {
+        None | Some(file_type::XML_DOCUMENT | file_type::WCO_DECLARATION) => error,
+        Some(found) => DeclarationError::FileType { found },
+    }
+}
+
+fn read_as(bytes: &[u8], accepted: &[Function]) -> Result<Declaration, DeclarationError> {
     let source = Source::decode(bytes, &Limits::DECLARATION)?;
     let document = source.parse(&Limits::DECLARATION)?;
-    let mut reader = Reader {
-        findings: document.findings,
-    };
+    let mut reader = Reader::new(document.findings);
     let root = &document.root;
     let (meta, declaration) = find(root)?;
     let kind = meta.and_then(|meta| meta.text_at(&["WCOTypeName"]));
@@ -172,6 +219,13 @@ pub fn read(bytes: &[u8]) -> Result<Declaration, DeclarationError> {
         path: "MetaData/Declaration",
         why: "it holds everything that is declared",
     })?;
+    let function = Function::of(declaration)?;
+    if function == Function::Correction && !function::is_complete(declaration) {
+        return Err(DeclarationError::PartialCorrection);
+    }
+    if !accepted.contains(&function) {
+        return Err(DeclarationError::Correction);
+    }
     let outermost = meta.unwrap_or(declaration);
     if !std::ptr::eq(outermost, root) {
         reader.note(
@@ -196,8 +250,7 @@ pub fn read(bytes: &[u8]) -> Result<Declaration, DeclarationError> {
     read.model_version = meta
         .and_then(|meta| meta.text_at(&["WCODataModelVersionCode"]))
         .map(str::to_owned);
-    read.findings = reader.findings;
-    read.findings.truncate(FINDINGS_MAX);
+    read.findings = reader.finish(declaration);
     Ok(read)
 }
 

@@ -1,20 +1,64 @@
 //! A declaration from its element: the head, and what stands in it once for all goods.
 
+use std::collections::BTreeSet;
+
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{FINDINGS_MAX, PartyRole};
 
 use super::equipment::Containers;
-use super::{Declaration, DeclarationError, Goods};
-use crate::xml::{Element, Place};
+use super::{Declaration, DeclarationError, Goods, unused};
+use crate::xml::Element;
 
 /// Reads one declaration and notes what is odd about it.
 pub(super) struct Reader {
-    pub(super) findings: Vec<Finding>,
+    findings: Vec<Finding>,
+    /// The offsets of the elements that were used, or reported as unusable.
+    used: BTreeSet<usize>,
 }
 
 impl Reader {
+    /// Starts with what is odd about the form of the document.
+    pub(super) fn new(findings: Vec<Finding>) -> Self {
+        Self {
+            findings,
+            used: BTreeSet::new(),
+        }
+    }
+
+    /// All findings, ending with those about what was not used.
+    pub(super) fn finish(mut self, root: &Element<'_>) -> Vec<Finding> {
+        let unused = unused::findings(root, &self.used);
+        self.findings.truncate(FINDINGS_MAX - unused.len());
+        self.findings.extend(unused);
+        self.findings
+    }
+
+    pub(super) fn mark_used(&mut self, element: &Element<'_>) {
+        self.used.insert(element.offset);
+    }
+
+    /// The text of an element, which counts as used; none if it is empty.
+    pub(super) fn take<'e>(&mut self, element: &'e Element<'_>) -> Option<&'e str> {
+        self.mark_used(element);
+        Some(element.trimmed()).filter(|text| !text.is_empty())
+    }
+
+    /// The first text among some elements. All that say the same count as used.
+    pub(super) fn take_first<'e>(&mut self, elements: impl Iterator<Item = &'e Element<'e>>) -> Option<&'e str> {
+        let mut first = None;
+        for element in elements.filter(|element| !element.trimmed().is_empty()) {
+            if first
+                .get_or_insert(element.trimmed())
+                .eq_ignore_ascii_case(element.trimmed())
+            {
+                self.mark_used(element);
+            }
+        }
+        first
+    }
+
     pub(super) fn note(&mut self, code: FindingCode, field: &str, detail: impl Into<String>) {
         // One more than is kept shows that there were more; hostile documents must not fill memory with notes.
         if self.findings.len() <= FINDINGS_MAX {
@@ -23,17 +67,8 @@ impl Reader {
     }
 
     pub(super) fn declaration(&mut self, root: &Element<'_>) -> Result<Declaration, DeclarationError> {
-        match root.child("FunctionCode") {
-            None => self.note(FindingCode::ElementMissing, "FunctionCode", "taken as 9, an original"),
-            Some(code) if code.trimmed() == "9" => {}
-            Some(code) => {
-                let code_text: String = code.trimmed().chars().take(20).collect();
-                return Err(DeclarationError::Value {
-                    element: "FunctionCode",
-                    place: place(code),
-                    why: format!("{code_text:?} is not 9: only original declarations announce a container"),
-                });
-            }
+        if root.child("FunctionCode").is_none() {
+            self.note(FindingCode::ElementMissing, "FunctionCode", "taken as 9, an original");
         }
         let shipments: Vec<&Element<'_>> = root.children("GoodsShipment").collect();
         let shipment = *shipments.first().ok_or(DeclarationError::Missing {
@@ -91,6 +126,12 @@ impl Reader {
                 why: "a declaration without goods declares nothing",
             });
         }
+        if let [Goods { item, .. }] = goods.as_mut_slice()
+            && item.amount.as_ref().is_none_or(|amount| amount.hundredths == 0)
+            && let Some(total) = root.child("InvoiceAmount")
+        {
+            item.amount = self.amount(total, &str::to_owned);
+        }
         let gross_mass_g = self.total_mass(root, &goods);
         self.counts(root, &goods);
         let consignment = shipment.child("Consignment");
@@ -118,7 +159,15 @@ impl Reader {
                 "no container is named",
             );
         }
-        let dispatch_country = shipment.text_at(&["ExportCountry", "ID"]).unwrap_or_default();
+        let items = shipments
+            .iter()
+            .flat_map(|shipment| shipment.children("GovernmentAgencyGoodsItem"));
+        let countries = shipments
+            .iter()
+            .copied()
+            .chain(items)
+            .filter_map(|parent| parent.at(&["ExportCountry", "ID"]));
+        let dispatch_country = self.take_first(countries).unwrap_or_default();
         let dispatch_country = self.country(dispatch_country, "ExportCountry/ID");
         let transport = consignment.and_then(|parent| parent.child("ArrivalTransportMeans"));
         Ok(Declaration {
@@ -165,7 +214,7 @@ impl Reader {
             .sum();
         let items = goods.len() as u64;
         for (name, found) in [("GoodsItemQuantity", items), ("TotalPackageQuantity", packages)] {
-            let Some(stated) = root.text_at(&[name]) else {
+            let Some(stated) = root.child(name).and_then(|count| self.take(count)) else {
                 self.note(FindingCode::ElementMissing, name, "the count is not stated");
                 continue;
             };
@@ -199,12 +248,5 @@ impl Reader {
             parties.extend(identity.map(|identity| (role, identity)));
         }
         parties
-    }
-}
-
-fn place(element: &Element<'_>) -> Place {
-    Place {
-        path: format!("Declaration/{}", element.name),
-        offset: element.offset,
     }
 }

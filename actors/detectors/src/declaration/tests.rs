@@ -1,8 +1,11 @@
 //! Real declarations against a table read by eye, the deviations one by one, and hostile input.
 
+mod profiles;
+mod schema;
+
 use std::time::{Duration, Instant};
 
-use portcullis_domain::manifest::{Amount, Personal};
+use portcullis_domain::manifest::{Amount, FINDINGS_MAX, Personal};
 use proptest::prelude::*;
 
 use super::*;
@@ -29,11 +32,11 @@ type Row = (
 );
 
 use FindingCode::{
-    ByteOrderMark as Bom, ElementMisplaced as Misplaced, ElementMissing as Unit, LeadingWhitespace as Space,
-    XmlDeclarationMissing as NoXml,
+    ByteOrderMark as Bom, ElementMisplaced as Misplaced, ElementMissing as Unit, ElementUnused as Unused,
+    LeadingWhitespace as Space, XmlDeclarationMissing as NoXml,
 };
 
-/// Read by eye from the files. Each mass lacks a unit, which is one finding for each.
+/// Read by eye from the files. Each mass lacks a unit, which is one finding for each; so is each kind of unused element.
 const TABLE: [Row; 9] = [
     (
         "Step1_TT_IM002a.XML",
@@ -50,7 +53,7 @@ const TABLE: [Row; 9] = [
         "GB553202734852",
         "GB603202734852",
         "US",
-        &[Unit, Unit],
+        &[Unit, Unit, Unused],
     ),
     (
         "Step1_TT_IM008a.xml",
@@ -67,7 +70,7 @@ const TABLE: [Row; 9] = [
         "GB896458895015",
         "GB896458895015",
         "CN",
-        &[Unit, Unit],
+        &[Unit, Unit, Unused, Unused],
     ),
     (
         "TT_IM002a.xml",
@@ -84,7 +87,7 @@ const TABLE: [Row; 9] = [
         "GB553202734852",
         "GB603202734852",
         "US",
-        &[NoXml, Unit, Unit],
+        &[NoXml, Unit, Unit, Unused],
     ),
     (
         "TT_IM004a.xml",
@@ -101,7 +104,7 @@ const TABLE: [Row; 9] = [
         "GB553202734852",
         "GB553202734852",
         "ME",
-        &[Bom, NoXml, Misplaced, Unit, Unit],
+        &[Bom, NoXml, Misplaced, Unit, Unit, Unused],
     ),
     (
         "TT_IM006a.xml",
@@ -118,7 +121,7 @@ const TABLE: [Row; 9] = [
         "GB553202734852",
         "GB603202734852",
         "AR",
-        &[NoXml, Misplaced, Unit, Unit],
+        &[NoXml, Misplaced, Unit, Unit, Unused],
     ),
     (
         "TT_IM008b.xml",
@@ -135,7 +138,7 @@ const TABLE: [Row; 9] = [
         "GB896458895015",
         "GB896458895015",
         "CN",
-        &[NoXml, Unit, Unit],
+        &[NoXml, Unit, Unit, Unused, Unused, Unused],
     ),
     (
         "TT_IM012a.xml",
@@ -148,7 +151,7 @@ const TABLE: [Row; 9] = [
         None,
         50,
         "US",
-        None,
+        Some(500_000),
         "GB201909014000",
         "GB201909014000",
         "US",
@@ -165,11 +168,11 @@ const TABLE: [Row; 9] = [
         Some(1_000_000),
         10,
         "IL",
-        None,
+        Some(100_000),
         "GB553202734852",
         "GB553202734852",
         "IL",
-        &[NoXml, Unit, Unit],
+        &[NoXml, Unit, Unit, Unused],
     ),
     (
         "TT_IM016a.xml",
@@ -345,7 +348,7 @@ fn a_sound_declaration_has_no_findings_and_exact_numbers() {
     assert_eq!(document.digest, Digest::of(SOUND.as_bytes()));
     assert_eq!(
         (document.format.as_str(), document.reference.as_deref()),
-        ("wco-dm/3.6", Some("L1"))
+        ("wco-dm/3.6", Some("L1@36ef"))
     );
 }
 
@@ -383,7 +386,7 @@ fn each_deviation_is_a_finding() {
         ("<ID>US</ID>", "<ID>ZZ</ID>", FindingCode::CountryUnknown),
         ("<CountryCode>BR<", "<CountryCode>Brazil<", FindingCode::CountryUnknown),
         (" unitCode='KGM'", "", FindingCode::ElementMissing),
-        ("'KGM'", "'LBR'", FindingCode::ValueUnreadable),
+        ("'KGM'", "'LTR'", FindingCode::ValueUnreadable),
         (">15.5<", ">-15.5<", FindingCode::ValueUnreadable),
         (">15.5<", ">9<", FindingCode::MassInconsistent),
         (">0.0102504<", ">0<", FindingCode::MassZero),
@@ -415,7 +418,8 @@ fn missing_masses_and_containers_are_findings() {
     let read = changed("CBHU6192031", "box no. 1 on the left").unwrap();
     assert_eq!(
         codes(&read),
-        [FindingCode::ValueUnreadable, FindingCode::EquipmentMissing]
+        [FindingCode::ValueUnreadable, FindingCode::EquipmentMissing, Unused],
+        "its seal is left out with it"
     );
 }
 
@@ -485,8 +489,10 @@ fn texts_are_the_same_however_their_accents_and_spaces_are_stored() {
 
 #[test]
 fn over_long_texts_are_cut_and_noted() {
-    let read = changed("Cocoa", &"ä".repeat(400)).unwrap();
-    assert_eq!(read.goods[0].item.description, "ä".repeat(256));
+    let read = changed("Cocoa", &"ä".repeat(512)).unwrap();
+    assert_eq!((read.goods[0].item.description.len(), codes(&read)), (1_024, vec![]));
+    let read = changed("Cocoa", &"ä".repeat(513)).unwrap();
+    assert_eq!(read.goods[0].item.description, "ä".repeat(512));
     assert_eq!(codes(&read), [FindingCode::ValueUnreadable]);
 }
 

@@ -1,45 +1,75 @@
-//! Values of a declaration as traders write them: masses, numbers, countries and texts.
+//! Values of a declaration as traders write them: masses, numbers, countries, sums of money and texts.
 
 use portcullis_domain::finding::FindingCode;
-use portcullis_domain::manifest::TEXT_MAX;
+use portcullis_domain::manifest::{Amount, TEXT_MAX};
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::reader::Reader;
 use super::shortened;
+use super::units::{self, Unit};
 use crate::country;
 use crate::decimal::{self, NotPlain};
 use crate::xml::Element;
 
 impl Reader {
     pub(super) fn mass(&mut self, element: &Element<'_>, here: &impl Fn(&str) -> String) -> Option<u64> {
+        self.mark_used(element);
         let field = here(element.name);
         // A unit may carry a qualifier after `#`.
         let unit = element
             .attribute("unitCode")
             .map(|unit| unit.split('#').next().unwrap_or(unit).to_ascii_uppercase());
-        let places = match unit.as_deref() {
+        let unit = match unit {
             None => {
                 self.note(
                     FindingCode::ElementMissing,
                     &format!("{field}@unitCode"),
                     "kilograms were assumed",
                 );
-                3
+                Unit::KILOGRAM
             }
-            Some("KGM" | "KG") => 3,
-            Some("TNE") => 6,
-            Some("GRM") => 0,
-            Some(other) => {
-                let detail = format!("unit {other:?} is not KGM, TNE or GRM; the mass was left out");
+            Some(code) => Unit::of(&code).or_else(|| {
+                let detail = format!(
+                    "{:?} is no unit of mass of UN/ECE Recommendation 20; the mass was left out",
+                    shortened(&code)
+                );
                 self.note(FindingCode::ValueUnreadable, &field, detail);
-                return None;
-            }
+                None
+            })?,
         };
-        let grams = self.number(element.trimmed(), places, &field, "mass")?;
+        let millionths = self.number(element.trimmed(), units::PLACES, &field, "mass")?;
+        let Some(grams) = unit.grams(millionths) else {
+            self.note(
+                FindingCode::ValueUnreadable,
+                &field,
+                "the mass is too large; it was left out",
+            );
+            return None;
+        };
         if grams == 0 {
             self.note(FindingCode::MassZero, &field, "the stated mass is zero");
         }
         Some(grams)
+    }
+
+    pub(super) fn amount(&mut self, element: &Element<'_>, here: &impl Fn(&str) -> String) -> Option<Amount> {
+        self.mark_used(element);
+        let field = here(element.name);
+        let hundredths = self.number(element.trimmed(), 2, &field, "sum of money")?;
+        let currency = element.attribute("currencyID").unwrap_or_default().to_ascii_uppercase();
+        let proper = currency.len() == 3 && currency.bytes().all(|byte| byte.is_ascii_uppercase());
+        match i64::try_from(hundredths) {
+            Ok(hundredths) if proper => Some(Amount {
+                hundredths,
+                currency: currency.into(),
+            }),
+            _ => {
+                let (written, currency) = (shortened(element.trimmed()), shortened(&currency));
+                let detail = format!("{written:?} in currency {currency:?} cannot be used; it was left out");
+                self.note(FindingCode::ValueUnreadable, &field, detail);
+                None
+            }
+        }
     }
 
     /// A number times 10^`places`. What is not written as the standard wants is noted; what can be two numbers, or none, is left out.
@@ -87,26 +117,26 @@ impl Reader {
         if shaped { code.to_owned() } else { String::new() }
     }
 
-    /// The text of a child, cut to what a manifest may hold. Accents become part of their letters and spaces are plain ones, however
-    /// the document stores them.
+    /// The text of a child, cut to what a manifest may hold.
     pub(super) fn text(&mut self, parent: &Element<'_>, name: &str) -> Option<String> {
-        let text = parent.text_at(&[name])?;
-        let composed: String;
-        let text = if text.is_ascii() {
-            text
-        } else {
-            let plain = |c: char| if c.is_whitespace() && !c.is_ascii() { ' ' } else { c };
-            composed = text.nfc().map(plain).collect();
-            &composed
-        };
-        if text.len() <= TEXT_MAX {
-            return Some(text.to_owned());
+        let mut text = normalised(self.take(parent.child(name)?)?);
+        if text.len() > TEXT_MAX {
+            let end = (0..=TEXT_MAX).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0);
+            let detail = format!("the text has {} bytes and was cut to {end}", text.len());
+            self.note(FindingCode::ValueUnreadable, name, detail);
+            text.truncate(end);
         }
-        let end = (0..=TEXT_MAX).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0);
-        let detail = format!("the text has {} bytes and was cut to {end}", text.len());
-        self.note(FindingCode::ValueUnreadable, name, detail);
-        text.get(..end).map(str::to_owned)
+        Some(text)
     }
+}
+
+/// Accents become part of their letters and spaces are plain ones, however the document stores them.
+pub(super) fn normalised(text: &str) -> String {
+    if text.is_ascii() {
+        return text.to_owned();
+    }
+    let plain = |c: char| if c.is_whitespace() && !c.is_ascii() { ' ' } else { c };
+    text.nfc().map(plain).collect()
 }
 
 /// A decimal number times 10^`places`, rounded half up; none if it is negative, malformed or too large.

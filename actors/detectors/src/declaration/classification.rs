@@ -1,0 +1,126 @@
+//! The commodity code of a goods item. National profiles state it whole or in parts, under types of their own.
+
+use portcullis_domain::finding::FindingCode;
+
+use super::reader::Reader;
+use super::shortened;
+use crate::xml::Element;
+
+/// Types of codes that begin with the six digits of the Harmonized System.
+const WHOLE: [&str; 6] = ["TSP", "HS", "CN", "TRC", "TARIC", "HTS"];
+/// Types of two digits that continue a code of this length: the Combined Nomenclature, then TARIC.
+const CONTINUATIONS: [(usize, &str); 3] = [(6, "CN"), (8, "TRC"), (8, "TARIC")];
+/// Types of additional codes, which choose a duty or tax and do not say what the goods are.
+const ADDITIONAL: [&str; 2] = ["TRA", "GN"];
+/// The longest national code, in digits.
+const DIGITS_MAX: usize = 12;
+
+/// One `Classification`.
+struct Class<'e> {
+    /// Its type in capitals, empty if it has none.
+    kind: String,
+    element: &'e Element<'e>,
+    /// The code without the points and spaces that group its digits.
+    code: String,
+}
+
+impl Class<'_> {
+    fn is_numeric(&self) -> bool {
+        self.code.bytes().all(|byte| byte.is_ascii_digit())
+    }
+
+    fn is_commodity_code(&self) -> bool {
+        self.is_numeric() && matches!(self.code.len(), 6 | 8..=DIGITS_MAX)
+    }
+
+    fn is_known(&self) -> bool {
+        WHOLE.contains(&self.kind.as_str())
+    }
+}
+
+impl Reader {
+    /// The digits of the code, empty if there is none that can be used.
+    pub(super) fn commodity_code(&mut self, commodity: Option<&Element<'_>>, here: &impl Fn(&str) -> String) -> String {
+        let mut classes = Vec::new();
+        for class in commodity
+            .into_iter()
+            .flat_map(|parent| parent.children("Classification"))
+        {
+            let Some(element) = class.child("ID").filter(|id| !id.trimmed().is_empty()) else {
+                continue;
+            };
+            let kind = class
+                .text_at(&["IdentificationTypeCode"])
+                .unwrap_or_default()
+                .to_ascii_uppercase();
+            if ADDITIONAL.contains(&kind.as_str()) {
+                self.mark_used(element);
+                continue;
+            }
+            let code = element.trimmed().replace(|c: char| c == '.' || c.is_whitespace(), "");
+            classes.push(Class { kind, element, code });
+        }
+        let main = (classes
+            .iter()
+            .find(|class| class.is_known() && class.is_commodity_code()))
+        .or_else(|| classes.iter().find(|class| class.is_known() && class.code.len() > 2))
+        .or_else(|| classes.iter().find(|class| class.is_commodity_code()));
+        let Some(main) = main else {
+            self.note(
+                FindingCode::CommodityCodeOdd,
+                &here("Classification"),
+                "there is no commodity code",
+            );
+            return String::new();
+        };
+        self.mark_used(main.element);
+        self.note_oddities(main, &here("Classification/ID"));
+        match main.is_numeric() && main.code.len() <= DIGITS_MAX {
+            true => self.completed(main.code.clone(), &classes),
+            false => String::new(),
+        }
+    }
+
+    fn note_oddities(&mut self, main: &Class<'_>, field: &str) {
+        let written = shortened(main.element.trimmed());
+        if !main.is_commodity_code() {
+            let detail = format!("{written:?} is not 6 or 8 to {DIGITS_MAX} digits");
+            self.note(FindingCode::CommodityCodeOdd, field, detail);
+        } else if !main.is_known() {
+            let detail = format!(
+                "{written:?} of unknown type {:?} was taken as the commodity code",
+                shortened(&main.kind)
+            );
+            self.note(FindingCode::CommodityCodeOdd, field, detail);
+        } else if written != main.code {
+            self.note(
+                FindingCode::ValueSpelling,
+                field,
+                format!("{written:?} was read as {}", main.code),
+            );
+        }
+    }
+
+    /// A code with the digits that other classes add to it, whether they repeat its beginning or not.
+    fn completed(&mut self, mut code: String, classes: &[Class<'_>]) -> String {
+        for class in classes
+            .iter()
+            .filter(|class| class.is_known() && class.is_commodity_code())
+        {
+            if class.code.starts_with(&code) {
+                code.clone_from(&class.code);
+            }
+            if code.starts_with(&class.code) {
+                self.mark_used(class.element);
+            }
+        }
+        for (length, kind) in CONTINUATIONS {
+            let continues = |class: &&Class<'_>| class.kind == kind && class.code.len() == 2 && class.is_numeric();
+            if let Some(class) = classes.iter().find(continues).filter(|_| code.len() == length) {
+                code.push_str(&class.code);
+                self.mark_used(class.element);
+            }
+        }
+        code
+    }
+}

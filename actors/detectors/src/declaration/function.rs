@@ -1,0 +1,66 @@
+//! What a message does: declare, correct or cancel.
+
+use super::{DeclarationError, shortened};
+use crate::xml::{Element, Place};
+
+/// The functions that a message with goods can have.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Function {
+    /// A declaration, or the same one sent again.
+    Original,
+    /// It takes the place of an earlier one.
+    Correction,
+}
+
+impl Function {
+    /// The function of a message, by its `FunctionCode` (UN/EDIFACT code list 1225). Some administrations send every later message
+    /// as a request (13), and tell them apart by `TypeCode`. A message without a code is an original.
+    pub(super) fn of(root: &Element<'_>) -> Result<Self, DeclarationError> {
+        let Some(element) = root.child("FunctionCode") else {
+            return Ok(Self::Original);
+        };
+        let kind = root.text_at(&["TypeCode"]).map(str::to_ascii_uppercase);
+        let code = shortened(element.trimmed());
+        match (code.parse::<u8>(), kind.as_deref()) {
+            // Original, duplicate, copy, retransmission.
+            (Ok(9 | 7 | 31 | 35), _) => Ok(Self::Original),
+            // Cancellation, deletion, cancellation before a reissue; invalidation.
+            (Ok(1 | 3 | 17), _) | (_, Some("INV")) => Err(DeclarationError::Cancellation { code }),
+            // Change, replacement, reissue, change in the heading, change in the details.
+            (Ok(4 | 5 | 18 | 33 | 36), _) | (_, Some("COR")) => Ok(Self::Correction),
+            // Addition.
+            (Ok(2), _) => Err(DeclarationError::PartialCorrection),
+            _ => Err(DeclarationError::Value {
+                element: "FunctionCode",
+                place: Place {
+                    path: format!("Declaration/{}", element.name),
+                    offset: element.offset,
+                },
+                why: format!("{code:?} is not 9 (original), 4 or 5 (correction) or 1 (cancellation)"),
+            }),
+        }
+    }
+}
+
+/// Whether a correction repeats the whole declaration. One that holds only what changes would erase the rest.
+pub(super) fn is_complete(root: &Element<'_>) -> bool {
+    let items: Vec<&Element<'_>> = root
+        .children("GoodsShipment")
+        .flat_map(|shipment| shipment.children("GovernmentAgencyGoodsItem"))
+        .collect();
+    let has = |parent: &Element<'_>, name: &str| parent.all().any(|element| element.name == name);
+    let all_have = |name: &str| items.iter().all(|item| has(item, name));
+    let count = root
+        .text_at(&["GoodsItemQuantity"])
+        .and_then(|count| count.parse().ok());
+    // Pointers to single elements usually come with nothing but those, so completeness has to show.
+    let points = root.children("Amendment").any(|amendment| has(amendment, "Pointer"));
+    let whole = match points {
+        true => count == Some(items.len()) && all_have("Description") && all_have("Classification"),
+        false => {
+            let names_goods = |item: &&Element<'_>| has(item, "Description") || has(item, "Classification");
+            count.is_none_or(|count| count <= items.len()) && items.iter().all(names_goods)
+        }
+    };
+    whole && !items.is_empty()
+}

@@ -1,0 +1,74 @@
+//! The reader against the schema of declarations: every element is used, reported, or listed here as administrative.
+
+use super::*;
+
+/// Groups and elements that say nothing about goods, mass, value or time. Measures, amounts, quantities and times count inside
+/// them, too.
+const ADMINISTRATIVE: &str = "\
+    AEOMutualRecognitionParty AdditionalDocument AdditionalInformation Agent Amendment ArrivalTransportMeans Authentication \
+    AuthorisationHolder BorderTransportMeans Buyer Carrier Consignee Consignor CurrencyTypeCode CustomsValuation Declarant \
+    DeclarationOfficeID DepartureTransportMeans Destination DomesticDutyTaxParty DutyTaxFee ExitOffice Exporter Freight \
+    FunctionCode FunctionalReferenceID GoodsLocation GovernmentProcedure IdentificationTypeCode Importer Invoice IssueLocationID \
+    Itinerary LoadingLocation MarksNumbersID ObligationGuarantee PackingMaterialDescription Payer PresentationOffice \
+    PreviousDocument RegionID Seller SequenceNumeric SpecificCircumstancesCodeCode Submitter SupervisingOffice Surety TradeTerms \
+    TransactionNatureCode TypeCode UCR ValuationAdjustment Warehouse ContainerCode";
+
+/// The paths of all elements without children below a complex type, each with the name of its data type.
+fn leaves(complex: &Element<'_>, path: &[String], found: &mut Vec<(Vec<String>, String)>) {
+    for element in complex.child("sequence").unwrap().children("element") {
+        let path = [path, &[element.attribute("name").unwrap().to_owned()]].concat();
+        match element.child("complexType") {
+            Some(inner) => leaves(inner, &path, found),
+            None => found.push((path, element.attribute("type").unwrap().to_owned())),
+        }
+    }
+}
+
+/// The sound declaration with one more element, as the last child of the deepest of its ancestors that is there.
+fn with(path: &[String], value: &str) -> String {
+    let closing = |depth: usize| format!("</{}>", if depth == 0 { "Declaration" } else { &path[depth - 1] });
+    let source = Source::decode(SOUND.as_bytes(), &Limits::DECLARATION).unwrap();
+    let document = source.parse(&Limits::DECLARATION).unwrap();
+    let (mut parent, mut depth) = (document.root.child("Declaration").unwrap(), 0);
+    while let Some(child) = parent.child(&path[depth]).filter(|_| depth + 1 < path.len()) {
+        (parent, depth) = (child, depth + 1);
+    }
+    let (leaf, groups) = path[depth..].split_last().unwrap();
+    let value = match leaf.ends_with("DateTime") {
+        true => format!("<DateTimeString formatCode='102'>{value}</DateTimeString>"),
+        false => value.to_owned(),
+    };
+    let leaf = format!("<{leaf} unitCode='KGM' currencyID='EUR'>{value}</{leaf}>");
+    let added = groups
+        .iter()
+        .rev()
+        .fold(leaf, |inner, name| format!("<{name}>{inner}</{name}>"));
+    let at = parent.offset + SOUND[parent.offset..].find(&closing(depth)).unwrap();
+    format!("{}{added}{}", &SOUND[..at], &SOUND[at..])
+}
+
+#[test]
+fn every_element_of_the_schema_that_carries_goods_mass_value_or_time_is_used_or_reported() {
+    let Some(bytes) = test_data::load("wco-dm/xsd/declaration/WCO_DEC_2_DMS.xsd") else {
+        return;
+    };
+    let source = Source::decode(&bytes, &Limits::DECLARATION).unwrap();
+    let schema = source.parse(&Limits::DECLARATION).unwrap();
+    let mut all = Vec::new();
+    leaves(schema.root.child("complexType").unwrap(), &[], &mut all);
+    let sound = read(SOUND.as_bytes()).unwrap();
+    let mut checked = 0;
+    for (path, data_type) in &all {
+        let kinds = ["MeasureType", "AmountType", "QuantityType", "DateTimeType"];
+        let administrative = |name: &String| ADMINISTRATIVE.split(' ').any(|listed| listed == name);
+        if !kinds.iter().any(|kind| data_type.ends_with(kind)) && path.iter().any(administrative) {
+            continue;
+        }
+        // What the sound declaration has already becomes a repeat.
+        let mut changed = read(with(path, "77").as_bytes()).unwrap();
+        changed.digest = sound.digest;
+        assert_ne!(changed, sound, "{} is skipped in silence", path.join("/"));
+        checked += 1;
+    }
+    assert!(all.len() > 300 && checked > 40, "{checked} of {}", all.len());
+}

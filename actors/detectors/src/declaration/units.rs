@@ -1,0 +1,58 @@
+//! Units of mass, by their codes in UN/ECE Recommendation 20.
+
+/// Nanograms of a gram.
+const GRAM: u64 = 1_000_000_000;
+/// The avoirdupois pound, exactly.
+const POUND: u64 = 453_592_370_000;
+/// A seven-thousandth of it.
+const GRAIN: u64 = POUND / 7_000;
+
+/// Decimal places to which a stated mass is read: as many as the Data Model allows.
+pub(super) const PLACES: usize = 6;
+
+/// A unit of mass.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Unit {
+    nanograms: u64,
+}
+
+impl Unit {
+    pub(super) const KILOGRAM: Self = Self {
+        nanograms: 1_000 * GRAM,
+    };
+
+    /// The unit of a code in capitals. `KG`, `KGS`, `LB` and `LBS` are no codes, and can mean nothing else.
+    pub(super) fn of(code: &str) -> Option<Self> {
+        let nanograms = match code {
+            "MC" => GRAM / 1_000_000,
+            "MGM" => GRAM / 1_000,
+            "CGM" => GRAM / 100,
+            "DG" => GRAM / 10,
+            "CTM" => GRAM / 5,
+            "GRM" => GRAM,
+            "DJ" => 10 * GRAM,
+            "HGM" => 100 * GRAM,
+            "KGM" | "KG" | "KGS" => 1_000 * GRAM,
+            "DTN" => 100_000 * GRAM,
+            "TNE" | "2U" => 1_000_000 * GRAM,
+            "KTN" => 1_000_000_000 * GRAM,
+            "GRN" => GRAIN,
+            "APZ" => 480 * GRAIN,
+            "ONZ" => POUND / 16,
+            "LBR" | "LB" | "LBS" => POUND,
+            "STI" => 14 * POUND,
+            "CWA" => 100 * POUND,
+            "CWI" => 112 * POUND,
+            "STN" => 2_000 * POUND,
+            "LTN" => 2_240 * POUND,
+            _ => return None,
+        };
+        Some(Self { nanograms })
+    }
+
+    /// Grams of so many millionths of the unit, rounded half up; none if they are too many.
+    pub(super) fn grams(self, millionths: u64) -> Option<u64> {
+        let per_gram = u128::from(GRAM) * 10_u128.pow(PLACES as u32);
+        u64::try_from((u128::from(millionths) * u128::from(self.nanograms) + per_gram / 2) / per_gram).ok()
+    }
+}
