@@ -1,23 +1,27 @@
-//! Tables as programs and spreadsheets save them: with commas, semicolons or tabs, in UTF-8 or UTF-16, with a title above the
-//! header, columns in any order, and decimals after a point or a comma.
+//! Tables as programs and spreadsheets save them: Excel workbooks, or text with commas, semicolons or tabs, in UTF-8 or UTF-16,
+//! with a title above the header, columns in any order, and decimals after a point or a comma.
 //!
-//! Columns are found by their names, and the separator is the one with which the names are found. What can mean two things (`1.234`)
-//! is decided by the other numbers of the table, or refused with its line; it is never guessed.
+//! Columns are found by their names, and the separator or sheet is the one with which the names are found. What can mean two things
+//! (`1.234`) is decided by the other numbers of the table, or refused with its line; it is never guessed.
+
+mod header;
+mod workbook;
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use portcullis_detectors::decimal::{DecimalMark, NotPlain, plain, proven_mark};
+use portcullis_detectors::file_type;
 use portcullis_domain::text_file::{self, NotText};
 use thiserror::Error;
 use unicode_normalization::UnicodeNormalization as _;
 
+use self::header::{Header, folded};
+
 /// Separators that are looked for, with their names.
 const SEPARATORS: [(u8, &str); 4] = [(b',', "commas"), (b';', "semicolons"), (b'\t', "tabs"), (b'|', "bars")];
-/// The header is among so many rows; what stands above it is a title or how the file was made.
-const HEADER_ROWS: usize = 20;
 
-/// Why a text is no table with the wanted columns.
+/// Why a file is no table with the wanted columns.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum TableError {
     /// Not text in a form that is read.
@@ -69,6 +73,32 @@ pub enum TableError {
         /// A number with a comma.
         comma: Box<Place>,
     },
+    /// A file of another type.
+    #[error("this is {0}, not a table; give a CSV file or an Excel workbook (.xlsx)")]
+    FileType(&'static str),
+    /// A damaged workbook.
+    #[error("the Excel workbook cannot be read: {0}; save it again, or as CSV")]
+    Workbook(String),
+    /// A workbook beyond a limit.
+    #[error("the Excel workbook has more than {limit} {what}; save the table as CSV")]
+    WorkbookSize {
+        /// What there is too much of.
+        what: &'static str,
+        /// The limit.
+        limit: u64,
+    },
+    /// Columns are missing from the sheet that has the most of them.
+    #[error("sheet {sheet:?}, row {line}: there is no column {missing}; there are {found}")]
+    SheetColumn {
+        /// Name of the sheet, shortened.
+        sheet: String,
+        /// Row of the header, from 1.
+        line: u64,
+        /// Those that are missing.
+        missing: String,
+        /// Those that were found, shortened.
+        found: String,
+    },
 }
 
 /// A cell, for messages.
@@ -88,7 +118,8 @@ pub(crate) struct Table {
     /// The names in the header, as they are written.
     header: Vec<String>,
     rows: Vec<(u64, csv::StringRecord)>,
-    separator: u8,
+    /// None in a workbook.
+    separator: Option<u8>,
     mark: Option<DecimalMark>,
 }
 
@@ -103,9 +134,64 @@ pub(crate) struct Row<'t> {
 impl Table {
     /// Reads a table that has these columns, besides others.
     pub(crate) fn read(bytes: &[u8], wanted: &[&str]) -> Result<Self, TableError> {
+        match file_type::name_of(bytes) {
+            Some(file_type::EXCEL_WORKBOOK) => Self::of_workbook(bytes, wanted),
+            Some(file_type::CSV_TABLE) | None => Self::of_text(bytes, wanted),
+            // A title may look like the beginning of something else.
+            Some(other) => Self::of_text(bytes, wanted).map_err(|error| match error {
+                TableError::Text(_) | TableError::Header { .. } | TableError::Column { .. } => {
+                    TableError::FileType(other)
+                }
+                error => error,
+            }),
+        }
+    }
+
+    fn of_workbook(bytes: &[u8], wanted: &[&str]) -> Result<Self, TableError> {
+        let mut sheets = workbook::sheets(bytes)?;
+        let candidates = sheets.iter().map(|sheet| sheet.rows.iter().cloned()).enumerate();
+        let Some((at, header)) = Header::find(candidates, wanted) else {
+            let first = sheets
+                .iter()
+                .flat_map(|sheet| &sheet.rows)
+                .take(1)
+                .flat_map(|(_, row)| row);
+            return Err(header::absent(wanted, &Vec::from_iter(first).join(", ")));
+        };
+        let mut sheet = sheets.swap_remove(at);
+        if let Some(missing) = header.missing(wanted) {
+            return Err(TableError::SheetColumn {
+                sheet: shortened(&sheet.name),
+                line: header.line,
+                missing,
+                found: header.listed(),
+            });
+        }
+        Ok(Self {
+            rows: sheet.rows.split_off(header.row + 1),
+            header: header.names,
+            separator: None,
+            mark: None,
+        })
+    }
+
+    fn of_text(bytes: &[u8], wanted: &[&str]) -> Result<Self, TableError> {
         let text = text_file::decode(bytes)?;
-        let header = find_header(&text, wanted)?;
-        let mut reader = reader(&text, header.separator);
+        let candidates = SEPARATORS.into_iter().map(|separator| {
+            let rows = reader(&text, separator.0).into_records().map_while(Result::ok);
+            (separator, rows.map(|row| (line_of(&row), row)))
+        });
+        let ((separator, separator_name), header) = Header::find(candidates, wanted)
+            .ok_or_else(|| header::absent(wanted, text.lines().next().unwrap_or_default()))?;
+        if let Some(missing) = header.missing(wanted) {
+            return Err(TableError::Column {
+                line: header.line,
+                missing,
+                separator: separator_name,
+                found: header.listed(),
+            });
+        }
+        let mut reader = reader(&text, separator);
         let mut rows = Vec::new();
         let columns = header.names.len();
         for row in reader.records().skip(header.row + 1) {
@@ -113,14 +199,14 @@ impl Table {
             if row.iter().all(|cell| cell.trim().is_empty()) {
                 continue;
             }
-            let line = row.position().map_or(0, csv::Position::line);
+            let line = line_of(&row);
             let surplus = row.iter().skip(columns).any(|cell| !cell.trim().is_empty());
             if row.len() < columns || surplus {
                 return Err(TableError::Length {
                     line,
                     found: row.len(),
                     wanted: columns,
-                    hint: match surplus && header.separator == b',' {
+                    hint: match surplus && separator == b',' {
                         true => "numbers with a decimal comma need semicolons between the columns, or quotes",
                         false => "check quotes and separators",
                     },
@@ -131,7 +217,7 @@ impl Table {
         Ok(Self {
             header: header.names,
             rows,
-            separator: header.separator,
+            separator: Some(separator),
             mark: None,
         })
     }
@@ -185,7 +271,7 @@ impl Table {
             (Some(_), None) => Some(DecimalMark::Point),
             (None, Some(_)) => Some(DecimalMark::Comma),
             // Who writes decimal commas does not part columns by them.
-            (None, None) => (self.separator == b',').then_some(DecimalMark::Point),
+            (None, None) => (self.separator == Some(b',')).then_some(DecimalMark::Point),
         };
         Ok(())
     }
@@ -231,68 +317,8 @@ impl<'t> Row<'t> {
     }
 }
 
-struct Header {
-    /// Rows before it.
-    row: usize,
-    line: u64,
-    names: Vec<String>,
-    separator: u8,
-}
-
-/// The row, and the separator, with which the most of the wanted columns are found.
-fn find_header(text: &str, wanted: &[&str]) -> Result<Header, TableError> {
-    let folded_wanted: Vec<String> = wanted.iter().map(|name| folded(name)).collect();
-    let mut best: Option<(usize, Header)> = None;
-    for (separator, _) in SEPARATORS {
-        for (row, record) in reader(text, separator).records().take(HEADER_ROWS).enumerate() {
-            let Ok(record) = record else { break };
-            let names: Vec<String> = record.iter().map(|name| name.trim().to_owned()).collect();
-            let there: BTreeSet<String> = names.iter().map(|name| folded(name)).collect();
-            let found = folded_wanted.iter().filter(|name| there.contains(*name)).count();
-            if found > best.as_ref().map_or(0, |(found, _)| *found) {
-                let header = Header {
-                    row,
-                    line: record.position().map_or(0, csv::Position::line),
-                    // An empty column at the end of each row is none.
-                    names: match names.iter().rposition(|name| !name.is_empty()) {
-                        Some(last) => names.into_iter().take(last + 1).collect(),
-                        None => names,
-                    },
-                    separator,
-                };
-                best = Some((found, header));
-            }
-        }
-    }
-    let Some((found, header)) = best else {
-        let some: Vec<String> = wanted.iter().take(3).map(|name| format!("{name:?}")).collect();
-        return Err(TableError::Header {
-            wanted: some.join(", ") + if wanted.len() > 3 { " and so on" } else { "" },
-            found: text.lines().next().map(shortened).unwrap_or_default(),
-        });
-    };
-    if found < wanted.len() {
-        let there: Vec<String> = header.names.iter().map(|name| folded(name)).collect();
-        let missing = wanted
-            .iter()
-            .zip(&folded_wanted)
-            .filter(|(_, folded)| !there.contains(folded));
-        let missing: Vec<String> = missing.map(|(name, _)| format!("{name:?}")).collect();
-        let mut found: String = header.names.join(", ").chars().take(200).collect();
-        if found.len() < header.names.join(", ").len() {
-            found.push_str("...");
-        }
-        return Err(TableError::Column {
-            line: header.line,
-            missing: missing.join(", "),
-            separator: SEPARATORS
-                .iter()
-                .find(|(byte, _)| *byte == header.separator)
-                .map_or("", |(_, name)| name),
-            found,
-        });
-    }
-    Ok(header)
+fn line_of(row: &csv::StringRecord) -> u64 {
+    row.position().map_or(0, csv::Position::line)
 }
 
 fn reader(text: &str, separator: u8) -> csv::Reader<&[u8]> {
@@ -301,14 +327,6 @@ fn reader(text: &str, separator: u8) -> csv::Reader<&[u8]> {
         .has_headers(false)
         .flexible(true)
         .from_reader(text.as_bytes())
-}
-
-/// A column's name without what people and programs change in it: letter case, spaces, underscores and hyphens.
-fn folded(name: &str) -> String {
-    name.nfkc()
-        .filter(|c| !c.is_whitespace() && !matches!(c, '_' | '-'))
-        .flat_map(char::to_lowercase)
-        .collect()
 }
 
 /// What a message shows of a cell.
@@ -390,6 +408,17 @@ mod tests {
         let mut page = b"Name,Net Mass,Price\nCaf".to_vec();
         page.extend(b"\xe9,1,2\n");
         assert!(cells(&page).unwrap_err().to_string().contains("line 2: byte 0xe9"));
+    }
+
+    #[test]
+    fn a_file_of_another_type_is_named() {
+        for (bytes, name) in [
+            (&b"%PDF-1.7\n%\xe2\xe3"[..], "a PDF document"),
+            (b"[\n {\"Name\": 1}]", "JSON"),
+            (b"UNB+UNOA:2+A+B'", "an EDIFACT interchange"),
+        ] {
+            assert_eq!(cells(bytes), Err(TableError::FileType(name)));
+        }
     }
 
     proptest! {

@@ -38,6 +38,9 @@ pub const COLUMNS: [&str; 22] = [
     "Critical Fraud",
 ];
 
+/// A column that may stand beside them. All rows that fill it in must agree.
+const CURRENCY: &str = "Currency";
+
 /// The largest table, bytes. All rows are in memory while a model is learned from them.
 const BYTES_MAX: u64 = 1 << 30;
 /// No quantity may be greater: a thousand million tonnes, or as many millions of the currency.
@@ -148,6 +151,7 @@ pub fn records_from(input: impl Read, name: &str) -> Result<Vec<Record>, Records
     table
         .learn_marks(QUANTITIES.iter().map(|at| columns[*at]))
         .map_err(of_table)?;
+    check_currency(&table, name)?;
     let cells = |row| Cells {
         row,
         columns: &columns,
@@ -165,6 +169,25 @@ pub fn records_from(input: impl Read, name: &str) -> Result<Vec<Record>, Records
     unite_spellings(&mut records);
     records.sort_by(|a, b| a.date.cmp(&b.date));
     Ok(records)
+}
+
+/// Refuses prices in more than one currency, which a model would compare as they stand.
+fn check_currency(table: &Table, file: &str) -> Result<(), RecordsError> {
+    let Some(column) = table.column(CURRENCY) else {
+        return Ok(());
+    };
+    let mut stated = table.rows().filter(|row| !row.text(column).is_empty());
+    let first = stated.next().map_or("", |row| row.text(column));
+    match stated.find(|row| !row.text(column).eq_ignore_ascii_case(first)) {
+        None => Ok(()),
+        Some(row) => Err(RecordsError::Value {
+            file: file.to_owned(),
+            line: row.line,
+            column: CURRENCY,
+            found: shortened(row.text(column)),
+            expected: "the currency of the rows before it; convert all prices to one currency",
+        }),
+    }
 }
 
 fn not_days(wrong: &NotDays, file: &str) -> RecordsError {
@@ -428,6 +451,13 @@ mod tests {
             "{missing}"
         );
         assert!(message("").contains("there is no header with the columns \"Declaration ID\""));
+    }
+
+    #[test]
+    fn prices_in_several_currencies_are_refused() {
+        let with = |second: &str| format!("{},Currency\n{ROW},KRW\n{ROW},{second}\n", COLUMNS.join(","));
+        assert_eq!(records_from(with("krw").as_bytes(), "x").unwrap().len(), 2);
+        assert!(message(&with("USD")).contains("line 3, column \"Currency\": \"USD\" is not the currency"));
     }
 
     #[test]

@@ -7,11 +7,9 @@ use portcullis_learning::risk::{Record, TrainError, TrainOptions, read_records, 
 
 fn records(name: &str) -> Option<Vec<Record>> {
     let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
-    let path = root
-        .map(|root| root.join("faults").join(name))
-        .filter(|path| path.exists());
+    let path = root.map(|root| root.join(name)).filter(|path| path.exists());
     let Some(path) = path else {
-        eprintln!("skipped: test data file faults/{name} is not below PORTCULLIS_TEST_DATA");
+        eprintln!("skipped: test data file {name} is not below PORTCULLIS_TEST_DATA");
         return None;
     };
     Some(read_records(&path).unwrap_or_else(|error| panic!("{error}")))
@@ -19,7 +17,7 @@ fn records(name: &str) -> Option<Vec<Record>> {
 
 #[test]
 fn semicolons_decimal_commas_and_flags_with_a_point_change_nothing() {
-    let Some(clean) = records("13-same-with-commas.csv") else {
+    let Some(clean) = records("faults/13-same-with-commas.csv") else {
         return;
     };
     assert_eq!(
@@ -27,7 +25,7 @@ fn semicolons_decimal_commas_and_flags_with_a_point_change_nothing() {
         (4, 108_250, 6_500)
     );
     assert_eq!(clean.iter().filter(|record| record.fraud).count(), 2);
-    for name in ["13-excel-semicolons.csv", "14-flags-with-point.csv"] {
+    for name in ["faults/13-excel-semicolons.csv", "faults/14-flags-with-point.csv"] {
         let Some(saved) = records(name) else { continue };
         assert_eq!(saved, clean, "{name}");
     }
@@ -36,4 +34,12 @@ fn semicolons_decimal_commas_and_flags_with_a_point_change_nothing() {
         matches!(error, TrainError::TooFew { .. }),
         "four rows are too few, and that is all: {error}"
     );
+}
+
+#[test]
+fn an_excel_workbook_gives_the_records_of_the_same_table_as_text() {
+    let Some(workbook) = records("faults-0.2/26-table.xlsx") else {
+        return;
+    };
+    assert_eq!(Some(workbook), records("faults/13-same-with-commas.csv"));
 }

@@ -112,7 +112,7 @@ impl Sensors {
 /// `portcullis evaluate risk`.
 #[derive(Debug, Clone, Args)]
 pub struct EvaluateRiskArgs {
-    /// Declarations to train on, with outcomes, in time order.
+    /// Declarations to train on, with outcomes, in time order (CSV or xlsx).
     #[arg(long, value_name = "CSV")]
     pub train: PathBuf,
     /// Later declarations to measure on.

@@ -1,0 +1,86 @@
+//! Finding the header of a table by the names of its columns.
+
+use std::collections::BTreeSet;
+
+use csv::StringRecord;
+use unicode_normalization::UnicodeNormalization as _;
+
+use super::{TableError, shortened};
+
+/// The header is among so many rows; what stands above it is a title or how the file was made.
+const HEADER_ROWS: usize = 20;
+
+/// The row that names the most of the wanted columns.
+pub(super) struct Header {
+    /// Rows before it.
+    pub(super) row: usize,
+    pub(super) line: u64,
+    pub(super) names: Vec<String>,
+    /// How many of the wanted columns it names.
+    found: usize,
+}
+
+impl Header {
+    /// The best header among the first rows of several candidates, which come with their lines; of equally good ones the first.
+    pub(super) fn find<C: Copy>(
+        candidates: impl Iterator<Item = (C, impl Iterator<Item = (u64, StringRecord)>)>,
+        wanted: &[&str],
+    ) -> Option<(C, Self)> {
+        let wanted: Vec<String> = wanted.iter().map(|name| folded(name)).collect();
+        let mut best: Option<(C, Self)> = None;
+        for (candidate, rows) in candidates {
+            for (row, (line, record)) in rows.take(HEADER_ROWS).enumerate() {
+                let there: BTreeSet<String> = record.iter().map(folded).collect();
+                let found = wanted.iter().filter(|name| there.contains(*name)).count();
+                if found > best.as_ref().map_or(0, |(_, best)| best.found) {
+                    let mut names: Vec<String> = record.iter().map(|name| name.trim().to_owned()).collect();
+                    // An empty column at the end of each row is none.
+                    while names.pop_if(|name| name.is_empty()).is_some() {}
+                    best = Some((
+                        candidate,
+                        Self {
+                            row,
+                            line,
+                            names,
+                            found,
+                        },
+                    ));
+                }
+            }
+        }
+        best
+    }
+
+    /// The wanted columns that it lacks, for a message; none if it has them all.
+    pub(super) fn missing(&self, wanted: &[&str]) -> Option<String> {
+        let there: BTreeSet<String> = self.names.iter().map(|name| folded(name)).collect();
+        let missing = wanted.iter().filter(|name| !there.contains(&folded(name)));
+        let missing: Vec<String> = missing.map(|name| format!("{name:?}")).collect();
+        (!missing.is_empty()).then(|| missing.join(", "))
+    }
+
+    /// Its columns, for a message.
+    pub(super) fn listed(&self) -> String {
+        let names = self.names.iter().map(String::as_str).filter(|name| !name.is_empty());
+        let all = Vec::from_iter(names).join(", ");
+        let shown: String = all.chars().take(200).collect();
+        if shown.len() < all.len() { shown + "..." } else { shown }
+    }
+}
+
+/// The error for a table without any of the wanted columns.
+pub(super) fn absent(wanted: &[&str], first_line: &str) -> TableError {
+    let some: Vec<String> = wanted.iter().take(3).map(|name| format!("{name:?}")).collect();
+    TableError::Header {
+        wanted: some.join(", ") + if wanted.len() > 3 { " and so on" } else { "" },
+        found: shortened(first_line),
+    }
+}
+
+/// A column's name without what people and programs change in it: letter case, spaces, underscores and hyphens.
+pub(super) fn folded(name: &str) -> String {
+    name.nfkc()
+        .filter(|c| !c.is_whitespace() && !matches!(c, '_' | '-'))
+        .flat_map(char::to_lowercase)
+        .collect()
+}

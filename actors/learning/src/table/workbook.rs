@@ -1,0 +1,278 @@
+//! The sheets of an Excel workbook (`.xlsx`) as rows of text, at a bounded cost.
+
+use std::borrow::Cow;
+use std::io::{self, Cursor, Read as _};
+
+use calamine::{DataRef, ExcelDateTime, Reader as _, Xlsx, XlsxError};
+use csv::StringRecord;
+use flate2::bufread::DeflateDecoder;
+use portcullis_detectors::decimal::proven_mark;
+
+use super::TableError;
+
+/// The most bytes that a workbook may unpack to, and the most that the texts of its cells may have together.
+const UNPACKED_MAX: u64 = 256 << 20;
+/// The most cells, empty ones before the end of a row included.
+const CELLS_MAX: u64 = 16 << 20;
+/// The most files in the archive.
+const MEMBERS_MAX: u64 = 4_096;
+/// The most sheets.
+const SHEETS_MAX: u64 = 256;
+/// 10000-01-01, the first day that Excel cannot show, as its serial number.
+const DAYS_END: f64 = 2_958_466.0;
+
+/// A worksheet.
+pub(super) struct Sheet {
+    pub(super) name: String,
+    /// The rows that are not empty, with their numbers from 1.
+    pub(super) rows: Vec<(u64, StringRecord)>,
+}
+
+/// What is left of a limit.
+struct Budget {
+    what: &'static str,
+    limit: u64,
+    spent: u64,
+}
+
+impl Budget {
+    fn new(limit: u64, what: &'static str) -> Self {
+        Self { what, limit, spent: 0 }
+    }
+
+    fn spend(&mut self, amount: u64) -> Result<(), TableError> {
+        self.spent = self.spent.saturating_add(amount);
+        let Self { what, limit, spent } = *self;
+        (spent <= limit)
+            .then_some(())
+            .ok_or(TableError::WorkbookSize { what, limit })
+    }
+}
+
+/// All worksheets, in their order.
+pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
+    check_unpacked_size(bytes, UNPACKED_MAX)?;
+    let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(damaged)?;
+    let names = workbook.sheet_names();
+    Budget::new(SHEETS_MAX, "sheets").spend(names.len() as u64)?;
+    let mut cells = Budget::new(CELLS_MAX, "cells");
+    let mut texts = Budget::new(UNPACKED_MAX, "bytes of text");
+    let mut sheets = Vec::new();
+    for name in names {
+        // Cell by cell: a whole range would be as large as its furthest cell is far.
+        let mut reader = match workbook.worksheet_cells_reader(&name) {
+            Err(XlsxError::NotAWorksheet(_)) => continue,
+            reader => reader.map_err(damaged)?,
+        };
+        let mut rows: Vec<(u64, StringRecord)> = Vec::new();
+        while let Some(cell) = reader.next_cell().map_err(damaged)? {
+            cells.spend(1)?;
+            let text = text(cell.get_value());
+            texts.spend(text.len() as u64)?;
+            if text.trim().is_empty() {
+                continue;
+            }
+            let (line, column) = (u64::from(cell.get_position().0) + 1, cell.get_position().1 as usize);
+            if rows.last().is_none_or(|(last, _)| *last < line) {
+                rows.push((line, StringRecord::new()));
+            }
+            let Some((_, row)) = rows
+                .last_mut()
+                .filter(|(last, row)| *last == line && row.len() <= column)
+            else {
+                return Err(TableError::Workbook(format!(
+                    "the cells of row {line} are out of order"
+                )));
+            };
+            let gap = column - row.len();
+            cells.spend(gap as u64)?;
+            row.extend(std::iter::repeat_n("", gap));
+            row.push_field(&text);
+        }
+        sheets.push(Sheet { name, rows });
+    }
+    Ok(sheets)
+}
+
+fn damaged(error: XlsxError) -> TableError {
+    TableError::Workbook(error.to_string().chars().take(200).collect())
+}
+
+/// Refuses an archive that unpacks to more than `limit` bytes. The sizes that it states may be false, so whatever follows a local
+/// file header is inflated and counted.
+fn check_unpacked_size(bytes: &[u8], limit: u64) -> Result<(), TableError> {
+    const SIGNATURE: &[u8] = b"PK\x03\x04";
+    /// The fixed part of a local file header, which ends with the lengths of the name and of the extra field.
+    const HEADER: usize = 30;
+    let mut members = Budget::new(MEMBERS_MAX, "parts");
+    let mut unpacked = Budget::new(limit, "bytes when it is unpacked");
+    unpacked.spend(bytes.len() as u64)?;
+    for (at, header) in bytes.windows(HEADER).enumerate() {
+        if !header.starts_with(SIGNATURE) {
+            continue;
+        }
+        members.spend(1)?;
+        let length = |at: usize| usize::from(u16::from_le_bytes([header[at], header[at + 1]]));
+        let data = bytes.get(at + HEADER + length(26) + length(28)..).unwrap_or_default();
+        let mut decoder = DeflateDecoder::new(data);
+        // A member that is stored as it is does not inflate, and was counted with the archive.
+        let _ = io::copy(&mut decoder.by_ref().take(limit + 1), &mut io::sink());
+        unpacked.spend(decoder.total_out().max(decoder.total_in()))?;
+    }
+    Ok(())
+}
+
+/// A cell as it would stand in a CSV file. A formula gives the value that was saved with it.
+fn text<'c>(cell: &'c DataRef<'_>) -> Cow<'c, str> {
+    match cell {
+        DataRef::Empty => "".into(),
+        DataRef::SharedString(text) => (*text).into(),
+        DataRef::String(text) | DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => text.into(),
+        DataRef::Bool(value) => u8::from(*value).to_string().into(),
+        DataRef::Int(value) => value.to_string().into(),
+        DataRef::Float(value) => number(*value).into(),
+        DataRef::DateTime(value) => moment(value).into(),
+        DataRef::Error(error) => error.to_string().into(),
+    }
+}
+
+/// A number that cannot be taken for another: 1.234 gets a zero after it, so that its point does not part thousands.
+fn number(value: f64) -> String {
+    let text = value.to_string();
+    match text.contains('.') && proven_mark(&text).is_none() {
+        true => text + "0",
+        false => text,
+    }
+}
+
+/// A date in ISO 8601; a duration, or a time without a date, in seconds.
+fn moment(value: &ExcelDateTime) -> String {
+    let days = value.as_f64();
+    if value.is_duration() || !(1.0..DAYS_END).contains(&days) {
+        return number((days * 86_400_000.0).round() / 1_000.0);
+    }
+    match value.to_ymd_hms_milli() {
+        (year, month, day, 0, 0, 0, _) => format!("{year:04}-{month:02}-{day:02}"),
+        (year, month, day, hour, minute, second, _) => {
+            format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}")
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write as _;
+
+    use flate2::write::DeflateEncoder;
+    use flate2::{Compression, Crc};
+    use proptest::prelude::*;
+
+    use super::super::Table;
+    use super::*;
+
+    fn zip(members: &[(String, String)]) -> Vec<u8> {
+        let (mut archive, mut directory) = (Vec::new(), Vec::new());
+        let word = |number: usize| (number as u32).to_le_bytes();
+        for (name, content) in members {
+            let mut encoder = DeflateEncoder::new(Vec::new(), Compression::fast());
+            encoder.write_all(content.as_bytes()).unwrap();
+            let packed = encoder.finish().unwrap();
+            let mut crc = Crc::new();
+            crc.update(content.as_bytes());
+            let sizes = [crc.sum() as usize, packed.len(), content.len(), name.len()].map(word);
+            let header = [b"\x14\0\0\0\x08\0\0\0\x21\0", sizes.as_flattened()].concat();
+            let name = name.as_bytes();
+            directory.extend([b"PK\x01\x02\x14\0", &header[..], &[0; 10], &word(archive.len()), name].concat());
+            archive.extend([b"PK\x03\x04", &header[..], name, &packed].concat());
+        }
+        let end = [0, members.len() * 0x1_0001, directory.len(), archive.len()].map(word);
+        [&archive[..], &directory, b"PK\x05\x06", end.as_flattened(), &[0; 2]].concat()
+    }
+
+    /// A workbook with these rows in its sheets. Shared string 0 is "Name", and style 1 is a date.
+    fn workbook(sheets: &[&str]) -> Vec<u8> {
+        const KINDS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
+        let each = |text: &dyn Fn(usize) -> String| (1..=sheets.len()).map(text).collect::<String>();
+        let listed = each(&|n| format!("<sheet name='S{n}' sheetId='{n}' r:id='r{n}'/>"));
+        let related =
+            each(&|n| format!("<Relationship Id='r{n}' Type='{KINDS}/worksheet' Target='worksheets/{n}.xml'/>"));
+        let main = format!("<Relationship Id='r' Type='{KINDS}/officeDocument' Target='xl/workbook.xml'/>");
+        let styles = "<styleSheet><cellXfs><xf numFmtId='0'/><xf numFmtId='14'/></cellXfs></styleSheet>";
+        let mut members = Vec::from(
+            [
+                ("_rels/.rels", format!("<Relationships>{main}</Relationships>")),
+                (
+                    "xl/workbook.xml",
+                    format!("<workbook xmlns:r='{KINDS}'><sheets>{listed}</sheets></workbook>"),
+                ),
+                (
+                    "xl/_rels/workbook.xml.rels",
+                    format!("<Relationships>{related}</Relationships>"),
+                ),
+                ("xl/sharedStrings.xml", "<sst><si><t>Name</t></si></sst>".to_owned()),
+                ("xl/styles.xml", styles.to_owned()),
+            ]
+            .map(|(name, content)| (name.to_owned(), content.replace('\'', "\""))),
+        );
+        for (rows, n) in sheets.iter().zip(1..) {
+            let content = format!("<worksheet><sheetData>{rows}</sheetData></worksheet>");
+            members.push((format!("xl/worksheets/{n}.xml"), content.replace('\'', "\"")));
+        }
+        zip(&members)
+    }
+
+    const TITLE: &str = "<row r='1'><c r='A1' t='inlineStr'><is><t>Export</t></is></c></row>";
+    const TABLE: &str = "<row r='3'><c r='B3' t='s'><v>0</v></c><c r='C3' t='inlineStr'><is><t>Mass</t></is></c>\
+        <c r='D3' t='inlineStr'><is><t>Day</t></is></c></row>\
+        <row r='4'><c r='B4'><v>11</v></c><c r='C4'><f>A1/2</f><v>1.234</v></c><c r='D4' s='1'><v>43832</v></c></row>\
+        <row r='6'><c r='B6' t='b'><v>1</v></c><c r='C6'><v>2E3</v></c></row>";
+
+    #[test]
+    fn the_sheet_with_the_columns_is_read_with_its_numbers_dates_and_row_numbers() {
+        let bytes = workbook(&[TITLE, &format!("{TITLE}{TABLE}")]);
+        let mut table = Table::read(&bytes, &["Name", "Mass", "Day"]).unwrap();
+        table.learn_marks(std::iter::once(2)).unwrap();
+        let rows = table
+            .rows()
+            .map(|row| (row.line, row.text(1), row.number(2), row.text(3)));
+        assert_eq!(
+            Vec::from_iter(rows),
+            [(4, "11", Ok(1.234), "2020-01-02"), (6, "1", Ok(2_000.0), "")]
+        );
+    }
+
+    #[test]
+    fn errors_name_the_sheet_the_damage_or_the_limit() {
+        let message = |bytes: &[u8]| Table::read(bytes, &["Name", "Price"]).unwrap_err().to_string();
+        let bytes = workbook(&[TITLE, TABLE]);
+        assert_eq!(
+            message(&bytes),
+            "sheet \"S2\", row 3: there is no column \"Price\"; there are Name, Mass, Day"
+        );
+        assert!(message(&workbook(&[TITLE])).contains("the first line is \"Export\""));
+        assert!(message(&bytes[..bytes.len() - 30]).contains("the Excel workbook cannot be read"));
+        assert!(message(&workbook(&[&format!("{TABLE}{TITLE}")])).contains("row 1 are out of order"));
+        let far: String = (1..1_100)
+            .map(|n| format!("<row r='{n}'><c r='XFD{n}'><v>1</v></c></row>"))
+            .collect();
+        assert!(message(&workbook(&[&far])).contains("more than 16777216 cells"));
+    }
+
+    #[test]
+    fn an_archive_is_measured_by_what_it_unpacks_to() {
+        let bomb = zip(&[("xl/sharedStrings.xml".to_owned(), " ".repeat(200_000))]);
+        assert!(bomb.len() < 10_000 && check_unpacked_size(&bomb, 210_000).is_ok());
+        assert!(matches!(
+            check_unpacked_size(&bomb, 100_000),
+            Err(TableError::WorkbookSize { .. })
+        ));
+    }
+
+    proptest! {
+        #[test]
+        fn a_sheet_with_one_part_replaced_never_panics(at in 0..TABLE.len(), len in 0_usize..8, text in "[0-9]{0,12}|[A-Z]{0,9}|[ -~]{0,6}") {
+            let rows = format!("{}{text}{}", &TABLE[..at], &TABLE[(at + len).min(TABLE.len())..]);
+            let _ = Table::read(&workbook(&[&rows]), &["Name"]);
+        }
+    }
+}
