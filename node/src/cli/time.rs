@@ -38,21 +38,16 @@ fn moment(ms: u64) -> DateTime<chrono::Utc> {
     known.unwrap_or(DateTime::<chrono::Utc>::MAX_UTC)
 }
 
-/// Reads a day and a time to the minute, second or millisecond. Without an offset it is UTC.
+/// Reads a day and a time to the minute, second or millisecond. An offset is `+02:00`, `+0200` or `+02`; without one it is UTC.
 pub(super) fn parse(text: &str) -> Option<u64> {
     let text = text.trim().replacen(' ', "T", 1).to_ascii_uppercase();
-    let with_offset = DateTime::parse_from_rfc3339(&text).ok();
-    let in_utc = || {
-        let bare = text.strip_suffix('Z').unwrap_or(&text);
-        let formats = ["%Y-%m-%dT%H:%M:%S%.f", "%Y-%m-%dT%H:%M"];
-        formats
-            .into_iter()
-            .find_map(|format| NaiveDateTime::parse_from_str(bare, format).ok())
-    };
-    let ms = match with_offset {
-        Some(moment) => moment.timestamp_millis(),
-        None => in_utc()?.and_utc().timestamp_millis(),
-    };
+    let formats = ["%Y-%m-%dT%H:%M:%S%.f", "%Y-%m-%dT%H:%M"];
+    let ms = formats.into_iter().find_map(|format| {
+        // `%#z` reads `Z` and every form of an offset.
+        let with_offset = DateTime::parse_from_str(&text, &format!("{format}%#z")).map(|moment| moment.to_utc());
+        let in_utc = |_| NaiveDateTime::parse_from_str(&text, format).map(|moment| moment.and_utc());
+        Some(with_offset.or_else(in_utc).ok()?.timestamp_millis())
+    })?;
     u64::try_from(ms).ok()
 }
 
@@ -82,9 +77,14 @@ mod tests {
             "2026-03-01 12:00Z",
             "2026-03-01t12:00:00z",
             "2026-03-01T13:00:00+01:00",
+            "2026-03-01T14:00+02:00",
+            "2026-03-01T14:00:00+0200",
+            "2026-03-01T14:00+02",
+            "2026-03-01 08:30 -03:30",
         ] {
             assert_eq!(parse(text), Some(1_772_366_400_000), "{text}");
         }
+        assert_eq!(parse("2026-03-29T02:30+02:00"), parse("2026-03-29T00:30Z"));
         assert_eq!(parse("2026-03-01 12:00:00.5"), Some(1_772_366_400_500));
     }
 
@@ -97,6 +97,8 @@ mod tests {
             "2026-13-01T00:00",
             "2026-03-01T24:00",
             "1969-12-31T23:59:59Z",
+            "2026-03-01T12:00+25:00",
+            "2026-03-01T12:00+2",
             "soon",
         ] {
             assert_eq!(parse(text), None, "{text}");
