@@ -361,7 +361,7 @@ impl Watched {
 
 /// What the manifest says, as evidence.
 fn manifest_evidence(case: &Inspection, models: &ManifestModels) -> Evidence {
-    let known = manifest::interpret(&case.manifest, &case.equipment, models);
+    let known = manifest::interpret_at(&case.manifest, &case.equipment, models, case.announced_at);
     let sample = SampleNo(0);
     Evidence {
         modality: Modality::Manifest,

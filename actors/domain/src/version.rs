@@ -83,6 +83,7 @@ rules! {
     V2 TimeComesBack "Log time that a wrong clock has put far ahead comes back to the leader's clock.",
     V2 VersionOnRecord "The ledger remembers since when its version is active, and through whom.",
     V3 AllEvidenceIsWeighed "A conclusion weighs everything that was recorded, including samples after an early stop.",
+    V3 ReferencesHaveTags "A declaration's reference with a declarant's tag matches the same reference without one.",
 }
 
 impl Version {

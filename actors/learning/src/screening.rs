@@ -101,7 +101,7 @@ pub fn screen(policy: &Policy, models: &LearnedModels, given: &Given, now: Times
 /// What a declaration says.
 pub(crate) fn manifest_evidence(declared: Declared<'_>, models: &LearnedModels, at: Timestamp) -> Option<Evidence> {
     let mut known = Trajectory::default();
-    let interpretation = manifest::interpret(declared.manifest, declared.equipment, &models.manifests);
+    let interpretation = manifest::interpret_at(declared.manifest, declared.equipment, &models.manifests, at);
     known.learn(SampleNo(0), interpretation, Ability::Clear);
     evidence_of(&known, Modality::Manifest, models.manifests.version(), at)
 }

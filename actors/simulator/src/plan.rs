@@ -405,7 +405,8 @@ fn load_goods(noise: &mut Noise, cargo: Cargo, goods_kg: u64, kinds: u32) -> Vec
 }
 
 fn declare(noise: &mut Noise, cargo: Cargo, size: &Size, load: &DeclaredLoad) -> Manifest {
-    let currency = noise.pick(&["EUR", "USD", "GBP"], |_| 1).copied().unwrap_or("EUR");
+    // Prices are in euros. The draw stays, so that a seed makes the same port in every release.
+    noise.pick(&[(); 3], |_| 1);
     let goods: Vec<GoodsItem> = load
         .goods
         .iter()
@@ -430,7 +431,7 @@ fn declare(noise: &mut Noise, cargo: Cargo, size: &Size, load: &DeclaredLoad) ->
                 origin: load.origin.into(),
                 amount: Some(Amount {
                     hundredths: hundredths as i64,
-                    currency: currency.into(),
+                    currency: "EUR".into(),
                 }),
                 dangerous_goods: goods.un_number,
             }

@@ -209,13 +209,17 @@ fn containers_of(
     named: Option<EquipmentId>,
     read: fn(&[u8]) -> Result<Declaration, DeclarationError>,
 ) -> Result<Vec<DeclaredContainer>, Failure> {
+    let refused = |error: DeclarationError| files::failure(path, chain(&error)).next(next_step(&error));
+    containers(read(&files::read(path)?).map_err(refused)?, path, named)
+}
+
+/// The containers of a declaration that was read from `path`; `named` as for [`declared`].
+pub(super) fn containers(
+    mut declaration: Declaration,
+    path: &Path,
+    named: Option<EquipmentId>,
+) -> Result<Vec<DeclaredContainer>, Failure> {
     let file = path.display().to_string();
-    let bytes = files::read(path)?;
-    let mut declaration = read(&bytes).map_err(|error| {
-        Failure::new(Exit::Error, chain(&error))
-            .field(file.clone())
-            .next(next_step(&error))
-    })?;
     if let Some(named) = &named {
         match declaration.equipment.as_mut_slice() {
             [] => declaration.equipment.push(declaration::Equipment {

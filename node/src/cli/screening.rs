@@ -4,8 +4,9 @@ use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::{ArgGroup, Args};
+use portcullis_client::channel::chain;
 use portcullis_console::Report;
-use portcullis_detectors::declaration::DeclaredContainer;
+use portcullis_detectors::declaration::{self, DeclaredContainer};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::finding::Finding;
@@ -176,10 +177,11 @@ impl Inputs {
 
 /// The one container that a declaration is about, and its number if anybody names it.
 fn container(file: &Path, named: Option<EquipmentId>) -> Result<(Option<EquipmentId>, DeclaredContainer), Failure> {
-    let unnamed = named.is_none()
-        && portcullis_detectors::declaration::read(&files::read(file)?).is_ok_and(|d| d.equipment.is_empty());
+    let declaration =
+        declaration::read_amendment(&files::read(file)?).map_err(|error| files::failure(file, chain(&error)))?;
+    let unnamed = named.is_none() && declaration.equipment.is_empty();
     let named = if unnamed { Some(screening::unnamed()) } else { named };
-    match <[DeclaredContainer; 1]>::try_from(announce::declared(file, named)?) {
+    match <[DeclaredContainer; 1]>::try_from(announce::containers(declaration, file, named)?) {
         Ok([only]) => Ok(((!unnamed).then(|| only.equipment.clone()), only)),
         Err(several) => {
             let ids: Vec<&str> = several.iter().map(|one| one.equipment.as_str()).collect();

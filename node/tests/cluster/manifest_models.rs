@@ -78,7 +78,7 @@ async fn a_model_that_was_learned_weighs_manifests_on_every_node_and_no_crash_fo
     assert_eq!(learned["fits_the_log"], true);
 
     let by_rules = weighed(&cluster, 2, "before", "MSKU1234565").await;
-    assert_eq!(by_rules.interpreter, "manifest-rules/1");
+    assert_eq!(by_rules.interpreter, "manifest-rules/2");
 
     // First the model, then the policy that names it.
     let with_model = policy(folder.path(), digest);
@@ -101,7 +101,7 @@ async fn a_model_that_was_learned_weighs_manifests_on_every_node_and_no_crash_fo
 
     let by_model = weighed(&cluster, 3, "after", "CBHU6192031").await;
     assert!(
-        by_model.interpreter.starts_with("manifest-learned/1:"),
+        by_model.interpreter.starts_with("manifest-learned/2:"),
         "{}",
         by_model.interpreter
     );

@@ -105,7 +105,7 @@ impl Ledger {
         announcement: Announcement,
     ) -> Result<Decision, Refusal> {
         let mut findings = Vec::from_iter(announced_by_another(open, source));
-        if is_further(open, &announcement.manifest) {
+        if is_further(open, &announcement.manifest, self.holds(Rule::ReferencesHaveTags)) {
             let change = Change {
                 unchanged: unchanged(open, &announcement, false),
                 amendment: Amendment::default(),
@@ -208,7 +208,7 @@ impl Ledger {
         let (declaration, replaces) = match declaration.map(PackedManifest::sealed) {
             None => (None, None),
             Some(declaration) => {
-                let at = self::replaces(case, &declaration, replaces)?;
+                let at = self::replaces(case, &declaration, replaces, self.holds(Rule::ReferencesHaveTags))?;
                 let known = usize::try_from(at).ok().and_then(|at| case.each_declaration().get(at));
                 match known.is_some_and(|known| says_the_same(known, &declaration)) {
                     true => (None, None),
@@ -409,6 +409,12 @@ fn reference(manifest: &PackedManifest) -> Option<&str> {
     Some(reference).filter(|reference| !reference.is_empty())
 }
 
+/// Whether two references may name one declaration. With `tags`, `R-1@3fa9` is `R-1` of one declarant, and 0.2.0 stored it as `R-1`.
+fn may_be_same(one: &str, other: &str, tags: bool) -> bool {
+    let is_tagged = |long: &str, short: &str| long.rsplit_once('@').is_some_and(|(stem, _)| stem == short);
+    one == other || (tags && (is_tagged(one, other) || is_tagged(other, one)))
+}
+
 /// Whether it is one of several declarations, as it is known.
 fn is_declared(open: &Inspection, manifest: &PackedManifest) -> bool {
     open.each_declaration().iter().any(|known| known.same_cargo(manifest))
@@ -416,22 +422,25 @@ fn is_declared(open: &Inspection, manifest: &PackedManifest) -> bool {
 
 /// Whether a manifest belongs to a further declaration: it has a reference that none of the others has, and they have some, or
 /// say nothing at all.
-fn is_further(open: &Inspection, manifest: &PackedManifest) -> bool {
+fn is_further(open: &Inspection, manifest: &PackedManifest, tags: bool) -> bool {
     let Some(reference) = reference(manifest).filter(|_| !says_nothing(manifest)) else {
         return false;
     };
-    let apart = |known: &PackedManifest| self::reference(known).is_some_and(|known| known != reference);
+    let apart =
+        |known: &PackedManifest| self::reference(known).is_some_and(|known| !may_be_same(known, reference, tags));
     let known = open.each_declaration();
     !is_declared(open, manifest) && (says_nothing(&open.manifest) || known.iter().all(apart))
 }
 
 /// Which of the declarations a new one takes the place of: its position.
-fn replaces(case: &Inspection, declaration: &PackedManifest, named: Option<&str>) -> Result<u32, Refusal> {
+fn replaces(case: &Inspection, declaration: &PackedManifest, named: Option<&str>, tags: bool) -> Result<u32, Refusal> {
     let known = case.each_declaration();
-    let at = match named.or(reference(declaration)) {
-        Some(reference) => known.iter().position(|one| self::reference(one) == Some(reference)),
-        None => None,
-    };
+    let at = named.or(reference(declaration)).and_then(|wanted| {
+        let exact = known.iter().position(|one| reference(one) == Some(wanted));
+        let mut alike =
+            (0..known.len()).filter(|at| reference(&known[*at]).is_some_and(|one| may_be_same(one, wanted, tags)));
+        exact.or_else(|| alike.next().filter(|_| alike.next().is_none()))
+    });
     match at {
         Some(at) => Ok(u32::try_from(at).unwrap_or(u32::MAX)),
         None if known.len() == 1 && named.is_none() => Ok(0),
