@@ -13,11 +13,18 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{RadiationSample, ReadingContent};
 
+/// Files are numbered across their folders.
+const FOLDERS: [&str; 2] = ["faults", "faults-0.2"];
+
 fn load(name: &str) -> Option<Vec<u8>> {
     let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
-    let bytes = root.and_then(|root| std::fs::read(root.join("faults").join(name)).ok());
+    let bytes = root.and_then(|root| {
+        FOLDERS
+            .iter()
+            .find_map(|folder| std::fs::read(root.join(folder).join(name)).ok())
+    });
     if bytes.is_none() {
-        eprintln!("skipped: test data file faults/{name} is not below PORTCULLIS_TEST_DATA");
+        eprintln!("skipped: test data file {name} is not in {FOLDERS:?} below PORTCULLIS_TEST_DATA");
     }
     bytes
 }
@@ -202,6 +209,40 @@ fn plain_seconds_are_a_length_of_time() {
         .map(|share| share.live_time_us);
     assert!(times.clone().count() > 1 && times.clone().all(|time| time == Some(1_000_000)));
     assert!(has(&record.findings, FindingCode::ValueSpelling));
+}
+
+/// The nuclides that a record shows against its own background.
+fn nuclides(record: &RadiationRecord) -> String {
+    let found = interpreted(
+        samples(record, SampleClass::Background),
+        samples(record, SampleClass::Foreground),
+    );
+    let named = found
+        .findings
+        .into_iter()
+        .filter(|finding| finding.code == FindingCode::NuclideFound);
+    named.map(|finding| finding.detail).collect()
+}
+
+#[test]
+fn neutrons_without_a_source_type_belong_to_the_spectrum_beside_them() {
+    let Some(record) = record("18-neutrons-beside-spectra.n42") else {
+        return;
+    };
+    let pass = samples(&record, SampleClass::Foreground);
+    assert_eq!((pass.len(), record.samples.len()), (10, 11));
+    assert_eq!(pass.iter().map(|sample| sample.real_time_us).sum::<u64>(), 10_000_000);
+    assert!(record.samples.iter().all(|sample| sample.detectors.len() == 2));
+    assert!(nuclides(&record).contains("Cs137"), "{}", nuclides(&record));
+}
+
+#[test]
+fn americium_is_named_once_the_non_linearity_is_corrected() {
+    for name in ["19-nonlinear.n42", "19-same-linear.n42"] {
+        let Some(record) = record(name) else { continue };
+        let named = nuclides(&record);
+        assert!(named.contains("Am241") && !named.contains("Xe133"), "{name}: {named}");
+    }
 }
 
 fn containers(name: &str) -> Option<Vec<DeclaredContainer>> {

@@ -3,9 +3,12 @@
 //! The edition of 2006 lets a calibration name its model and its unit, the one of 2012 lets it list the edges of all channels.
 //! Both let spectra refer to a calibration that stands elsewhere.
 
+use std::rc::Rc;
+
 use portcullis_domain::finding::FindingCode;
 
 use super::CHANNELS_MAX;
+use super::deviations::Deviations;
 use super::notes::Notes;
 use crate::xml::Element;
 
@@ -29,6 +32,8 @@ pub(super) enum Scale {
     Edges(Vec<f64>),
     /// Energies of some channels; between them they rise evenly.
     Points(Vec<(f64, f64)>),
+    /// Another scale with its non-linearity corrected.
+    Corrected(Rc<Scale>, Rc<Deviations>),
 }
 
 /// A scale for a spectrum of so many channels.
@@ -123,14 +128,8 @@ impl Scale {
                 }
             });
         }
-        let points = calibration.child("ArrayXY")?.children("PointXY").take(CHANNELS_MAX + 1);
-        let first = |point: &Element<'_>, name: &str| {
-            let text = point.text_at(&[name])?.split_ascii_whitespace().next()?;
-            text.parse().ok().filter(|value: &f64| value.is_finite())
-        };
-        let mut points: Vec<(f64, f64)> = points
-            .filter_map(|point| Some((first(point, "X")?, first(point, "Y")? * unit)))
-            .collect();
+        let points = points(calibration.child("ArrayXY")?);
+        let mut points: Vec<(f64, f64)> = points.map(|(channel, energy)| (channel, energy * unit)).collect();
         points.sort_by(|a, b| a.0.total_cmp(&b.0));
         points.dedup_by(|next, before| next.0 <= before.0);
         if let [(channel, energy)] = points.as_slice()
@@ -148,16 +147,17 @@ impl Scale {
 
     /// Reads an `EnergyCalibration` of the edition of 2012.
     pub(super) fn of_2012(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
-        if let Some(values) = calibration.child("CoefficientValues") {
-            if !near_polynomial(calibration) {
-                notes.add(FindingCode::CalibrationOdd, "EnergyDeviationValues", || {
-                    "deviations from the polynomial are not taken into account".to_owned()
-                });
+        let scale = match calibration.child("CoefficientValues") {
+            Some(values) => Self::Polynomial(polynomial(&values.text, values.name, notes)?),
+            None => {
+                let values = calibration.child("EnergyBoundaryValues")?;
+                Self::Edges(edge_list(&values.text, values.name, notes)?)
             }
-            return polynomial(&values.text, values.name, notes).map(Self::Polynomial);
-        }
-        let values = calibration.child("EnergyBoundaryValues")?;
-        edge_list(&values.text, values.name, notes).map(Self::Edges)
+        };
+        Some(match Deviations::of_2012(calibration, notes) {
+            Some(deviations) => Self::Corrected(Rc::new(scale), Rc::new(deviations)),
+            None => scale,
+        })
     }
 
     /// The scale for a spectrum of so many channels. What cannot be is a finding, and nothing is known then.
@@ -177,6 +177,13 @@ impl Scale {
             edges: None,
         };
         match self {
+            Self::Corrected(scale, deviations) => {
+                let plain = scale.place(channels, notes);
+                let edges = plain.edges.clone();
+                let edges = edges.or_else(|| (0..=channels).map(|channel| plain.energy(channel)).collect());
+                let corrected = |edges: Vec<f64>| edges.into_iter().map(|edge| deviations.corrected(edge)).collect();
+                edges.map_or(plain, |edges| by_edges(corrected(edges), notes))
+            }
             Self::Polynomial(values) => {
                 let highest = evaluate(values, size);
                 if channels < CHANNELS_LEAST || (LOWEST_KEV..=HIGHEST_KEV).contains(&highest) {
@@ -245,17 +252,14 @@ impl Scale {
     }
 }
 
-/// If the deviations that a calibration lists are too small to matter: no line of a nuclide is taken for another for 1 %.
-fn near_polynomial(calibration: &Element<'_>) -> bool {
-    let listed = |name: &str| {
-        let text = calibration.text_at(&[name]).unwrap_or_default();
-        text.split_ascii_whitespace()
-            .map(|value| value.parse().unwrap_or(f64::NAN))
+/// The readable points of an `ArrayXY`. A second number in a coordinate is its uncertainty.
+pub(super) fn points<'e>(array: &'e Element<'_>) -> impl Iterator<Item = (f64, f64)> + 'e {
+    let first = |point: &Element<'_>, name: &str| {
+        let text = point.text_at(&[name])?.split_ascii_whitespace().next()?;
+        text.parse().ok().filter(|value: &f64| value.is_finite())
     };
-    let energies = listed("EnergyValues").chain(std::iter::repeat(0.0));
-    listed("EnergyDeviationValues")
-        .zip(energies)
-        .all(|(deviation, energy)| deviation.abs() <= 0.01 * energy.max(100.0))
+    let points = array.children("PointXY").take(CHANNELS_MAX + 1);
+    points.filter_map(move |point| Some((first(point, "X")?, first(point, "Y")?)))
 }
 
 /// The edge after the last: channels get wider as they did before.
@@ -327,7 +331,7 @@ fn through(nodes: &[usize], edges: &[f64]) -> Vec<f64> {
     coefficients
 }
 
-fn evaluate(polynomial: &[f64], x: f64) -> f64 {
+pub(super) fn evaluate(polynomial: &[f64], x: f64) -> f64 {
     polynomial.iter().rev().fold(0.0, |sum, term| sum * x + term)
 }
 
@@ -347,7 +351,7 @@ fn edge_list(text: &str, field: &str, notes: &mut Notes) -> Option<Vec<f64>> {
 }
 
 /// Numbers with white space between them, at most so many. A decimal comma, and commas between numbers, are noted.
-fn numbers(text: &str, most: usize, field: &str, notes: &mut Notes) -> Option<Vec<f64>> {
+pub(super) fn numbers(text: &str, most: usize, field: &str, notes: &mut Notes) -> Option<Vec<f64>> {
     let read = |text: &str, between: fn(char) -> bool| -> Option<Vec<f64>> {
         text.split(between)
             .filter(|token| !token.is_empty())
@@ -381,7 +385,7 @@ fn numbers(text: &str, most: usize, field: &str, notes: &mut Notes) -> Option<Ve
 
 fn odd(notes: &mut Notes, field: &str) {
     notes.add(FindingCode::CalibrationOdd, field, || {
-        "the energy calibration cannot be read and was left out".to_owned()
+        "the calibration cannot be read and was left out".to_owned()
     });
 }
 

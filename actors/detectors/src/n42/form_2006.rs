@@ -7,11 +7,15 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use portcullis_domain::finding::FindingCode;
+use portcullis_domain::reading::DetectorDescription;
 
 use super::calibration::Scale;
+use super::description::{self, Resolution};
+use super::deviations::Deviations;
 use super::elements::{Around, compression, flag_value, start_time};
 use super::notes::Notes;
 use super::samples::{Interval, Key, Samples, Share, channel_text};
+use super::windows::Windows;
 use super::{DetectorInfo, DetectorKind, DetectorSample, Instrument, N42Error, SampleClass, place, values, windows};
 use crate::xml::Element;
 
@@ -46,6 +50,7 @@ struct Context {
     occupied: Option<bool>,
     detector: String,
     kind: Option<DetectorKind>,
+    description: DetectorDescription,
 }
 
 /// Energy calibrations that spectra share: by id, or because a device writes them into the first sample only.
@@ -53,6 +58,52 @@ struct Context {
 struct Scales<'e> {
     by_id: BTreeMap<&'e str, Rc<Scale>>,
     of_detector: BTreeMap<String, Rc<Scale>>,
+    resolutions: BTreeMap<&'e str, Resolution>,
+    /// Non-linearity by detector; under the empty name, that of all detectors.
+    deviations: BTreeMap<&'e str, Option<Rc<Deviations>>>,
+}
+
+impl<'e> Scales<'e> {
+    /// Takes in the `NonlinearityCorrection`s in an element and its `InstrumentInformation`; they hold until others replace them.
+    fn take_deviations(&mut self, element: &'e Element<'_>, detector: &'e str, notes: &mut Notes) {
+        for holder in element.children("InstrumentInformation").chain([element]) {
+            for correction in holder.children("NonlinearityCorrection") {
+                let detector = correction.attribute("Detector").unwrap_or(detector);
+                self.deviations
+                    .insert(detector, Deviations::of_2006(correction, notes).map(Rc::new));
+            }
+        }
+    }
+
+    /// A scale with the non-linearity of this spectrum, or else of its detector, corrected.
+    fn corrected(&self, scale: Rc<Scale>, spectrum: &Element<'_>, detector: &str, notes: &mut Notes) -> Rc<Scale> {
+        let mut holders = spectrum.children("Calibration").chain([spectrum]);
+        let deviations = match holders.find_map(|holder| holder.child("NonlinearityCorrection")) {
+            Some(own) => Deviations::of_2006(own, notes).map(Rc::new),
+            None => self
+                .deviations
+                .get(detector)
+                .or(self.deviations.get(""))
+                .cloned()
+                .flatten(),
+        };
+        match deviations {
+            Some(deviations) => Rc::new(Scale::Corrected(scale, deviations)),
+            None => scale,
+        }
+    }
+
+    /// The resolution calibration of a spectrum: its own, or one that it refers to.
+    fn resolution(&self, spectrum: &Element<'_>, notes: &mut Notes) -> Option<Resolution> {
+        let own = spectrum
+            .children("Calibration")
+            .find_map(|own| Resolution::of_2006(own, notes));
+        let mut references = spectrum
+            .attribute("CalibrationIDs")
+            .unwrap_or_default()
+            .split_ascii_whitespace();
+        own.or_else(|| references.find_map(|id| self.resolutions.get(id).copied()))
+    }
 }
 
 /// Reads records that belong together. `roots` are those of the documents that hold them, with what else there is.
@@ -72,10 +123,21 @@ pub(super) fn read<'e>(
         {
             scales.by_id.insert(id, Rc::new(scale));
         }
+        if let Some(id) = calibration.attribute("ID")
+            && let Some(resolution) = Resolution::of_2006(calibration, notes)
+        {
+            scales.resolutions.entry(id).or_insert(resolution);
+        }
+    }
+    for root in roots {
+        scales.take_deviations(root, "", notes);
     }
     let mut instrument: Option<Instrument> = None;
     let mut position = 0;
     for record in records {
+        if !roots.iter().any(|root| std::ptr::eq(*root, *record)) {
+            scales.take_deviations(record, "", notes);
+        }
         // Some devices say it once for all measurements.
         let of_record = record.child("InstrumentInformation").into_iter();
         let of_measurements = record
@@ -105,6 +167,7 @@ pub(super) fn read<'e>(
                 occupied: None,
                 detector: String::new(),
                 kind: None,
+                description: DetectorDescription::default(),
             };
             let mut here = context(measurement, &above, notes);
             // A time said of everything is none of the single intervals.
@@ -164,6 +227,7 @@ fn walk<'e>(
     samples: &mut Samples<'e>,
     notes: &mut Notes,
 ) -> Result<(), N42Error> {
+    scales.take_deviations(element, element.attribute("Detector").unwrap_or_default(), notes);
     for child in &element.children {
         match child.name {
             "Spectrum" => spectrum(child, &context(child, here, notes), scales, samples, notes)?,
@@ -177,7 +241,11 @@ fn walk<'e>(
                 let inner = context(child, &above, notes);
                 walk(child, &inner, position, scales, samples, notes)?;
             }
-            "InstrumentInformation" | "MeasuredItemInformation" | "AnalysisResults" | "Calibration" => {}
+            "InstrumentInformation"
+            | "MeasuredItemInformation"
+            | "AnalysisResults"
+            | "Calibration"
+            | "NonlinearityCorrection" => {}
             name if GROSS_COUNTS.contains(&name) => gross_counts(child, &context(child, here, notes), samples, notes)?,
             _ if child.children.is_empty() => {}
             _ => {
@@ -198,6 +266,11 @@ fn context(element: &Element<'_>, above: &Context, notes: &mut Notes) -> Context
     if let Some(kind) = element.attribute("DetectorType").and_then(kind) {
         here.kind = Some(kind);
     }
+    let types = element
+        .text_at(&["DetectorType"])
+        .into_iter()
+        .chain(element.attribute("DetectorType"));
+    here.description = description::completed(description::from_texts(types), above.description);
     if let Some(number) = element
         .attribute("SampleNumber")
         .or_else(|| element.attribute("Number"))
@@ -259,9 +332,15 @@ fn spectrum<'e>(
         DetectorKind::Gamma => scale_of(element, &here.detector, scales, notes),
         _ => (None, 1),
     };
+    let scale = scale.map(|scale| scales.corrected(scale, element, &here.detector, notes));
     let read = samples.spectrum(data, counted_zeros, scale.as_deref(), on_scales, &here.detector, notes)?;
     let (real, live) = here.around.times(element, &REAL, &LIVE, notes)?;
     let gamma = kind == DetectorKind::Gamma;
+    let resolution = scales.resolution(element, notes).filter(|_| gamma);
+    let calibrated = DetectorDescription {
+        material: None,
+        fwhm_662_kev: resolution.and_then(|known| known.fwhm_662_kev(&read.scale, read.channels, notes)),
+    };
     let share = Share {
         sample: DetectorSample {
             detector: here.detector.clone(),
@@ -270,7 +349,10 @@ fn spectrum<'e>(
             live_time_us: live,
             counts: read.counts,
             spectrum: read.spectrum.filter(|_| gamma),
+            windows: Vec::new(),
+            description: description::completed(calibrated, here.description),
         },
+        gross: None,
         channels_text: if gamma { channel_text(data) } else { "" },
         channels: if gamma { read.channels } else { 0 },
         range_kev: read.range_kev,
@@ -342,6 +424,7 @@ fn gross_counts(
         .or(here.kind)
         .or_else(|| samples.kind_of(&here.detector))
         .or_else(|| has(&here.detector, "neutron").then_some(DetectorKind::Neutron))
+        .or(here.description.material.map(|_| DetectorKind::Gamma))
         .unwrap_or(DetectorKind::Other);
     let value = count_element(element);
     // A dose rate without counts is common and says nothing here, and the rate of gamma rays stands beside their spectrum.
@@ -354,8 +437,10 @@ fn gross_counts(
     let holder = value.map_or(element, |value| holder(element, value));
     let (real, live) = here.around.times(holder, &REAL, &LIVE, notes)?;
     let time = live.or(real).or(here.around.real_us);
+    let ranges = value.into_iter().chain([holder, element]).find_map(Windows::of_2006);
+    let ranges = ranges.as_ref().map(Option::as_ref);
     let counts = match (value, rate) {
-        (Some(value), _) => windows::counts(&value.text, kind, None, time, notes).map_err(|why| N42Error::Value {
+        (Some(value), _) => windows::counts(&value.text, kind, ranges, time, notes).map_err(|why| N42Error::Value {
             element: value.name.to_owned(),
             place: place(value, element.name),
             why,
@@ -381,14 +466,8 @@ fn gross_counts(
             )
         });
     }
-    let share = Share::gross(DetectorSample {
-        detector: here.detector.clone(),
-        kind,
-        real_time_us: real,
-        live_time_us: live,
-        counts,
-        spectrum: None,
-    });
+    let mut share = Share::gross(here.detector.clone(), kind, (real, live), counts);
+    share.sample.description = here.description;
     let interval = interval(element, here, notes);
     samples.add(element, interval, share, None, notes)
 }
@@ -416,6 +495,7 @@ fn holder<'e, 'a>(element: &'e Element<'a>, value: &Element<'a>) -> &'e Element<
 fn interval(element: &Element<'_>, here: &Context, notes: &mut Notes) -> Interval {
     Interval {
         key: here.number.map_or(Key::Position(here.position), Key::Number),
+        position: here.position,
         class: class(element, notes),
         start_ms: here.start_ms,
         own_start: here.own_start,

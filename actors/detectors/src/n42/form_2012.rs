@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::finding::FindingCode;
+use portcullis_domain::reading::DetectorDescription;
 
 use super::calibration::Scale;
+use super::description::{self, Resolution};
 use super::elements::{Around, compression, flag_value, start_time};
 use super::notes::Notes;
 use super::samples::{Interval, Key, Samples, Share, channel_text};
@@ -19,6 +21,7 @@ const LIVE: [&str; 2] = ["LiveTimeDuration", "LiveTime"];
 /// What measurements refer to.
 struct References<'e> {
     scales: BTreeMap<&'e str, Scale>,
+    resolutions: BTreeMap<&'e str, Resolution>,
     windows: BTreeMap<&'e str, Windows>,
     /// Detectors whose spectra are of gamma rays and whose gross counts are of neutrons.
     both: BTreeSet<&'e str>,
@@ -33,6 +36,7 @@ pub(super) fn read<'e>(
     let children = |name: &'static str| records.iter().flat_map(move |record| record.children(name));
     let mut references = References {
         scales: BTreeMap::new(),
+        resolutions: BTreeMap::new(),
         windows: BTreeMap::new(),
         both: BTreeSet::new(),
     };
@@ -50,6 +54,20 @@ pub(super) fn read<'e>(
                 description: information.text_at(&["RadDetectorKindCode"]).map(str::to_owned),
             },
         )?;
+        let texts = [
+            "RadDetectorKindCode",
+            "RadDetectorDescription",
+            "RadDetectorName",
+            "Remark",
+        ];
+        let texts = texts.iter().flat_map(|name| information.children(name));
+        samples.describe(name, description::from_texts(texts.map(Element::trimmed)));
+    }
+    for calibration in children("FWHMCalibration") {
+        let id = calibration.attribute("id").unwrap_or_default();
+        if let Some(resolution) = Resolution::of_2012(calibration, notes) {
+            references.resolutions.entry(id).or_insert(resolution);
+        }
     }
     for calibration in children("EnergyCalibration") {
         let id = calibration.attribute("id").unwrap_or_default();
@@ -60,7 +78,7 @@ pub(super) fn read<'e>(
         }
     }
     for windows in children("EnergyWindows") {
-        let read = windows.attribute("id").zip(Windows::read(windows));
+        let read = windows.attribute("id").zip(Windows::of_2012(windows));
         references.windows.extend(read);
     }
     let mut position = 0;
@@ -134,6 +152,7 @@ fn read_measurement<'e>(
     around.take(measurement, &REAL, &LIVE, notes);
     let interval = Interval {
         key: Key::Position(position),
+        position,
         class: class(measurement, notes),
         start_ms: start_time(measurement, &["StartDateTime", "StartTime"], notes),
         own_start: true,
@@ -194,6 +213,7 @@ fn spectrum<'e>(
     };
     let read = samples.spectrum(data, counted_zeros, scale, 1, &detector, notes)?;
     let (real, live) = around.times(element, &REAL, &LIVE, notes)?;
+    let resolution = resolution(element, references, samples);
     Ok(Some(Share {
         sample: DetectorSample {
             detector,
@@ -202,12 +222,28 @@ fn spectrum<'e>(
             live_time_us: live,
             counts: read.counts,
             spectrum: read.spectrum,
+            windows: Vec::new(),
+            description: DetectorDescription {
+                material: None,
+                fwhm_662_kev: resolution.and_then(|known| known.fwhm_662_kev(&read.scale, read.channels, notes)),
+            },
         },
+        gross: None,
         channels_text: channel_text(data),
         channels: read.channels,
         range_kev: read.range_kev,
         start_ms: None,
     }))
+}
+
+/// The resolution calibration that a spectrum refers to, or the only one of the only gamma detector.
+fn resolution(spectrum: &Element<'_>, references: &References<'_>, samples: &Samples<'_>) -> Option<Resolution> {
+    let known = &references.resolutions;
+    let referred = spectrum
+        .attribute("FWHMCalibrationReference")
+        .and_then(|id| known.get(id));
+    let unambiguous = known.len() == 1 && samples.only(DetectorKind::Gamma).is_some();
+    referred.or(known.values().next().filter(|_| unambiguous)).copied()
 }
 
 fn gross_counts<'e>(
@@ -242,14 +278,7 @@ fn gross_counts<'e>(
             why,
         }
     })?;
-    Ok(Some(Share::gross(DetectorSample {
-        detector,
-        kind,
-        real_time_us: real,
-        live_time_us: live,
-        counts,
-        spectrum: None,
-    })))
+    Ok(Some(Share::gross(detector, kind, (real, live), counts)))
 }
 
 /// The element of a spectrum or of gross counts that holds the numbers; a finding if it holds none.

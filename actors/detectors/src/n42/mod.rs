@@ -6,9 +6,12 @@
 
 mod calibration;
 mod counts;
+mod description;
+mod deviations;
 mod elements;
 mod form_2006;
 mod form_2012;
+mod join;
 mod notes;
 mod once;
 mod packed;
@@ -17,7 +20,9 @@ mod values;
 mod windows;
 
 use portcullis_domain::finding::{Finding, FindingCode};
-use portcullis_domain::reading::{DetectorCounts, RadiationKind, RadiationSample, Spectrum};
+use portcullis_domain::reading::{
+    DetectorCounts, DetectorDescription, EnergyWindow, RadiationKind, RadiationSample, Spectrum,
+};
 use thiserror::Error;
 
 use crate::xml::{Element, Limits, Place, Source, XmlError};
@@ -151,6 +156,10 @@ pub struct DetectorSample {
     pub counts: u64,
     /// The counts by channel, fractions rounded, if it measured a spectrum and spectra are kept.
     pub spectrum: Option<PackedSpectrum>,
+    /// The counts by energy window, lowest first; empty if it reports none. Windows with known ranges do not overlap.
+    pub windows: Vec<EnergyWindow>,
+    /// Material and resolution of a gamma detector, as far as the document declares them.
+    pub description: DetectorDescription,
 }
 
 /// Why a document is not radiation data that can be used.
@@ -383,8 +392,8 @@ impl From<Sample> for RadiationSample {
                 live_time_us: live.unwrap_or(0),
                 counts: share.counts,
                 spectrum: share.spectrum.map(Spectrum::from),
-                windows: Vec::new(),
-                description: Default::default(),
+                windows: share.windows,
+                description: share.description,
             })
         });
         let detectors: Vec<DetectorCounts> = detectors.collect();

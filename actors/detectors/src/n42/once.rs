@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use portcullis_domain::finding::FindingCode;
 
 use super::notes::Notes;
-use super::samples::{Key, Open, Share};
+use super::samples::{Open, Share};
 use super::{DetectorKind, SampleClass};
 
 /// As a natural logarithm: counts that agree only by chance once in a thousand documents.
@@ -25,19 +25,11 @@ pub(super) fn note(notes: &mut Notes, field: &str, detail: impl FnOnce() -> Stri
 
 /// Takes out what repeats or adds up other samples and detectors.
 pub(super) fn drop_sums(samples: &mut Vec<Open<'_>>, notes: &mut Notes) {
-    let before = samples.len();
     drop_copies(samples, notes);
     drop_exact_sums(samples, notes);
     drop_sums_in_time(samples, notes);
     drop_sums_of_detectors(samples, notes);
     samples.retain(|sample| !sample.shares.is_empty());
-    if samples.len() < before {
-        for (number, sample) in (1..).zip(samples) {
-            if matches!(sample.interval.key, Key::Position(_)) {
-                sample.number = number;
-            }
-        }
-    }
 }
 
 /// How little the agreement of two counts can be chance: each other count near it would have been about as likely.
@@ -88,18 +80,13 @@ fn drop_copies(samples: &mut Vec<Open<'_>>, notes: &mut Notes) {
     }
 }
 
-fn real_us(sample: &Open<'_>) -> Option<u64> {
-    let of_shares = || sample.shares.iter().filter_map(|share| share.sample.real_time_us).max();
-    sample.interval.real_time_us.or_else(of_shares)
-}
-
 /// A sample with exactly the counts of all others of its class together, in as long a time.
 fn drop_exact_sums(samples: &mut Vec<Open<'_>>, notes: &mut Notes) {
     let mut totals: BTreeMap<(SampleClass, DetectorKind, &str), u64> = BTreeMap::new();
     let mut times: BTreeMap<SampleClass, (u64, usize)> = BTreeMap::new();
     for sample in samples.iter() {
         let (time, count) = times.entry(sample.interval.class).or_default();
-        *time = time.saturating_add(real_us(sample).unwrap_or(0));
+        *time = time.saturating_add(sample.real_us().unwrap_or(0));
         *count += 1;
         for share in &sample.shares {
             let key = (sample.interval.class, share.sample.kind, share.sample.detector.as_str());
@@ -116,7 +103,7 @@ fn drop_exact_sums(samples: &mut Vec<Open<'_>>, notes: &mut Notes) {
         let sure: f64 = sample.shares.iter().map(|share| surprise(share.sample.counts)).sum();
         let (time, count) = times.get(&class).copied().unwrap_or_default();
         // Without any times the counts have to tell it alone.
-        let (as_long, enough) = match real_us(sample) {
+        let (as_long, enough) = match sample.real_us() {
             Some(real) => (real.saturating_mul(2).abs_diff(time) <= time / 20, LIKELY),
             None => (time == 0, SURE),
         };
@@ -132,7 +119,7 @@ fn drop_exact_sums(samples: &mut Vec<Open<'_>>, notes: &mut Notes) {
 
 /// When a sample was taken, milliseconds.
 fn span(sample: &Open<'_>) -> Option<(i64, i64)> {
-    let real_us = real_us(sample)?;
+    let real_us = sample.real_us()?;
     let start = sample.interval.start_ms.filter(|_| sample.interval.own_start)?;
     Some((start, start.saturating_add(i64::try_from(real_us / 1_000).ok()?)))
 }

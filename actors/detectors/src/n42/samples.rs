@@ -3,14 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::finding::FindingCode;
+use portcullis_domain::reading::DetectorDescription;
 
 use super::calibration::{Placed, Scale};
 use super::counts::{self, BadCounts, Channels};
 use super::notes::Notes;
 use super::packed::{PackedCounts, PackedSpectrum};
+use super::windows::Gross;
 use super::{
     CHANNELS_MAX, DETECTORS_MAX, DetectorInfo, DetectorKind, DetectorSample, N42Error, RECORD_CHANNELS_MAX,
-    SAMPLES_MAX, Sample, SampleClass, Spectra, once, place,
+    SAMPLES_MAX, Sample, SampleClass, Spectra, description, join, once, place,
 };
 use crate::xml::Element;
 
@@ -27,6 +29,8 @@ pub(super) enum Key {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Interval {
     pub(super) key: Key,
+    /// The position of the element around it, which is also known where the key is a sample number.
+    pub(super) position: usize,
     pub(super) class: SampleClass,
     pub(super) start_ms: Option<i64>,
     /// The start is said of this very interval, and not of a longer one around it.
@@ -49,18 +53,49 @@ pub(super) struct Share<'e> {
     /// Lower edge of the first channel and upper edge of the last, keV, if they are known.
     pub(super) range_kev: Option<(f64, f64)>,
     pub(super) start_ms: Option<i64>,
+    /// Its gross counts as they are stated; none for a spectrum.
+    pub(super) gross: Option<Gross>,
 }
 
 impl<'e> Share<'e> {
     /// Counts without a spectrum.
-    pub(super) fn gross(sample: DetectorSample) -> Self {
+    pub(super) fn gross(
+        detector: String,
+        kind: DetectorKind,
+        (real_time_us, live_time_us): (Option<u64>, Option<u64>),
+        gross: Gross,
+    ) -> Self {
+        let (counts, windows) = gross.resolved();
         Self {
-            sample,
+            sample: DetectorSample {
+                detector,
+                kind,
+                real_time_us,
+                live_time_us,
+                counts,
+                spectrum: None,
+                windows,
+                description: DetectorDescription::default(),
+            },
+            gross: Some(gross),
             channels_text: "",
             channels: 0,
             range_kev: None,
             start_ms: None,
         }
+    }
+
+    /// Takes in the counts of further energy windows of the same interval, if `other` has such.
+    fn absorb(&mut self, other: &Self) -> bool {
+        let (Some(gross), Some(more)) = (&mut self.gross, &other.gross) else {
+            return false;
+        };
+        let absorbed =
+            self.start_ms == other.start_ms && (gross.has_windows() || more.has_windows()) && gross.absorb(more);
+        if absorbed {
+            (self.sample.counts, self.sample.windows) = gross.resolved();
+        }
+        absorbed
     }
 
     /// Whether both say the same exposure, though the document does not say that their intervals are one: spectra on another
@@ -114,6 +149,14 @@ pub(super) struct Open<'e> {
     pub(super) shares: Vec<Share<'e>>,
 }
 
+impl Open<'_> {
+    /// Its length, microseconds.
+    pub(super) fn real_us(&self) -> Option<u64> {
+        let of_shares = || self.shares.iter().filter_map(|share| share.sample.real_time_us).max();
+        self.interval.real_time_us.or_else(of_shares)
+    }
+}
+
 /// Samples and detectors of a document while it is read.
 pub(super) struct Samples<'e> {
     spectra: Spectra,
@@ -124,6 +167,8 @@ pub(super) struct Samples<'e> {
     names: BTreeMap<String, usize>,
     declared: BTreeSet<String>,
     heard: BTreeSet<String>,
+    /// What is said anywhere about each gamma detector: devices may say it in the first sample only.
+    descriptions: BTreeMap<String, DetectorDescription>,
     channels_left: usize,
     /// The counts of the spectrum that was read last; kept for its room.
     words: Vec<u32>,
@@ -136,6 +181,7 @@ pub(super) struct Read {
     pub(super) channels: usize,
     pub(super) range_kev: Option<(f64, f64)>,
     pub(super) spectrum: Option<PackedSpectrum>,
+    pub(super) scale: Placed,
 }
 
 impl<'e> Samples<'e> {
@@ -148,6 +194,7 @@ impl<'e> Samples<'e> {
             names: BTreeMap::new(),
             declared: BTreeSet::new(),
             heard: BTreeSet::new(),
+            descriptions: BTreeMap::new(),
             channels_left: RECORD_CHANNELS_MAX,
             words: Vec::new(),
         }
@@ -180,6 +227,14 @@ impl<'e> Samples<'e> {
         self.names.insert(detector.name.clone(), self.detectors.len());
         self.detectors.push(detector);
         Ok(())
+    }
+
+    /// Adds to what is known of a gamma detector.
+    pub(super) fn describe(&mut self, detector: &str, more: DetectorDescription) {
+        if more != DetectorDescription::default() {
+            let known = self.descriptions.entry(detector.to_owned()).or_default();
+            *known = description::completed(*known, more);
+        }
     }
 
     /// What a declared detector counts.
@@ -279,6 +334,7 @@ impl<'e> Samples<'e> {
                 .zip(placed.energy(read.len))
                 .filter(|(low, high)| low < high),
             spectrum,
+            scale: placed,
         })
     }
 
@@ -297,6 +353,7 @@ impl<'e> Samples<'e> {
         };
         let detector = &share.sample.detector;
         self.heard.insert(detector.clone());
+        self.describe(detector, share.sample.description);
         self.know(
             element,
             DetectorInfo {
@@ -310,7 +367,11 @@ impl<'e> Samples<'e> {
         if let Some(sample) = open {
             let same =
                 |other: &&mut Share<'_>| other.sample.detector == *detector && other.sample.kind == share.sample.kind;
-            match sample.shares.iter_mut().find(same) {
+            let mut before = sample.shares.iter_mut().find(same);
+            if before.as_mut().is_some_and(|before| before.absorb(&share)) {
+                return Ok(());
+            }
+            match before {
                 None => {
                     sample.shares.push(share);
                     return Ok(());
@@ -353,9 +414,43 @@ impl<'e> Samples<'e> {
         Ok(())
     }
 
+    /// Closes the gaps in numbers that are positions.
+    fn renumber(&mut self) {
+        for (number, sample) in (1..).zip(&mut self.samples) {
+            if matches!(sample.interval.key, Key::Position(_)) {
+                sample.number = number;
+            }
+        }
+    }
+
+    /// Gives each gamma count what the document says about its detector, or else what the detector's name says.
+    fn complete_descriptions(&mut self) {
+        for share in self.samples.iter_mut().flat_map(|sample| &mut sample.shares) {
+            let counts = &mut share.sample;
+            if counts.kind == DetectorKind::Gamma {
+                let elsewhere = self.descriptions.get(&counts.detector).copied().unwrap_or_default();
+                let named = description::from_texts([counts.detector.as_str()]);
+                counts.description = [elsewhere, named]
+                    .into_iter()
+                    .fold(counts.description, description::completed);
+            } else {
+                counts.description = DetectorDescription::default();
+                counts.windows.clear();
+            }
+        }
+    }
+
     /// Ends the reading: findings that only the whole document shows.
     pub(super) fn finish(mut self, notes: &mut Notes) -> (Vec<DetectorInfo>, Vec<Sample>) {
+        let before = self.samples.len();
+        join::join_parts(&mut self.samples);
+        self.samples.retain(|sample| !sample.shares.is_empty());
+        join::label_backgrounds(&mut self.samples);
         once::drop_sums(&mut self.samples, notes);
+        if self.samples.len() < before {
+            self.renumber();
+        }
+        self.complete_descriptions();
         for name in self.declared.difference(&self.heard) {
             notes.add(FindingCode::DetectorSilent, "Detector", || {
                 format!("detector {name:?} is declared and sent nothing")

@@ -8,6 +8,8 @@ use proptest::prelude::*;
 use super::*;
 use crate::test_data;
 
+mod detectors;
+
 fn codes(record: &RadiationRecord) -> BTreeSet<FindingCode> {
     record.findings.iter().map(|finding| finding.code).collect()
 }

@@ -1,6 +1,7 @@
 //! Gross counts: one number for an interval, or one for each of several energy windows, which may overlap.
 
 use portcullis_domain::finding::FindingCode;
+use portcullis_domain::reading::{EnergyWindow, WINDOWS_MAX};
 
 use super::counts;
 use super::notes::Notes;
@@ -16,44 +17,139 @@ const VALUES_MAX: usize = 1024;
 pub(super) struct Windows(Vec<(f64, f64)>);
 
 impl Windows {
-    /// Reads an `EnergyWindows`; none if it does not list as many ends as starts.
-    pub(super) fn read(element: &Element<'_>) -> Option<Self> {
-        let list = |name: &str| -> Option<Vec<f64>> {
-            let values = element.text_at(&[name])?.split_ascii_whitespace().take(VALUES_MAX + 1);
-            values.map(|value| value.parse().ok()).collect()
-        };
-        let (starts, ends) = (list("WindowStartEnergyValues")?, list("WindowEndEnergyValues")?);
-        let sound = starts.len() == ends.len() && starts.iter().zip(&ends).all(|(start, end)| start < end);
-        sound.then(|| Self(starts.into_iter().zip(ends).collect()))
+    /// Reads an `EnergyWindows` of 2012; none if it does not list an end for each start.
+    pub(super) fn of_2012(element: &Element<'_>) -> Option<Self> {
+        let list = |name| energies(element.text_at(&[name])?, None);
+        Self::new(list("WindowStartEnergyValues")?, list("WindowEndEnergyValues")?)
     }
 
-    /// The counts in those windows that cover the most energy without covering any twice; none if there are not as many counts as
-    /// windows.
-    fn together(&self, counts: &[u32]) -> Option<u64> {
-        if self.0.len() != counts.len() {
-            return None;
-        }
-        let mut windows: Vec<((f64, f64), u64)> = self
-            .0
-            .iter()
-            .copied()
-            .zip(counts.iter().map(|count| u64::from(*count)))
-            .collect();
-        windows.sort_by(|((_, a), _), ((_, b), _)| a.total_cmp(b));
-        // For each number of windows, from the lowest end on, what is the best of them.
-        let mut best: Vec<(f64, u64)> = vec![(0.0, 0)];
-        for (at, ((start, end), counts)) in windows.iter().enumerate() {
-            let free = windows
-                .get(..at)
-                .unwrap_or_default()
-                .partition_point(|((_, before), _)| before <= start);
-            let (covered, sum) = best.get(free).copied().unwrap_or_default();
-            let with = (covered + (end - start), sum + counts);
-            let without = best.last().copied().unwrap_or_default();
-            best.push(if with.0 > without.0 { with } else { without });
-        }
-        best.last().map(|(_, sum)| *sum)
+    /// The window of gross counts of 2006, from elements or attributes: none if there is none, `Some(None)` if it is unusable.
+    pub(super) fn of_2006(counts: &Element<'_>) -> Option<Option<Self>> {
+        let list = |name| match counts.child(name) {
+            Some(edge) => Some(energies(&edge.text, edge.attribute("Units"))),
+            None => Some(energies(counts.attribute(name)?, counts.attribute("WindowUnits"))),
+        };
+        let edges = list("WindowStart")?.zip(list("WindowEnd").flatten());
+        Some(edges.and_then(|(starts, ends)| Self::new(starts, ends)))
     }
+
+    fn new(starts: Vec<f64>, ends: Vec<f64>) -> Option<Self> {
+        let starts = starts.into_iter().map(|start| start.max(0.0));
+        let sound = starts.len() == ends.len() && starts.clone().zip(&ends).all(|(start, end)| start < *end);
+        sound.then(|| Self(starts.zip(ends).collect()))
+    }
+}
+
+/// A list of energies in keV; none in a unit that is no energy.
+fn energies(text: &str, unit: Option<&str>) -> Option<Vec<f64>> {
+    let kev = match unit.map(str::to_ascii_lowercase).as_deref() {
+        None | Some("" | "kev") => 1.0,
+        Some("ev") => 0.001,
+        Some("mev") => 1_000.0,
+        Some(_) => return None,
+    };
+    let energy = |value: &str| Some(kev * value.parse::<f64>().ok()?).filter(|energy| energy.is_finite());
+    text.split_ascii_whitespace().take(VALUES_MAX + 1).map(energy).collect()
+}
+
+/// Gross counts of one detector over one interval, as the document states them.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(super) struct Gross {
+    /// Counts that were given without a window.
+    total: Option<u64>,
+    /// Counts in windows of known range, which may overlap.
+    ranged: Vec<Ranged>,
+    /// Counts in windows of unknown range.
+    unranged: Vec<u64>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+struct Ranged {
+    start: f64,
+    end: f64,
+    counts: u64,
+}
+
+impl Gross {
+    fn of_total(total: u64) -> Self {
+        Self {
+            total: Some(total),
+            ..Self::default()
+        }
+    }
+
+    /// Whether it tells counts apart by energy.
+    pub(super) fn has_windows(&self) -> bool {
+        !self.ranged.is_empty() || !self.unranged.is_empty()
+    }
+
+    /// Takes in another statement about the same interval, if it adds other windows, or their total.
+    pub(super) fn absorb(&mut self, other: &Self) -> bool {
+        let known = |new: &Ranged| {
+            self.ranged
+                .iter()
+                .any(|old| (old.start, old.end) == (new.start, new.end))
+        };
+        let fits = self.ranged.len() + other.ranged.len() <= 2 * WINDOWS_MAX
+            && (self.total.is_none() || other.total.is_none())
+            && (self.unranged.is_empty() || other.unranged.is_empty())
+            && !other.ranged.iter().any(known);
+        if fits {
+            self.total = self.total.or(other.total);
+            self.ranged.extend(&other.ranged);
+            self.unranged.extend(&other.unranged);
+        }
+        fits
+    }
+
+    /// All counts, none of them twice, and the windows to pass on.
+    pub(super) fn resolved(&self) -> (u64, Vec<EnergyWindow>) {
+        let sum = |windows: &[Ranged]| windows.iter().map(|window| window.counts).sum::<u64>();
+        let widest = disjoint(&self.ranged, |window| window.end - window.start);
+        let greatest = self.unranged.iter().copied().max().unwrap_or(0);
+        let counts = self.total.unwrap_or(0).max(sum(&widest)).max(greatest);
+        let finest = disjoint(&self.ranged, |_| 1.0);
+        let ranged = if sum(&finest) <= counts { finest } else { widest };
+        let window = |range_kev, counts| EnergyWindow { range_kev, counts };
+        let windows: Vec<EnergyWindow> = match ranged.is_empty() {
+            true => self.unranged.iter().map(|counts| window(None, *counts)).collect(),
+            false => ranged
+                .iter()
+                .map(|one| window(Some((one.start, one.end)), one.counts))
+                .collect(),
+        };
+        // A reading carries fewer windows than a document may have: neighbours are merged.
+        let merged = windows.chunks(windows.len().div_ceil(WINDOWS_MAX).max(1)).map(|group| {
+            let edges = || Some((group.first()?.range_kev?.0, group.last()?.range_kev?.1));
+            window(edges(), group.iter().map(|window| window.counts).sum())
+        });
+        (counts, merged.collect())
+    }
+}
+
+/// The windows without overlap that are worth the most together, lowest first (weighted interval scheduling).
+fn disjoint(windows: &[Ranged], worth: impl Fn(&Ranged) -> f64) -> Vec<Ranged> {
+    let mut windows = windows.to_vec();
+    windows.sort_by(|a, b| a.end.total_cmp(&b.end).then(b.start.total_cmp(&a.start)));
+    let below = |window: &Ranged| windows.partition_point(|other| other.end <= window.start);
+    // The best worth of the first n windows, for each n.
+    let mut best = vec![0.0_f64];
+    for window in &windows {
+        let with = best.get(below(window)).copied().unwrap_or(0.0) + worth(window);
+        best.push(with.max(best.last().copied().unwrap_or(0.0)));
+    }
+    let mut chosen = Vec::new();
+    let mut left = windows.len();
+    while let Some(window) = left.checked_sub(1).and_then(|last| windows.get(last)) {
+        if best.get(left) > best.get(left - 1) {
+            chosen.push(*window);
+            left = below(window);
+        } else {
+            left -= 1;
+        }
+    }
+    chosen.reverse();
+    chosen
 }
 
 /// The counts of a `CountData`. `windows` are those it refers to, if it refers to any; `time_us` is for a device that gives a rate.
@@ -63,7 +159,7 @@ pub(super) fn counts(
     windows: Option<Option<&Windows>>,
     time_us: Option<u64>,
     notes: &mut Notes,
-) -> Result<u64, String> {
+) -> Result<Gross, String> {
     let text = text.trim();
     if let Some(rate) = text.to_ascii_lowercase().strip_suffix("cps") {
         let rate: Option<f64> = rate.trim().parse().ok().filter(|rate| (0.0..=1e9).contains(rate));
@@ -73,34 +169,44 @@ pub(super) fn counts(
         notes.add(FindingCode::ValueSpelling, "CountData", || {
             format!("{:?} is a rate; counts were worked out from it", shortened(text))
         });
-        return Ok((rate * time_us as f64 / 1e6).round() as u64);
+        return Ok(Gross::of_total((rate * time_us as f64 / 1e6).round() as u64));
     }
     let mut values = Vec::new();
     let read = counts::channels(text, false, Some(&mut values), VALUES_MAX).ok();
     let read = read
         .filter(|read| read.len > 0)
         .ok_or_else(|| format!("{:?} is not a list of counts", shortened(text)))?;
-    if read.len == 1 {
-        return Ok(read.total);
+    let mut values: Vec<u64> = values.into_iter().map(u64::from).collect();
+    if let Some(Windows(ranges)) = windows.flatten().filter(|windows| windows.0.len() == values.len()) {
+        let ranged = ranges.iter().zip(values);
+        return Ok(Gross {
+            ranged: ranged
+                .map(|(&(start, end), counts)| Ranged { start, end, counts })
+                .collect(),
+            ..Gross::default()
+        });
     }
-    let greatest = values.iter().copied().max().map_or(0, u64::from);
-    let (counted, how) = match windows {
-        Some(windows) => match windows.and_then(|windows| windows.together(&values)) {
-            Some(counted) => (counted, "energy windows; those that do not overlap were added"),
-            None => (
-                greatest,
-                "energy windows that are not described; the greatest was taken",
-            ),
-        },
-        // Neutrons are not counted by energy, but in several tubes.
-        None if kind == DetectorKind::Neutron => (read.total, "tubes; they were added"),
-        None => (
-            greatest,
-            "energy windows that are not described; the greatest was taken",
-        ),
-    };
-    once::note(notes, "CountData", || format!("{} values are of {how}", read.len));
-    Ok(counted)
+    if read.len == 1 {
+        return Ok(Gross::of_total(read.total));
+    }
+    // Neutrons are not counted by energy, but in several tubes.
+    if kind == DetectorKind::Neutron && windows.is_none() {
+        once::note(notes, "CountData", || {
+            format!("{} values are of tubes; they were added", read.len)
+        });
+        return Ok(Gross::of_total(read.total));
+    }
+    once::note(notes, "CountData", || {
+        let values = read.len;
+        format!("{values} values are of energy windows that are not described; the greatest was taken as their total")
+    });
+    let total = values.iter().position(|counts| 2 * counts == read.total);
+    let total = total.filter(|_| read.len > 2).map(|at| values.remove(at));
+    Ok(Gross {
+        total,
+        ranged: Vec::new(),
+        unranged: values,
+    })
 }
 
 #[cfg(test)]
@@ -108,7 +214,37 @@ mod tests {
     use super::*;
 
     fn of(text: &str, kind: DetectorKind, windows: Option<Option<&Windows>>) -> Result<u64, String> {
-        counts(text, kind, windows, Some(2_000_000), &mut Notes::new(Vec::new()))
+        let read = counts(text, kind, windows, Some(2_000_000), &mut Notes::new(Vec::new()));
+        read.map(|gross| gross.resolved().0)
+    }
+
+    fn windows_of(text: &str, windows: Option<&Windows>) -> Vec<(Option<(f64, f64)>, u64)> {
+        let read = counts(
+            text,
+            DetectorKind::Gamma,
+            Some(windows),
+            None,
+            &mut Notes::new(Vec::new()),
+        );
+        let (_, windows) = read.unwrap().resolved();
+        windows.iter().map(|window| (window.range_kev, window.counts)).collect()
+    }
+
+    #[test]
+    fn the_finest_windows_without_overlap_are_passed_on_lowest_first() {
+        let windows = Windows(vec![(0.0, 3_000.0), (400.0, 3_000.0), (0.0, 400.0)]);
+        assert_eq!(
+            windows_of("500 200 300", Some(&windows)),
+            [(Some((0.0, 400.0)), 300), (Some((400.0, 3_000.0)), 200)]
+        );
+        assert_eq!(windows_of("500 300 200", None), [(None, 300), (None, 200)]);
+    }
+
+    #[test]
+    fn more_windows_than_a_reading_carries_are_merged() {
+        let many = Windows((0..64).map(|at| (f64::from(at), f64::from(at + 1))).collect());
+        let windows = windows_of(&"3 ".repeat(64), Some(&many));
+        assert_eq!((windows.len(), windows[1]), (WINDOWS_MAX, (Some((2.0, 4.0)), 6)));
     }
 
     #[test]

@@ -1,0 +1,196 @@
+//! What a document says about a gamma detector: its material and its resolution at 662 keV.
+
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::reading::{DetectorDescription, DetectorMaterial};
+
+use super::CHANNELS_MAX;
+use super::calibration::{Placed, evaluate, numbers, points};
+use super::notes::Notes;
+use crate::xml::Element;
+
+/// The Cs-137 line, at which resolution is quoted, keV.
+const REFERENCE_KEV: f64 = 661.657;
+/// Germanium reaches about 1 keV there; anything narrower is a placeholder.
+const FWHM_MIN_KEV: f64 = 0.3;
+
+/// Material and resolution named in these texts: kind codes, descriptions, names. Earlier texts take precedence.
+pub(super) fn from_texts<'t>(texts: impl IntoIterator<Item = &'t str>) -> DetectorDescription {
+    texts.into_iter().fold(DetectorDescription::default(), |known, text| {
+        let text = text.to_ascii_lowercase();
+        let named = DetectorDescription {
+            material: text.split(|c: char| !c.is_ascii_alphabetic()).find_map(material),
+            fwhm_662_kev: quoted_fwhm(&text),
+        };
+        completed(known, named)
+    })
+}
+
+/// `known`, with its gaps filled from `other`.
+pub(super) fn completed(known: DetectorDescription, other: DetectorDescription) -> DetectorDescription {
+    DetectorDescription {
+        material: known.material.or(other.material),
+        fwhm_662_kev: known.fwhm_662_kev.or(other.fwhm_662_kev),
+    }
+}
+
+/// The material that a lower-case word names.
+fn material(word: &str) -> Option<DetectorMaterial> {
+    Some(match word {
+        "pvt" | "ps" | "plastic" | "polyvinyl" | "polyvinyltoluene" | "polystyrene" => DetectorMaterial::Pvt,
+        "nai" | "naitl" | "nail" | "sodium" => DetectorMaterial::NaI,
+        "csi" | "csitl" | "csina" => DetectorMaterial::CsI,
+        "labr" | "lacl" | "cebr" | "sri" | "cllb" | "cllbc" | "lanthanum" => DetectorMaterial::LaBr3,
+        "czt" | "cdznte" | "cdte" | "telluride" => DetectorMaterial::Czt,
+        "hpge" | "germanium" => DetectorMaterial::HpGe,
+        _ => return None,
+    })
+}
+
+/// A resolution such as `7.5 % FWHM at 662 keV`. A bare percentage is an efficiency, as in `HPGe 50%`.
+fn quoted_fwhm(text: &str) -> Option<f64> {
+    let mut clauses = text.split([',', ';']);
+    let clause = clauses.find(|clause| clause.contains("fwhm") || clause.contains("resolution"))?;
+    let at_reference = !clause.contains("ev") || clause.contains("662") || clause.contains("661");
+    let (before, after) = clause.split_once('%')?;
+    if !at_reference || after.contains('%') || clause.contains("eff") {
+        return None;
+    }
+    let number = before
+        .trim_end()
+        .rsplit(|c: char| !c.is_ascii_digit() && c != '.')
+        .next()?;
+    plausible(number.parse::<f64>().ok()? / 100.0 * REFERENCE_KEV)
+}
+
+fn plausible(fwhm_kev: f64) -> Option<f64> {
+    (FWHM_MIN_KEV..=REFERENCE_KEV).contains(&fwhm_kev).then_some(fwhm_kev)
+}
+
+/// A resolution calibration.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Resolution {
+    /// FWHM at 662 keV, keV.
+    Kev(f64),
+    /// FWHM in channels as a polynomial in the channel number.
+    Channels([f64; TERMS_MAX]),
+}
+
+/// The most coefficients of a resolution polynomial.
+const TERMS_MAX: usize = 6;
+
+impl Resolution {
+    /// Reads an `FWHMCalibration` of 2012.
+    pub(super) fn of_2012(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
+        let mut list = |name| numbers(calibration.text_at(&[name])?, CHANNELS_MAX, name, notes);
+        let pairs = list("EnergyValues").zip(list("FWHMValues"));
+        let read = pairs
+            .filter(|(energies, widths)| energies.len() == widths.len())
+            .and_then(|(energies, widths)| interpolated(energies.into_iter().zip(widths)));
+        or_reported(read.map(Self::Kev), notes)
+    }
+
+    /// Reads a `Calibration` of 2006; none if it is not of type `FWHM`.
+    pub(super) fn of_2006(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
+        if !calibration.attribute("Type")?.eq_ignore_ascii_case("FWHM") {
+            return None;
+        }
+        let is = |name: &str, value: &str| {
+            let found = calibration.attribute(name);
+            found.is_some_and(|found| found.eq_ignore_ascii_case(value))
+        };
+        let in_channels = is("FWHMUnits", "Channels");
+        let in_kev = !in_channels && !is("EnergyUnits", "eV") && !is("EnergyUnits", "MeV");
+        let read = match (polynomial(calibration, notes), calibration.child("ArrayXY")) {
+            (Some(terms), _) if in_channels => Some(Self::Channels(terms)),
+            (Some(terms), _) if in_kev => plausible(evaluate(&terms, REFERENCE_KEV)).map(Self::Kev),
+            (None, Some(array)) if in_kev => interpolated(points(array)).map(Self::Kev),
+            _ => None,
+        };
+        or_reported(read, notes)
+    }
+
+    /// FWHM at 662 keV for a spectrum with this energy scale, keV.
+    pub(super) fn fwhm_662_kev(&self, scale: &Placed, channels: usize, notes: &mut Notes) -> Option<f64> {
+        let terms = match self {
+            Self::Kev(fwhm) => return Some(*fwhm),
+            Self::Channels(terms) => terms,
+        };
+        let from_channels = || {
+            let (mut low, mut high) = (0, channels);
+            while low + 1 < high {
+                let middle = low.midpoint(high);
+                match scale.energy(middle)? <= REFERENCE_KEV {
+                    true => low = middle,
+                    false => high = middle,
+                }
+            }
+            plausible(evaluate(terms, low as f64) * (scale.energy(low + 1)? - scale.energy(low)?))
+        };
+        or_reported(from_channels(), notes)
+    }
+}
+
+fn polynomial(calibration: &Element<'_>, notes: &mut Notes) -> Option<[f64; TERMS_MAX]> {
+    let equation = calibration.child("Equation")?;
+    let model = equation.attribute("Model");
+    if !model.is_none_or(|model| model.eq_ignore_ascii_case("Polynomial")) {
+        return None;
+    }
+    let values = numbers(equation.text_at(&["Coefficients"])?, TERMS_MAX, "FWHM", notes)?;
+    Some(std::array::from_fn(|power| values.get(power).copied().unwrap_or(0.0)))
+}
+
+/// FWHM at 662 keV from pairs of energy and FWHM: a power law between neighbours, the square root of energy beyond them.
+fn interpolated(pairs: impl Iterator<Item = (f64, f64)>) -> Option<f64> {
+    let (below, above): (Vec<_>, Vec<_>) = pairs
+        .filter(|(energy, fwhm)| *energy > 0.0 && *fwhm > 0.0)
+        .partition(|(energy, _)| *energy <= REFERENCE_KEV);
+    let below = below.into_iter().max_by(|a, b| a.0.total_cmp(&b.0));
+    let above = above.into_iter().min_by(|a, b| a.0.total_cmp(&b.0));
+    let exponent = below
+        .zip(above)
+        .map_or(0.5, |(low, high)| libm::log(high.1 / low.1) / libm::log(high.0 / low.0));
+    let (energy, fwhm) = below.or(above)?;
+    plausible(fwhm * libm::pow(REFERENCE_KEV / energy, exponent))
+}
+
+fn or_reported<T>(read: Option<T>, notes: &mut Notes) -> Option<T> {
+    if read.is_none() {
+        notes.add(FindingCode::ElementUnused, "FWHM", || {
+            "the resolution calibration gives no usable width at 662 keV".to_owned()
+        });
+    }
+    read
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn materials_are_recognised_in_codes_and_descriptions() {
+        for (text, wanted) in [
+            ("PVT", Some(DetectorMaterial::Pvt)),
+            ("Plastic scintillator panel", Some(DetectorMaterial::Pvt)),
+            ("2x4x16 NaI(Tl) in a plastic housing", Some(DetectorMaterial::NaI)),
+            ("CsI(Na)", Some(DetectorMaterial::CsI)),
+            ("CeBr3", Some(DetectorMaterial::LaBr3)),
+            ("CdZnTe", Some(DetectorMaterial::Czt)),
+            ("HPGe 50%", Some(DetectorMaterial::HpGe)),
+            ("Container scanner", None),
+            ("BGO", None),
+        ] {
+            assert_eq!(from_texts([text]).material, wanted, "{text}");
+        }
+    }
+
+    #[test]
+    fn only_a_resolution_at_662_kev_is_taken_from_a_description() {
+        let fwhm = |text| from_texts([text]).fwhm_662_kev.map(f64::round);
+        assert_eq!(fwhm("NaI 3x3, 7.5 % FWHM at 662 keV"), Some(50.0));
+        assert_eq!(fwhm("LaBr3; resolution 3%"), Some(20.0));
+        for text in ["HPGe 50%", "0.15% FWHM at 1332 keV", "high resolution 50% efficiency"] {
+            assert_eq!(fwhm(text), None, "{text}");
+        }
+    }
+}

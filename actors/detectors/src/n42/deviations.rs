@@ -1,0 +1,107 @@
+//! Deviation pairs: the non-linearity that remains after an energy calibration.
+//!
+//! Each pair is a true energy and the offset that has to be added to the calibration's energy to reach it. The 2006 edition has them
+//! in `NonlinearityCorrection` (a DNDO extension), the 2012 edition in `EnergyValues` and `EnergyDeviationValues`.
+
+use portcullis_domain::finding::FindingCode;
+
+use super::calibration::numbers;
+use super::notes::Notes;
+use crate::xml::Element;
+
+/// The most pairs of one calibration.
+const PAIRS_MAX: usize = 1024;
+
+/// Uncorrected energies, rising, each with its offset, keV.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Deviations(Vec<(f64, f64)>);
+
+impl Deviations {
+    /// Reads a `NonlinearityCorrection`; none if it corrects nothing or is unusable, which is reported.
+    pub(super) fn of_2006(correction: &Element<'_>, notes: &mut Notes) -> Option<Self> {
+        let pair = |deviation: &Element<'_>| match numbers(&deviation.text, 2, correction.name, notes)?.as_slice() {
+            [energy, offset] => Some((*energy, *offset)),
+            _ => None,
+        };
+        let pairs = correction.children("Deviation").take(PAIRS_MAX + 1).map(pair).collect();
+        Self::checked(pairs, correction.name, notes)
+    }
+
+    /// The same for an `EnergyCalibration`.
+    pub(super) fn of_2012(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
+        const FIELD: &str = "EnergyDeviationValues";
+        let offsets = numbers(calibration.text_at(&[FIELD])?, PAIRS_MAX, FIELD, notes)?;
+        let energies = calibration.text_at(&["EnergyValues"]);
+        let pairs = energies
+            .and_then(|text| numbers(text, PAIRS_MAX, FIELD, notes))
+            .filter(|energies| energies.len() == offsets.len())
+            .map(|energies| energies.into_iter().zip(offsets).collect());
+        Self::checked(pairs, FIELD, notes)
+    }
+
+    fn checked(pairs: Option<Vec<(f64, f64)>>, field: &str, notes: &mut Notes) -> Option<Self> {
+        if pairs
+            .as_ref()
+            .is_some_and(|pairs| pairs.iter().all(|pair| pair.1 == 0.0))
+        {
+            return None;
+        }
+        let read = pairs.filter(|pairs| pairs.len() <= PAIRS_MAX).and_then(Self::new);
+        if read.is_none() {
+            notes.add(FindingCode::CalibrationOdd, field, || {
+                "the deviation pairs are incomplete or contradict each other; they were not applied".to_owned()
+            });
+        }
+        read
+    }
+
+    /// None unless the corrected energy rises with the uncorrected one.
+    fn new(mut pairs: Vec<(f64, f64)>) -> Option<Self> {
+        pairs.sort_by(|a, b| a.0.total_cmp(&b.0));
+        pairs.dedup();
+        if pairs
+            .first()
+            .is_some_and(|(energy, offset)| energy.min(energy - offset) > 0.0)
+        {
+            pairs.insert(0, (0.0, 0.0));
+        }
+        let rising = pairs.is_sorted_by(|low, high| low.0 < high.0 && low.0 - low.1 < high.0 - high.1);
+        let uncorrected = pairs.into_iter().map(|(energy, offset)| (energy - offset, offset));
+        rising.then(|| Self(uncorrected.collect()))
+    }
+
+    /// The true energy. Offsets are interpolated linearly, and constant beyond the outermost pairs.
+    pub(super) fn corrected(&self, energy: f64) -> f64 {
+        let (below, above) = self.0.split_at(self.0.partition_point(|(at, _)| *at <= energy));
+        energy
+            + match (below.last(), above.first()) {
+                (Some((low, from)), Some((high, to))) => from + (to - from) * (energy - low) / (high - low),
+                (Some((_, offset)), None) | (None, Some((_, offset))) => *offset,
+                (None, None) => 0.0,
+            }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pair_names_the_true_energy_and_its_offset() {
+        let deviations = Deviations::new(vec![(660.0, -40.0), (60.0, -20.0)]).unwrap();
+        for (read, wanted) in [
+            (0.0, 0.0),
+            (80.0, 60.0),
+            (390.0, 360.0),
+            (700.0, 660.0),
+            (2_040.0, 2_000.0),
+        ] {
+            assert!((deviations.corrected(read) - wanted).abs() < 1e-9, "{read}");
+        }
+    }
+
+    #[test]
+    fn pairs_that_fold_the_scale_back_are_refused() {
+        assert_eq!(Deviations::new(vec![(60.0, -50.0), (70.0, 0.0)]), None);
+    }
+}

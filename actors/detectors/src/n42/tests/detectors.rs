@@ -1,0 +1,197 @@
+//! What documents say about their detectors: material, resolution, energy windows, non-linearity, and which counts belong together.
+
+use portcullis_domain::reading::DetectorMaterial;
+
+use super::*;
+
+/// The first detector of the first sample, as a replay sends it.
+fn sent(text: &str) -> DetectorCounts {
+    let record = read_text(text).unwrap_or_else(|error| panic!("{text}: {error}"));
+    assert_eq!(record.samples.len(), 1, "{text}");
+    RadiationSample::from(record.samples[0].clone()).detectors.remove(0)
+}
+
+fn of_kind(code: &str) -> String {
+    let category = "</RadDetectorCategoryCode>";
+    PARTS.replacen(
+        category,
+        &format!("{category}<RadDetectorKindCode>{code}</RadDetectorKindCode>"),
+        1,
+    )
+}
+
+#[test]
+fn material_and_resolution_reach_the_sample_from_the_form_of_2012() {
+    let fwhm = "<FWHMCalibration id='r'><EnergyValues>100 400 1600</EnergyValues><FWHMValues>10 20 40</FWHMValues></FWHMCalibration>";
+    let content = measurement("Foreground", 0, 1, &spectrum_2012("g", "c", 5));
+    let description = sent(&form_2012(&format!("{}{fwhm}{content}", of_kind("LaBr3")))).description;
+    assert_eq!(description.material, Some(DetectorMaterial::LaBr3));
+    assert!((description.fwhm_662_kev.unwrap() - 661.657_f64.sqrt()).abs() < 1e-6);
+    let undeclared = sent(&form_2012(&format!("{PARTS}{content}")));
+    assert_eq!(undeclared.description, DetectorDescription::default());
+}
+
+#[test]
+fn the_germanium_portal_declares_its_resolution_in_channels() {
+    let Some(bytes) = test_data::load("n42/passthrough.n42") else {
+        return;
+    };
+    let record = read_with(&bytes, Spectra::SumOnly).unwrap();
+    for share in record.samples.iter().flat_map(|sample| &sample.detectors) {
+        assert_eq!(share.description.material, Some(DetectorMaterial::HpGe));
+        assert!(
+            (1.2..2.0).contains(&share.description.fwhm_662_kev.unwrap()),
+            "{share:?}"
+        );
+    }
+}
+
+#[test]
+fn energy_windows_reach_the_sample_from_one_list_or_from_several_elements() {
+    let ranges = |id: &str, starts: &str, ends: &str| {
+        format!(
+            "<EnergyWindows id='{id}'><WindowStartEnergyValues>{starts}</WindowStartEnergyValues>\
+             <WindowEndEnergyValues>{ends}</WindowEndEnergyValues></EnergyWindows>"
+        )
+    };
+    let counts = |id: &str, values: &str| {
+        format!(
+            "<GrossCounts radDetectorInformationReference='g' energyWindowsReference='{id}'><CountData>{values}</CountData></GrossCounts>"
+        )
+    };
+    let in_2012 = |ranges: String, counts: String| {
+        form_2012(&(of_kind("PVT") + &ranges + &measurement("Foreground", 0, 1, &counts)))
+    };
+    let in_2006 = |start: u32, end: u32, counts: u32| {
+        format!(
+            "<GrossCountMeasurement><DetectorType>PVT</DetectorType><WindowStart Units='keV'>{start}</WindowStart>\
+             <WindowEnd Units='keV'>{end}</WindowEnd><GrossCounts>{counts}</GrossCounts></GrossCountMeasurement>"
+        )
+    };
+    for text in [
+        in_2012(ranges("w", "20 200", "200 3000"), counts("w", "70 30")),
+        in_2012(
+            ranges("low", "20", "200") + &ranges("high", "200", "3000"),
+            gross_2012("g", 100) + &counts("high", "30") + &counts("low", "70"),
+        ),
+        form_2006(&(in_2006(20, 200, 70) + &in_2006(200, 3_000, 30))),
+    ] {
+        let panel = sent(&text);
+        let windows: Vec<_> = panel
+            .windows
+            .iter()
+            .map(|window| (window.range_kev, window.counts))
+            .collect();
+        assert_eq!(
+            windows,
+            [(Some((20.0, 200.0)), 70), (Some((200.0, 3_000.0)), 30)],
+            "{text}"
+        );
+        assert_eq!(
+            (panel.counts, panel.description.material),
+            (100, Some(DetectorMaterial::Pvt))
+        );
+    }
+}
+
+#[test]
+fn deviation_pairs_move_a_line_to_its_true_energy_in_both_forms() {
+    // A line at 78 to 81 keV by the polynomial.
+    let line = "<ChannelData>".to_owned() + &"0 ".repeat(26) + "1000 " + &"0 ".repeat(997) + "</ChannelData>";
+    let pairs =
+        "<NonlinearityCorrection><Deviation>60 -20</Deviation><Deviation>1460 0</Deviation></NonlinearityCorrection>";
+    let of_detector = pairs.replacen('>', " Detector='A'>", 1);
+    let in_2006 = |own: &str, shared: &str, detector: &str| {
+        let information = format!("<InstrumentInformation>{shared}</InstrumentInformation>");
+        form_2006(&format!(
+            "<Spectrum Detector='{detector}'>{CALIBRATION}{own}{line}</Spectrum>"
+        ))
+        .replace("<InstrumentInformation/>", &information)
+    };
+    let in_2012 = form_2012(&format!(
+        "<EnergyCalibration id='c'><CoefficientValues>0 3 0</CoefficientValues><EnergyValues>60 1460</EnergyValues>\
+         <EnergyDeviationValues>-20 0</EnergyDeviationValues></EnergyCalibration>{}",
+        measurement(
+            "Foreground",
+            0,
+            1,
+            &format!("<Spectrum energyCalibrationReference='c'>{line}</Spectrum>")
+        )
+    ));
+    for (text, wanted_kev) in [
+        (in_2006(pairs, "", "A"), 59.6),
+        (in_2006("", pairs, "A"), 59.6),
+        (in_2006("", &of_detector, "A"), 59.6),
+        (in_2006("", &of_detector, "B"), 79.5),
+        (in_2012, 59.6),
+    ] {
+        let spectrum = sent(&text).spectrum.unwrap();
+        let energy = |channel: usize| calibration::evaluate(&spectrum.calibration_kev, channel as f64 + 0.5);
+        let weighted = spectrum
+            .counts
+            .iter()
+            .enumerate()
+            .map(|(at, counts)| energy(at) * f64::from(*counts));
+        let centroid = weighted.sum::<f64>() / 1_000.0;
+        assert!((centroid - wanted_kev).abs() < 1.0, "{centroid} keV, not {wanted_kev}");
+    }
+}
+
+#[test]
+fn the_parts_of_one_interval_are_one_sample() {
+    let neutrons = "</DetectorMeasurement><DetectorMeasurement Detector='N' DetectorType='Neutron'>\
+                    <GrossCountMeasurement><GrossCounts>4</GrossCounts></GrossCountMeasurement></DetectorMeasurement>";
+    let in_2006 = |number: &str, source: &str| {
+        form_2006(&format!(
+            "<Spectrum {number}>{source}<ChannelData>1 2</ChannelData></Spectrum>"
+        ))
+        .replace("</DetectorMeasurement>", neutrons)
+    };
+    let apart =
+        measurement("Foreground", 0, 1, &gross_2012("g", 3)) + &measurement("Foreground", 0, 1, &gross_2012("n", 4));
+    for (text, class) in [
+        (
+            in_2006("", "<SourceType>Background</SourceType>"),
+            SampleClass::Background,
+        ),
+        (
+            in_2006("SampleNumber='7'", "<SourceType>Item</SourceType>"),
+            SampleClass::Foreground,
+        ),
+        (in_2006("SampleNumber='7'", ""), SampleClass::Unspecified),
+        (form_2012(&format!("{PARTS}{apart}")), SampleClass::Foreground),
+    ] {
+        let samples = read_text(&text).unwrap().samples;
+        let found = |sample: &Sample| (sample.class, gamma(sample), sample.counts(DetectorKind::Neutron));
+        assert_eq!(
+            samples.iter().map(found).collect::<Vec<_>>(),
+            [(class, 3, Some(4))],
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn a_long_unlabelled_count_in_an_empty_lane_is_the_background() {
+    let interval = |seconds: u32, occupied: u8| {
+        format!(
+            "<DetectorData><SampleRealTime>PT{seconds}S</SampleRealTime><Occupied>{occupied}</Occupied>\
+             <DetectorMeasurement DetectorType='Gamma'><GrossCounts>{}</GrossCounts></DetectorMeasurement></DetectorData>",
+            400 * seconds
+        )
+    };
+    let intervals = [interval(30, 0), interval(1, 0), interval(1, 1)].concat();
+    let record = read_text(&format!(
+        "<N42InstrumentData><Measurement>{intervals}</Measurement></N42InstrumentData>"
+    ))
+    .unwrap();
+    let classes: Vec<_> = record.samples.iter().map(|sample| sample.class).collect();
+    assert_eq!(
+        classes,
+        [
+            SampleClass::Background,
+            SampleClass::Unspecified,
+            SampleClass::Unspecified
+        ]
+    );
+}
