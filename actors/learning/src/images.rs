@@ -6,6 +6,9 @@
 //! Each way of hiding gets trees of its own, boosted on images with something hidden that way and on honest ones. A quarter of the
 //! images learns nothing and decides how many trees are worth it and how far their scores can be believed; then all are learned
 //! from.
+//!
+//! Declarations lack fields. Some training images lose their declared mass or their commodity codes, whatever they hide, so that
+//! a missing field weighs neither for nor against a threat.
 
 use std::collections::BTreeMap;
 
@@ -17,6 +20,9 @@ use crate::lanes::Hiding;
 
 /// One image in so many decides, and is not learned from before.
 const DECIDES: usize = 4;
+/// One image in so many loses its declared mass, and its commodity codes. Neither shares a factor with the other or with [`DECIDES`].
+const WITHOUT_MASS: usize = 5;
+const WITHOUT_CODES: usize = 7;
 /// With fewer images of a way of hiding it is not learned, and its family is left to rules.
 const IMAGES_MIN: usize = 40;
 /// Fewer images of goods of a chapter count for nothing.
@@ -60,6 +66,7 @@ pub enum ImagesError {
 /// # Errors
 /// When there are too few images.
 pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result<ImageModel, ImagesError> {
+    let images: &[Image] = &images.iter().enumerate().map(with_fields_missing).collect::<Vec<_>>();
     let mut ways: BTreeMap<Hiding, f64> = BTreeMap::new();
     for (image, hiding) in images.iter().filter_map(|image| Some((image, image.hiding?))) {
         *ways.entry(hiding).or_default() += image.weight;
@@ -143,7 +150,27 @@ pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result
             ways: above,
         },
     })
+    .map(|model| model.trained_on(sides.iter().map(|seen| seen.look), aboves.iter().map(|seen| seen.look)))
     .map_err(ImagesError::Model)
+}
+
+/// The image with this number as it is trained on.
+fn with_fields_missing((number, image): (usize, &Image)) -> Image {
+    let blanked = |look: &Look| {
+        let mut look = look.clone();
+        if number.is_multiple_of(WITHOUT_MASS) {
+            look = look.without_mass();
+        }
+        if number.is_multiple_of(WITHOUT_CODES) {
+            look = look.without_codes();
+        }
+        look
+    };
+    Image {
+        side: blanked(&image.side),
+        above: image.above.as_ref().map(blanked),
+        ..*image
+    }
 }
 
 /// One image of a container.

@@ -1,108 +1,64 @@
 //! From a located load to weights and findings: rules, a learned model, and a vendor's report.
 
+mod empty;
+mod machinery;
+mod marks;
+pub(super) mod study;
+
 use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 
-use super::anomaly::{self, Anomaly};
-use super::body::Silhouette;
-use super::goods::{Declared, Order};
-use super::grid::Grid;
+use super::goods::Declared;
 use super::load::Load;
+use super::look::Subject;
+use super::model::ImageModel;
 use super::report::Opinion;
-use super::{DARK_MAX, ImageWeighing, Look, RadiographyInterpreter, View, weigh};
+use super::{COVERAGE_CLEAR, DARK_CLEAR, DARK_MAX, ImageWeighing, Look, RadiographyInterpreter, weigh};
 use crate::interpretation::{Interpretation, WEIGHT_CAP, milli_decibans};
+use machinery::Machinery;
+use marks::Marks;
+use study::Study;
 
-/// Anomalies that are described in a finding.
-const DESCRIBED: usize = 3;
+/// What an image weighs for each family, milli-decibans; none where it says nothing.
+type Own = [Option<i32>; 6];
 
 impl RadiographyInterpreter {
-    /// What everything so far weighs, against what is declared.
+    /// What the pass weighs, against what is declared. The image is weighed once the pass has ended.
     pub fn interpret(&self, manifest: &Manifest) -> Interpretation {
-        let declared = Declared::of(manifest);
         let opinion = Opinion::of(&self.reports);
-        let mut findings = opinion.findings.clone();
-        let mut log_ratios = opinion.log_ratios;
-        let load = self
-            .grid
-            .as_ref()
-            .and_then(|grid| Some((grid, Load::find(grid, self.view, manifest, &declared)?)));
-        let ability = match &load {
-            Some((grid, load)) => {
-                if self.passed {
-                    self.note_quality(grid, load, &mut findings);
-                }
-                // With so little that got through, what is left to compare is edges.
-                if load.dark_share <= DARK_MAX {
-                    let outliers = anomaly::find(grid, load);
-                    note_anomalies(&outliers.anomalies, declared.order, self.view, &mut findings);
-                    // From above a body is not told from the goods around it.
-                    let bodies = self.view == View::Side;
-                    if bodies {
-                        note_silhouettes(&outliers.silhouettes, declared.order, &mut findings);
-                    }
-                    let families = weigh::families(declared.order).iter();
-                    for family in families.filter(|family| bodies || **family != ThreatFamily::People) {
-                        let own = weigh::by_outliers(*family, &outliers, declared.order, load);
-                        take(&mut log_ratios, *family, own);
-                    }
-                }
-                let mut mass_findings = Vec::new();
-                if let Some(mass) = weigh_mass(grid, load, manifest, &mut mass_findings) {
-                    take(&mut log_ratios, ThreatFamily::Undeclared, mass);
-                }
-                // A part of a load is no ground for a finding about its mass.
-                if self.passed {
-                    findings.append(&mut mass_findings);
-                }
-                self.ability(grid, load).max(opinion.ability)
+        let mut findings = opinion.findings;
+        let (own, mut ability) = match self.passed.then(|| self.weigh_image(manifest, &mut findings)) {
+            Some(Some((own, ability))) => (own, ability.max(opinion.ability)),
+            Some(None) if !self.reports.is_empty() => {
+                let detail = "a report came about an image that did not";
+                findings.push(Finding::new(FindingCode::ImageUnusable, "image", detail));
+                (Own::default(), Ability::Shielded)
             }
-            None => Ability::Shielded,
+            _ => (Own::default(), Ability::Shielded),
         };
-        if self.passed && load.is_none() && !self.reports.is_empty() {
-            findings.push(Finding::new(
-                FindingCode::ImageUnusable,
-                "image",
-                "a report came about an image that did not",
-            ));
-        }
         if let Some(why) = &self.why_refused {
             let detail = format!("{} strips left out; the first: {why}", self.strips_refused);
             findings.push(Finding::new(FindingCode::ImageUnusable, "image_strip", detail));
         }
         // Could not see is not saw nothing: a shielded view speaks for a threat or not at all.
-        let low = if self.passed && ability == Ability::Shielded {
-            0
-        } else {
-            -WEIGHT_CAP
-        };
+        let low = if ability == Ability::Shielded { 0 } else { -WEIGHT_CAP };
         let mut weights = Weights::ZERO;
         for family in ThreatFamily::ALL {
-            if let Some(ratio) = log_ratios[family.index()] {
-                weights = weights.with(family, milli_decibans(ratio, low, WEIGHT_CAP));
+            // Of two opinions about one image the greater counts.
+            let reported = opinion.log_ratios[family.index()].map(weight);
+            if let Some(greater) = own[family.index()].max(reported) {
+                weights = weights.with(family, greater.max(low));
             }
         }
-        let seen = load.filter(|(grid, load)| self.saw_all(grid, load));
-        if let (Some((grid, load)), ImageWeighing::Learned(model)) = (&seen, &self.weighing) {
-            let look = Look::of(grid, load, manifest, &declared);
-            for (family, weight, finding) in model.weigh(self.view, &look) {
-                // Of two opinions about one image the greater counts, here as well.
-                let reported = opinion.log_ratios[family.index()].map(|ratio| milli_decibans(ratio, low, WEIGHT_CAP));
-                weights = weights.with(family, weight.max(low).max(reported.unwrap_or(i32::MIN)));
-                findings.extend(finding);
-            }
+        if matches!(self.weighing, ImageWeighing::Unreadable) {
+            findings.push(Finding::new(
+                FindingCode::ModelUnreadable,
+                "image",
+                "rules weighed it instead; bring all nodes to one version, or train the model again",
+            ));
+            ability = ability.max(Ability::Degraded);
         }
-        let ability = match self.weighing {
-            ImageWeighing::Unreadable => {
-                findings.push(Finding::new(
-                    FindingCode::ModelUnreadable,
-                    "image",
-                    "rules weighed it instead; bring all nodes to one version, or train the model again",
-                ));
-                ability.max(Ability::Degraded)
-            }
-            ImageWeighing::Rules | ImageWeighing::Learned(_) => ability,
-        };
         Interpretation {
             weights,
             ability,
@@ -114,95 +70,108 @@ impl RadiographyInterpreter {
     pub fn look(&self, manifest: &Manifest) -> Option<Look> {
         let declared = Declared::of(manifest);
         let grid = self.grid.as_ref()?;
+        let load = Load::find(grid, self.view, manifest, &declared).filter(|load| self.saw_all(grid, load))?;
+        Some(Look::of(&Study::of(grid, &load, self.view, manifest, &declared)?))
+    }
+
+    /// None if the image shows no load.
+    fn weigh_image(&self, manifest: &Manifest, findings: &mut Vec<Finding>) -> Option<(Own, Ability)> {
+        let declared = Declared::of(manifest);
+        let grid = self.grid.as_ref()?;
         let load = Load::find(grid, self.view, manifest, &declared)?;
-        self.saw_all(grid, &load)
-            .then(|| Look::of(grid, &load, manifest, &declared))
+        self.note_quality(grid, &load, findings);
+        let study = Study::of(grid, &load, self.view, manifest, &declared)?;
+        let mut own = ThreatFamily::ALL.map(|family| weigh::by_rules(family, &study).map(weight));
+        let mut marks = Marks::new(&study);
+        mark_by_rules(&study, &mut marks);
+        if let ImageWeighing::Learned(model) = &self.weighing
+            && self.saw_all(grid, &load)
+        {
+            ask(model, &study, &mut own, &mut marks, findings);
+        }
+        let marks: Vec<Finding> = marks.findings().collect();
+        findings.extend(about_the_whole(&study, marks.is_empty()));
+        findings.extend(marks);
+        Some((own, self.ability(grid, &load)))
     }
 }
 
-/// Of two opinions about one image the greater counts.
-fn take(log_ratios: &mut [Option<f64>; 6], family: ThreatFamily, ratio: f64) {
-    let slot = &mut log_ratios[family.index()];
-    *slot = Some(slot.map_or(ratio, |known| known.max(ratio)));
+fn weight(log_ratio: f64) -> i32 {
+    milli_decibans(log_ratio, -WEIGHT_CAP, WEIGHT_CAP)
 }
 
-fn weigh_mass(grid: &Grid, load: &Load, manifest: &Manifest, findings: &mut Vec<Finding>) -> Option<f64> {
-    if !grid.outlined() {
-        return None;
+fn mark_by_rules(study: &Study<'_>, marks: &mut Marks<'_>) {
+    if let Some(packets) = study.machinery.as_ref().and_then(Machinery::packets) {
+        marks.in_machinery(packets);
     }
-    let declared_kg = manifest.declared_mass_g().map(|grams| grams as f64 / 1_000.0);
-    let declared_kg = if manifest.empty {
-        Some(0.0)
-    } else {
-        declared_kg.filter(|kg| *kg > 0.0)
-    };
-    let Some(declared_kg) = declared_kg else {
-        findings.push(Finding::new(
-            FindingCode::MassUnknown,
-            "gross_mass_g",
-            "the manifest declares no mass, so that of the image proves nothing",
-        ));
-        return None;
-    };
-    let mass = weigh::by_mass(load, declared_kg);
-    let excess = mass.excess_kg;
-    let tolerance = (3.0 * mass.sigma_kg).max(0.05 * mass.declared_kg);
-    let code = match () {
-        () if excess > tolerance && manifest.empty => Some(FindingCode::LoadInEmpty),
-        () if excess > tolerance => Some(FindingCode::MassOverDeclared),
-        () if excess < -tolerance => Some(FindingCode::MassUnderDeclared),
-        () => None,
-    };
-    if let Some(code) = code {
-        let detail = format!(
-            "{:.0} kg in the image, {:.0} kg declared of what was seen, sigma {:.0} kg",
-            load.goods_kg, mass.declared_kg, mass.sigma_kg
-        );
-        findings.push(Finding::new(code, "image", detail));
-    }
-    Some(mass.log_ratio)
-}
-
-fn note_anomalies(anomalies: &[Anomaly], order: Order, view: View, findings: &mut Vec<Finding>) {
-    if order == Order::Mixed {
-        // Groupage is full of them.
+    // With so little that got through, what is left to compare is edges.
+    if study.load.dark_share > DARK_MAX {
         return;
     }
-    for anomaly in anomalies.iter().take(DESCRIBED) {
-        let [left, top, width, height] = anomaly.bounds_mm.map(|mm| mm / 1_000.0);
-        let what = if anomaly.is_dense() {
-            "dense"
-        } else if anomaly.excess_kg < 0.0 {
-            "lighter"
-        } else {
-            "denser"
+    let silhouettes = study.outliers.silhouettes.iter();
+    silhouettes.for_each(|silhouette| marks.silhouette(silhouette));
+    let anomalies = study.outliers.anomalies.iter();
+    let suspect = anomalies.filter(|anomaly| weigh::is_suspect(anomaly, study.order));
+    suspect.for_each(|anomaly| marks.anomaly(anomaly));
+    if let Some(contents) = study.contents.as_ref().filter(|contents| contents.is_load()) {
+        marks.load(contents);
+    }
+}
+
+/// Puts the model's weights in the place of those of the rules, unless it abstains.
+fn ask(model: &ImageModel, study: &Study<'_>, own: &mut Own, marks: &mut Marks<'_>, findings: &mut Vec<Finding>) {
+    let weighed = match model.weigh(study.scene.view, &Look::of(study)) {
+        Ok(weighed) => weighed,
+        Err(why) => return findings.push(Finding::new(FindingCode::ModelAbstained, "image", why)),
+    };
+    // Whether an empty container is empty is measured, not learned.
+    let learned = |family| family != ThreatFamily::Undeclared || !study.manifest.empty;
+    for one in weighed.into_iter().filter(|one| learned(one.family)) {
+        own[one.family.index()] = Some(one.weight);
+        let Some((finding, subject)) = one.reason else { continue };
+        findings.push(finding);
+        let best = |denser: bool| {
+            let mut anomalies = study.outliers.anomalies.iter();
+            anomalies.find(|anomaly| (anomaly.excess_kg > 0.0) == denser)
         };
-        let detail = format!(
-            "{what}: {:+.0} kg, {:+.1} g/cm2 over {:.1}, {width:.2} x {height:.2} m at {left:.2} m from the front, {top:.2} m {}",
-            anomaly.excess_kg,
-            anomaly.contrast(),
-            anomaly.around,
-            view.rows_from()
-        );
-        // Named by its place, so that it stays the same finding while the image grows.
-        let place = format!("image.{:.0}m", left + width / 2.0);
-        findings.push(Finding::new(FindingCode::DensityAnomaly, place, detail));
+        match (subject, &study.machinery) {
+            (Subject::Thicker | Subject::Thinner, _) => {
+                best(subject == Subject::Thicker).inspect(|anomaly| marks.anomaly(anomaly));
+            }
+            (Subject::Machinery, Some(unit)) => marks.in_machinery(unit.packets().unwrap_or(unit.thickest())),
+            _ => {}
+        }
     }
 }
 
-fn note_silhouettes(silhouettes: &[Silhouette], order: Order, findings: &mut Vec<Finding>) {
-    if order == Order::Mixed {
-        return;
+/// What there is to say about the mass, or about a container that is declared empty.
+fn about_the_whole(study: &Study<'_>, unmarked: bool) -> Option<Finding> {
+    let Study { load, manifest, .. } = study;
+    if let Some(contents) = &study.contents {
+        if contents.is_load() {
+            let detail = format!("about {:.0} kg in the image", contents.kg);
+            return Some(Finding::new(FindingCode::LoadInEmpty, "image", detail));
+        }
+        let verified = unmarked && load.coverage >= COVERAGE_CLEAR && load.dark_share <= 5.0 * DARK_CLEAR;
+        let detail = match load.machinery {
+            Some(_) => "no load and no object in the cargo space; this does not cover the reefer unit",
+            None => "no load and no object in the cargo space",
+        };
+        return verified.then(|| Finding::new(FindingCode::EmptyVerified, "image", detail));
     }
-    for silhouette in silhouettes.iter().take(DESCRIBED) {
-        let [left, top, width, height] = silhouette.bounds_mm.map(|mm| mm / 1_000.0);
-        let detail = format!(
-            "like a body: {:.0} kg, {:.1} g/cm2, {width:.2} x {height:.2} m at {left:.2} m from the front, {top:.2} m below the \
-             roof",
-            silhouette.mass_kg(),
-            silhouette.areal,
-        );
-        let place = format!("image.body.{:.0}m", left + width / 2.0);
-        findings.push(Finding::new(FindingCode::DensityAnomaly, place, detail));
+    if load.mass_comparable && study::declared_kg(manifest).is_none() {
+        let detail = "the manifest declares no mass, so that of the image is not weighed";
+        return Some(Finding::new(FindingCode::MassUnknown, "gross_mass_g", detail));
     }
+    let mass = study.mass.as_ref().filter(|mass| mass.differs())?;
+    let code = if mass.excess_kg > 0.0 {
+        FindingCode::MassOverDeclared
+    } else {
+        FindingCode::MassUnderDeclared
+    };
+    let detail = format!(
+        "{:.0} kg in the image, {:.0} kg declared of what was seen, sigma {:.0} kg",
+        load.goods_kg, mass.declared_kg, mass.sigma_kg
+    );
+    Some(Finding::new(code, "image", detail))
 }

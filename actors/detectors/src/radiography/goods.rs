@@ -1,6 +1,8 @@
 //! What declared goods look like to a beam: what they are made of, and how much unevenness they explain.
 
-use portcullis_domain::manifest::Manifest;
+use std::collections::BTreeMap;
+
+use portcullis_domain::manifest::{GoodsItem, Manifest};
 
 use super::beam::Material;
 
@@ -13,8 +15,10 @@ pub(super) enum Order {
     Homogeneous,
     /// One kind of goods in cartons, on pallets, or as machines.
     Packed,
-    /// Groupage, or goods that nobody named.
+    /// Groupage.
     Mixed,
+    /// Goods without a code: they may be any of these.
+    Unknown,
 }
 
 /// What is declared, as far as an image can show it.
@@ -33,35 +37,25 @@ impl Declared {
                 materials: vec![(Material::Iron, 1.0)],
             };
         }
-        let chapters: Vec<(u8, f64)> = manifest
-            .goods
-            .iter()
-            .filter_map(|item| {
-                let chapter = item.commodity_code.get(..2)?.parse().ok()?;
-                let grams = item.gross_mass_g.or(item.net_mass_g).unwrap_or(1).max(1);
-                Some((chapter, grams as f64))
-            })
-            .collect();
-        if chapters.is_empty() || chapters.len() < manifest.goods.len() {
+        let chapters = chapters(manifest);
+        if chapters.is_empty() {
             return Self {
-                order: Order::Mixed,
+                order: Order::Unknown,
                 materials: Vec::new(),
             };
         }
-        let total: f64 = chapters.iter().map(|(_, grams)| grams).sum();
         let materials = Material::ALL
             .into_iter()
             .filter_map(|material| {
-                let grams: f64 = chapters
+                let share: f64 = chapters
                     .iter()
                     .filter(|(chapter, _)| material_of(*chapter) == material)
-                    .map(|(_, grams)| grams)
+                    .map(|(_, share)| share)
                     .sum();
-                (grams > 0.0).then_some((material, grams / total))
+                (share > 0.0).then_some((material, share))
             })
             .collect();
-        let one_chapter = chapters.iter().all(|(chapter, _)| *chapter == chapters[0].0);
-        let order = match (one_chapter, is_bulk(chapters[0].0)) {
+        let order = match (chapters.len() == 1, is_bulk(chapters[0].0)) {
             (true, true) => Order::Homogeneous,
             (true, false) => Order::Packed,
             (false, _) => Order::Mixed,
@@ -78,6 +72,25 @@ impl Declared {
             _ => 0.08,
         }
     }
+}
+
+/// The declared chapters of the Harmonised System with their shares of the mass; empty unless every item names one.
+///
+/// Items count alike unless each of them has a mass.
+pub(super) fn chapters(manifest: &Manifest) -> Vec<(u8, f64)> {
+    let grams = |item: &GoodsItem| item.gross_mass_g.or(item.net_mass_g).filter(|grams| *grams > 0);
+    let weighed = manifest.goods.iter().all(|item| grams(item).is_some());
+    let mut chapters: BTreeMap<u8, f64> = BTreeMap::new();
+    for item in &manifest.goods {
+        let chapter = item.commodity_code.get(..2).and_then(|digits| digits.parse().ok());
+        // The nomenclature ends at 97; 98 and 99 are national and name no kind of goods.
+        let Some(chapter @ 1..=97) = chapter else {
+            return Vec::new();
+        };
+        *chapters.entry(chapter).or_default() += grams(item).filter(|_| weighed).unwrap_or(1) as f64;
+    }
+    let whole: f64 = chapters.values().sum();
+    chapters.into_iter().map(|(chapter, part)| (chapter, part / whole)).collect()
 }
 
 /// Chapters of the Harmonised System whose goods fill a container evenly: cereals, flour, seeds, sugar, coffee, cocoa beans,
@@ -102,8 +115,6 @@ fn material_of(chapter: u8) -> Material {
 
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::manifest::GoodsItem;
-
     use super::*;
 
     fn manifest(items: &[(&str, u64)]) -> Manifest {
@@ -130,13 +141,14 @@ mod tests {
             vec![],
             vec![("", 1)],
             vec![("x", 1)],
+            vec![("000000", 1)],
             vec![("é", 1)],
             vec![("100630", 1), ("", 1)],
         ] {
             let declared = Declared::of(&manifest(&unknown));
             assert_eq!(
                 (declared.order, declared.materials.len()),
-                (Order::Mixed, 0),
+                (Order::Unknown, 0),
                 "{unknown:?}"
             );
         }

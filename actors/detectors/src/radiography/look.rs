@@ -1,22 +1,33 @@
-//! What a learned model is told of an image: figures of the whole, and the places that they are about.
+//! What a learned model is told of an image.
 
-use portcullis_domain::evidence::ThreatFamily;
-use portcullis_domain::manifest::Manifest;
-
-use super::anomaly;
-use super::appearance::{Appearance, Place, SIDES_MM, Squares};
-use super::goods::Declared;
-use super::grid::Grid;
-use super::load::Load;
-use super::weigh;
+use super::anomaly::greys::Greys;
+use super::anomaly::search::{SIZES_MM, Sign};
+use super::anomaly::{Anomaly, Outliers};
+use super::appearance::Appearance;
+use super::assess::study::Study;
+use super::goods::{self, Order};
 
 /// Inner width of a container, centimetres: the way of the beam through the goods.
 const WIDTH_CM: f64 = 235.0;
+/// Anomalies from this score on are counted.
+const COUNTED: f64 = 1.8;
 
-/// Figures of the image alone, before it is compared with what such goods look like.
-pub(super) const OWN: usize = 30;
+/// Where the figures about each subject end.
+const THICKER: usize = 3 * SIZES_MM.len() + 9;
+const THINNER: usize = THICKER + 3 * SIZES_MM.len() + 9;
+const BODIES: usize = THINNER + 3;
+const LOAD: usize = BODIES + 8;
+const DARK: usize = LOAD + 1;
+const MACHINERY: usize = DARK + 2;
+const MASS: usize = MACHINERY + 2;
+/// Figures of the image alone, before it is compared with what such goods look like. The last is the order of the goods.
+pub(super) const OWN: usize = MASS + 1;
 /// Figures that goods of one chapter have in common.
 pub const TRAITS: usize = 4;
+/// A figure that cannot be known. It lies below all values, so that trees give it a branch of its own.
+pub(super) const UNKNOWN: i32 = i32::MIN;
+/// See [`Condition`].
+pub(super) const CONDITIONS: usize = Condition::ALL.len();
 
 /// What the figures are about, for explanations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,6 +42,8 @@ pub(super) enum Subject {
     Dark,
     /// Shapes of bodies.
     Bodies,
+    /// Blocks in the reefer unit.
+    Machinery,
     /// The mass against the declared one.
     Mass,
     /// Looks of the goods against those of such goods.
@@ -38,12 +51,13 @@ pub(super) enum Subject {
 }
 
 impl Subject {
-    pub(super) const ALL: [Self; 7] = [
+    pub(super) const ALL: [Self; 8] = [
         Self::Thicker,
         Self::Thinner,
         Self::Load,
         Self::Dark,
         Self::Bodies,
+        Self::Machinery,
         Self::Mass,
         Self::Kind,
     ];
@@ -55,6 +69,7 @@ impl Subject {
             Self::Load => "how the load lies",
             Self::Dark => "dark parts",
             Self::Bodies => "shapes of bodies",
+            Self::Machinery => "the reefer unit",
             Self::Mass => "the mass",
             Self::Kind => "unlike such goods",
         }
@@ -63,14 +78,50 @@ impl Subject {
     /// What the figure at a position is about.
     pub(super) fn of(figure: usize) -> Self {
         match figure {
-            0..16 if figure % 4 < 2 => Self::Thicker,
-            0..16 => Self::Thinner,
-            20 => Self::Dark,
-            25 => Self::Bodies,
-            26 => Self::Mass,
-            23 | 24 | 27..OWN => Self::Thicker,
-            16..OWN => Self::Load,
+            0..THICKER => Self::Thicker,
+            THICKER..THINNER => Self::Thinner,
+            THINNER..BODIES => Self::Bodies,
+            BODIES..LOAD => Self::Load,
+            LOAD..DARK => Self::Dark,
+            DARK..MACHINERY => Self::Machinery,
+            MACHINERY..MASS => Self::Mass,
             _ => Self::Kind,
+        }
+    }
+}
+
+/// What a model must have met in training to weigh an image.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Condition {
+    Depth,
+    Pitch,
+    Thickness,
+    Dark,
+    Misfit,
+}
+
+impl Condition {
+    pub(super) const ALL: [Self; 5] = [Self::Depth, Self::Pitch, Self::Thickness, Self::Dark, Self::Misfit];
+
+    /// Its name, its unit, and how far it may lie beyond the range of the training images.
+    pub(super) fn describe(self) -> (&'static str, &'static str, f64) {
+        match self {
+            Self::Depth => ("grey depth", "bits", 0.0),
+            Self::Pitch => ("pixel size", "mm", 1.0),
+            Self::Thickness => ("load thickness", "g/cm2", 10.0),
+            Self::Dark => ("unpenetrated area", "%", 2.0),
+            Self::Misfit => ("load irregularity", "g/cm2", 1.0),
+        }
+    }
+
+    fn of(self, study: &Study<'_>, seen: &Appearance) -> f64 {
+        match self {
+            Self::Depth if study.scene.greys == Greys::Coarse => 8.0,
+            Self::Depth => 16.0,
+            Self::Pitch => study.grid.column_mm(),
+            Self::Thickness => seen.level,
+            Self::Dark => 100.0 * study.load.dark_share,
+            Self::Misfit => study.outliers.misfit,
         }
     }
 }
@@ -80,8 +131,8 @@ impl Subject {
 pub struct Look {
     /// Thousandths.
     pub(super) own: [i32; OWN],
-    /// What is thicker and what is thinner than the goods, by the size of the square.
-    squares: [Squares; 4],
+    /// Thousandths, by [`Condition`].
+    pub(super) conditions: [i32; CONDITIONS],
     /// Density, unevenness and height of the goods, and how far they fill the side; none without declared goods and their mass.
     pub traits: Option<[f64; TRAITS]>,
     /// Declared chapters of the Harmonised System with their shares of the mass, which add up to 1.
@@ -89,51 +140,42 @@ pub struct Look {
 }
 
 impl Look {
-    pub(super) fn of(grid: &Grid, load: &Load, manifest: &Manifest, declared: &Declared) -> Self {
-        let seen = Appearance::of(grid, load);
-        let outliers = anomaly::find(grid, load);
-        let by_rules = |family| weigh::by_outliers(family, &outliers, declared.order, load);
-        let greatest = |of: fn(&anomaly::Anomaly) -> f64| outliers.anomalies.iter().map(of).fold(0.0, f64::max);
-        let declared_kg = manifest.declared_mass_g().unwrap_or(0) as f64 / 1_000.0;
-        // Without a declared mass, that of the image proves nothing.
-        let mass = match (manifest.empty, declared_kg > 0.0) {
-            (false, false) => 0.0,
-            (empty, _) => weigh::by_mass(load, if empty { 0.0 } else { declared_kg }).log_ratio,
-        };
-        let mut figures = Vec::with_capacity(OWN);
-        for squares in &seen.squares {
-            let usual = squares.usual.max(0.5);
-            for place in [squares.thickest, squares.thinnest] {
-                let contrast = place.map_or(0.0, |place| place.contrast.abs());
-                figures.extend([contrast, contrast / usual]);
-            }
-        }
-        figures.extend([
+    pub(super) fn of(study: &Study<'_>) -> Self {
+        let Study { outliers, mass, .. } = study;
+        let seen = Appearance::of(&study.scene);
+        let largest = outliers.silhouettes.first();
+        let mut known: Vec<f64> = Sign::BOTH.into_iter().flat_map(|sign| standing_out(outliers, sign)).collect();
+        known.extend([
+            outliers.silhouettes.len() as f64,
+            largest.map_or(0.0, |one| one.kg),
+            largest.map_or(0.0, |one| f64::from(one.areal)),
             seen.level,
             seen.filled,
             seen.uneven,
             seen.ragged,
-            seen.dark,
-            f64::from(declared.order as u8),
             seen.area_cm2 / 10_000.0,
-            by_rules(ThreatFamily::Narcotics),
-            by_rules(ThreatFamily::Weapons),
-            by_rules(ThreatFamily::People),
-            mass,
-            greatest(|one| one.contrast() / one.noise.max(0.1)),
-            greatest(anomaly::Anomaly::contrast),
-            greatest(|one| one.excess_kg),
+            outliers.misfit,
+            Condition::Depth.of(study, &seen),
+            f64::from(study.load.machinery.is_some()),
+            study.load.dark_share,
         ]);
-        let mut own = [0; OWN];
-        for (slot, figure) in own.iter_mut().zip(figures) {
-            *slot = thousandths(figure);
+        let unit = study.machinery.as_ref();
+        let optional = [
+            unit.map(|unit| f64::from(unit.evaporator.areal)),
+            unit.map(|unit| f64::from(unit.compressor.areal)),
+            mass.as_ref().map(|mass| mass.log_ratio),
+            mass.as_ref().map(|mass| mass.excess_kg / mass.sigma_kg),
+            (study.order != Order::Unknown).then_some(f64::from(study.order as u8)),
+        ];
+        let mut own = [UNKNOWN; OWN];
+        for (slot, figure) in own.iter_mut().zip(known.into_iter().map(Some).chain(optional)) {
+            *slot = figure.map_or(UNKNOWN, thousandths);
         }
-        let seen_goods = declared_kg > 0.0 && !manifest.empty && seen.area_cm2 > 0.0;
         Self {
             own,
-            squares: seen.squares,
-            traits: seen_goods.then(|| {
-                let density = declared_kg * 1_000.0 / (seen.area_cm2 * WIDTH_CM);
+            conditions: Condition::ALL.map(|condition| thousandths(condition.of(study, &seen))),
+            traits: mass.as_ref().filter(|_| seen.area_cm2 > 0.0).map(|mass| {
+                let density = mass.declared_kg * 1_000.0 / (seen.area_cm2 * WIDTH_CM);
                 [
                     libm::log(density.max(0.001)),
                     libm::log(0.01 + seen.uneven),
@@ -141,30 +183,50 @@ impl Look {
                     seen.filled,
                 ]
             }),
-            chapters: chapters(manifest),
+            chapters: goods::chapters(study.manifest),
         }
     }
 
-    /// The place that a figure about something thicker or thinner belongs to.
-    pub(super) fn place(&self, figure: usize) -> Option<Place> {
-        let squares = self.squares.get(figure / SIDES_MM.len())?;
-        match Subject::of(figure) {
-            Subject::Thicker => squares.thickest,
-            Subject::Thinner => squares.thinnest,
-            _ => None,
-        }
+    /// The same image with a declaration that lacks the mass, for training.
+    #[must_use]
+    pub fn without_mass(mut self) -> Self {
+        self.own[MACHINERY..MASS].fill(UNKNOWN);
+        self.traits = None;
+        self
     }
 
-    /// The place that stands out of the goods by most, in units of what is usual for squares of its size.
-    pub(super) fn thickest(&self) -> Option<Place> {
-        let relative = |squares: &&Squares| {
-            squares
-                .thickest
-                .map_or(0.0, |place| place.contrast / squares.usual.max(0.5))
-        };
-        let most = self.squares.iter().max_by(|a, b| relative(a).total_cmp(&relative(b)));
-        most.and_then(|squares| squares.thickest)
+    /// The same image with a declaration that lacks the commodity codes, for training.
+    #[must_use]
+    pub fn without_codes(mut self) -> Self {
+        if !self.chapters.is_empty() {
+            self.own[MASS] = UNKNOWN;
+            self.chapters.clear();
+        }
+        self
     }
+}
+
+/// The best window of each size, the best anomaly, and how many more there are.
+fn standing_out(outliers: &Outliers, sign: Sign) -> Vec<f64> {
+    let mut figures = Vec::new();
+    for size in 0..SIZES_MM.len() {
+        let best = outliers.peaks.iter().find(|peak| (peak.size, peak.sign) == (size, sign));
+        let of_best = best.map_or([0.0; 3], |peak| [peak.score, peak.contrast, peak.contrast / (0.2 + peak.clutter)]);
+        figures.extend(of_best.map(f64::from));
+    }
+    let of_sign = |anomaly: &&Anomaly| (anomaly.excess_kg > 0.0) == (sign == Sign::Denser);
+    let anomalies: Vec<&Anomaly> = outliers.anomalies.iter().filter(of_sign).collect();
+    figures.extend(anomalies.first().map_or([0.0; 6], |best| {
+        let shape = best.window.columns.len() as f64 / best.window.rows.len() as f64;
+        [best.score, best.contrast.abs(), best.excess_kg.abs(), best.around, shape, f64::from(best.opaque)]
+    }));
+    let counted = || anomalies.iter().filter(|anomaly| anomaly.score >= COUNTED);
+    figures.extend([
+        anomalies.get(1).map_or(0.0, |second| second.score),
+        counted().count() as f64,
+        counted().map(|anomaly| anomaly.excess_kg.abs()).sum(),
+    ]);
+    figures
 }
 
 /// In thousandths, as trees ask for it.
@@ -174,22 +236,4 @@ pub(super) fn thousandths(value: f64) -> i32 {
         return 0;
     }
     (value * 1_000.0).round().clamp(-LIMIT, LIMIT) as i32
-}
-
-fn chapters(manifest: &Manifest) -> Vec<(u8, f64)> {
-    let items = manifest.goods.iter().filter_map(|item| {
-        let chapter: u8 = item.commodity_code.get(..2)?.parse().ok()?;
-        let grams = item.gross_mass_g.or(item.net_mass_g).unwrap_or(1).max(1);
-        Some((chapter, grams as f64))
-    });
-    let mut chapters: Vec<(u8, f64)> = Vec::new();
-    for (chapter, grams) in items {
-        match chapters.iter_mut().find(|(known, _)| *known == chapter) {
-            Some((_, sum)) => *sum += grams,
-            None => chapters.push((chapter, grams)),
-        }
-    }
-    let whole: f64 = chapters.iter().map(|(_, grams)| grams).sum();
-    chapters.iter_mut().for_each(|(_, share)| *share /= whole);
-    chapters
 }

@@ -1,12 +1,19 @@
 //! Images weighed by a model that was learned from images whose content is known.
 //!
 //! For each way of hiding there is a sum of decision trees over the figures of a look, in milli-decibans: how much more often
-//! such an image is seen when something is hidden that way. What a family weighs is its best way. The steps of all trees add up
-//! to the weight without a remainder, so an officer reads what it consists of, and the place that speaks most is shown.
+//! such an image is seen when something is hidden that way. A family weighs what its ways do together. The steps of all trees add up
+//! to the weight without a remainder, so an officer reads what it consists of.
+//!
+//! # Abstaining
+//! Trees say nothing reliable beyond their training data. A model records the range of scanners and loads that it has seen
+//! (`training`) and abstains outside it. A model of algorithm 1 has no such record and asks about other figures: it loads and keeps its
+//! digest, and always abstains.
 //!
 //! # Goods against the declaration
 //! The model knows how densely goods of each chapter of the Harmonised System are usually packed, how much neighbouring packages
 //! differ, and how even their height is. What fits other chapters better than the declared ones speaks for exchanged goods.
+
+mod training;
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader, to_bytes};
 use portcullis_domain::evidence::ThreatFamily;
@@ -14,14 +21,17 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
 
 use super::View;
-use super::look::{Look, OWN, Subject, TRAITS, thousandths};
-use crate::interpretation::{WEIGHT_CAP, log_sum};
+use super::look::{Look, OWN, Subject, TRAITS, UNKNOWN, thousandths};
+use crate::interpretation::{WEIGHT_CAP, log_sum, milli_decibans};
 use crate::tree::{self, Tree, put_list, put_trees, take_list, take_trees, within};
+use training::Training;
 
 /// What the bytes of every such model begin with; the algorithm follows.
 const MAGIC: [u8; 6] = *b"PCIMAG";
-/// Version of the figures and of the way of weighing; a model of another one is refused.
-const ALGORITHM: u16 = 1;
+/// Version of the figures and of the way of weighing; a model of a later one is refused.
+const ALGORITHM: u16 = 2;
+/// The version before models recorded their training data.
+const UNRECORDED: u16 = 1;
 /// Greatest length of names in bytes.
 const NAME: usize = 200;
 /// Greatest number of ways of hiding.
@@ -80,21 +90,17 @@ impl Customary {
 
     /// The figures of an image that trees ask about.
     pub fn figures(&self, look: &Look) -> Vec<i32> {
-        look.own
-            .into_iter()
-            .chain(self.against(look).map(thousandths))
-            .collect()
+        let against = self.against(look).map_or([UNKNOWN; 1 + TRAITS], |figures| figures.map(thousandths));
+        look.own.into_iter().chain(against).collect()
     }
 
     /// How much better other chapters than the declared ones fit, natural logarithm of a likelihood ratio; and by how many
-    /// deviations each trait differs from the declared ones.
-    fn against(&self, look: &Look) -> [f64; 1 + TRAITS] {
+    /// deviations each trait differs from the declared ones. None unless goods and mass are declared.
+    fn against(&self, look: &Look) -> Option<[f64; 1 + TRAITS]> {
         /// Beyond so many deviations the bells are only tails.
         const TAIL: f64 = 4.0;
         let mut figures = [0.0; 1 + TRAITS];
-        let Some(traits) = look.traits.filter(|_| !look.chapters.is_empty()) else {
-            return figures;
-        };
+        let traits = look.traits.filter(|_| !look.chapters.is_empty())?;
         let fits = |middle: &dyn Fn(usize) -> f64, spread: &dyn Fn(usize) -> f64| -> f64 {
             let of = |(at, value): (usize, &f64)| {
                 let deviations = ((value - middle(at)) / spread(at)).clamp(-TAIL, TAIL);
@@ -125,7 +131,7 @@ impl Customary {
         for (at, value) in traits.iter().enumerate() {
             figures[1 + at] = ((value - middle(at)) / spread(at)).clamp(-TAIL, TAIL);
         }
-        figures
+        Some(figures)
     }
 }
 
@@ -199,10 +205,12 @@ impl ImageParts {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ImageModel {
     parts: ImageParts,
+    /// From the side and from above.
+    training: Option<[Training; 2]>,
 }
 
 impl ImageModel {
-    /// Checks the parts.
+    /// Checks the parts. Until [`ImageModel::trained_on`] says what it has seen, the model abstains.
     ///
     /// # Errors
     /// What is wrong with them.
@@ -210,7 +218,20 @@ impl ImageModel {
         within("bytes in the name", parts.name.len(), NAME)?;
         parts.side.check()?;
         parts.above.check()?;
-        Ok(Self { parts })
+        Ok(Self { parts, training: None })
+    }
+
+    /// Records the images that it was trained on, from the side and from above. It abstains on images unlike them.
+    #[must_use]
+    pub fn trained_on<'a>(
+        self,
+        side: impl IntoIterator<Item = &'a Look>,
+        above: impl IntoIterator<Item = &'a Look>,
+    ) -> Self {
+        Self {
+            training: Some([Training::of(side), Training::of(above)]),
+            ..self
+        }
     }
 
     /// Whether bytes begin as those of an image model.
@@ -228,22 +249,52 @@ impl ImageModel {
         Digest::of(&to_bytes(self))
     }
 
-    /// What an image weighs for each family that the model knows, milli-decibans, and why if it speaks for it.
-    pub(super) fn weigh(&self, view: View, look: &Look) -> Vec<(ThreatFamily, i32, Option<Finding>)> {
+    /// What an image weighs for each family that the model knows, or why the model abstains.
+    pub(super) fn weigh(&self, view: View, look: &Look) -> Result<Vec<Weighed>, String> {
         let ViewParts { customary, ways } = self.parts.of(view);
-        let figures = customary.figures(look);
-        let mut weighed = Vec::new();
-        for family in ThreatFamily::ALL {
-            let ways = ways.iter().filter(|way| way.family == family);
-            let scored = ways.map(|way| way.score(&figures));
-            let Some(score) = scored.max_by_key(|score| score.total) else {
-                continue;
-            };
-            let weight = score.total.clamp(-WEIGHT_CAP, WEIGHT_CAP);
-            weighed.push((family, weight, (weight >= EXPLAINED).then(|| score.finding(view, look))));
+        if ways.is_empty() {
+            return Ok(Vec::new());
         }
-        weighed
+        let Some([side, above]) = &self.training else {
+            return Err("the model does not record its training data; train it again".to_owned());
+        };
+        if let Some(why) = if view == View::Side { side } else { above }.unlike(look) {
+            return Err(why);
+        }
+        let figures = customary.figures(look);
+        let of_family = |family| {
+            let ways = ways.iter().filter(|way| way.family == family);
+            let scores: Vec<Score<'_>> = ways.map(|way| way.score(&figures)).collect();
+            let best = scores.iter().max_by_key(|score| score.total)?;
+            let weight = match view {
+                // Each way's share of its family is part of its bias, so their likelihood ratios add up.
+                View::Side => together(&scores),
+                View::Above => best.total.clamp(-WEIGHT_CAP, WEIGHT_CAP),
+            };
+            Some(Weighed {
+                family,
+                weight,
+                reason: (weight >= EXPLAINED).then(|| best.reason(weight)),
+            })
+        };
+        Ok(ThreatFamily::ALL.into_iter().filter_map(of_family).collect())
     }
+}
+
+/// What a model makes of an image for one family.
+pub(super) struct Weighed {
+    pub(super) family: ThreatFamily,
+    /// Milli-decibans.
+    pub(super) weight: i32,
+    /// If it speaks for the family: what it consists of, and what adds most.
+    pub(super) reason: Option<(Finding, Subject)>,
+}
+
+/// The weight of the sum of likelihood ratios.
+fn together(scores: &[Score<'_>]) -> i32 {
+    let natural = |score: &Score<'_>| f64::from(score.total) * std::f64::consts::LN_10 / 10_000.0;
+    let terms: Vec<f64> = scores.iter().map(natural).collect();
+    milli_decibans(log_sum(&terms), -WEIGHT_CAP, WEIGHT_CAP)
 }
 
 /// What one way of hiding weighs.
@@ -267,8 +318,8 @@ impl Way {
 }
 
 impl Score<'_> {
-    /// What the weight consists of, and the place in the image that speaks most for it.
-    fn finding(&self, view: View, look: &Look) -> Finding {
+    /// What the weight of its family consists of, and what adds most.
+    fn reason(&self, weight: i32) -> (Finding, Subject) {
         let mut sums = Subject::ALL.map(|subject| {
             let of_it = self
                 .shares
@@ -279,34 +330,21 @@ impl Score<'_> {
         });
         sums.sort_by_key(|(_, sum)| std::cmp::Reverse(*sum));
         let named = sums.iter().take(NAMED).filter(|(_, sum)| *sum > 0);
-        let mut rest = self.total;
+        let mut rest = weight;
         let mut terms = Vec::new();
         for (subject, sum) in named {
             rest -= sum;
             terms.push(format!("{} {:+.1}", subject.words(), f64::from(*sum) / 1_000.0));
         }
         terms.push(format!("all else {:+.1}", f64::from(rest) / 1_000.0));
-        let mut detail = format!(
+        let detail = format!(
             "{}: {:+.1} dB = {}",
             self.way.name,
-            f64::from(self.total) / 1_000.0,
+            f64::from(weight) / 1_000.0,
             terms.join(", ")
         );
-        let most = self.shares.iter().enumerate().filter(|(_, share)| **share > 0);
-        let most = most.max_by_key(|(_, share)| **share).map(|(figure, _)| figure);
-        let place = most.and_then(|figure| match Subject::of(figure) {
-            Subject::Thicker => look.place(figure).or_else(|| look.thickest()),
-            _ => look.place(figure),
-        });
-        if let Some(place) = place {
-            let [left, top, width, height] = place.bounds_mm.map(|mm| mm / 1_000.0);
-            detail += &format!(
-                "; {:+.1} g/cm2, {width:.2} x {height:.2} m at {left:.2} m from the front, {top:.2} m {}",
-                place.contrast,
-                view.rows_from()
-            );
-        }
-        Finding::new(FindingCode::ImageWeighed, self.way.family.as_str(), detail)
+        let finding = Finding::new(FindingCode::ImageWeighed, self.way.family.as_str(), detail);
+        (finding, sums[0].0)
     }
 }
 
@@ -360,10 +398,11 @@ fn take_view(from: &mut Reader<'_>) -> Result<ViewParts, CodecError> {
 impl Canonical for ImageModel {
     fn put(&self, out: &mut Vec<u8>) {
         MAGIC.put(out);
-        ALGORITHM.put(out);
+        self.training.map_or(UNRECORDED, |_| ALGORITHM).put(out);
         self.parts.name.put(out);
         put_view(&self.parts.side, out);
         put_view(&self.parts.above, out);
+        self.training.iter().flatten().for_each(|training| training.put(out));
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -373,7 +412,7 @@ impl Canonical for ImageModel {
             return Err(invalid("the bytes do not begin as those of an image model".to_owned()));
         }
         let algorithm = u16::take(from)?;
-        if algorithm != ALGORITHM {
+        if !(UNRECORDED..=ALGORITHM).contains(&algorithm) {
             return Err(invalid(format!(
                 "algorithm {algorithm} is not known; this version knows {ALGORITHM}: train the model again"
             )));
@@ -383,6 +422,11 @@ impl Canonical for ImageModel {
             side: take_view(from)?,
             above: take_view(from)?,
         };
-        Self::new(parts).map_err(invalid)
+        let training = match algorithm {
+            UNRECORDED => None,
+            _ => Some([Training::take(from)?, Training::take(from)?]),
+        };
+        let checked = Self::new(parts).map_err(invalid)?;
+        Ok(Self { training, ..checked })
     }
 }

@@ -13,10 +13,6 @@ fn ordered(bits: i32) -> i32 {
 }
 
 impl SortedWindow {
-    pub(super) fn clear(&mut self) {
-        self.sorted.clear();
-    }
-
     /// One value leaves, which must be in the window, and one comes; either may be none by not being a number.
     pub(super) fn replace(&mut self, leaving: f32, coming: f32) {
         let key = |value: f32| (!value.is_nan()).then(|| ordered(value.to_bits() as i32));

@@ -10,6 +10,7 @@ use super::*;
 use crate::Interpretation;
 
 mod learned;
+mod marks;
 
 const PITCH_UM: u32 = 10_000;
 const ROWS: u32 = 240;
@@ -96,6 +97,12 @@ fn codes(result: &Interpretation) -> Vec<FindingCode> {
     result.findings.iter().map(|finding| finding.code).collect()
 }
 
+/// Metres from the front that a mark names.
+fn from_front(detail: &str) -> f64 {
+    let (_, place) = detail.split_once(" m at ").unwrap();
+    place.split(' ').next().unwrap().parse().unwrap()
+}
+
 fn narcotics(result: &Interpretation) -> i32 {
     result.weights.of(ThreatFamily::Narcotics)
 }
@@ -107,10 +114,9 @@ fn a_block_in_even_goods_stands_out_with_its_place_and_even_goods_do_not() {
     assert!((-10_000..0).contains(&narcotics(&even)), "{even:?}");
     let result = interpret(&strips(with_block));
     assert_eq!(codes(&result), [FindingCode::DensityAnomaly]);
-    assert!(
-        result.findings[0].detail.contains("0.48 x 0.48 m at 2.97 m"),
-        "{result:?}"
-    );
+    // The block is 0.4 m square and begins 2.8 m behind the front wall; cells are 3 cm.
+    let mark = &result.findings[0].detail;
+    assert!(mark.contains("0.39 x 0.39 m") && (from_front(mark) - 2.8).abs() < 0.06, "{mark}");
     assert!(narcotics(&result) > 10_000, "{result:?}");
     assert_eq!(narcotics(&result), result.weights.of(ThreatFamily::Explosives));
 }

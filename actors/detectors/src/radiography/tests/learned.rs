@@ -5,10 +5,10 @@ use portcullis_domain::codec::{from_bytes, to_bytes};
 use super::*;
 use crate::tree::{Node, Split, Tree};
 
-/// The contrast of the smallest square that is thicker than the goods, thousandths of a g/cm².
-const THICKER: u16 = 0;
+/// The contrast of the best window of 240 mm that is thicker than the goods, thousandths of a g/cm².
+const THICKER: u16 = 7;
 
-/// Speaks for narcotics where a small square is thicker than the goods, and against them elsewhere.
+/// Speaks for narcotics where a small window is thicker than the goods, and against them elsewhere.
 fn way(name: &str) -> Way {
     let leaf = |value| Node { value, split: None };
     let root = Node {
@@ -58,43 +58,82 @@ fn weighed(goods: fn(u32, u32) -> f64, view: View, weighing: ImageWeighing) -> I
     interpreter.interpret(&rice())
 }
 
+/// A model of these parts that has seen even goods with and without a block.
+fn trained(parts: ImageParts) -> ImageModel {
+    let looks = [half_full, with_block].map(|goods| {
+        let mut interpreter = look(&strips(goods));
+        interpreter.finish();
+        interpreter.look(&rice()).unwrap()
+    });
+    ImageModel::new(parts).unwrap().trained_on(&looks, &looks)
+}
+
 fn learned() -> ImageWeighing {
-    ImageWeighing::Learned(ImageModel::new(parts()).unwrap().into())
+    ImageWeighing::Learned(trained(parts()).into())
+}
+
+fn details(result: &Interpretation, code: FindingCode) -> Vec<&str> {
+    let found = result.findings.iter().filter(|one| one.code == code);
+    found.map(|one| one.detail.as_str()).collect()
 }
 
 #[test]
-fn what_a_model_weighs_is_explained_by_a_sum_that_adds_up_and_the_place_that_speaks_most() {
+fn what_a_model_weighs_is_explained_by_a_sum_that_adds_up_and_one_mark() {
     let even = weighed(half_full, View::Side, learned());
     assert_eq!(narcotics(&even), 1_000 - 2_000);
     assert!(!codes(&even).contains(&FindingCode::ImageWeighed), "{even:?}");
-    for (view, wanted) in [
-        (
-            View::Side,
-            "from the side: +10.0 dB = a thicker place +9.0, all else +1.0; ",
-        ),
-        (
-            View::Above,
-            "from above: +10.0 dB = a thicker place +9.0, all else +1.0; ",
-        ),
-    ] {
+    for (view, name) in [(View::Side, "from the side"), (View::Above, "from above")] {
         let result = weighed(with_block, view, learned());
         assert_eq!(narcotics(&result), 1_000 + 9_000);
-        let found = result.findings.iter().find(|one| one.code == FindingCode::ImageWeighed);
-        let detail = &found.unwrap().detail;
-        assert!(detail.starts_with(wanted), "{detail}");
-        // The block begins 2.8 m behind the front wall.
-        let (_, place) = detail.split_once(" m at ").unwrap();
-        let front: f64 = place.split(' ').next().unwrap().parse().unwrap();
-        assert!((2.7..3.3).contains(&front), "{detail}");
-        assert!(detail.ends_with(view.rows_from()), "{detail}");
+        let sum = format!("{name}: +10.0 dB = a thicker place +9.0, all else +1.0");
+        assert_eq!(details(&result, FindingCode::ImageWeighed), [sum]);
+        let [mark] = details(&result, FindingCode::DensityAnomaly)[..] else {
+            panic!("{result:?}");
+        };
+        assert!((2.7..2.9).contains(&from_front(mark)), "{mark}");
+        assert!(mark.contains(view.rows_from()), "{mark}");
     }
+}
+
+#[test]
+fn the_ways_of_one_family_add_up() {
+    let mut two = parts();
+    two.side.ways.push(way("another way"));
+    let result = weighed(with_block, View::Side, ImageWeighing::Learned(trained(two).into()));
+    assert_eq!(narcotics(&result), 10_000 + 3_010);
+}
+
+#[test]
+fn a_model_abstains_on_a_load_unlike_its_training_data_and_says_why() {
+    let heavy: fn(u32, u32) -> f64 = |_, row| if row > 130 { 0.005 } else { 1.0 };
+    let result = weighed(heavy, View::Side, learned());
+    let by_rules = weighed(heavy, View::Side, ImageWeighing::Rules);
+    assert_eq!((result.weights, result.ability), (by_rules.weights, by_rules.ability));
+    let [why] = details(&result, FindingCode::ModelAbstained)[..] else {
+        panic!("{result:?}");
+    };
+    assert!(why.starts_with("load thickness") && why.contains("trained on"), "{why}");
+}
+
+#[test]
+fn a_model_of_the_first_algorithm_keeps_its_bytes_and_abstains() {
+    let bytes = to_bytes(&ImageModel::new(parts()).unwrap());
+    let mut first = b"PCIMAG".to_vec();
+    first.extend(to_bytes(&1_u16));
+    assert!(bytes.starts_with(&first));
+    let read: ImageModel = from_bytes(&bytes).unwrap();
+    assert_eq!(to_bytes(&read), bytes);
+    let result = weighed(with_block, View::Side, ImageWeighing::Learned(read.into()));
+    let by_rules = weighed(with_block, View::Side, ImageWeighing::Rules);
+    assert_eq!(result.weights, by_rules.weights);
+    assert!(details(&result, FindingCode::ModelAbstained)[0].contains("train it again"));
 }
 
 #[test]
 fn a_view_that_a_model_does_not_know_is_weighed_by_rules() {
     let mut side_only = parts();
     side_only.above.ways.clear();
-    let model = ImageWeighing::Learned(ImageModel::new(side_only).unwrap().into());
+    let model = ImageWeighing::Learned(trained(side_only).into());
     let by_rules = weighed(with_block, View::Above, ImageWeighing::Rules);
     assert_eq!(weighed(with_block, View::Above, model).weights, by_rules.weights);
 }
@@ -110,7 +149,7 @@ fn without_a_model_that_can_be_read_rules_weigh_and_say_so() {
 
 #[test]
 fn the_bytes_of_a_model_read_back_and_damaged_ones_are_refused_or_another_model() {
-    let model = ImageModel::new(parts()).unwrap();
+    let model = trained(parts());
     let bytes = to_bytes(&model);
     assert_eq!(from_bytes::<ImageModel>(&bytes), Ok(model.clone()));
     for length in 0..bytes.len() {

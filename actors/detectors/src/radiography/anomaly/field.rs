@@ -1,0 +1,276 @@
+//! A rectangle of cells and the image operations that the search needs.
+
+use std::ops::Range;
+
+/// Values column after column, each from top to bottom. It has at least one cell.
+#[derive(Debug, Clone)]
+pub(in crate::radiography) struct Field {
+    pub(crate) columns: usize,
+    pub(crate) rows: usize,
+    pub(crate) values: Vec<f32>,
+}
+
+/// A rectangle of cells.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(in crate::radiography) struct Window {
+    pub(crate) columns: Range<usize>,
+    pub(crate) rows: Range<usize>,
+}
+
+impl Window {
+    pub(crate) fn at((column, row): (usize, usize), (width, height): (usize, usize)) -> Self {
+        Self {
+            columns: column..column + width,
+            rows: row..row + height,
+        }
+    }
+
+    /// Columns and rows of its cells.
+    pub(crate) fn cells(&self) -> impl Iterator<Item = (usize, usize)> + use<> {
+        let rows = self.rows.clone();
+        let columns = self.columns.clone();
+        columns.flat_map(move |column| rows.clone().map(move |row| (column, row)))
+    }
+
+    /// Larger by so many cells on each side, as far as the field reaches.
+    pub(crate) fn grown(&self, by: usize, within: &Field) -> Self {
+        let grow = |range: &Range<usize>, end: usize| range.start.saturating_sub(by)..(range.end + by).min(end);
+        Self {
+            columns: grow(&self.columns, within.columns),
+            rows: grow(&self.rows, within.rows),
+        }
+    }
+
+    pub(crate) fn overlaps(&self, other: &Self) -> bool {
+        let meet = |a: &Range<usize>, b: &Range<usize>| a.start < b.end && b.start < a.end;
+        meet(&self.columns, &other.columns) && meet(&self.rows, &other.rows)
+    }
+
+    /// The smallest window that holds both.
+    pub(crate) fn joined(&self, other: &Self) -> Self {
+        let join = |a: &Range<usize>, b: &Range<usize>| a.start.min(b.start)..a.end.max(b.end);
+        Self {
+            columns: join(&self.columns, &other.columns),
+            rows: join(&self.rows, &other.rows),
+        }
+    }
+
+    /// Strips to its left, to its right, above and below it, `gap` cells away. They may be empty or reach beyond a field.
+    pub(crate) fn sides(&self, gap: usize, depth: usize) -> [Self; 4] {
+        let before = |range: &Range<usize>| range.start.saturating_sub(gap + depth)..range.start.saturating_sub(gap);
+        let after = |range: &Range<usize>| range.end + gap..range.end + gap + depth;
+        let Self { columns, rows } = self;
+        [
+            (before(columns), rows.clone()),
+            (after(columns), rows.clone()),
+            (columns.clone(), before(rows)),
+            (columns.clone(), after(rows)),
+        ]
+        .map(|(columns, rows)| Self { columns, rows })
+    }
+}
+
+/// Cells that touch by their sides.
+pub(in crate::radiography) struct Region {
+    pub(crate) cells: Vec<(usize, usize)>,
+    pub(crate) bounds: Window,
+}
+
+impl Field {
+    pub(crate) fn from_fn(columns: usize, rows: usize, value: impl Fn(usize, usize) -> f32) -> Self {
+        let mut values = Vec::with_capacity(columns * rows);
+        for column in 0..columns {
+            values.extend((0..rows).map(|row| value(column, row)));
+        }
+        Self { columns, rows, values }
+    }
+
+    /// A field of the same size.
+    pub(crate) fn with(&self, value: impl Fn(usize, usize) -> f32) -> Self {
+        Self::from_fn(self.columns, self.rows, value)
+    }
+
+    pub(crate) fn whole(&self) -> Window {
+        Window::at((0, 0), (self.columns, self.rows))
+    }
+
+    pub(crate) fn at(&self, column: usize, row: usize) -> f32 {
+        self.values[column * self.rows + row]
+    }
+
+    pub(crate) fn column(&self, column: usize) -> &[f32] {
+        &self.values[column * self.rows..][..self.rows]
+    }
+
+    /// Replaces what is not a number by the cell above, below, to the left or to the right: dead rows and missing columns.
+    pub(crate) fn filled(mut self) -> Self {
+        for column in self.values.chunks_mut(self.rows) {
+            let mut last = column.iter().copied().find(|value| !value.is_nan()).unwrap_or(f32::NAN);
+            for value in column {
+                last = if value.is_nan() { last } else { *value };
+                *value = last;
+            }
+        }
+        let first = (0..self.columns).find(|column| !self.at(*column, 0).is_nan());
+        let Some(mut last) = first else {
+            return self.with(|_, _| 0.0);
+        };
+        for column in 0..self.columns {
+            if self.at(column, 0).is_nan() {
+                let seen = last * self.rows..(last + 1) * self.rows;
+                self.values.copy_within(seen, column * self.rows);
+            } else {
+                last = column;
+            }
+        }
+        self
+    }
+
+    /// Morphological closing along the rows: fills every valley that is at most twice `half` cells wide.
+    pub(crate) fn closed_along(&self, half: usize) -> Self {
+        self.along(half, f32::max).along(half, f32::min)
+    }
+
+    fn along(&self, half: usize, pick: impl Fn(f32, f32) -> f32) -> Self {
+        let mut picked = self.clone();
+        for (column, own) in picked.values.chunks_mut(self.rows).enumerate() {
+            for other in column.saturating_sub(half)..(column + half + 1).min(self.columns) {
+                for (own, other) in own.iter_mut().zip(self.column(other)) {
+                    *own = pick(*own, *other);
+                }
+            }
+        }
+        picked
+    }
+
+    /// The regions that windows of this size cover when they are placed wherever nearly all their cells pass a test: a
+    /// morphological opening that tolerates noise.
+    pub(crate) fn solid_regions(&self, size: (usize, usize), passes: impl Fn(usize, usize) -> bool) -> Vec<Region> {
+        const NEARLY_ALL: f32 = 0.92;
+        let sums = Sums::of(&self.with(|column, row| f32::from(u8::from(passes(column, row)))));
+        let corners = (
+            (self.columns + 1).saturating_sub(size.0),
+            (self.rows + 1).saturating_sub(size.1),
+        );
+        let fits = Sums::of(&self.with(|column, row| {
+            let inside = column < corners.0 && row < corners.1;
+            f32::from(u8::from(inside && sums.mean(&Window::at((column, row), size)) >= NEARLY_ALL))
+        }));
+        let covered = |column: usize, row: usize| {
+            let corners = Window {
+                columns: (column + 1).saturating_sub(size.0)..column + 1,
+                rows: (row + 1).saturating_sub(size.1)..row + 1,
+            };
+            fits.mean(&corners) > 0.0
+        };
+        regions(&self.whole(), covered)
+    }
+}
+
+/// The connected regions of the cells of a window that pass a test.
+pub(in crate::radiography) fn regions(within: &Window, passes: impl Fn(usize, usize) -> bool) -> Vec<Region> {
+    let mut open: Vec<bool> = within.cells().map(|(column, row)| passes(column, row)).collect();
+    let mut take = |(column, row): (usize, usize)| {
+        within.columns.contains(&column)
+            && within.rows.contains(&row)
+            && std::mem::take(&mut open[(column - within.columns.start) * within.rows.len() + row - within.rows.start])
+    };
+    let mut found = Vec::new();
+    for start in within.cells() {
+        if !take(start) {
+            continue;
+        }
+        let (mut cells, mut bounds, mut next) = (vec![start], Window::at(start, (1, 1)), 0);
+        while let Some((column, row)) = cells.get(next).copied() {
+            next += 1;
+            bounds = bounds.joined(&Window::at((column, row), (1, 1)));
+            let neighbours = [
+                (column.wrapping_sub(1), row),
+                (column + 1, row),
+                (column, row.wrapping_sub(1)),
+                (column, row + 1),
+            ];
+            cells.extend(neighbours.into_iter().filter(|cell| take(*cell)));
+        }
+        found.push(Region { cells, bounds });
+    }
+    found
+}
+
+/// A summed-area table: the mean of any window in constant time.
+pub(in crate::radiography) struct Sums {
+    columns: usize,
+    rows: usize,
+    sums: Vec<f64>,
+}
+
+impl Sums {
+    pub(crate) fn of(field: &Field) -> Self {
+        let height = field.rows + 1;
+        let mut sums = vec![0.0; (field.columns + 1) * height];
+        for column in 0..field.columns {
+            let mut own = 0.0;
+            for (row, value) in field.column(column).iter().enumerate() {
+                own += f64::from(*value);
+                sums[(column + 1) * height + row + 1] = sums[column * height + row + 1] + own;
+            }
+        }
+        Self {
+            columns: field.columns,
+            rows: field.rows,
+            sums,
+        }
+    }
+
+    /// Mean of the part of a window that is in the field; not a number if no part is.
+    #[inline]
+    pub(crate) fn mean(&self, window: &Window) -> f32 {
+        let (left, right) = (window.columns.start, window.columns.end.min(self.columns));
+        let (top, bottom) = (window.rows.start, window.rows.end.min(self.rows));
+        if left >= right || top >= bottom {
+            return f32::NAN;
+        }
+        let at = |column: usize, row: usize| self.sums[column * (self.rows + 1) + row];
+        let sum = at(right, bottom) + at(left, top) - at(left, bottom) - at(right, top);
+        sum as f32 / ((right - left) * (bottom - top)) as f32
+    }
+}
+
+/// The value that this share of the others is below; 0 of none.
+pub(in crate::radiography) fn quantile(values: &mut [f32], share: f32) -> f32 {
+    if values.is_empty() {
+        return 0.0;
+    }
+    let at = ((values.len() as f32 * share) as usize).min(values.len() - 1);
+    *values.select_nth_unstable_by(at, f32::total_cmp).1
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn closing_fills_gaps_and_keeps_spaces_and_objects() {
+        let line = [9., 9., 0., 0., 9., 9., 0., 0., 0., 0., 7., 0., 0., 0., 0.];
+        let closed = Field::from_fn(line.len(), 1, |column, _| line[column]).closed_along(1);
+        assert_eq!(closed.values, [9., 9., 9., 9., 9., 9., 0., 0., 0., 0., 7., 0., 0., 0., 0.]);
+    }
+
+    #[test]
+    fn dead_rows_and_missing_columns_are_filled_from_their_neighbours() {
+        let field = Field::from_fn(3, 3, |column, row| match (column, row) {
+            (0, _) | (_, 1) => f32::NAN,
+            _ => (10 * column + row) as f32,
+        });
+        assert_eq!(field.filled().values, [10., 10., 12., 10., 10., 12., 20., 20., 22.]);
+    }
+
+    #[test]
+    fn an_opening_keeps_blocks_and_drops_lines() {
+        let block = Window::at((4, 3), (5, 4));
+        let passes = |column, row| row == 9 || (block.columns.contains(&column) && block.rows.contains(&row));
+        let found = Field::from_fn(20, 12, |_, _| 0.0).solid_regions((3, 3), passes);
+        let found: Vec<_> = found.iter().map(|one| (&one.bounds, one.cells.len())).collect();
+        assert_eq!(found, [(&block, 20)]);
+    }
+}

@@ -1,0 +1,61 @@
+//! Images in 8 bits: near black one grey level is worth much mass. Levels 1 and 2 are 20 g/cm² apart.
+
+use crate::radiography::grid::Grid;
+use crate::radiography::load::Load;
+
+/// Transmission of one level.
+const STEP: f64 = 1.0 / 255.0;
+/// Mass attenuation of goods in a hardened beam of 6 to 9 MV, cm²/g.
+const ATTENUATION: f64 = 0.033;
+/// Grey levels that rounding and JPEG compression make indistinguishable from black.
+const BLACK_LEVELS: f64 = 2.0;
+/// Neighbouring cells that differ by less than these are equal, and differ by noise, g/cm².
+const EQUAL: f64 = 2e-5;
+const NOISE: f64 = 1.0;
+/// Share of neighbouring cells that must be of each kind in a rounded image.
+const SHARE_MIN: f64 = 0.015;
+
+/// How finely an image tells transmission.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::radiography) enum Greys {
+    /// Raw data: noise spans many levels.
+    Fine,
+    /// A picture for display, whose grey scale is not known either.
+    Coarse,
+}
+
+impl Greys {
+    /// A strip does not state the depth of its source, but rounding shows: it makes neighbours equal that noise would set apart.
+    pub(crate) fn of(grid: &Grid, load: &Load) -> Self {
+        let (mut pairs, mut equal, mut noisy) = (0.0, 0.0, 0.0);
+        for column in (load.columns.0..load.columns.1).step_by(3) {
+            let lit = |row: usize| grid.areal(column, row, 0).filter(|_| !grid.is_dark(column, row));
+            for difference in (1..grid.size().1).filter_map(|row| Some((lit(row)? - lit(row - 1)?).abs())) {
+                pairs += 1.0;
+                equal += f64::from(difference < EQUAL);
+                noisy += f64::from((EQUAL..NOISE).contains(&difference));
+            }
+        }
+        if f64::min(equal, noisy) > SHARE_MIN * pairs {
+            Self::Coarse
+        } else {
+            Self::Fine
+        }
+    }
+
+    /// Areal mass, compressed towards black so that a grey level never counts for much (a variance-stabilising transform).
+    pub(crate) fn visible(self, areal: f64) -> f64 {
+        match self {
+            Self::Fine => areal,
+            Self::Coarse => -libm::log(libm::exp(-ATTENUATION * areal) + f64::from(super::search::tune("BLACK", BLACK_LEVELS as f32)) * STEP) / ATTENUATION,
+        }
+    }
+
+    /// What one grey level is worth at this visible mass, g/cm².
+    pub(crate) fn level_worth(self, visible: f32) -> f32 {
+        match self {
+            Self::Fine => 0.0,
+            Self::Coarse => (STEP / ATTENUATION) as f32 * libm::expf(ATTENUATION as f32 * visible),
+        }
+    }
+}

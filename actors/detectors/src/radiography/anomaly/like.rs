@@ -1,0 +1,135 @@
+//! What each column should look like, judging by the most similar columns elsewhere in the load.
+//!
+//! Loads repeat along the container, so drums, domed bags, coils, roof rails and soft upper edges all have their like. A hidden
+//! object has none and stays in the residual. Stacks of the same goods differ in height, so from the side columns are compared
+//! a second time, stretched to a common height, and each keeps the prediction that fits it clearly better.
+
+use super::field::{Field, quantile};
+use super::scene::Scene;
+use crate::radiography::View;
+use crate::radiography::sorted_window::SortedWindow;
+
+/// A nearer column may show the same object, millimetres.
+const APART_MM: f64 = 600.0;
+/// Each stretch of this length gives at most one like, so that one other object cannot outvote the goods, millimetres.
+const STRETCH_MM: f64 = 360.0;
+/// The fewest and the most likes of a column.
+const LIKES: (usize, usize) = (2, 5);
+/// A like differs at most this many times as much as the best one, plus [`NOISE`].
+const WORSE_MAX: f32 = 2.0;
+/// g/cm² in each cell.
+const NOISE: f32 = 0.5;
+/// A column with less has no stack whose height could be told, g/cm².
+const STACK_MIN: f32 = 15.0;
+/// Stretching also explains part of an object on top of the goods, so it must leave less than this share of the misfit.
+const STRETCHED_MISFIT_MAX: f32 = 0.7;
+/// Columns on each side that take part in that choice.
+const VOTERS: usize = 2;
+
+/// The mass that is expected in each cell.
+pub(super) fn expected(scene: &Scene) -> Field {
+    let mass = &scene.mass;
+    let mut level = from_likes(mass, scene);
+    if scene.view == View::Above {
+        return level;
+    }
+    let tops: Vec<Option<f32>> = (0..mass.columns).map(|column| top(mass.column(column))).collect();
+    let mut known: Vec<f32> = tops.iter().flatten().copied().collect();
+    if known.is_empty() {
+        return level;
+    }
+    let common = quantile(&mut known, 0.5);
+    let own = |column: usize| tops[column].unwrap_or(common);
+    let aligned = mass.with(|column, row| stretched(mass.column(column), own(column), common, row));
+    let aligned = from_likes(&aligned, scene);
+    let by_height = mass.with(|column, row| stretched(aligned.column(column), common, own(column), row));
+    let gains: Vec<f32> = (0..mass.columns)
+        .map(|column| {
+            let misfit = |expected: &Field| distance(mass.column(column), expected.column(column));
+            STRETCHED_MISFIT_MAX * misfit(&level) - misfit(&by_height)
+        })
+        .collect();
+    let gain = |column: Option<usize>| column.and_then(|at| gains.get(at).copied()).unwrap_or(f32::NAN);
+    let mut votes = SortedWindow::default();
+    (0..VOTERS).for_each(|column| votes.replace(f32::NAN, gain(Some(column))));
+    for (column, cells) in level.values.chunks_mut(mass.rows).enumerate() {
+        votes.replace(gain(column.checked_sub(VOTERS + 1)), gain(Some(column + VOTERS)));
+        if votes.median().is_some_and(|gain| gain > 0.0) {
+            cells.copy_from_slice(by_height.column(column));
+        }
+    }
+    level
+}
+
+/// For each column the median of its likes; itself in a load that is too short to have any.
+fn from_likes(mass: &Field, scene: &Scene) -> Field {
+    let (apart, _) = scene.cells((APART_MM, 0.0));
+    let (stretch, _) = scene.cells((STRETCH_MM, 0.0));
+    let stretches = mass.columns.div_ceil(stretch);
+    // For each column and stretch, the nearest column there and its distance.
+    let mut nearest = vec![(f32::INFINITY, 0); mass.columns * stretches];
+    for one in 0..mass.columns {
+        for other in one + apart..mass.columns {
+            let distance = distance(mass.column(one), mass.column(other));
+            for (column, like) in [(one, other), (other, one)] {
+                let best = &mut nearest[column * stretches + like / stretch];
+                if distance < best.0 {
+                    *best = (distance, like);
+                }
+            }
+        }
+    }
+    let mut expected = mass.clone();
+    for (cells, likes) in expected.values.chunks_mut(mass.rows).zip(nearest.chunks_mut(stretches)) {
+        likes.sort_by(|a, b| a.0.total_cmp(&b.0));
+        let limit = WORSE_MAX * likes[0].0 + NOISE * mass.rows as f32;
+        let found = likes.iter().take(LIKES.1).filter(|(distance, _)| distance.is_finite());
+        let good = found.enumerate().filter(|(rank, like)| *rank < LIKES.0 || like.0 <= limit);
+        let likes: Vec<&[f32]> = good.map(|(_, like)| mass.column(like.1)).collect();
+        if likes.is_empty() {
+            continue;
+        }
+        for (row, cell) in cells.iter_mut().enumerate() {
+            let mut values = [0.0; LIKES.1];
+            let values = &mut values[..likes.len()];
+            values.iter_mut().zip(&likes).for_each(|(value, like)| *value = like[row]);
+            values.sort_unstable_by(f32::total_cmp);
+            *cell = f32::midpoint(values[(values.len() - 1) / 2], values[values.len() / 2]);
+        }
+    }
+    expected
+}
+
+/// Sum of absolute differences, in lanes that the compiler vectorises.
+fn distance(one: &[f32], other: &[f32]) -> f32 {
+    const LANES: usize = 8;
+    let ((ones, one_rest), (others, other_rest)) = (one.as_chunks::<LANES>(), other.as_chunks::<LANES>());
+    let mut sums = [0.0; LANES];
+    for (one, other) in ones.iter().zip(others) {
+        for lane in 0..LANES {
+            sums[lane] += (one[lane] - other[lane]).abs();
+        }
+    }
+    let rest = one_rest.iter().zip(other_rest).map(|(one, other)| (one - other).abs());
+    sums.into_iter().chain(rest).sum()
+}
+
+/// The row at which a column first reaches half the mass of its stack; none without a stack, or without room above and below.
+fn top(column: &[f32]) -> Option<f32> {
+    let full = quantile(&mut column.to_vec(), 0.9);
+    let row = column.iter().position(|mass| *mass >= full / 2.0)?;
+    if full < STACK_MIN || row == 0 || row + 2 >= column.len() {
+        return None;
+    }
+    Some(row as f32 - (column[row] - full / 2.0) / (column[row] - column[row - 1]))
+}
+
+/// A cell of a column whose top is moved from one row to another while the floor stays.
+fn stretched(column: &[f32], from: f32, to: f32, row: usize) -> f32 {
+    let (row, floor) = (row as f32, (column.len() - 1) as f32);
+    let scale = if row < to { 1.0 } else { (floor - from) / (floor - to) };
+    let source = (from + (row - to) * scale).clamp(0.0, floor);
+    let above = source as usize;
+    let below = (above + 1).min(column.len() - 1);
+    column[above] + (column[below] - column[above]) * (source - above as f32)
+}

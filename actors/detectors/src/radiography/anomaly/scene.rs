@@ -1,0 +1,78 @@
+//! The load as the search sees it: areal mass without the walls, with gaps closed.
+
+use super::field::{Field, Window};
+use super::greys::Greys;
+use crate::radiography::View;
+use crate::radiography::grid::Grid;
+use crate::radiography::load::Load;
+
+/// Gaps between pallets, drums and bales are at most twice this wide, millimetres.
+const HALF_GAP_MM: f64 = 60.0;
+
+/// The cargo space in cells.
+pub(in crate::radiography) struct Scene {
+    /// Areal mass of the goods as cellulose, g/cm².
+    pub(crate) mass: Field,
+    pub(crate) greys: Greys,
+    pub(crate) view: View,
+    /// Below this there are no goods, g/cm².
+    pub(crate) goods_min: f32,
+    /// The column of the grid at which it begins.
+    first: usize,
+    cell_mm: (f64, f64),
+}
+
+impl Scene {
+    /// The cargo space; none if it has no cell.
+    pub(crate) fn of(grid: &Grid, load: &Load, view: View) -> Option<Self> {
+        let mut scene = Self::of_columns(grid, load, view, load.columns)?;
+        scene.mass = scene.mass.closed_along(scene.cells((HALF_GAP_MM, 0.0)).0);
+        Some(scene)
+    }
+
+    /// These columns of the grid, as they are.
+    pub(crate) fn of_columns(grid: &Grid, load: &Load, view: View, (first, end): (usize, usize)) -> Option<Self> {
+        let (_, rows) = grid.size();
+        if first >= end || rows == 0 {
+            return None;
+        }
+        let greys = Greys::of(grid, load);
+        let mass = Field::from_fn(end - first, rows, |column, row| {
+            let areal = grid.areal(first + column, row, 0);
+            areal.map_or(f32::NAN, |areal| (greys.visible(areal) - load.walls) as f32)
+        });
+        Some(Self {
+            mass: mass.filled(),
+            greys,
+            view,
+            goods_min: load.goods_min as f32,
+            first,
+            cell_mm: grid.cell_mm(),
+        })
+    }
+
+    /// A width and a height in cells, at least one each.
+    pub(crate) fn cells(&self, (width_mm, height_mm): (f64, f64)) -> (usize, usize) {
+        let cells = |mm: f64, cell: f64| ((mm / cell).round() as usize).max(1);
+        (cells(width_mm, self.cell_mm.0), cells(height_mm, self.cell_mm.1))
+    }
+
+    pub(crate) fn cell_cm2(&self) -> f64 {
+        self.cell_mm.0 * self.cell_mm.1 / 100.0
+    }
+
+    /// Left, top, width and height, millimetres from the first cell of the grid.
+    pub(crate) fn bounds_mm(&self, window: &Window) -> [f64; 4] {
+        [
+            (self.first + window.columns.start) as f64 * self.cell_mm.0,
+            window.rows.start as f64 * self.cell_mm.1,
+            window.columns.len() as f64 * self.cell_mm.0,
+            window.rows.len() as f64 * self.cell_mm.1,
+        ]
+    }
+
+    /// Whether the beam failed to get through a cell.
+    pub(crate) fn is_dark(&self, grid: &Grid, (column, row): (usize, usize)) -> bool {
+        grid.is_dark(self.first + column, row)
+    }
+}

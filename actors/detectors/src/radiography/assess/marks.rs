@@ -1,0 +1,77 @@
+//! The places that an officer is shown: one mark for each object.
+
+use portcullis_domain::finding::{Finding, FindingCode};
+
+use crate::radiography::anomaly::Anomaly;
+use crate::radiography::body::Silhouette;
+use super::empty::Contents;
+use super::machinery::Block;
+use super::study::Study;
+
+/// The most marks in one image.
+const MARKS_MAX: usize = 4;
+
+/// The marks of one image, the most important first.
+pub(super) struct Marks<'a> {
+    study: &'a Study<'a>,
+    marked: Vec<([f64; 4], String)>,
+}
+
+impl<'a> Marks<'a> {
+    pub(crate) fn new(study: &'a Study<'a>) -> Self {
+        Self {
+            study,
+            marked: Vec::new(),
+        }
+    }
+
+    pub(crate) fn anomaly(&mut self, anomaly: &Anomaly) {
+        let what = match () {
+            () if anomaly.opaque => "not penetrated: at least",
+            () if anomaly.is_dense() => "dense:",
+            () if anomaly.excess_kg < 0.0 => "lighter:",
+            () => "denser:",
+        };
+        let Anomaly {
+            excess_kg,
+            contrast,
+            around,
+            ..
+        } = anomaly;
+        let kg = excess_kg.abs().max(1.0).copysign(*excess_kg);
+        let words = format!("{what} {kg:+.0} kg, {contrast:+.1} g/cm2 over {:.1}", around.max(0.0));
+        self.add(self.study.scene.bounds_mm(&anomaly.window), words);
+    }
+
+    pub(crate) fn silhouette(&mut self, silhouette: &Silhouette) {
+        let words = format!("like a body: {:+.0} kg, {:.1} g/cm2", silhouette.kg, silhouette.areal);
+        self.add(self.study.scene.bounds_mm(&silhouette.window), words);
+    }
+
+    pub(crate) fn load(&mut self, contents: &Contents) {
+        if let Some(largest) = &contents.largest {
+            self.add(self.study.scene.bounds_mm(largest), format!("load: {:+.0} kg in all", contents.kg));
+        }
+    }
+
+    pub(crate) fn in_machinery(&mut self, block: &Block) {
+        let kg = f64::from(block.areal) * block.bounds_mm[2] * block.bounds_mm[3] / 100_000.0;
+        self.add(block.bounds_mm, format!("in the reefer unit: {kg:+.0} kg, {:.1} g/cm2", block.areal));
+    }
+
+    /// Marks a place unless it is part of an object that has a mark.
+    fn add(&mut self, bounds_mm: [f64; 4], words: String) {
+        let meet = |a: [f64; 4], b: [f64; 4]| (0..2).all(|at| a[at] < b[at] + b[at + 2] && b[at] < a[at] + a[at + 2]);
+        if self.marked.len() < MARKS_MAX && !self.marked.iter().any(|(known, _)| meet(*known, bounds_mm)) {
+            self.marked.push((bounds_mm, words));
+        }
+    }
+
+    pub(crate) fn findings(self) -> impl Iterator<Item = Finding> {
+        let Study { grid, load, scene, .. } = self.study;
+        (1..).zip(self.marked).map(move |(number, (bounds_mm, words))| {
+            let detail = format!("{words}, {}", load.place(grid, scene.view, bounds_mm));
+            Finding::new(FindingCode::DensityAnomaly, format!("image.{number}"), detail)
+        })
+    }
+}
