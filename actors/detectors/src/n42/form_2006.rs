@@ -20,7 +20,7 @@ use super::{DetectorInfo, DetectorKind, DetectorSample, Instrument, N42Error, Sa
 use crate::xml::Element;
 
 /// Elements that hold a count without a spectrum. Their form differs between devices.
-const GROSS_COUNTS: [&str; 4] = [
+pub(super) const GROSS_COUNTS: [&str; 4] = [
     "GrossCountMeasurement",
     "GrossCountData",
     "GrossCounts",
@@ -36,8 +36,8 @@ const COUNT_VALUES: [&str; 6] = [
     "GammaCounts",
 ];
 /// Names of durations; the second of each list is that of 2012.
-const REAL: [&str; 3] = ["RealTime", "RealTimeDuration", "SampleRealTime"];
-const LIVE: [&str; 3] = ["LiveTime", "LiveTimeDuration", "SampleLiveTime"];
+pub(super) const REAL: [&str; 3] = ["RealTime", "RealTimeDuration", "SampleRealTime"];
+pub(super) const LIVE: [&str; 3] = ["LiveTime", "LiveTimeDuration", "SampleLiveTime"];
 
 /// What the levels above have said.
 #[derive(Debug, Clone)]
@@ -174,6 +174,12 @@ pub(super) fn read<'e>(
             here.own_start = false;
             walk(measurement, &here, &mut position, &mut scales, samples, notes)?;
         }
+    }
+    let mut corrected = scales.deviations.keys();
+    if let Some(name) = corrected.find(|name| !name.is_empty() && samples.kind_of(name).is_none()) {
+        notes.add(FindingCode::ElementUnused, "NonlinearityCorrection", || {
+            format!("it is of detector {:?}, which has no spectrum", values::shortened(name))
+        });
     }
     if instrument.is_none() {
         // Events have it beside the record.
@@ -432,6 +438,11 @@ fn gross_counts(
         .text_at(&["CountRate"])
         .filter(|_| kind == DetectorKind::Neutron);
     if value.is_none() && rate.is_none() {
+        if element.text_at(&["CountRate"]).is_some() {
+            notes.add(FindingCode::ElementUnused, "CountRate", || {
+                "a rate without counts is used only for neutrons".to_owned()
+            });
+        }
         return Ok(());
     }
     let holder = value.map_or(element, |value| holder(element, value));

@@ -15,8 +15,8 @@ use super::{DetectorInfo, DetectorKind, DetectorSample, Instrument, N42Error, Sa
 use crate::xml::Element;
 
 /// Names of durations; the second of each pair is that of 2006.
-const REAL: [&str; 2] = ["RealTimeDuration", "RealTime"];
-const LIVE: [&str; 2] = ["LiveTimeDuration", "LiveTime"];
+pub(super) const REAL: [&str; 2] = ["RealTimeDuration", "RealTime"];
+pub(super) const LIVE: [&str; 2] = ["LiveTimeDuration", "LiveTime"];
 
 /// What measurements refer to.
 struct References<'e> {
@@ -78,8 +78,12 @@ pub(super) fn read<'e>(
         }
     }
     for windows in children("EnergyWindows") {
-        let read = windows.attribute("id").zip(Windows::of_2012(windows));
-        references.windows.extend(read);
+        match windows.attribute("id").zip(Windows::of_2012(windows)) {
+            Some((id, read)) => _ = references.windows.entry(id).or_insert(read),
+            None => notes.add(FindingCode::ElementUnused, "EnergyWindows", || {
+                "it lacks an id, or an end above each start, and was not used".to_owned()
+            }),
+        }
     }
     let mut position = 0;
     for measurement in children("RadMeasurement") {

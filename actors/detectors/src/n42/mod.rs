@@ -2,7 +2,8 @@
 //!
 //! Both forms become one [`RadiationRecord`]. Real devices deviate from both: every deviation that leaves the counts
 //! readable is a finding; what leaves them unreadable is refused, with the element and the reason. Counts that a document states
-//! several times (on several energy scales, in a sum beside its parts, derived by software) are counted once.
+//! several times (on several energy scales, in a sum beside its parts, derived by software) are counted once. An element
+//! that carries counts, time or calibration is used, or reported as unused.
 
 mod calibration;
 mod counts;
@@ -16,6 +17,7 @@ mod notes;
 mod once;
 mod packed;
 mod samples;
+mod schema;
 mod values;
 mod windows;
 
@@ -25,6 +27,7 @@ use portcullis_domain::reading::{
 };
 use thiserror::Error;
 
+use crate::file_type;
 use crate::xml::{Element, Limits, Place, Source, XmlError};
 use notes::Notes;
 pub use packed::{PackedCounts, PackedSpectrum};
@@ -168,6 +171,12 @@ pub enum N42Error {
     /// Not readable as XML.
     #[error(transparent)]
     Xml(#[from] XmlError),
+    /// A file of a type that is recognised and is not N42.
+    #[error("the file is {name}, not an N42.42 radiation record; {}", advice(name))]
+    FileType {
+        /// The type with its article, such as "a TIFF image".
+        name: &'static str,
+    },
     /// Another kind of document.
     #[error(
         "root element {root} is neither N42InstrumentData (2006) nor RadInstrumentData (2012) and has none of them in it; send an \
@@ -207,6 +216,22 @@ pub enum N42Error {
     },
 }
 
+/// What to do with a file of another type.
+fn advice(name: &str) -> &'static str {
+    let is = |words: &[&str]| words.iter().any(|word| name.contains(word));
+    if is(&["spectrum"]) {
+        "convert it to N42 with the instrument's software or a converter such as InterSpec"
+    } else if is(&["image"]) {
+        "give it as the X-ray image, and the portal's N42 file here"
+    } else if is(&["declaration"]) {
+        "give it as the declaration, and the portal's N42 file here"
+    } else if is(&["archive", "compressed", "UFF"]) {
+        "unpack it and give the N42 file in it"
+    } else {
+        "export the measurement as N42 from the portal's software"
+    }
+}
+
 /// Reads a record and keeps its spectra.
 ///
 /// # Errors
@@ -220,6 +245,18 @@ pub fn read(bytes: &[u8]) -> Result<RadiationRecord, N42Error> {
 /// # Errors
 /// The same as [`read`].
 pub fn read_with(bytes: &[u8], spectra: Spectra) -> Result<RadiationRecord, N42Error> {
+    read_record(bytes, spectra).map_err(|error| {
+        let other_type = || {
+            file_type::name_of(bytes).filter(|name| ![file_type::N42_RECORD, file_type::XML_DOCUMENT].contains(name))
+        };
+        match error {
+            N42Error::Xml(_) | N42Error::Root { .. } => other_type().map_or(error, |name| N42Error::FileType { name }),
+            _ => error,
+        }
+    })
+}
+
+fn read_record(bytes: &[u8], spectra: Spectra) -> Result<RadiationRecord, N42Error> {
     let source = Source::decode(bytes, &Limits::READING)?;
     let document = source.parse_joined(&Limits::READING)?;
     let mut notes = Notes::new(document.findings);
@@ -261,6 +298,7 @@ pub fn read_with(bytes: &[u8], spectra: Spectra) -> Result<RadiationRecord, N42E
             "it is empty or missing".to_owned()
         });
     }
+    schema::report_unused(form, &records, &mut notes);
     Ok(RadiationRecord {
         form,
         document_id,

@@ -9,6 +9,7 @@ use super::*;
 use crate::test_data;
 
 mod detectors;
+mod unused;
 
 fn codes(record: &RadiationRecord) -> BTreeSet<FindingCode> {
     record.findings.iter().map(|finding| finding.code).collect()
