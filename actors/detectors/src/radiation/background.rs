@@ -5,7 +5,7 @@ use portcullis_domain::reading::RadiationSample;
 use super::{Counted, SampleCounts};
 
 /// A background may be off by this share, even if measured with many counts: weather, season, what stands nearby.
-const SYSTEMATIC: f64 = 0.02;
+pub(super) const SYSTEMATIC: f64 = 0.02;
 /// The same for a background that was taken from the pass itself, with the vehicle near or in the portal.
 const SYSTEMATIC_PASS: f64 = 0.10;
 /// How many samples at either end of a pass may be quiet.

@@ -2,7 +2,7 @@
 //!
 //! # What is compared
 //! Either nuclear material out of control is in the container, or it is not. Both hypotheses know that
-//! - the vehicle shadows the background it stands in, by an unknown share up to about 30 % (PNNL-14363), and weather
+//! - the vehicle shadows the background it stands in, by an unknown share up to about 50 %, and weather
 //!   lifts it by a few percent: a multiplier over the expected background, different in each window;
 //! - the container may hold something else that radiates: about 4 % of boxes alarm a portal, nearly all from natural
 //!   radioactivity in the goods, at up to about twice the background; and rarely a legal or forgotten source (medicine,
@@ -17,6 +17,12 @@
 //! all windows, and not the largest taken: its expectation without a source stays 1 however long the pass lasts, and a
 //! longer pass buys no evidence. Windows that the pass has not reached yet count as 1.
 //!
+//! # Alarms
+//! A gamma alarm is raised by the five-sigma rule of portal monitors, by one panel, by a peak within the vehicle's shadow, or by
+//! the ratio of low to high energies. When the pass has ended, either the declared goods explain it, by intensity, extent and
+//! energy, or it weighs at least [`UNEXPLAINED_WEIGHT`]. Gamma counts without an unexplained alarm weigh too little to hold a
+//! container.
+//!
 //! # What limits the weight
 //! Gross gamma counts cannot tell nuclear material from natural radioactivity (gross counts of shielded uranium lie
 //! between those of shielded and bare potassium), so gamma alone never weighs more than [`GAMMA_CAP`]. Harmless neutron
@@ -25,12 +31,14 @@
 
 mod background;
 mod counting;
+mod gross;
 mod portal;
 mod scan;
 pub mod spectral;
 
 use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{RadiationKind, RadiationSample};
 
 pub use background::{Background, Origin, Rate};
@@ -38,20 +46,27 @@ pub use portal::PortalInterpreter;
 
 use crate::interpretation::{WEIGHT_CAP, milli_decibans};
 use counting::{Counting, Weighed};
+use gross::{Monitor, Verdict};
 
 /// Name and version of this interpreter.
-pub const VERSION: &str = "radiation-gross/1";
+pub const VERSION: &str = "radiation-gross/2";
 
 /// The most that gross gamma counts weigh for nuclear material, milli-decibans.
 pub const GAMMA_CAP: i32 = 15_000;
+
+/// The least that a pass weighs with a neutron alarm, or a gamma alarm that nothing explains, milli-decibans.
+pub const UNEXPLAINED_WEIGHT: i32 = 13_000;
+
+/// The most that gamma counts weigh without such an alarm.
+const QUIET_CAP: i32 = 2_000;
 
 /// How many samples a pass is taken to have if nobody says: 16 s at 4 Hz.
 pub const PLANNED_SAMPLES: usize = 64;
 
 /// With less than this share of the time live, counts are too distorted to call the view clear.
 const LIVE_SHARE_CLEAR: f64 = 0.5;
-/// Evidence of the counts alone, as a natural log, at which an alarm is noted: 1,000 to 1.
-const ALARM: f64 = 6.9;
+/// Evidence of the neutron counts, as a natural log, at which an alarm is noted: 1,000 to 1.
+const NEUTRON_ALARM: f64 = 6.9;
 
 /// Counts of all detectors of one kind in one sample.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -85,8 +100,9 @@ pub struct Progress {
 #[derive(Debug, Clone)]
 pub struct RadiationInterpreter {
     counting: Counting,
-    /// The vehicle is through.
-    passed: bool,
+    monitor: Monitor,
+    /// What the gamma counts come to, once the vehicle is through.
+    verdict: Option<Verdict>,
 }
 
 impl Counted {
@@ -119,53 +135,101 @@ impl SampleCounts {
 }
 
 impl RadiationInterpreter {
-    /// Starts a pass. Without a background it is looked for in the quiet ends of the pass, which costs certainty and is
-    /// a finding. `planned` is how many samples the pass is expected to have; more may come.
+    /// Starts a pass of which only the summed background is known, and no declared goods. Without a background it is looked
+    /// for in the quiet ends of the pass, which costs certainty and is a finding. `planned` is how many samples the pass is
+    /// expected to have; more may come.
     pub fn new(background: Option<Background>, planned: usize) -> Self {
+        let measured = background.filter(|background| background.origin == Origin::Measured);
         Self {
             counting: Counting::new(background, planned, Weighed::Both),
-            passed: false,
+            monitor: Monitor::of_rate(measured.and_then(|background| background.gamma)),
+            verdict: None,
+        }
+    }
+
+    /// Starts a pass with samples of the empty portal, which may be none, so that each panel and energy window is compared with
+    /// its own background. The manifest says which goods may explain an alarm.
+    pub fn with_backgrounds(backgrounds: &[RadiationSample], manifest: &Manifest, planned: usize) -> Self {
+        Self {
+            monitor: Monitor::new(backgrounds, manifest),
+            ..Self::new(Background::measured(backgrounds), planned)
         }
     }
 
     /// The vehicle is through: what is known now is about all of it.
     pub fn finish(&mut self) -> Progress {
-        self.passed = true;
+        let mut verdict = self.monitor.verdict();
+        if let Some(explanation @ Ok(_)) = &mut verdict.explanation
+            && self.neutron_alarm().is_some()
+        {
+            *explanation = Err("natural radioactivity does not explain the neutrons".to_owned());
+        }
+        self.verdict = Some(verdict);
         self.progress()
     }
 
     /// Takes the next sample and says what everything so far weighs.
     pub fn push(&mut self, sample: &RadiationSample) -> Progress {
         self.counting.push(SampleCounts::of(sample));
+        self.monitor.push(sample);
         self.progress()
     }
 
     /// What everything so far weighs.
     pub fn progress(&self) -> Progress {
-        let view = &self.counting.view;
-        let weight = view
-            .gamma
-            .as_ref()
-            .map_or(0, |scan| milli_decibans(scan.log_ratio(), -WEIGHT_CAP, GAMMA_CAP))
-            .saturating_add(
-                view.neutron
-                    .as_ref()
-                    .map_or(0, |scan| milli_decibans(scan.log_ratio(), -WEIGHT_CAP, WEIGHT_CAP)),
-            )
-            .clamp(-WEIGHT_CAP, WEIGHT_CAP);
-        let clear = view.live_share_min >= LIVE_SHARE_CLEAR
-            && view.gamma.is_some() == view.gamma_seen
-            && view.neutron.is_some() == view.neutron_seen
-            && self.neutrons_borrowed().is_none()
-            && view.gamma_seen;
+        let neutron = self.counting.view.neutron.as_ref();
+        let neutron = neutron.map_or(0, |scan| milli_decibans(scan.log_ratio(), -WEIGHT_CAP, WEIGHT_CAP));
+        let weight = (self.gamma_weight() + neutron).clamp(self.weight_floor(), WEIGHT_CAP);
         Progress {
             weights: Weights::ZERO.with(ThreatFamily::Nuclear, weight),
-            ability: match (self.passed, clear) {
-                (false, _) => Ability::Shielded,
-                (true, true) => Ability::Clear,
-                (true, false) => Ability::Degraded,
+            ability: match &self.verdict {
+                None => Ability::Shielded,
+                Some(verdict) if self.saw_clearly(verdict) => Ability::Clear,
+                Some(_) => Ability::Degraded,
             },
         }
+    }
+
+    fn gamma_weight(&self) -> i32 {
+        let background_known = self.verdict.as_ref().is_none_or(|verdict| verdict.background_known);
+        let (low, high) = match self.verdict.as_ref().map(|verdict| &verdict.explanation) {
+            // Goods that radiate are no sign of nuclear material, and may mask some.
+            Some(Some(Ok(_))) => (0, 0),
+            Some(Some(Err(_))) => (UNEXPLAINED_WEIGHT, GAMMA_CAP),
+            None if self.monitor.alarm().is_some() && !self.monitor.has_natural_goods() => (0, GAMMA_CAP),
+            Some(None) if !background_known => (0, 0),
+            Some(None) | None => (-WEIGHT_CAP, QUIET_CAP),
+        };
+        let scan = self.counting.view.gamma.as_ref();
+        milli_decibans(scan.map_or(0.0, |scan| scan.log_ratio()), low, high)
+    }
+
+    /// Quiet neutrons do not outweigh a gamma alarm, nor the reverse, and a guessed background does not speak for innocence.
+    fn weight_floor(&self) -> i32 {
+        match &self.verdict {
+            Some(verdict) if matches!(verdict.explanation, Some(Err(_))) || self.neutron_alarm().is_some() => {
+                UNEXPLAINED_WEIGHT
+            }
+            Some(verdict) if verdict.background_known => -WEIGHT_CAP,
+            None if self.monitor.has_background() => -WEIGHT_CAP,
+            Some(_) | None => 0,
+        }
+    }
+
+    fn saw_clearly(&self, verdict: &Verdict) -> bool {
+        let view = &self.counting.view;
+        view.live_share_min >= LIVE_SHARE_CLEAR
+            && view.gamma_seen
+            && view.gamma.is_some()
+            && view.neutron.is_some() == view.neutron_seen
+            && self.neutrons_borrowed().is_none()
+            && verdict.background_known
+            && verdict.dead_panels.is_empty()
+    }
+
+    fn neutron_alarm(&self) -> Option<String> {
+        let scan = self.counting.view.neutron.as_ref()?;
+        (scan.evidence() > NEUTRON_ALARM).then(|| scan.highest())
     }
 
     /// The background in use.
@@ -187,11 +251,13 @@ impl RadiationInterpreter {
             findings.push(Finding::new(code, field, detail));
         };
         // Which end is the quieter one, and whether there is any, is known once the vehicle is through.
-        match self.background().filter(|_| self.passed) {
-            None if self.passed => note(
+        let passed = self.verdict.is_some();
+        let unknown = self.verdict.as_ref().is_some_and(|verdict| !verdict.background_known);
+        match self.background().filter(|_| passed && !unknown) {
+            None if passed => note(
                 FindingCode::BackgroundMissing,
                 "background",
-                "no background was measured and the pass has no quiet end to take one from".to_owned(),
+                "no background was measured and the pass does not show the empty lane".to_owned(),
             ),
             Some(Background {
                 origin: Origin::Pass,
@@ -207,7 +273,7 @@ impl RadiationInterpreter {
             ),
             _ => {}
         }
-        if let Some(cps) = self.neutrons_borrowed().filter(|_| self.passed) {
+        if let Some(cps) = self.neutrons_borrowed().filter(|_| passed) {
             note(FindingCode::BackgroundFromPass, "neutron", neutrons_from_pass(cps));
         }
         if view.samples > 0 && !view.neutron_seen {
@@ -217,7 +283,7 @@ impl RadiationInterpreter {
                 "no neutron counts came".to_owned(),
             );
         }
-        if self.passed && view.neutron_seen && view.neutron.is_none() && self.background().is_some() {
+        if passed && view.neutron_seen && view.neutron.is_none() && self.background().is_some() {
             let detail = "neutrons were counted and their background is not known".to_owned();
             note(FindingCode::BackgroundMissing, "neutron", detail);
         }
@@ -231,6 +297,13 @@ impl RadiationInterpreter {
                 format!("{found} detectors counted; the background is of {wanted} and was scaled"),
             );
         }
+        if let Some(name) = self.verdict.as_ref().and_then(|verdict| verdict.dead_panels.first()) {
+            note(
+                FindingCode::DetectorSilent,
+                "panel",
+                format!("panel {name:.40} counted nothing"),
+            );
+        }
         if view.live_share_min < 0.9 {
             note(
                 FindingCode::DeadTimeHigh,
@@ -238,22 +311,31 @@ impl RadiationInterpreter {
                 format!("live for {:.0} % of a sample", view.live_share_min * 100.0),
             );
         }
-        if let Some(scan) = &view.gamma {
-            if scan.evidence() > ALARM {
-                note(FindingCode::GammaAlarm, "gamma", scan.highest());
-            }
-            if let Some(share) = scan.suppression() {
-                note(
-                    FindingCode::BackgroundSuppressed,
-                    "gamma",
-                    format!("counts fell to {:.0} % of the background", share * 100.0),
-                );
-            }
+        if let Some(share) = view.gamma.as_ref().and_then(|scan| scan.suppression()) {
+            note(
+                FindingCode::BackgroundSuppressed,
+                "gamma",
+                format!("counts fell to {:.0} % of the background", share * 100.0),
+            );
         }
-        if let Some(scan) = view.neutron.as_ref().filter(|scan| scan.evidence() > ALARM) {
-            note(FindingCode::NeutronAlarm, "neutron", scan.highest());
-        }
+        findings.extend(self.alarms());
         findings
+    }
+
+    /// The alarms so far and, once the vehicle is through, whether the gamma alarm is explained.
+    fn alarms(&self) -> Vec<Finding> {
+        let verdict = self.verdict.as_ref();
+        let gamma = verdict.map_or(self.monitor.alarm(), |verdict| verdict.alarm.as_deref());
+        let explanation = verdict.and_then(|verdict| verdict.explanation.as_ref());
+        let conclusion = gamma.zip(explanation).map(|(alarm, explanation)| match explanation {
+            Ok(how) => Finding::new(FindingCode::NaturalExplained, "commodity_code", how.as_str()),
+            Err(why) => Finding::new(FindingCode::GammaUnexplained, "gamma", format!("{alarm}: {why}")),
+        });
+        let gamma = gamma.map(|alarm| Finding::new(FindingCode::GammaAlarm, "gamma", alarm));
+        let neutron = self
+            .neutron_alarm()
+            .map(|alarm| Finding::new(FindingCode::NeutronAlarm, "neutron", alarm));
+        [gamma, conclusion, neutron].into_iter().flatten().collect()
     }
 }
 

@@ -82,9 +82,10 @@ fn quiet_passes_raise_no_alarm_however_briefly_the_background_was_counted() {
                     passes += 1.0;
                 }
             }
-            // What the weights claim: without a source the likelihood ratio is 1 on average, or less.
+            // What the weights claim: without a source the likelihood ratio is 1 on average, or less. It is exactly 1
+            // for a pass that shows no background.
             assert!(
-                ratios / passes < 1.0,
+                ratios / passes <= 1.0,
                 "spectra {spectra}, background of {background_s} s"
             );
         }

@@ -8,16 +8,16 @@ use crate::interpretation::log_sum;
 /// Window lengths, in samples.
 const WIDTHS: [usize; 3] = [1, 4, 16];
 const WIDTH_MAX: usize = 16;
-/// How many multipliers of the background are tried.
-const MULTIPLIERS: usize = 8;
+/// The most multipliers of the background that are tried.
+const MULTIPLIERS_MAX: usize = 12;
 
 /// What may add to a background and how probable that is under either hypothesis.
 #[derive(Debug, Clone)]
 pub(super) struct Hypotheses {
     /// Levels without a source.
-    without: [Level; MULTIPLIERS],
+    without: Vec<Level>,
     /// Levels for each source strength.
-    with: Vec<[Level; MULTIPLIERS]>,
+    with: Vec<Vec<Level>>,
     /// Log prior of each strength if nuclear material is there and is seen.
     threat: Vec<f64>,
     /// Log prior of each strength if something harmless radiates or not, over the same strengths.
@@ -41,19 +41,17 @@ struct Level {
 impl Hypotheses {
     /// What may be there: multipliers of the expected background with the log of their prior (shadowing, weather,
     /// overdispersion), and source strengths relative to the background.
-    fn levels(
-        background: [(f64, f64); MULTIPLIERS],
-        strengths: &[f64],
-    ) -> ([Level; MULTIPLIERS], Vec<[Level; MULTIPLIERS]>) {
+    fn levels<const N: usize>(background: [(f64, f64); N], strengths: &[f64]) -> (Vec<Level>, Vec<Vec<Level>>) {
+        const { assert!(N <= MULTIPLIERS_MAX) };
         let of_strength = |strength: f64| {
-            background.map(|(multiplier, prior)| {
+            Vec::from(background.map(|(multiplier, prior)| {
                 let level = multiplier + strength;
                 Level {
                     level,
                     log: level.ln(),
                     prior,
                 }
-            })
+            }))
         };
         (
             of_strength(0.0),
@@ -75,16 +73,20 @@ impl Hypotheses {
         let harmless = strengths
             .iter()
             .map(|strength| (NATURAL * natural(*strength) / natural_sum + OTHER * even).ln());
-        // Falls in steps of 5 % to 30 % below, and 5 % above for rain and drift.
+        // A shadow of up to 50 % in steps of 5 %, and 5 % above for rain and drift.
         let background = normalised([
-            (1.05, 0.05),
-            (1.0, 0.30),
-            (0.95, 0.20),
-            (0.90, 0.15),
-            (0.85, 0.12),
+            (1.05, 0.04),
+            (1.0, 0.20),
+            (0.95, 0.12),
+            (0.90, 0.10),
+            (0.85, 0.09),
             (0.80, 0.09),
-            (0.75, 0.06),
-            (0.70, 0.03),
+            (0.75, 0.08),
+            (0.70, 0.08),
+            (0.65, 0.07),
+            (0.60, 0.06),
+            (0.55, 0.04),
+            (0.50, 0.03),
         ]);
         let (without, with) = Self::levels(background, &strengths);
         Self {
@@ -211,8 +213,12 @@ impl Scan {
         // A quasi-Poisson likelihood: the counts are worth no more than the systematic variance lets them be, so that
         // ten minutes of counting do not turn a two percent drift into certainty.
         let worth = 1.0 / (1.0 + self.systematic * counts.max(expected));
-        let likelihood = |levels: &[Level; MULTIPLIERS]| {
-            log_sum(&levels.map(|Level { level, log, prior }| prior + worth * (counts * log - expected * level)))
+        let likelihood = |levels: &[Level]| {
+            let mut terms = [0.0; MULTIPLIERS_MAX];
+            for (term, Level { level, log, prior }) in terms.iter_mut().zip(levels) {
+                *term = prior + worth * (counts * log - expected * level);
+            }
+            log_sum(&terms[..levels.len()])
         };
         let without = likelihood(&self.hypotheses.without);
         self.windows[index] += 1;
@@ -281,7 +287,7 @@ fn log_spaced(low: f64, high: f64, count: usize) -> Vec<f64> {
     (0..count).map(|index| low * (step * index as f64).exp()).collect()
 }
 
-fn normalised(weights: [(f64, f64); MULTIPLIERS]) -> [(f64, f64); MULTIPLIERS] {
+fn normalised<const N: usize>(weights: [(f64, f64); N]) -> [(f64, f64); N] {
     let sum: f64 = weights.iter().map(|(_, weight)| weight).sum();
     weights.map(|(value, weight)| (value, (weight / sum).ln()))
 }

@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use portcullis_domain::manifest::GoodsItem;
 use portcullis_domain::reading::DetectorCounts;
 
 use super::counting::SEARCH_SAMPLES;
@@ -82,7 +83,7 @@ fn codes(interpreter: &RadiationInterpreter) -> Vec<FindingCode> {
 #[test]
 fn an_innocent_pass_speaks_a_little_against_nuclear_material() {
     for seed in 0..20 {
-        for suppression in [0.0, 0.1, 0.2, 0.3] {
+        for suppression in [0.0, 0.1, 0.3, 0.5] {
             let (weight, interpreter) = interpret(Some(background()), &pass(seed, 60, suppression, 0.0, 0.0));
             assert!((-8_000..0).contains(&weight), "{seed} {suppression}: {weight}");
             assert_eq!(interpreter.progress().ability, Ability::Clear);
@@ -113,12 +114,10 @@ fn weight_rises_with_the_strength_of_a_gamma_source_up_to_its_cap() {
 }
 
 #[test]
-fn an_excess_that_goods_often_have_weighs_less_than_one_that_they_never_have() {
-    // Half the background again: ceramics do that. Five times the background: they do not.
-    let natural = interpret(Some(background()), &pass(3, 60, 0.1, 1_000.0, 0.0)).0;
-    let beyond = interpret(Some(background()), &pass(3, 60, 0.1, 10_000.0, 0.0)).0;
-    assert!(natural < 8_000, "{natural}");
-    assert!(beyond > natural + 4_000, "{natural} {beyond}");
+fn an_alarm_that_no_goods_explain_is_held_however_weak_it_is() {
+    let (weight, interpreter) = interpret(Some(background()), &pass(3, 60, 0.1, 600.0, 0.0));
+    assert!(weight >= UNEXPLAINED_WEIGHT, "{weight}");
+    assert!(codes(&interpreter).contains(&FindingCode::GammaUnexplained));
 }
 
 #[test]
@@ -143,14 +142,26 @@ fn a_longer_pass_does_not_collect_evidence_by_waiting() {
 
 #[test]
 fn over_innocent_traffic_the_likelihood_ratio_averages_to_one_or_less() {
-    // What the weights claim: LR times its probability without a source sums to one. One box in twenty radiates.
-    let background = background();
+    // What the weights claim: LR times its probability without a source sums to one. One box in twenty radiates,
+    // with goods that are declared: an alarm that nothing explains weighs what the policy needs, whatever its likelihood.
+    let background = pass(7, 600, 0.0, 0.0, 0.0);
+    let potash = Manifest {
+        goods: vec![GoodsItem {
+            commodity_code: "310420".into(),
+            ..GoodsItem::default()
+        }],
+        ..Manifest::default()
+    };
     let ratios: Vec<f64> = (0..300)
         .map(|seed| {
             let mut noise = Noise(1_000 + seed);
             let (suppression, strength) = (0.3 * noise.unit(), 0.05 * 30.0_f64.powf(noise.unit()));
             let natural = if seed % 20 == 0 { strength * BACKGROUND_CPS } else { 0.0 };
-            let (weight, _) = interpret(Some(background), &pass(seed, 60, suppression, natural, 0.0));
+            let mut interpreter = RadiationInterpreter::with_backgrounds(&background, &potash, 60);
+            for sample in pass(seed, 60, suppression, natural, 0.0) {
+                interpreter.push(&sample);
+            }
+            let weight = interpreter.finish().weights.of(ThreatFamily::Nuclear);
             10.0_f64.powf(f64::from(weight) / 10_000.0)
         })
         .collect();
@@ -323,6 +334,6 @@ fn real_files_weigh_what_their_counts_allow() {
     assert!((-4_000..-1_000).contains(&quiet), "{weights:?}");
     assert_eq!((barium, pass), (GAMMA_CAP, GAMMA_CAP), "{weights:?}");
     assert!(own > 10_000 && flight > 10_000, "{weights:?}");
-    // Gross counts of uranium lie where those of potassium do: evidence, and far from certainty.
-    assert!((2_000..10_000).contains(&uranium), "{weights:?}");
+    // Gross counts of uranium lie where those of potassium do, but no goods are declared that explain them.
+    assert_eq!(uranium, UNEXPLAINED_WEIGHT, "{weights:?}");
 }

@@ -1,14 +1,14 @@
-//! The radiation portal: four gamma and two neutron detectors. Gamma detectors count only, or tell energies as well.
+//! The radiation portal: four gamma and two neutron detectors. Gamma detectors count only, count in energy windows, or give spectra.
 
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::SampleNo;
-use portcullis_domain::reading::{DetectorCounts, RadiationKind, RadiationSample};
+use portcullis_domain::reading::{DetectorCounts, DetectorMaterial, EnergyWindow, RadiationKind, RadiationSample};
 
 use super::scintillator::{Emitter, Scale, Shape, long_spectrum, spectrum};
 use crate::noise::Noise;
 use crate::plan::Visit;
 use crate::truck::Truck;
-use crate::truth::{RadiationSource, Shielding, SourceGeometry};
+use crate::truth::{RadiationSource, Shielding, SourceGeometry, SourceKind};
 
 /// What the gamma detectors of a portal tell.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -18,7 +18,14 @@ pub enum Portal {
     Counting,
     /// Counts by energy, as sodium iodide does.
     Spectroscopic,
+    /// Large plastic (PVT) panels with four energy windows, of whose background a vehicle shadows 20 to 50 %.
+    Plastic,
 }
+
+/// The energy windows of a plastic panel, keV.
+const WINDOWS_KEV: [(f64, f64); 4] = [(20.0, 180.0), (180.0, 560.0), (560.0, 1_120.0), (1_120.0, 3_000.0)];
+/// Shares of the background in them. Plastic records Compton electrons, so most counts of any source are low.
+const BACKGROUND_WINDOWS: [f64; 4] = [0.55, 0.29, 0.12, 0.04];
 
 /// Gamma counts a second of one detector in an empty portal, on average.
 pub const BACKGROUND_GAMMA_CPS: f64 = 430.0;
@@ -44,6 +51,8 @@ const NEUTRON_DEAD_S: f64 = 20e-6;
 const APERTURE_MM: f64 = 2_000.0;
 /// Distance between detectors and the middle of the vehicle, millimetres.
 const STAND_OFF_MM: f64 = 2_400.0;
+/// Length of the cab, millimetres.
+const CAB_MM: u32 = 3_200;
 /// A vehicle shadows fewer neutrons than gamma rays.
 const NEUTRON_SHADOW: f64 = 0.5;
 /// How many of a thousand passes have something wrong with the portal.
@@ -124,6 +133,9 @@ pub(super) fn background(seed: u64, portal: Portal) -> RadiationSample {
                 counted.counts = long.counts.iter().copied().map(u64::from).sum();
                 counted.spectrum = Some(long);
             }
+            if portal == Portal::Plastic && detector.kind == RadiationKind::Gamma {
+                count_in_windows(&mut energies, &mut counted, &[(rate, BACKGROUND_WINDOWS)]);
+            }
             counted
         })
         .collect();
@@ -139,13 +151,13 @@ pub(super) fn sample(seed: u64, visit: &Visit, sample: SampleNo, portal: Portal)
     let front_mm = visit.truck.front_mm(sample.0);
     let quirk = quirk(seed, visit);
     let shapes = match portal {
-        Portal::Counting => Vec::new(),
+        Portal::Counting | Portal::Plastic => Vec::new(),
         Portal::Spectroscopic => shapes(seed, visit),
     };
     let mut detectors = Vec::with_capacity(DETECTORS.len());
     let scaled = base_rates(seed).into_iter().zip(scales(seed));
     for (index, (detector, (base, scale))) in DETECTORS.iter().zip(scaled).enumerate() {
-        let sky = base * open_sky(detector, visit, front_mm);
+        let sky = base * open_sky(detector, visit, front_mm, portal);
         let rates: Vec<f64> = visit
             .truth
             .sources
@@ -155,6 +167,12 @@ pub(super) fn sample(seed: u64, visit: &Visit, sample: SampleNo, portal: Portal)
         let rate = sky + rates.iter().sum::<f64>();
         // Counted also when it is not sent, so that a quirk changes nothing else.
         let mut counted = count(&mut noise, detector, rate, SAMPLE_US);
+        if portal == Portal::Plastic && detector.kind == RadiationKind::Gamma {
+            let sources = rates.iter().zip(&visit.truth.sources);
+            let mut mixture = vec![(sky, BACKGROUND_WINDOWS)];
+            mixture.extend(sources.map(|(rate, source)| (*rate, window_shares(source.kind))));
+            count_in_windows(&mut energies, &mut counted, &mixture);
+        }
         match quirk {
             Some(Quirk::Silent(silent)) if silent == index => continue,
             Some(Quirk::NoLiveTime) => counted.live_time_us = 0,
@@ -215,16 +233,44 @@ fn shapes(seed: u64, visit: &Visit) -> Vec<Vec<(f64, &'static Shape)>> {
 }
 
 /// How much of the background is left with the vehicle in the portal. The box hides more of it than the rest does.
-fn open_sky(detector: &Detector, visit: &Visit, front_mm: f64) -> f64 {
+fn open_sky(detector: &Detector, visit: &Visit, front_mm: f64, portal: Portal) -> f64 {
     let truck = &visit.truck;
     let whole = cover(front_mm, 0, truck.length_mm);
     let load = cover(front_mm, truck.box_from_mm, truck.box_to_mm);
-    let depth = f64::from(visit.truth.shadow_permille) / 1_000.0
-        * match detector.kind {
-            RadiationKind::Gamma => 1.0,
-            RadiationKind::Neutron => NEUTRON_SHADOW,
-        };
+    let depth = f64::from(visit.truth.shadow_permille) / 1_000.0;
+    if portal == Portal::Plastic && detector.kind == RadiationKind::Gamma {
+        // A cab, a gap behind it, a chassis and a box; the lower panels also stand behind the wheels.
+        let cab = cover(front_mm, 0, CAB_MM);
+        let height = if detector.low == Some(true) { 1.05 } else { 0.95 };
+        return 1.0 - (0.125 + 1.5 * depth) * height * (0.25 * whole + 0.55 * cab + 0.75 * load);
+    }
+    let depth = match detector.kind {
+        RadiationKind::Gamma => depth,
+        RadiationKind::Neutron => depth * NEUTRON_SHADOW,
+    };
     1.0 - depth * (0.3 * whole + 0.7 * load)
+}
+
+/// Shares of a source's counts in the windows of a plastic panel.
+fn window_shares(kind: SourceKind) -> [f64; 4] {
+    match kind {
+        SourceKind::NaturalGoods => [0.50, 0.28, 0.16, 0.06],
+        SourceKind::Medical => [0.97, 0.03, 0.0, 0.0],
+        SourceKind::Industrial => [0.52, 0.40, 0.075, 0.005],
+        SourceKind::SpecialNuclear => [0.88, 0.11, 0.008, 0.002],
+    }
+}
+
+/// Counts a plastic panel's live time anew, by window, from rates and their shares in each.
+fn count_in_windows(noise: &mut Noise, panel: &mut DetectorCounts, mixture: &[(f64, [f64; 4])]) {
+    let live_s = panel.live_time_us as f64 / 1e6;
+    let window = |(index, range_kev): (usize, (f64, f64))| EnergyWindow {
+        range_kev: Some(range_kev),
+        counts: noise.poisson(mixture.iter().map(|(rate, shares)| rate * shares[index] * live_s).sum()),
+    };
+    panel.windows = WINDOWS_KEV.into_iter().enumerate().map(window).collect();
+    panel.counts = panel.windows.iter().map(|window| window.counts).sum();
+    panel.description.material = Some(DetectorMaterial::Pvt);
 }
 
 /// Share of the aperture that lies beside the part of the vehicle between two distances behind its front.

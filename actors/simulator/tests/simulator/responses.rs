@@ -1,7 +1,10 @@
 //! How the devices respond to what is really there.
 
+use portcullis_detectors::radiation::PortalInterpreter;
+use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::reading::{RadiationKind, RadiationSample};
+use portcullis_simulator::sensors::Portal;
 use portcullis_simulator::truth::SourceGeometry;
 use portcullis_simulator::{PortPlan, Sensors, Shielding, SourceKind, Visit};
 
@@ -72,6 +75,73 @@ fn a_vehicle_shadows_the_background_and_a_heavy_one_more() {
     let heavy = middle(&plan, |visit| quiet(visit) && visit.truth.shadow_permille > 180);
     assert!((0.90..0.96).contains(&light), "{light}");
     assert!((0.75..0.83).contains(&heavy), "{heavy}");
+}
+
+#[test]
+fn plastic_panels_count_in_windows_and_are_shadowed_by_20_to_50_percent() {
+    let plan = plan(SEED, 300);
+    let sensors = Sensors::new(SEED).with_portal(Portal::Plastic);
+    let background = sensors.background();
+    for panel in &background.detectors[..4] {
+        assert_eq!(panel.windows.len(), 4);
+        assert_eq!(
+            panel.windows.iter().map(|window| window.counts).sum::<u64>(),
+            panel.counts
+        );
+    }
+    let quiet = plan
+        .visits()
+        .iter()
+        .filter(|visit| visit.truth.sources.is_empty() && complete(sensors, visit));
+    let mut shadows: Vec<f64> = quiet
+        .map(|visit| {
+            let samples = (1..=visit.pass_samples()).map(|sample| sensors.radiation(visit, SampleNo(sample)).unwrap());
+            let lowest = samples
+                .map(|sample| rate(&sample, RadiationKind::Gamma))
+                .fold(f64::MAX, f64::min);
+            1.0 - lowest / rate(&background, RadiationKind::Gamma)
+        })
+        .collect();
+    shadows.sort_by(f64::total_cmp);
+    let (low, high) = (shadows[shadows.len() / 20], shadows[shadows.len() * 19 / 20]);
+    assert!(
+        (0.2..0.32).contains(&low) && (0.42..0.52).contains(&high),
+        "{low} {high}"
+    );
+}
+
+/// How many of the first `most` chosen visits raise a gamma alarm, how many an unexplained one, and how many there are.
+fn alarms(plan: &PortPlan, portal: Portal, most: usize, chosen: impl Fn(&Visit) -> bool) -> [usize; 3] {
+    let sensors = Sensors::new(SEED).with_portal(portal);
+    let background = [sensors.background()];
+    let mut counts = [0; 3];
+    for visit in plan.visits().iter().filter(|visit| chosen(visit)).take(most) {
+        let sample = |number| sensors.radiation(visit, SampleNo(number)).unwrap();
+        let mut interpreter = PortalInterpreter::new(&sample(1), &background, &visit.announcement.manifest);
+        (1..=visit.pass_samples()).for_each(|number| _ = interpreter.push(&sample(number)));
+        let findings = interpreter.finish().findings;
+        let has = |code| usize::from(findings.iter().any(|finding| finding.code == code));
+        counts[0] += has(FindingCode::GammaAlarm);
+        counts[1] += has(FindingCode::GammaUnexplained);
+        counts[2] += 1;
+    }
+    counts
+}
+
+#[test]
+fn portals_without_spectra_release_quiet_containers_and_most_with_natural_radioactivity() {
+    let plan = plan(SEED, 6_000);
+    let natural = |visit: &Visit| matches!(visit.truth.sources[..], [source] if source.kind == SourceKind::NaturalGoods && source.gamma_cps > 100);
+    for portal in [Portal::Counting, Portal::Plastic] {
+        let quiet = alarms(&plan, portal, 500, |visit| visit.truth.sources.is_empty());
+        let [alarmed, held, all] = alarms(&plan, portal, 200, natural);
+        eprintln!("{portal:?}: quiet {quiet:?}; natural {all}, of which {alarmed} alarm and {held} are held");
+        assert!(quiet[0] <= 1, "{portal:?}: {quiet:?}");
+        assert!(
+            held < alarmed && held * 8 < all,
+            "{portal:?}: {alarmed} alarms, {held} held, of {all}"
+        );
+    }
 }
 
 #[test]

@@ -1,0 +1,143 @@
+//! Whether declared goods with natural radioactivity explain a gamma alarm: by intensity, by extent and by energy.
+
+use std::ops::Range;
+
+use portcullis_domain::manifest::{GoodsItem, Manifest};
+
+use super::alarm::{POINT_SECONDS, RATIO_SIGMAS, against_flanks};
+use super::baseline::SHADOW_MAX;
+use super::profile::{Profile, Share};
+use super::shape::{self, Shape};
+use crate::radiation::spectral::goods::radiating;
+
+/// From this mass on a load absorbs its own radiation, and more of it adds little, grams.
+const THICK_LOAD_G: f64 = 10e6;
+/// The least share of a pass that a load takes: that of a 20-foot box, and two thirds of a 40-foot one.
+const LENGTH_20_FOOT: f64 = 0.24;
+const LENGTH_40_FOOT: f64 = 0.36;
+/// A load on the floor gives one panel at most this many times the counts of another.
+const PANEL_RATIO_MAX: f64 = 2.5;
+/// Scattering in the load raises the ratio of low to high energies by at most this, as a natural log.
+const SCATTER: f64 = 0.1;
+/// Within an even load, the shares of energies and of panels vary by about this much.
+const ENERGY_SYSTEMATIC: f64 = 0.025;
+const PANEL_SYSTEMATIC: f64 = 0.05;
+
+/// Declared goods that are known for natural radioactivity.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct NaturalGoods {
+    /// Heading and description of those that may radiate most.
+    heading: &'static str,
+    known_for: &'static str,
+    /// The most that they add to the open background, as a multiple of it.
+    excess_max: f64,
+    /// The least share of the pass that they take.
+    length_min: f64,
+}
+
+impl NaturalGoods {
+    /// None if the manifest has no such goods.
+    pub(super) fn declared(manifest: &Manifest) -> Option<Self> {
+        let of_item = |item: &GoodsItem| {
+            let alone = Manifest {
+                goods: vec![item.clone()],
+                ..Manifest::default()
+            };
+            let (heading, known_for) = radiating(&alone)?;
+            let mass_g = item.net_mass_g.or(item.gross_mass_g).or(manifest.gross_mass_g);
+            // Without a mass, the limit is that of a full load.
+            let thickness = mass_g.map_or(1.0, |mass_g| mass_g as f64 / THICK_LOAD_G);
+            Some((heading, known_for, thickness))
+        };
+        let items: Vec<_> = manifest
+            .goods
+            .iter()
+            .filter(|_| !manifest.empty)
+            .filter_map(of_item)
+            .collect();
+        let excess = |(heading, _, thickness): &(&str, &str, f64)| full_load_excess(heading) * thickness;
+        let (heading, known_for, _) = *items.iter().max_by(|a, b| excess(a).total_cmp(&excess(b)))?;
+        let thickness: f64 = items.iter().map(|(_, _, thickness)| thickness).sum();
+        let fills_40_feet = manifest.size_type.starts_with(['4', 'L']) && items.len() == manifest.goods.len();
+        Some(Self {
+            heading,
+            known_for,
+            excess_max: items.iter().map(excess).sum::<f64>() / thickness.max(1.0),
+            length_min: if fills_40_feet { LENGTH_40_FOOT } else { LENGTH_20_FOOT },
+        })
+    }
+
+    /// How the goods explain an alarm, or why they do not, for an officer.
+    pub(super) fn explain(&self, profile: &Profile) -> Result<String, String> {
+        let Self { heading, known_for, .. } = self;
+        let refuse = |why: &str| Err(format!("{why} for the declared goods of heading {heading}"));
+        let levels = profile
+            .runs(&profile.all(), 1.0)
+            .filter_map(|run| profile.total.series.over(&run).level());
+        if levels.fold(0.0, f64::max) > 1.0 + self.excess_max {
+            return refuse("too intense");
+        }
+        let load = match shape::of(profile, self.length_min) {
+            Shape::Load(samples) => samples,
+            Shape::Point => return refuse("too concentrated"),
+            Shape::PeakOnLoad => return refuse("too high a peak within the load"),
+            Shape::Irregular => return refuse("too uneven along the vehicle"),
+        };
+        let panel_peaks = |share| stands_out(profile, share, &load, PANEL_SYSTEMATIC);
+        if !even_across_panels(profile, &load) || profile.panel_shares().any(panel_peaks) {
+            return refuse("too uneven across the panels");
+        }
+        let other_energies =
+            |share| softer_than_natural(profile, share, &load) || stands_out(profile, share, &load, ENERGY_SYSTEMATIC);
+        if profile.low_energies().any(other_energies) {
+            return refuse("the wrong energies");
+        }
+        let fitting = match profile.low_energies().any(|share| share.log_ratio(&load).is_some()) {
+            true => "intensity, extent and energy fit",
+            false => "intensity and extent fit, energy is not measured",
+        };
+        Ok(format!("heading {heading} is known for {known_for}; {fitting}"))
+    }
+}
+
+/// The most that a full load of a heading adds to the background, as a multiple of it. Engineering estimates from the activity
+/// concentrations in IAEA-TECDOC-1312: food has up to a few hundred Bq/kg, stone and ceramics a few thousand, potash 16,000, and
+/// mineral sands more.
+fn full_load_excess(heading: &str) -> f64 {
+    match heading.get(..2) {
+        Some("26") => 5.0,
+        Some("28" | "31") => 3.0,
+        Some("25" | "68" | "69" | "83") => 1.5,
+        _ => 0.3,
+    }
+}
+
+/// Whether some shadow on each panel leaves them excesses that a load can give.
+fn even_across_panels(profile: &Profile, load: &Range<usize>) -> bool {
+    let levels = || {
+        profile
+            .panels
+            .values()
+            .filter_map(|panel| panel.series.over(load).level())
+    };
+    let highest = levels().fold(0.0, f64::max);
+    levels().all(|level| highest - 1.0 <= PANEL_RATIO_MAX * (level - (1.0 - SHADOW_MAX)).max(0.0))
+}
+
+/// Potassium, radium and thorium make the background, so goods that hold them are no softer than it is.
+fn softer_than_natural(profile: &Profile, low: Share<'_>, load: &Range<usize>) -> bool {
+    let runs = POINT_SECONDS
+        .into_iter()
+        .flat_map(|seconds| profile.runs(&profile.all(), seconds));
+    let mut ratios = runs.chain([load.clone()]).filter_map(|run| low.log_ratio(&run));
+    ratios.any(|(ratio, variance)| ratio - SCATTER > RATIO_SIGMAS * (profile.dispersion * variance).sqrt())
+}
+
+/// Whether a share is higher, or lower, at one place within the load than on both sides of it.
+fn stands_out(profile: &Profile, share: Share<'_>, load: &Range<usize>, systematic: f64) -> bool {
+    let runs = POINT_SECONDS
+        .into_iter()
+        .flat_map(|seconds| profile.runs(load, seconds));
+    runs.filter_map(|run| against_flanks(profile, share, &run, load, systematic))
+        .any(|[before, after]| before.min(after) >= RATIO_SIGMAS || before.max(after) <= -RATIO_SIGMAS)
+}

@@ -1,0 +1,279 @@
+//! A pass against its baseline: counts and expected counts over any run of samples, for all panels, each panel and each energy.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use super::baseline::{Baseline, ends};
+use super::slice::{Slice, add_bands};
+
+/// Panels beyond this number count in the sum only; bounds memory.
+const PANELS_MAX: usize = 64;
+/// A panel that should have counted this much and counted nothing is dead.
+const DEAD_COUNTS: f64 = 30.0;
+
+/// Counts, and the counts that an empty lane would give.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Tally {
+    pub(super) counts: f64,
+    pub(super) expected: f64,
+}
+
+impl Tally {
+    /// The count rate as a multiple of the background; none if no panel was live.
+    pub(super) fn level(self) -> Option<f64> {
+        (self.expected > 0.0).then(|| self.counts / self.expected)
+    }
+
+    /// Poisson variance of the level.
+    pub(super) fn variance(self) -> f64 {
+        self.counts.max(1.0) / self.expected.powi(2)
+    }
+
+    fn plus(self, other: Self) -> Self {
+        Self {
+            counts: self.counts + other.counts,
+            expected: self.expected + other.expected,
+        }
+    }
+
+    fn minus(self, other: Self) -> Self {
+        Self {
+            counts: (self.counts - other.counts).max(0.0),
+            expected: (self.expected - other.expected).max(0.0),
+        }
+    }
+}
+
+/// Running sums of tallies, one for each sample.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Series(Vec<Tally>);
+
+impl Series {
+    fn push(&mut self, tally: Tally) {
+        self.0.push(self.before(self.0.len()).plus(tally));
+    }
+
+    fn before(&self, sample: usize) -> Tally {
+        let last = sample.checked_sub(1).and_then(|last| self.0.get(last));
+        last.copied().unwrap_or_default()
+    }
+
+    pub(super) fn over(&self, samples: &Range<usize>) -> Tally {
+        self.before(samples.end).minus(self.before(samples.start))
+    }
+}
+
+/// A part of the counts, such as one panel or the energies below a boundary, beside all that it is a part of.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Share<'p> {
+    part: &'p Series,
+    whole: &'p Series,
+}
+
+impl Share<'_> {
+    /// Log of the part's level over that of the rest, with its Poisson variance. A shadow, which scales both, leaves it at zero.
+    pub(super) fn log_ratio(&self, samples: &Range<usize>) -> Option<(f64, f64)> {
+        let part = self.part.over(samples);
+        let rest = self.whole.over(samples).minus(part);
+        let (counts, others) = (part.counts + 0.5, rest.counts + 0.5);
+        let ratio = (counts / part.expected) / (others / rest.expected);
+        (part.expected.min(rest.expected) >= 1.0).then(|| (libm::log(ratio), 1.0 / counts + 1.0 / others))
+    }
+}
+
+/// One panel with a background of its own.
+#[derive(Debug, Clone)]
+pub(super) struct PanelSeries {
+    pub(super) series: Series,
+    /// Relative variance of its background, from counting.
+    pub(super) variance: f64,
+}
+
+/// The sum of all panels, sample by sample.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Total {
+    pub(super) series: Series,
+    /// When each sample ends, seconds since the pass began.
+    ends_s: Vec<f64>,
+}
+
+impl Total {
+    pub(super) fn push(&mut self, slice: &Slice, baseline: &Baseline) {
+        let tallies = slice.panels.iter().map(|panel| Tally {
+            counts: panel.counts,
+            expected: baseline.cps_of(&panel.name) * panel.live_s,
+        });
+        self.series.push(tallies.fold(Tally::default(), Tally::plus));
+        self.ends_s.push(self.start_s(self.len()) + slice.real_s);
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.ends_s.len()
+    }
+
+    /// When a sample begins, or the pass ends, seconds.
+    pub(super) fn start_s(&self, sample: usize) -> f64 {
+        let before = sample.checked_sub(1).and_then(|before| self.ends_s.get(before));
+        before.copied().unwrap_or(0.0)
+    }
+
+    pub(super) fn seconds(&self, samples: &Range<usize>) -> f64 {
+        self.start_s(samples.end) - self.start_s(samples.start)
+    }
+
+    /// The fewest samples before `end` that last a second; all of them if they last less.
+    pub(super) fn second_before(&self, end: usize) -> Range<usize> {
+        /// Device clocks jitter.
+        const SECOND: f64 = 0.95;
+        let latest = self.start_s(end) - SECOND;
+        self.ends_s.partition_point(|end_s| *end_s <= latest)..end
+    }
+}
+
+/// A whole pass.
+#[derive(Debug, Clone)]
+pub(super) struct Profile {
+    pub(super) total: Total,
+    pub(super) panels: BTreeMap<String, PanelSeries>,
+    /// For each energy band, the counts up to and in it.
+    up_to_band: Vec<Series>,
+    /// Variance of counts over that of Poisson counts, at least 1.
+    pub(super) dispersion: f64,
+    /// Panels that counted nothing; they are left out.
+    pub(super) dead: Vec<String>,
+}
+
+impl Profile {
+    pub(super) fn new(mut slices: Vec<Slice>, baseline: &Baseline) -> Self {
+        let dead = dead_panels(&slices, baseline);
+        let mut total = Total::default();
+        for slice in &mut slices {
+            slice.panels.retain(|panel| dead.binary_search(&panel.name).is_err());
+            total.push(slice, baseline);
+        }
+        let panels = by_panel(&slices, baseline);
+        let of_panels = panels.values().map(|panel| &panel.series);
+        let dispersion = match panels.is_empty() {
+            true => dispersion([&total.series].into_iter()),
+            false => dispersion(of_panels),
+        };
+        Self {
+            up_to_band: by_energy(&slices, &total, baseline),
+            total,
+            panels,
+            dispersion,
+            dead,
+        }
+    }
+
+    /// All samples.
+    pub(super) fn all(&self) -> Range<usize> {
+        0..self.total.len()
+    }
+
+    /// Every run of samples within `span` that lasts about so many seconds, or is one longer sample.
+    pub(super) fn runs(&self, span: &Range<usize>, seconds: f64) -> impl Iterator<Item = Range<usize>> + use<> {
+        let sample_s = self.total.seconds(&self.all()) / self.total.len() as f64;
+        let length = ((seconds / sample_s).round() as usize).clamp(1, self.total.len().max(1));
+        (span.start + length..=span.end).map(move |end| end - length..end)
+    }
+
+    /// For each boundary between energy bands, the counts below it.
+    pub(super) fn low_energies(&self) -> impl Iterator<Item = Share<'_>> {
+        let split = self.up_to_band.split_last().into_iter();
+        split.flat_map(|(whole, parts)| parts.iter().map(move |part| Share { part, whole }))
+    }
+
+    /// Each panel's part of the counts.
+    pub(super) fn panel_shares(&self) -> impl Iterator<Item = Share<'_>> {
+        self.panels.values().map(|panel| Share {
+            part: &panel.series,
+            whole: &self.total.series,
+        })
+    }
+}
+
+/// Sorted by name.
+fn dead_panels(slices: &[Slice], baseline: &Baseline) -> Vec<String> {
+    let mut sums: BTreeMap<&str, Tally> = BTreeMap::new();
+    for panel in slices.iter().flat_map(|slice| &slice.panels) {
+        let sum = sums.entry(&panel.name).or_default();
+        sum.counts += panel.counts;
+        sum.expected += baseline.cps_of(&panel.name) * panel.live_s;
+    }
+    sums.retain(|_, sum| sum.counts == 0.0 && sum.expected >= DEAD_COUNTS);
+    sums.into_keys().map(str::to_owned).collect()
+}
+
+fn by_panel(slices: &[Slice], baseline: &Baseline) -> BTreeMap<String, PanelSeries> {
+    let mut panels = BTreeMap::new();
+    for panel in slices.iter().flat_map(|slice| &slice.panels) {
+        if panels.len() < PANELS_MAX
+            && !panels.contains_key(&panel.name)
+            && let Some(counts) = baseline.counts_of(&panel.name)
+        {
+            let (series, variance) = (Series::default(), 1.0 / counts);
+            panels.insert(panel.name.clone(), PanelSeries { series, variance });
+        }
+    }
+    for (name, PanelSeries { series, .. }) in &mut panels {
+        let cps = baseline.cps_of(name);
+        for slice in slices {
+            let own = slice.panels.iter().find(|panel| panel.name == *name);
+            series.push(own.map_or_else(Tally::default, |panel| Tally {
+                counts: panel.counts,
+                expected: cps * panel.live_s,
+            }));
+        }
+    }
+    panels
+}
+
+/// Where the background has no bands, or others than the pass, the ends of the pass give the background's shape.
+fn by_energy(slices: &[Slice], total: &Total, baseline: &Baseline) -> Vec<Series> {
+    let layout = slices.iter().map(|slice| slice.bands.len()).find(|bands| *bands > 0);
+    let mut shape = baseline.bands.clone();
+    if layout != Some(shape.len()) {
+        shape = vec![0.0; layout.unwrap_or(0)];
+        for slice in ends(slices).into_iter().flatten().flatten() {
+            add_bands(&mut shape, &slice.bands);
+        }
+    }
+    let all: f64 = shape.iter().sum();
+    let mut up_to_band = vec![Series::default(); if all > 0.0 { shape.len() } else { 0 }];
+    for (at, slice) in slices.iter().enumerate() {
+        let expected = total.series.over(&(at..at + 1)).expected;
+        let mut below = Tally::default();
+        for (band, (series, of_background)) in up_to_band.iter_mut().zip(&shape).enumerate() {
+            if let Some(counts) = slice.bands.get(band).filter(|_| slice.bands.len() == shape.len()) {
+                below.counts += counts;
+                below.expected += expected * of_background / all;
+            }
+            series.push(below);
+        }
+    }
+    up_to_band
+}
+
+/// From the median second difference between samples, which a smooth shadow or source hardly changes.
+fn dispersion<'s>(series: impl Iterator<Item = &'s Series>) -> f64 {
+    /// The median of a squared standard normal variable.
+    const MEDIAN: f64 = 0.455;
+    const VALUES_MIN: usize = 24;
+    /// More scatter than this is the vehicle's structure.
+    const DISPERSION_MAX: f64 = 4.0;
+    let squared = |series: &Series, at: usize| {
+        let [before, here, after] = [at - 2, at - 1, at].map(|at| series.over(&(at..at + 1)));
+        let difference = before.level()? - 2.0 * here.level()? + after.level()?;
+        Some(difference.powi(2) / (before.variance() + 4.0 * here.variance() + after.variance()))
+    };
+    let mut values: Vec<f64> = series
+        .flat_map(|series| (2..series.0.len()).filter_map(move |at| squared(series, at)))
+        .collect();
+    if values.len() < VALUES_MIN {
+        return 1.0;
+    }
+    let middle = values.len() / 2;
+    let (_, median, _) = values.select_nth_unstable_by(middle, f64::total_cmp);
+    (*median / MEDIAN).clamp(1.0, DISPERSION_MAX)
+}

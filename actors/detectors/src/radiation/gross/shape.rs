@@ -1,0 +1,310 @@
+//! Whether the count rate along a vehicle has the shape of a load, or of a point source.
+//!
+//! Three models are fitted by least squares: a load (a plateau with soft edges), a point source, and both. Below the open
+//! background any level may be a shadow, so data and models are compared above it only. Positions are shares of the pass.
+
+use std::f64::consts::{LN_2, PI};
+use std::ops::Range;
+
+use super::baseline::SHADOW_MAX;
+use super::profile::Profile;
+
+/// A pass is fitted in at most this many bins, about a metre each.
+const BINS_MAX: usize = 24;
+/// Uncertainty of a bin from the varying shadow, as a share of the background.
+const SHADOW_SIGMA: f64 = 0.025;
+/// The same from uneven stowage, as a share of the level above the background.
+const STOWAGE_SIGMA: f64 = 0.05;
+/// The widest that a point source appears: about 4.8 m of a 22 m course, or this many seconds at 7 km/h.
+const POINT_WIDTH: f64 = 0.22;
+const POINT_WIDTH_S: f64 = 2.4;
+/// By how much in chi-squared a load must fit better than a point source.
+const LOAD_MARGIN: f64 = 2.0;
+/// By how much a point source must improve the fit of a load to count.
+const POINT_MARGIN: f64 = 11.0;
+/// Peaks up to this share of the background plus the load's height are uneven stowage.
+const UNEVEN: f64 = 0.12;
+/// The highest chi-squared for each bin of a load that fits.
+const MISFIT_MAX: f64 = 3.0;
+
+/// What the count rate along a vehicle shows.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) enum Shape {
+    /// An even load in front of the panels during these samples.
+    Load(Range<usize>),
+    /// No wider than a point source.
+    Point,
+    /// A load with a peak on it.
+    PeakOnLoad,
+    /// None of these.
+    Irregular,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Bin {
+    at: f64,
+    level: f64,
+    sigma: f64,
+}
+
+/// How the response falls off beside a source: panels with collimators or behind cargo have no long tails.
+#[derive(Debug, Clone, Copy)]
+enum Response {
+    Collimated,
+    InverseSquare,
+}
+
+const RESPONSES: [Response; 2] = [Response::Collimated, Response::InverseSquare];
+
+impl Response {
+    /// A point source, 1 at its peak; `offset` in full widths at half maximum.
+    fn point(self, offset: f64) -> f64 {
+        let squared = 4.0 * offset * offset;
+        match self {
+            Self::Collimated => libm::exp(-LN_2 * squared),
+            Self::InverseSquare => 1.0 / (1.0 + squared),
+        }
+    }
+
+    /// The edge of a load, rising from 0 to 1.
+    fn edge(self, offset: f64) -> f64 {
+        match self {
+            Self::Collimated => (offset + 0.5).clamp(0.0, 1.0),
+            Self::InverseSquare => 0.5 + libm::atan(2.0 * offset) / PI,
+        }
+    }
+
+    fn load(self, at: f64, [height, centre, length, blur]: [f64; 4]) -> f64 {
+        let blur = blur.min(length / 1.3);
+        height * (self.edge((at - centre + length / 2.0) / blur) - self.edge((at - centre - length / 2.0) / blur))
+    }
+
+    fn peak(self, at: f64, [height, centre, width]: [f64; 3]) -> f64 {
+        height * self.point((at - centre) / width)
+    }
+}
+
+/// The shape of a pass whose load, if it has one, takes at least the share `length_min` of it.
+pub(super) fn of(profile: &Profile, length_min: f64) -> Shape {
+    let Some(pass) = Pass::new(profile, length_min) else {
+        return Shape::Point;
+    };
+    let (load, point) = (pass.fit_load(), pass.fit_point());
+    if point.chi_squared < load.chi_squared + LOAD_MARGIN {
+        return Shape::Point;
+    }
+    let both = pass.fit_both(&load, &point);
+    let [_, load_height, _, _, _, peak_height, _, _] = both.parameters;
+    if load.chi_squared - both.chi_squared > POINT_MARGIN && peak_height > UNEVEN * (1.0 + load_height) {
+        return Shape::PeakOnLoad;
+    }
+    if load.chi_squared > MISFIT_MAX * pass.bins.len() as f64 {
+        return Shape::Irregular;
+    }
+    let [_, _, centre, length, _] = load.parameters;
+    let sample = |at: f64| (at.clamp(0.0, 1.0) * profile.total.len() as f64).round() as usize;
+    Shape::Load(sample(centre - length / 2.0)..sample(centre + length / 2.0))
+}
+
+/// The lowest and highest value of a parameter.
+type Bounds = (f64, f64);
+
+/// The level that a source stands on.
+const FLOOR: Bounds = (1.0 - SHADOW_MAX, 1.0);
+const ANYWHERE: Bounds = (0.0, 1.0);
+/// How long the edge of a load takes to pass the panels.
+const BLUR: Bounds = (0.02, 0.2);
+const USUAL_BLUR: f64 = 0.15;
+/// Fits start from a deep and from a light shadow.
+const START_FLOORS: [f64; 2] = [0.6, 0.95];
+
+/// A pass as it is fitted.
+struct Pass {
+    bins: Vec<Bin>,
+    /// The highest bin.
+    top: Bin,
+    height: Bounds,
+    /// Of a load.
+    length: Bounds,
+    /// Of a point source.
+    width: Bounds,
+}
+
+impl Pass {
+    /// None if nothing rises above the open background.
+    fn new(profile: &Profile, length_min: f64) -> Option<Self> {
+        let bins = bins(profile);
+        let top = *bins.iter().max_by(|a, b| a.level.total_cmp(&b.level))?;
+        let width_max = (POINT_WIDTH_S / profile.total.seconds(&profile.all())).clamp(POINT_WIDTH, 1.0);
+        (top.level > 1.0).then_some(Self {
+            bins,
+            top,
+            height: (0.0, 3.0 * top.level),
+            length: (length_min.max(width_max), 1.0),
+            width: (0.04, width_max),
+        })
+    }
+
+    /// Centre and length of the stretch that holds the top and all bins that are chosen.
+    fn stretch(&self, chosen: impl Fn(&Bin) -> bool) -> (f64, f64) {
+        let places = self.bins.iter().filter(|bin| chosen(bin)).map(|bin| bin.at);
+        let (from, to) = places.fold((self.top.at, self.top.at), |(from, to), at| (from.min(at), to.max(at)));
+        (from.midpoint(to), to - from)
+    }
+
+    /// Floor, and the load's height, centre, length and blur.
+    fn fit_load(&self) -> Fit<5> {
+        let (centre, length) = self.stretch(|bin| bin.level - 1.0 >= (self.top.level - 1.0) / 3.0);
+        let starts = START_FLOORS.map(|floor| [floor, self.top.level - floor, centre, length, USUAL_BLUR]);
+        let model = |response: Response, at, [floor, load @ ..]: [f64; 5]| floor + response.load(at, load);
+        self.fit(model, starts, [FLOOR, self.height, ANYWHERE, self.length, BLUR])
+    }
+
+    /// Floor, and the peak's height, centre and width.
+    fn fit_point(&self) -> Fit<4> {
+        let starts = START_FLOORS.map(|floor| [floor, self.top.level - floor, self.top.at, self.width.1]);
+        let model = |response: Response, at, [floor, peak @ ..]: [f64; 4]| floor + response.peak(at, peak);
+        self.fit(model, starts, [FLOOR, self.height, ANYWHERE, self.width])
+    }
+
+    /// Floor, load and peak. Starts from a small peak on the fitted load, and from the fitted peak on a low, long load.
+    fn fit_both(&self, load: &Fit<5>, point: &Fit<4>) -> Fit<8> {
+        let [floor, height, centre, length, blur] = load.parameters;
+        let on_load = [
+            floor,
+            0.8 * height,
+            centre,
+            length,
+            blur,
+            0.3 * height,
+            self.top.at,
+            0.7 * self.width.1,
+        ];
+
+        let raised = |bin: &Bin| bin.level > 1.0 + 2.0 * bin.sigma;
+        let mut levels: Vec<f64> = self
+            .bins
+            .iter()
+            .filter(|bin| raised(bin))
+            .map(|bin| bin.level)
+            .collect();
+        levels.sort_by(f64::total_cmp);
+        let plateau = levels.get(levels.len() / 3).copied().unwrap_or(1.0);
+        let (centre, length) = self.stretch(raised);
+        let ([_, _, place, width], floor) = (point.parameters, 0.8);
+        let under_peak = [
+            floor,
+            plateau - floor,
+            centre,
+            length + 0.1,
+            USUAL_BLUR,
+            self.top.level - plateau,
+            place,
+            0.7 * width,
+        ];
+
+        let model = |response: Response, at, [floor, load @ .., height, place, width]: [f64; 8]| {
+            floor + response.load(at, load) + response.peak(at, [height, place, width])
+        };
+        let bounds = [
+            FLOOR,
+            self.height,
+            ANYWHERE,
+            self.length,
+            BLUR,
+            self.height,
+            ANYWHERE,
+            self.width,
+        ];
+        self.fit(model, [on_load, under_peak], bounds)
+    }
+
+    /// The best fit from either start with either response.
+    fn fit<const N: usize>(
+        &self,
+        model: impl Fn(Response, f64, [f64; N]) -> f64,
+        starts: [[f64; N]; 2],
+        bounds: [Bounds; N],
+    ) -> Fit<N> {
+        let better = |[one, other]: [Fit<N>; 2]| {
+            if one.chi_squared <= other.chi_squared {
+                one
+            } else {
+                other
+            }
+        };
+        better(RESPONSES.map(|response| {
+            better(starts.map(|start| {
+                least_squares(
+                    &self.bins,
+                    |at, parameters| model(response, at, parameters),
+                    start,
+                    bounds,
+                )
+            }))
+        }))
+    }
+}
+
+fn bins(profile: &Profile) -> Vec<Bin> {
+    let samples = profile.total.len();
+    let count = samples.min(BINS_MAX);
+    let bin = |index: usize| {
+        let run = index * samples / count..(index + 1) * samples / count;
+        let tally = profile.total.series.over(&run);
+        let level = tally.level()?.max(1.0);
+        let systematic = SHADOW_SIGMA.powi(2) + (STOWAGE_SIGMA * (level - 1.0)).powi(2);
+        Some(Bin {
+            at: (run.start + run.end) as f64 / (2 * samples) as f64,
+            level,
+            sigma: (profile.dispersion * level / tally.expected + systematic).sqrt(),
+        })
+    };
+    (0..count).filter_map(bin).collect()
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Fit<const N: usize> {
+    parameters: [f64; N],
+    chi_squared: f64,
+}
+
+/// Least squares within bounds by compass search: each parameter's step grows while it helps and shrinks when it does not.
+fn least_squares<const N: usize>(
+    bins: &[Bin],
+    model: impl Fn(f64, [f64; N]) -> f64,
+    start: [f64; N],
+    bounds: [Bounds; N],
+) -> Fit<N> {
+    const ROUNDS: usize = 60;
+    let tried = |mut parameters: [f64; N]| {
+        for (parameter, (low, high)) in parameters.iter_mut().zip(bounds) {
+            *parameter = parameter.max(low).min(high);
+        }
+        let residual = |bin: &Bin| (bin.level - model(bin.at, parameters).max(1.0)) / bin.sigma;
+        Fit {
+            parameters,
+            chi_squared: bins.iter().map(|bin| residual(bin).powi(2)).sum(),
+        }
+    };
+    let mut best = tried(start);
+    let mut steps = bounds.map(|(low, high)| (high - low) / 20.0);
+    for _ in 0..ROUNDS {
+        for (index, step) in steps.iter_mut().enumerate() {
+            let moved = |by: f64| {
+                tried(std::array::from_fn(|at| {
+                    best.parameters[at] + if at == index { by } else { 0.0 }
+                }))
+            };
+            match [*step, -*step]
+                .into_iter()
+                .map(moved)
+                .find(|next| next.chi_squared < best.chi_squared)
+            {
+                Some(better) => (best, *step) = (better, *step * 1.5),
+                None => *step /= 2.0,
+            }
+        }
+    }
+    best
+}

@@ -1,0 +1,263 @@
+//! A simulated plastic portal, built from the figures of one real day: four panels, 1,650 gamma and 2.6 neutron counts a second,
+//! samples of 0.2 s, and vehicles that shadow 37 % of the background (22 to 49 % from the 5th to the 95th percentile).
+//!
+//! The rest is assumed: the vehicles' structure, a background that is 1.5 % off, variance 1.2 times that of Poisson counts, energy
+//! windows, and their drift.
+
+use portcullis_domain::reading::{
+    DetectorCounts, DetectorDescription, DetectorMaterial, EnergyWindow, RadiationKind, RadiationSample, Spectrum,
+};
+
+use crate::test_noise::Noise;
+
+const GAMMA_CPS: f64 = 1_650.0;
+const NEUTRON_CPS: f64 = 2.6;
+/// Each panel's share of the background and how deep the shadow on it is: the lower ones stand behind wheels and chassis.
+const PANELS: [(f64, f64); 4] = [(0.27, 1.1), (0.22, 0.9), (0.28, 1.1), (0.23, 0.9)];
+const OVERDISPERSION: f64 = 0.2;
+const WINDOWS_KEV: [(f64, f64); 4] = [(20.0, 180.0), (180.0, 560.0), (560.0, 1_120.0), (1_120.0, 3_000.0)];
+
+/// Shares of the counts in the four windows.
+pub(super) type Energies = [f64; 4];
+const BACKGROUND: Energies = [0.55, 0.29, 0.12, 0.04];
+pub(super) const POTASSIUM: Energies = [0.45, 0.28, 0.20, 0.07];
+pub(super) const URANIUM_235: Energies = [0.96, 0.035, 0.005, 0.0];
+pub(super) const CAESIUM: Energies = [0.55, 0.44, 0.01, 0.0];
+pub(super) const COBALT: Energies = [0.38, 0.30, 0.30, 0.02];
+
+/// What the panels report beside their counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Output {
+    Gross,
+    Windows,
+    Spectra,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Site {
+    pub(super) sample_s: f64,
+    pub(super) output: Output,
+    /// 0 if none is measured.
+    pub(super) background_s: f64,
+}
+
+pub(super) const DAY: Site = Site {
+    sample_s: 0.2,
+    output: Output::Gross,
+    background_s: 30.0,
+};
+
+/// Something that radiates.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Source {
+    /// Its highest count rate, as a multiple of the background.
+    pub(super) strength: f64,
+    pub(super) energies: Energies,
+    /// Each panel's share of it.
+    pub(super) panels: [f64; 4],
+    /// It fills the box; else it is a point, seen for 2.2 s at half its height.
+    pub(super) extended: bool,
+    /// Neutrons a second at its peak.
+    pub(super) neutron_cps: f64,
+}
+
+impl Source {
+    pub(super) fn point(strength: f64, energies: Energies) -> Self {
+        Self {
+            strength,
+            energies,
+            panels: [0.25; 4],
+            extended: false,
+            neutron_cps: 0.0,
+        }
+    }
+
+    pub(super) fn load(strength: f64, energies: Energies) -> Self {
+        Self {
+            panels: [0.3, 0.2, 0.3, 0.2],
+            extended: true,
+            ..Self::point(strength, energies)
+        }
+    }
+}
+
+/// A tractor with a 40-foot box in three parts of differing density, or with a 20-foot box at the rear; metres from its front.
+struct Vehicle {
+    /// From, to, and the share of the background that the part shadows.
+    parts: Vec<(f64, f64, f64)>,
+    cargo: (f64, f64),
+    /// Where a point source is.
+    hidden_at: f64,
+    speed_m_s: f64,
+}
+
+const LENGTH_M: f64 = 17.0;
+/// The record begins and ends this far from the vehicle.
+const MARGIN_M: f64 = 1.5;
+
+impl Vehicle {
+    fn draw(noise: &mut Noise, full_length: bool) -> Self {
+        let depth = (0.37 + 0.082 * noise.normal()).clamp(0.15, 0.52);
+        let mut between = |low: f64, high: f64| low + (high - low) * noise.unit();
+        let mut parts = vec![
+            (0.0, 3.2, depth * between(0.5, 0.95)),
+            (3.2, 4.8, depth * between(0.1, 0.4)),
+        ];
+        let cargo = if full_length || between(0.0, 1.0) < 0.7 {
+            let thirds = [(4.8, 8.9), (8.9, 12.9), (12.9, LENGTH_M)];
+            parts.extend(thirds.map(|(from, to)| (from, to, depth * between(0.8, 1.1))));
+            (4.8, LENGTH_M)
+        } else {
+            parts.extend([(4.8, 10.9, depth * between(0.1, 0.3)), (10.9, LENGTH_M, depth * 1.05)]);
+            (10.9, LENGTH_M)
+        };
+        Self {
+            parts,
+            cargo,
+            hidden_at: between(cargo.0 + 1.5, cargo.1 - 1.5),
+            speed_m_s: between(1.2, 2.6),
+        }
+    }
+
+    fn shadow(&self, at: f64) -> f64 {
+        self.parts
+            .iter()
+            .map(|(from, to, depth)| depth * in_view(at, *from, *to))
+            .sum()
+    }
+
+    fn seen(&self, source: &Source, at: f64) -> f64 {
+        match source.extended {
+            true => in_view(at, self.cargo.0, self.cargo.1),
+            false => 0.5_f64.powf(((at - self.hidden_at) / self.speed_m_s / 1.1).powi(2)),
+        }
+    }
+}
+
+/// How much of the panels' view a stretch of the vehicle fills.
+fn in_view(at: f64, from: f64, to: f64) -> f64 {
+    (((at - from) / 1.5).tanh() - ((at - to) / 1.5).tanh()) / 2.0
+}
+
+/// One vehicle's record.
+pub(super) struct Pass {
+    pub(super) background: Vec<RadiationSample>,
+    pub(super) samples: Vec<RadiationSample>,
+}
+
+impl Site {
+    /// Vehicles with an extended source carry a 40-foot box.
+    pub(super) fn pass(&self, seed: u64, sources: &[Source]) -> Pass {
+        let noise = &mut Noise(seed);
+        let vehicle = Vehicle::draw(noise, sources.iter().any(|source| source.extended));
+        let (drift, tilt) = (1.0 + 0.015 * noise.normal(), 0.02 * noise.normal());
+        let empty_lane = |panel: usize| BACKGROUND.map(|share| GAMMA_CPS * PANELS[panel].0 * share);
+        let background = self.sample(noise, self.background_s, empty_lane, NEUTRON_CPS);
+        let count = (LENGTH_M + 2.0 * MARGIN_M) / vehicle.speed_m_s / self.sample_s;
+        let samples = (0..count.round() as usize).map(|index| {
+            let at = (index as f64 + 0.5) * self.sample_s * vehicle.speed_m_s - MARGIN_M;
+            let rates = |panel: usize| {
+                let shadow = vehicle.shadow(at) * PANELS[panel].1;
+                std::array::from_fn(|window| {
+                    // The gain drifts, and cargo scatters high energies down.
+                    let softening = (tilt + 0.05 * shadow) * (0.7 - window as f64);
+                    let of_source = |source: &Source| {
+                        source.strength * vehicle.seen(source, at) * source.panels[panel] * source.energies[window]
+                    };
+                    empty_lane(panel)[window] * drift * (1.0 - shadow) * (1.0 + softening)
+                        + GAMMA_CPS * sources.iter().map(of_source).sum::<f64>()
+                })
+            };
+            let neutrons = sources
+                .iter()
+                .map(|source| source.neutron_cps * vehicle.seen(source, at));
+            self.sample(noise, self.sample_s, rates, NEUTRON_CPS + neutrons.sum::<f64>())
+        });
+        Pass {
+            samples: samples.collect(),
+            background: Some(background)
+                .filter(|_| self.background_s > 0.0)
+                .into_iter()
+                .collect(),
+        }
+    }
+
+    fn sample(
+        &self,
+        noise: &mut Noise,
+        seconds: f64,
+        rates: impl Fn(usize) -> [f64; 4],
+        neutron_cps: f64,
+    ) -> RadiationSample {
+        let time_us = (seconds * 1e6).round() as u64;
+        let detector = |name: String, kind, counts| DetectorCounts {
+            name,
+            kind,
+            live_time_us: time_us,
+            counts,
+            spectrum: None,
+            windows: Vec::new(),
+            description: DetectorDescription::default(),
+        };
+        let mut detectors = vec![detector(
+            "N".to_owned(),
+            RadiationKind::Neutron,
+            noise.poisson(neutron_cps * seconds),
+        )];
+        for panel in 0..PANELS.len() {
+            let counts = rates(panel).map(|cps| {
+                let mean = cps * seconds;
+                let scattered = mean + (OVERDISPERSION * mean).sqrt() * noise.normal();
+                noise.poisson(scattered.max(0.0))
+            });
+            let mut gamma = detector(format!("G{panel}"), RadiationKind::Gamma, counts.iter().sum());
+            gamma.description.material = Some(DetectorMaterial::Pvt);
+            match self.output {
+                Output::Gross => {}
+                Output::Windows => {
+                    let window = |(range, counts)| EnergyWindow {
+                        range_kev: Some(range),
+                        counts,
+                    };
+                    gamma.windows = WINDOWS_KEV.into_iter().zip(counts).map(window).collect();
+                }
+                Output::Spectra => gamma.spectrum = Some(spectrum(counts)),
+            }
+            detectors.push(gamma);
+        }
+        RadiationSample {
+            real_time_us: time_us,
+            detectors,
+        }
+    }
+}
+
+/// 128 channels, with each window's counts in its middle.
+fn spectrum(windows: [u64; 4]) -> Spectrum {
+    const CHANNEL_KEV: f64 = 24.0;
+    let mut counts = vec![0; 128];
+    for ((low, high), window) in WINDOWS_KEV.into_iter().zip(windows) {
+        counts[(low.midpoint(high) / CHANNEL_KEV) as usize] = u32::try_from(window).unwrap();
+    }
+    Spectrum {
+        calibration_kev: vec![0.0, CHANNEL_KEV],
+        counts,
+    }
+}
+
+impl Pass {
+    /// Whether a portal monitor alarms: the sum over a second is five deviations above the measured background.
+    pub(super) fn five_sigma(&self) -> bool {
+        let gamma = |sample: &RadiationSample| {
+            sample.detectors[1..]
+                .iter()
+                .map(|panel| panel.counts as f64)
+                .sum::<f64>()
+        };
+        let cps = gamma(&self.background[0]) * 1e6 / self.background[0].real_time_us as f64;
+        let mut seconds = self
+            .samples
+            .windows((1_000_000 / self.samples[0].real_time_us) as usize);
+        seconds.any(|second| second.iter().map(gamma).sum::<f64>() >= cps + 5.0 * cps.sqrt())
+    }
+}
