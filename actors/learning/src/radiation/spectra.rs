@@ -163,7 +163,8 @@ mod tests {
             ("Tl201wTl202_Phantom", Some(NuclideClass::Medical)),
             ("Am241Li_Shielded", Some(NuclideClass::Industrial)),
             ("U235_Unshielded_0200", Some(NuclideClass::SpecialNuclear)),
-            ("Lu177m_Shielded", None),
+            ("Lu177m_Shielded", Some(NuclideClass::Medical)),
+            ("Co60m_Shielded", None),
             ("Uore_Unshielded", None),
         ];
         for (name, class) in cases {

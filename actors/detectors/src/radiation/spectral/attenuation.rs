@@ -61,7 +61,7 @@ pub(super) const IRON: Material = Material {
     z_over_a: 0.466,
 };
 
-/// Sodium iodide, above the K edge of iodine.
+/// Sodium iodide, above the K edge of iodine. Gram for gram, CsI, LaBr3 and CZT absorb much the same.
 pub(super) const SODIUM_IODIDE: Material = Material {
     table: &[
         (34.0, 29.0),
@@ -107,6 +107,56 @@ pub(super) const GERMANIUM: Material = Material {
         (3_000.0, 0.0352),
     ],
     z_over_a: 0.441,
+};
+
+/// Lead, with its K edge.
+pub(super) const LEAD: Material = Material {
+    table: &[
+        (40.0, 14.4),
+        (50.0, 8.04),
+        (60.0, 5.02),
+        (80.0, 2.42),
+        (88.0, 1.91),
+        (88.1, 7.68),
+        (100.0, 5.55),
+        (150.0, 2.01),
+        (200.0, 0.999),
+        (300.0, 0.403),
+        (400.0, 0.232),
+        (500.0, 0.161),
+        (600.0, 0.125),
+        (800.0, 0.0887),
+        (1_000.0, 0.071),
+        (1_500.0, 0.0522),
+        (2_000.0, 0.0461),
+        (3_000.0, 0.0423),
+    ],
+    z_over_a: 0.396,
+};
+
+/// Uranium, with its K edge; plutonium is much the same.
+pub(super) const URANIUM: Material = Material {
+    table: &[
+        (40.0, 19.8),
+        (50.0, 11.2),
+        (60.0, 7.03),
+        (80.0, 3.4),
+        (100.0, 1.95),
+        (115.6, 1.38),
+        (115.7, 4.89),
+        (150.0, 2.59),
+        (200.0, 1.3),
+        (300.0, 0.519),
+        (400.0, 0.292),
+        (500.0, 0.198),
+        (600.0, 0.149),
+        (800.0, 0.102),
+        (1_000.0, 0.079),
+        (1_500.0, 0.0559),
+        (2_000.0, 0.0488),
+        (3_000.0, 0.0445),
+    ],
+    z_over_a: 0.387,
 };
 
 impl Material {
@@ -162,9 +212,9 @@ pub(super) fn klein_nishina(kev: f64, electron_kev: f64) -> f64 {
     std::f64::consts::PI * RADIUS_SQUARED_BARN / (a * a * ELECTRON_KEV) * shape
 }
 
-/// Cosine of the angle by which a photon that loses this energy is scattered.
-pub(super) fn cosine(kev: f64, scattered_kev: f64) -> f64 {
-    1.0 - ELECTRON_KEV * (1.0 / scattered_kev - 1.0 / kev)
+/// Energy of a photon after it has scattered by an angle with this cosine, keV.
+pub(super) fn scattered_kev(kev: f64, cosine: f64) -> f64 {
+    kev / (1.0 + kev / ELECTRON_KEV * (1.0 - cosine))
 }
 
 #[cfg(test)]
@@ -189,7 +239,7 @@ mod tests {
     fn the_edge_of_caesium_and_the_attenuation_of_steel_are_the_known_ones() {
         assert!((compton_edge(661.66) - 477.3).abs() < 0.2);
         assert!((IRON.total(661.66) - 0.0735).abs() < 0.001);
-        assert!((cosine(661.66, 661.66 - compton_edge(661.66)) + 1.0).abs() < 1e-9);
+        assert!((scattered_kev(661.66, -1.0) + compton_edge(661.66) - 661.66).abs() < 1e-9);
         for material in [WATER, IRON, SODIUM_IODIDE, GERMANIUM] {
             assert!(material.scattering(1_000.0) > 0.8 * material.total(1_000.0));
         }

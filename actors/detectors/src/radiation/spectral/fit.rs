@@ -1,49 +1,51 @@
-//! Poisson maximum likelihood of a spectrum as background plus templates and smooth scatter, none negative.
+//! The likelihood of a spectrum as background plus templates.
 //!
-//! The log-likelihood is concave in every amount and its slope convex and falling, so that Newton's step never overshoots
-//! from below and lands below the optimum from above: one amount after the other, clamped at zero, converges without a
-//! step length. Bins count for less where the templates or the background are known less well than the counts.
+//! Counts are Poisson; bins count for less where the templates or the background are known less well than the counts.
+//! Amounts and nuisance parameters are found by Fisher scoring and integrated out by Laplace's approximation (Kass and
+//! Raftery, Bayes Factors, JASA 90 (1995) 773), so that fits with different numbers of nuclides can be compared.
 
 use std::ops::Range;
 
-use super::model::Model;
-use super::nuclides::NuclideClass;
+use super::algebra::{Cholesky, dot, weighted_dot};
+use super::model::{
+    self, AMOUNTS, Calibration, KNOTS, Model, OF_BACKGROUND, Prediction, SCALE, SCALE_DEVIATION, SCALE_MIN, SMOOTH,
+    Source,
+};
+use super::pile_up;
 use super::templates::Templates;
 
-/// Relative uncertainty of a bin of a measured background, beyond counting: drift, weather, shadowing that depends on
-/// energy.
+/// Relative uncertainty of a bin of a measured background, beyond counting and the nuisance parameters.
 const SYSTEMATIC_BACKGROUND: f64 = 0.02;
-/// Relative uncertainty of a bin of a template: simple geometry, two shieldings for all, uncertain cross-sections.
-const SYSTEMATIC_TEMPLATE: f64 = 0.15;
-/// The vehicle lets through this much of the background, give or take (PNNL-14363: up to 30 % less); weather adds a few
-/// percent. A gamma distribution with this mean and relative deviation.
-const SCALE_MEAN: f64 = 0.95;
-const SCALE_DEVIATION: f64 = 0.1;
-/// A scale below this is a dead detector and not a truck.
-const SCALE_MIN: f64 = 0.2;
-/// Sweeps over all amounts; a dozen is enough unless templates are nearly alike.
-const SWEEPS: usize = 20;
-/// A sweep that changes the log-likelihood by less ends the fit.
-const CONVERGED: f64 = 0.02;
-/// How many nuclides are tried out in each round, the most promising first.
-const TRIED: usize = 4;
-/// How many nuclides an explanation may have.
-const NUCLIDES_MAX: usize = 5;
+/// The same for a bin of a template.
+const SYSTEMATIC_TEMPLATE: f64 = 0.08;
+/// Share of the step to a neighbouring bin that a bin is uncertain by: peaks have tails, and calibrations bend.
+const SYSTEMATIC_STEP: f64 = 0.1;
+/// Log-likelihood of a source from which on the errors of its template outweigh noise.
+const STRONG: f64 = 1_000.0;
+/// Weather lifts a background by about this share, and nothing else does.
+const RISE_DEVIATION: f64 = 0.025;
+/// Steps of a fit; half a dozen are enough for the right nuclide.
+const STEPS_MAX: usize = 16;
+/// How often a step that makes things worse is shortened.
+const RETREATS: usize = 3;
+/// A step that promises less log-likelihood ends the fit.
+const CONVERGED: f64 = 0.05;
+/// No parameter moves further in one step, in standard deviations of its prior; no amount by more than a fifth of that.
+const STEP_MAX: f64 = 3.0;
 
 /// A spectrum to be explained.
 #[derive(Debug, Clone)]
 pub struct Observation<'t> {
-    templates: &'t Templates,
+    pub(super) model: Model<'t>,
     /// Bins that are calibrated in every spectrum.
-    bins: Range<usize>,
-    counts: Vec<f64>,
-    expected: Vec<f64>,
-    worth: Vec<f64>,
-    /// Worth times counts, by bin.
-    worth_counts: Vec<f64>,
-    /// What a count more of each template or continuum costs by the counts that it expects: worth times shape, summed over
-    /// the bins that are used.
-    costs: Vec<f64>,
+    pub(super) bins: Range<usize>,
+    pub(super) counts: Vec<f64>,
+    /// How much of its Poisson log-likelihood each bin contributes; nothing outside of `bins`.
+    pub(super) worth: Vec<f64>,
+    /// Factor on the price of a nuclide. The stronger a source, the more likelihood the errors of its template are worth.
+    pub(super) doubt: f64,
+    /// Counts of photons that came too close together to be told apart.
+    pile_up: Vec<f64>,
 }
 
 /// One explanation of a spectrum.
@@ -51,11 +53,20 @@ pub struct Observation<'t> {
 pub struct Fit {
     /// Multiplier of the expected background.
     pub scale: f64,
-    /// Templates and continua, by index, with their counts over the whole grid.
+    /// Templates, by index, with their counts over the whole grid.
     pub sources: Vec<(usize, f64)>,
-    /// Natural log of the likelihood, up to a constant of the observation.
+    /// Natural log of the marginal likelihood, up to a constant of the observation.
     pub log_likelihood: f64,
-    model: Model,
+    parameters: Vec<f64>,
+    /// Counts that it expects, by bin.
+    pub(super) expected: Vec<f64>,
+}
+
+/// Parameters with what they predict, and the log of likelihood times prior.
+struct Point {
+    parameters: Vec<f64>,
+    prediction: Prediction,
+    log_posterior: f64,
 }
 
 impl<'t> Observation<'t> {
@@ -68,336 +79,305 @@ impl<'t> Observation<'t> {
         expected: &[f64],
         variance: &[f64],
     ) -> Self {
-        let expected: Vec<f64> = expected.iter().map(|expected| expected.max(1e-3)).collect();
-        let worth = counts
-            .iter()
-            .zip(&expected)
-            .zip(variance)
-            .map(|((counts, expected), variance)| {
-                let excess = (counts - expected).max(0.0);
-                let background = SYSTEMATIC_BACKGROUND * expected;
-                let template = SYSTEMATIC_TEMPLATE * excess;
-                let uncertain = background * background + template * template;
-                1.0 / (1.0 / known(*counts, *expected, *variance) + uncertain / counts.max(*expected).max(1.0))
-            });
-        let worth: Vec<f64> = worth.collect();
-        let worth_counts = worth.iter().zip(counts).map(|(worth, counts)| worth * counts);
-        let bins = bins.start.min(counts.len())..bins.end.min(counts.len());
-        let mut observation = Self {
-            templates,
-            bins,
-            counts: counts.to_vec(),
-            expected,
-            worth_counts: worth_counts.collect(),
-            worth,
-            costs: Vec::new(),
+        let on_grid = |values: &[f64], least: f64| -> Vec<f64> {
+            let value = |bin: usize| values.get(bin).map_or(least, |value| value.max(least));
+            (0..templates.grid.bins()).map(value).collect()
         };
-        let shapes = templates.templates.len() + templates.continua.len();
-        let cost = |index| observation.cost(templates.shape(index), &templates.support(index));
-        observation.costs = (0..shapes).map(cost).collect();
-        observation
+        let (counts, expected, variance) = (on_grid(counts, 0.0), on_grid(expected, 1e-3), on_grid(variance, 0.0));
+        let end = bins.end.min(counts.len());
+        let bins = bins.start.min(end)..end;
+        let pile_up = pile_up::estimate(&templates.grid, &counts, &expected, &bins);
+        let expected: Vec<f64> = expected
+            .iter()
+            .zip(&pile_up)
+            .map(|(expected, piled)| expected + piled)
+            .collect();
+        let mut worth = vec![0.0; counts.len()];
+        for bin in bins.clone() {
+            let (own, expected) = (counts[bin], expected[bin]);
+            let around = &counts[bin.saturating_sub(1).max(bins.start)..(bin + 2).min(end)];
+            let step = around.iter().map(|other| (other - own).abs()).fold(0.0, f64::max);
+            let errors = [
+                SYSTEMATIC_BACKGROUND * expected,
+                SYSTEMATIC_TEMPLATE * (own - expected).max(0.0),
+                SYSTEMATIC_STEP * step,
+            ];
+            let uncertain = dot(&errors, &errors) / own.max(expected).max(1.0);
+            worth[bin] = 1.0 / (1.0 / known(own, expected, variance[bin]) + uncertain);
+        }
+        let gross = counts[bins.clone()].iter().sum();
+        let above = bins.clone().filter(|bin| counts[*bin] > expected[*bin]);
+        let strength: f64 = above
+            .map(|bin| worth[bin] * half_deviance(counts[bin], expected[bin]))
+            .sum();
+        Self {
+            model: Model::new(templates, Calibration::of(templates.detector), expected, gross),
+            bins,
+            counts,
+            worth,
+            doubt: libm::sqrt(1.0 + strength / STRONG),
+            pile_up,
+        }
+    }
+
+    /// The same counts with another calibration, and the background as it shows with it. Likelihoods stay comparable.
+    pub(super) fn calibrated(&self, calibration: Calibration, background: &[f64]) -> Self {
+        let background = background
+            .iter()
+            .zip(&self.pile_up)
+            .map(|(counts, piled)| counts.max(1e-3) + piled)
+            .collect();
+        Self {
+            model: Model::new(self.templates(), calibration, background, self.gross()),
+            bins: self.bins.clone(),
+            counts: self.counts.clone(),
+            worth: self.worth.clone(),
+            doubt: self.doubt,
+            pile_up: self.pile_up.clone(),
+        }
     }
 
     /// The library that it is explained with.
     pub fn templates(&self) -> &'t Templates {
-        self.templates
+        self.model.templates
     }
 
     /// All counts in bins that are used.
     pub fn gross(&self) -> f64 {
-        self.counts
-            .get(self.bins.clone())
-            .map_or(0.0, |counts| counts.iter().sum())
+        self.counts[self.bins.clone()].iter().sum()
     }
 
-    /// The bins of a support that are used.
-    fn used(&self, support: &Range<usize>) -> Range<usize> {
-        let start = self.bins.start.max(support.start);
-        start..self.bins.end.min(support.end).max(start)
-    }
-
-    /// Worth times shape, summed over the bins that are used.
-    fn cost(&self, shape: &[f64], support: &Range<usize>) -> f64 {
-        let bins = self.used(support);
-        let (Some(worth), Some(shape)) = (self.worth.get(bins.clone()), shape.get(bins)) else {
-            return 0.0;
-        };
-        worth.iter().zip(shape).map(|(worth, shape)| worth * shape).sum()
-    }
-
-    /// First and negative second derivative of the log-likelihood along a template or continuum.
-    fn slope(&self, model: &Model, index: usize) -> (f64, f64) {
-        let cost = self.costs.get(index).copied().unwrap_or(0.0);
-        let bins = self.used(&self.templates.support(index));
-        let (slope, bend) = model.slope(self.templates.shape(index), &bins);
-        (slope - cost, bend)
-    }
-
-    /// Changes the amount of a template or continuum in a model.
-    fn add_source(&self, model: &mut Model, index: usize, amount: f64) {
-        let support = self.templates.support(index);
-        model.add(self.templates.shape(index), &support, amount, &self.worth_counts);
-    }
-
-    fn log_likelihood(&self, model: &Model, scale: f64) -> f64 {
-        let bins = self.counts.iter().zip(&self.worth).zip(&model.expected);
-        let counts: f64 = bins
-            .skip(self.bins.start)
-            .take(self.bins.len())
-            .map(|((counts, worth), model)| worth * (counts * libm::log(*model) - model))
-            .sum();
-        let (shape, rate) = scale_prior();
-        counts + (shape - 1.0) * libm::log(scale) - rate * scale
-    }
-
-    /// Fits the background and these templates, starting from the given amounts.
-    pub fn fit(&self, mut scale: f64, mut sources: Vec<(usize, f64)>) -> Fit {
-        let (prior_shape, prior_rate) = scale_prior();
-        let mut model = self.model(scale, &sources);
-        let all = 0..self.expected.len();
-        let cost = self.cost(&self.expected, &all);
-        // Most amounts are nothing and stay so: they are asked again only once the others have settled.
-        let mut all_asked = true;
-        for _ in 0..SWEEPS {
-            let (slope, bend) = model.slope(&self.expected, &self.used(&all));
-            let slope = slope - cost + (prior_shape - 1.0) / scale - prior_rate;
-            let bend = bend + (prior_shape - 1.0) / (scale * scale);
-            let next = (scale + slope / bend).max(SCALE_MIN);
-            let mut gain = newton_gain(slope, bend, next - scale);
-            model.add(&self.expected, &all, next - scale, &self.worth_counts);
-            scale = next;
-            for (index, amount) in sources.iter_mut().filter(|(_, amount)| all_asked || *amount > 0.0) {
-                let (slope, bend) = self.slope(&model, *index);
-                if bend > 0.0 {
-                    let next = (*amount + slope / bend).max(0.0);
-                    let step = next - *amount;
-                    if step != 0.0 {
-                        gain += newton_gain(slope, bend, step);
-                        self.add_source(&mut model, *index, step);
-                        *amount = next;
-                    }
-                }
-            }
-            let settled = gain < CONVERGED;
-            if settled && all_asked {
-                break;
-            }
-            all_asked = settled;
-        }
-        // The small differences of many updates are taken out.
-        let model = self.model(scale, &sources);
-        Fit {
-            scale,
-            log_likelihood: self.log_likelihood(&model, scale),
-            sources,
-            model,
-        }
-    }
-
-    fn model(&self, scale: f64, sources: &[(usize, f64)]) -> Model {
-        let mut model = Model::of_background(scale, &self.expected, &self.worth_counts);
-        for (index, amount) in sources {
-            self.add_source(&mut model, *index, *amount);
-        }
-        model
+    /// The width of a peak in bins.
+    pub(super) fn peak_bins(&self) -> usize {
+        self.model.calibration.peak_bins(&self.templates().grid)
     }
 
     /// The background alone.
     pub fn background(&self) -> Fit {
-        self.fit(SCALE_MEAN, Vec::new())
+        let expected: f64 = self.model.background[self.bins.clone()].iter().sum();
+        self.fit((self.gross() / expected).min(1.0), Vec::new())
     }
 
-    /// The best explanation that adds one nuclide of an allowed class, by one of its templates.
-    pub fn extended(&self, fit: &Fit, allowed: impl Fn(NuclideClass) -> bool) -> Option<Fit> {
-        let known = self.nuclides(fit);
-        let mut promising: Vec<(f64, usize, f64)> = Vec::new();
-        let mut last = "";
-        for (index, template) in self.templates.templates.iter().enumerate() {
-            let nuclide = template.nuclide;
-            if !allowed(nuclide.class) || known.contains(&nuclide.name) {
-                continue;
+    /// Fits the background and these templates, starting from the given counts.
+    pub fn fit(&self, scale: f64, sources: Vec<(usize, f64)>) -> Fit {
+        self.optimised(vec![(scale.max(SCALE_MIN) - 1.0) / SCALE_DEVIATION], sources)
+    }
+
+    /// The same, starting from the nuisance parameters of another fit.
+    pub(super) fn refit(&self, from: &Fit, sources: Vec<(usize, f64)>) -> Fit {
+        self.optimised(from.parameters.iter().copied().take(AMOUNTS).collect(), sources)
+    }
+
+    fn optimised(&self, mut parameters: Vec<f64>, mut sources: Vec<(usize, f64)>) -> Fit {
+        sources.retain(|(template, _)| *template < self.templates().templates.len());
+        parameters.resize(if sources.is_empty() { OF_BACKGROUND } else { AMOUNTS }, 0.0);
+        parameters.extend(sources.iter().map(|(_, counts)| self.model.amount_of(*counts)));
+        let shapes: Vec<Source> = sources
+            .iter()
+            .map(|(template, _)| self.model.source(*template))
+            .collect();
+        let mut point = self.point(&shapes, parameters);
+        let mut log_determinant = 0.0;
+        for _ in 0..STEPS_MAX {
+            let (gradient, information) = self.derivatives(&point);
+            let Some(information) = Cholesky::of(information) else {
+                break;
+            };
+            log_determinant = information.log_determinant();
+            let step = information.solve(&gradient);
+            if 0.5 * dot(&step, &gradient) < CONVERGED {
+                break;
             }
-            let (slope, bend) = self.slope(&fit.model, index);
-            if slope <= 0.0 || bend <= 0.0 {
-                continue;
+            let Some(next) = self.stepped(&shapes, &point, &step) else {
+                break;
+            };
+            let gained = next.log_posterior - point.log_posterior;
+            point = next;
+            if gained < CONVERGED {
+                break;
             }
-            // The score test: about twice what the template would win if it were added alone. Of each nuclide the most
-            // promising template is tried.
-            let candidate = (slope * slope / bend, index, slope / bend);
-            match promising.last_mut() {
-                Some(best) if last == nuclide.name => {
-                    if candidate.0 > best.0 {
-                        *best = candidate;
-                    }
-                }
-                _ => promising.push(candidate),
-            }
-            last = nuclide.name;
         }
-        promising.sort_by(|a, b| b.0.total_cmp(&a.0));
-        promising
-            .into_iter()
-            .take(TRIED)
-            .map(|(_, index, amount)| {
-                let mut sources = fit.sources.clone();
-                sources.push((index, amount));
-                self.fit(fit.scale, sources)
-            })
-            .max_by(|a, b| a.log_likelihood.total_cmp(&b.log_likelihood))
+        for ((_, counts), amount) in sources.iter_mut().zip(point.parameters.iter().skip(AMOUNTS)) {
+            *counts = self.model.counts_of(*amount);
+        }
+        Fit {
+            scale: model::scale_of(&point.parameters),
+            log_likelihood: point.log_posterior - 0.5 * (log_determinant - prior_log_determinant(&point.parameters)),
+            sources,
+            parameters: point.parameters,
+            expected: point.prediction.counts,
+        }
+    }
+
+    /// The first point along a step that is better, if there is one.
+    fn stepped(&self, shapes: &[Source], from: &Point, step: &[f64]) -> Option<Point> {
+        let size = |(parameter, step): (usize, &f64)| step.abs() * if parameter < AMOUNTS { 1.0 } else { 5.0 };
+        let longest = step.iter().enumerate().map(size).fold(STEP_MAX, f64::max);
+        let lengths = std::iter::successors(Some(STEP_MAX / longest), |length| Some(0.35 * length));
+        let at = |length: f64| {
+            let moved = from
+                .parameters
+                .iter()
+                .zip(step)
+                .map(|(from, step)| from + length * step);
+            let mut parameters: Vec<f64> = moved.collect();
+            parameters[SCALE] = parameters[SCALE].max((SCALE_MIN - 1.0) / SCALE_DEVIATION);
+            // The prior of the scale bends at 1, and a step from below must not leap over that.
+            if from.parameters[SCALE] < 0.0 {
+                parameters[SCALE] = parameters[SCALE].min(0.0);
+            }
+            self.point(shapes, parameters)
+        };
+        lengths
+            .take(RETREATS + 1)
+            .map(at)
+            .find(|next| next.log_posterior > from.log_posterior)
+    }
+
+    fn point(&self, shapes: &[Source], parameters: Vec<f64>) -> Point {
+        let prediction = self.model.predict(shapes, &parameters);
+        let log_prior = -0.5 * dot(&parameters, &Precision::at(&parameters).times(&parameters));
+        Point {
+            log_posterior: self.log_likelihood(&prediction.counts) + log_prior,
+            parameters,
+            prediction,
+        }
+    }
+
+    /// Weighted Poisson log-likelihood of expected counts, up to a constant.
+    pub(super) fn log_likelihood(&self, expected: &[f64]) -> f64 {
+        let bins = self.counts.iter().zip(&self.worth).zip(expected);
+        bins.map(|((counts, worth), expected)| -worth * half_deviance(*counts, *expected))
+            .sum()
+    }
+
+    /// The same for a shape that is scaled to the counts.
+    pub(super) fn likelihood_of_shape(&self, shape: &[f64]) -> f64 {
+        let scale = dot(&self.worth, &self.counts) / dot(&self.worth, shape).max(f64::MIN_POSITIVE);
+        let expected: Vec<f64> = shape.iter().map(|counts| (scale * counts).max(1e-3)).collect();
+        self.log_likelihood(&expected)
+    }
+
+    /// The gradient of the log posterior, and the lower triangle of its information matrix.
+    fn derivatives(&self, point: &Point) -> (Vec<f64>, Vec<Vec<f64>>) {
+        let expected = &point.prediction.counts;
+        let bins = || self.counts.iter().zip(expected);
+        let residuals: Vec<f64> = bins().map(|(counts, expected)| counts / expected - 1.0).collect();
+        // Between expected and observed information: far below the counts, the expected one overshoots.
+        let weights = bins().zip(&self.worth);
+        let weights = weights.map(|((counts, expected), worth)| worth * (0.75 + 0.25 * counts / expected) / expected);
+        let weights: Vec<f64> = weights.collect();
+        let columns: Vec<&[f64]> = point.prediction.derivatives.chunks_exact(expected.len()).collect();
+        let supports: Vec<Range<usize>> = (0..columns.len()).map(|column| self.model.support(column)).collect();
+        let prior = Precision::at(&point.parameters);
+        let mut gradient = prior.times(&point.parameters);
+        let mut information = Vec::with_capacity(columns.len());
+        for (row, (own, bins)) in columns.iter().zip(&supports).enumerate() {
+            let slope = weighted_dot(&self.worth[bins.clone()], &residuals[bins.clone()], &own[bins.clone()]);
+            gradient[row] = slope - gradient[row];
+            let with = |(column, (other, others)): (usize, (&&[f64], &Range<usize>))| {
+                let shared = bins.start.max(others.start)..bins.end.min(others.end);
+                let of_counts = if shared.is_empty() {
+                    0.0
+                } else {
+                    weighted_dot(&weights[shared.clone()], &own[shared.clone()], &other[shared])
+                };
+                of_counts + prior.entry(row, column)
+            };
+            information.push(
+                columns
+                    .iter()
+                    .zip(&supports)
+                    .enumerate()
+                    .take(row + 1)
+                    .map(with)
+                    .collect(),
+            );
+        }
+        (gradient, information)
     }
 
     /// The nuclides of a fit.
     pub fn nuclides(&self, fit: &Fit) -> Vec<&'static str> {
         let mut names: Vec<&'static str> = Vec::new();
-        for (index, _) in &fit.sources {
-            if let Some(template) = self.templates.templates.get(*index)
-                && !names.contains(&template.nuclide.name)
-            {
-                names.push(template.nuclide.name);
+        for nuclide in fit
+            .sources
+            .iter()
+            .filter_map(|(index, _)| self.templates().nuclide(*index))
+        {
+            if !names.contains(&nuclide.name) {
+                names.push(nuclide.name);
             }
         }
         names
     }
 
-    /// Frees the geometry of what a fit names: every template of its nuclides, and smooth scatter below their highest
-    /// lines. What comes out at nothing is left out.
-    pub fn relaxed(&self, fit: &Fit) -> Fit {
-        self.relaxed_below(fit, 0.0)
-    }
-
-    /// The same, with smooth scatter at least up to an energy in keV.
-    fn relaxed_below(&self, fit: &Fit, kev: f64) -> Fit {
-        let names = self.nuclides(fit);
-        let mut sources = fit.sources.clone();
-        let mut highest = kev;
-        let mut free = |index: usize| {
-            if sources.iter().all(|(known, _)| *known != index) {
-                sources.push((index, 0.0));
-            }
-        };
-        for (index, template) in self.templates.templates.iter().enumerate() {
-            if names.contains(&template.nuclide.name) {
-                highest = highest.max(template.nuclide.highest_kev());
-                free(index);
-            }
-        }
-        for (number, (kev, _)) in self.templates.continua.iter().enumerate() {
-            if *kev < highest {
-                free(self.templates.templates.len() + number);
-            }
-        }
-        let mut fit = self.fit(fit.scale, sources);
-        fit.sources.retain(|(_, amount)| *amount > 0.0);
-        fit
-    }
-
-    /// Adds nuclides of allowed classes as long as each wins more than `price`, then takes out those that no longer do.
-    pub fn explain(&self, start: &Fit, price: f64, allowed: impl Fn(NuclideClass) -> bool) -> Fit {
-        let first = self.room(start).then(|| self.extended(start, &allowed)).flatten();
-        self.explain_from(start, first, price, allowed)
-    }
-
-    /// The same, if the best explanation with the first nuclide is known already.
-    pub fn explain_from(
-        &self,
-        start: &Fit,
-        first: Option<Fit>,
-        price: f64,
-        allowed: impl Fn(NuclideClass) -> bool,
-    ) -> Fit {
-        let mut best = start.clone();
-        let mut next = first;
-        while let Some(found) = next.filter(|found| found.log_likelihood - best.log_likelihood > price) {
-            best = self.relaxed(&found);
-            next = self.room(&best).then(|| self.extended(&best, &allowed)).flatten();
-        }
-        self.pruned(best, price)
-    }
-
-    /// Whether a fit may have one nuclide more.
-    fn room(&self, fit: &Fit) -> bool {
-        self.nuclides(fit).len() < NUCLIDES_MAX
-    }
-
-    /// Takes out nuclides that win less than `price`, the least first.
-    pub fn pruned(&self, mut fit: Fit, price: f64) -> Fit {
-        loop {
-            let without = self
-                .nuclides(&fit)
-                .into_iter()
-                .map(|name| self.without(&fit, name))
-                .max_by(|a, b| a.log_likelihood.total_cmp(&b.log_likelihood));
-            match without {
-                Some(without)
-                    if fit.log_likelihood - without.log_likelihood <= self.worth_of(&fit, &without, price) =>
-                {
-                    fit = without;
-                }
-                _ => return fit.or_background(self, price),
-            }
-        }
-    }
-
-    /// What a nuclide has to win over a fit without it. Scatter that takes its place pays one for each amount (Akaike).
-    fn worth_of(&self, with: &Fit, without: &Fit, price: f64) -> f64 {
-        let templates = self.templates.templates.len();
-        let amounts = |fit: &Fit| fit.sources.iter().filter(|(index, _)| *index >= templates).count();
-        let more = amounts(without).saturating_sub(amounts(with)) as f64;
-        (price - more).max(0.5 * price)
-    }
-
-    /// The best fit with one nuclide less, in which smooth scatter may take its place: a nuclide is only named for what
-    /// its lines alone explain.
-    fn without(&self, fit: &Fit, name: &str) -> Fit {
-        let mut rest = fit.clone();
-        let mut highest: f64 = 0.0;
-        rest.sources.retain(|(index, _)| {
-            let template = self.templates.templates.get(*index);
-            template.is_none_or(|template| {
-                let keep = template.nuclide.name != name;
-                if !keep {
-                    highest = highest.max(template.nuclide.highest_kev());
-                }
-                keep
-            })
-        });
-        self.relaxed_below(&rest, highest)
-    }
-
     /// Weighted deviance of a fit for each degree of freedom; about 1 if it explains the counts.
     pub fn misfit(&self, fit: &Fit) -> f64 {
-        let bins = self.counts.iter().zip(&self.worth).zip(&fit.model.expected);
-        let deviance: f64 = bins
-            .skip(self.bins.start)
-            .take(self.bins.len())
-            .map(|((counts, worth), model)| {
-                let log = if *counts > 0.0 {
-                    counts * libm::log(counts / model)
-                } else {
-                    0.0
-                };
-                2.0 * worth * (log - (counts - model))
-            })
-            .sum();
         let free = self.bins.len().saturating_sub(1 + fit.sources.len()).max(1);
-        deviance / free as f64
+        -2.0 * self.log_likelihood(&fit.expected) / free as f64
     }
 }
 
-impl Fit {
-    /// Scatter without a nuclide has to pay for each of its amounts, or it is nothing but background.
-    fn or_background(self, observation: &Observation<'_>, price: f64) -> Self {
-        if self.sources.is_empty() || !observation.nuclides(&self).is_empty() {
-            return self;
+/// The inverse covariance of the priors, which is tridiagonal: the knots of a smooth factor are an autoregressive process.
+struct Precision {
+    diagonal: Vec<f64>,
+    /// Between each parameter and the one before it.
+    beside: Vec<f64>,
+}
+
+impl Precision {
+    fn at(parameters: &[f64]) -> Self {
+        let (mut diagonal, mut beside) = (vec![1.0; parameters.len()], vec![0.0; parameters.len()]);
+        if parameters[SCALE] >= 0.0 {
+            diagonal[SCALE] = (SCALE_DEVIATION / RISE_DEVIATION) * (SCALE_DEVIATION / RISE_DEVIATION);
         }
-        let none = observation.background();
-        let wins = self.log_likelihood - none.log_likelihood;
-        if wins > price + self.sources.len() as f64 {
-            self
-        } else {
-            none
+        for first in SMOOTH.into_iter().filter(|first| *first < parameters.len()) {
+            let correlation = model::knot_correlation(first);
+            let innovation = 1.0 - correlation * correlation;
+            diagonal[first..first + KNOTS].fill(1.0 / innovation);
+            diagonal[first + 1..first + KNOTS - 1].fill((1.0 + correlation * correlation) / innovation);
+            beside[first + 1..first + KNOTS].fill(-correlation / innovation);
+        }
+        Self { diagonal, beside }
+    }
+
+    /// An entry of the lower triangle.
+    fn entry(&self, row: usize, column: usize) -> f64 {
+        match row - column {
+            0 => self.diagonal[row],
+            1 => self.beside[row],
+            _ => 0.0,
         }
     }
+
+    fn times(&self, parameters: &[f64]) -> Vec<f64> {
+        let mut product: Vec<f64> = self.diagonal.iter().zip(parameters).map(|(a, b)| a * b).collect();
+        for row in 1..parameters.len() {
+            product[row] += self.beside[row] * parameters[row - 1];
+            product[row - 1] += self.beside[row] * parameters[row];
+        }
+        product
+    }
+}
+
+/// Log of the determinant of the priors' precision, without the scale's, which every fit shares.
+fn prior_log_determinant(parameters: &[f64]) -> f64 {
+    let factors = SMOOTH.into_iter().filter(|first| *first < parameters.len());
+    let innovations = factors.map(|first| 1.0 - model::knot_correlation(first) * model::knot_correlation(first));
+    innovations
+        .map(|innovation| -((KNOTS - 1) as f64) * libm::log(innovation))
+        .sum()
+}
+
+/// How much less likely counts are with this expectation than with the best one, as a natural log.
+pub(super) fn half_deviance(counts: f64, expected: f64) -> f64 {
+    let log = if counts > 0.0 {
+        counts * libm::log(counts / expected)
+    } else {
+        0.0
+    };
+    log - (counts - expected)
 }
 
 /// What counts are worth beside a background that is itself known from counting, with this variance: the deviance of the negative
@@ -420,15 +400,4 @@ fn known(counts: f64, expected: f64, variance: f64) -> f64 {
     };
     let binomial = log - (counts + shape) * libm::log1p(off / (expected + shape));
     (binomial / (log - off)).clamp(LEAST, 1.0)
-}
-
-/// Shape and rate of the gamma distribution of the background's multiplier.
-fn scale_prior() -> (f64, f64) {
-    let shape = 1.0 / (SCALE_DEVIATION * SCALE_DEVIATION);
-    (shape, shape / SCALE_MEAN)
-}
-
-/// What a step along one amount wins, by the parabola that the derivatives describe.
-fn newton_gain(slope: f64, bend: f64, step: f64) -> f64 {
-    step * (slope - 0.5 * bend * step)
 }

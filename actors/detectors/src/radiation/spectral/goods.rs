@@ -23,6 +23,7 @@ const KNOWN: &[(&str, &str)] = &[
     ("6903", "thorium and uranium in refractories"),
     ("6905", "clay in roof tiles"),
     ("6907", "zircon glaze on tiles"),
+    ("6908", "zircon glaze on tiles"),
     ("6910", "zircon glaze on sanitary ware"),
     ("8311", "thorium in welding rods"),
 ];

@@ -64,6 +64,37 @@ impl Grid {
         Some(bin.min(self.bins() - 1))
     }
 
+    /// Where an energy lies, in bins from the lower end; not limited to the grid.
+    pub(super) fn position(&self, kev: f64) -> f64 {
+        (libm::sqrt(kev.max(0.0)) - self.root_min) / self.step
+    }
+
+    /// Width of a bin at an energy, keV.
+    pub(super) fn width_kev(&self, kev: f64) -> f64 {
+        2.0 * libm::sqrt(kev.max(0.0)) * self.step
+    }
+
+    /// The middle of each bin, keV.
+    pub(super) fn middles_kev(&self) -> impl Iterator<Item = f64> + '_ {
+        let pairs = self.edges_kev.iter().zip(self.edges_kev.iter().skip(1));
+        pairs.map(|(low, high)| 0.5 * (low + high))
+    }
+
+    /// Counts by bin of the grid `from` on this grid, with every energy multiplied by `gain`. Beyond its ends the spectrum
+    /// goes on as it ends.
+    pub(super) fn resampled(&self, from: &Self, counts: &[f64], gain: f64) -> Vec<f64> {
+        let before = cumulative(counts);
+        let below = |kev: &f64| {
+            let position = from.position(kev / gain);
+            let bin = (position as usize).min(counts.len().saturating_sub(1));
+            let (before, own) = before.get(bin).zip(counts.get(bin)).unwrap_or((&0.0, &0.0));
+            before + own * (position - bin as f64)
+        };
+        let below: Vec<f64> = self.edges_kev.iter().map(below).collect();
+        let pairs = below.iter().zip(below.iter().skip(1));
+        pairs.map(|(low, high)| (high - low).max(0.0)).collect()
+    }
+
     /// Brings counts by channel onto the grid. A channel's counts are spread evenly between its edges.
     ///
     /// # Errors
@@ -76,6 +107,15 @@ impl Grid {
         }
         Rebinning::new(self, edges_kev)?.rebin(counts)
     }
+}
+
+/// The counts before each bin, and last of all their sum.
+pub(super) fn cumulative(counts: &[f64]) -> Vec<f64> {
+    let sums = counts.iter().scan(0.0, |sum, counts| {
+        *sum += counts;
+        Some(*sum)
+    });
+    std::iter::once(0.0).chain(sums).collect()
 }
 
 /// Edges of `channels` channels, keV: the polynomial in the channel number with these coefficients.

@@ -1,7 +1,12 @@
 //! What a detector makes of photons: peaks, Compton continuum, escape.
 
+use portcullis_domain::reading::{DetectorDescription, DetectorMaterial};
+
 use super::attenuation::{self, ELECTRON_KEV, GERMANIUM, Material, SODIUM_IODIDE};
 use super::grid::Grid;
+
+/// Intervals of the smooth corrections: each spans a factor of 1.4 in energy.
+pub(super) const INTERVALS: usize = 12;
 
 /// A kind of gamma detector.
 ///
@@ -17,7 +22,7 @@ pub struct Detector {
     pub noise_kev2: f64,
     /// Bins that resolve it: two or three for each width.
     pub bins: usize,
-    /// How many smooth continua scatter is made of: as many as stay several times wider than a peak.
+    /// Into how many intervals the energy range is divided for smooth corrections; each stays wider than a peak.
     pub continua: usize,
     material: Material,
     /// Mean path of a photon through it, g/cm².
@@ -31,7 +36,7 @@ impl Detector {
         fwhm_662_kev: 46.3,
         noise_kev2: 4.0,
         bins: 128,
-        continua: 12,
+        continua: INTERVALS,
         material: SODIUM_IODIDE,
         depth: 5.08 * 3.67,
     };
@@ -43,13 +48,72 @@ impl Detector {
         fwhm_662_kev: 1.5,
         noise_kev2: 0.8,
         bins: 512,
-        continua: 24,
+        continua: INTERVALS,
         material: GERMANIUM,
         depth: 6.0 * 5.32,
     };
 
-    /// Which of the two a spectrum with channels of this width comes from: nobody gives a scintillator channels of half
-    /// a keV, nor germanium ones of more.
+    /// Caesium iodide of 2.5 cm, read by photodiodes: 8 % at 662 keV (Knoll, ch. 8).
+    pub const CSI: Self = Self {
+        name: "CsI(Tl)",
+        fwhm_662_kev: 53.0,
+        noise_kev2: 36.0,
+        depth: 2.54 * 4.51,
+        ..Self::NAI
+    };
+
+    /// Lanthanum bromide of 3.8 cm: 3 % at 662 keV (Knoll, ch. 8).
+    pub const LABR3: Self = Self {
+        name: "LaBr3",
+        fwhm_662_kev: 20.0,
+        bins: 256,
+        depth: 3.81 * 5.08,
+        ..Self::NAI
+    };
+
+    /// Cadmium zinc telluride of 1.5 cm: 1.5 % at 662 keV, between pixelated and coplanar-grid crystals (Knoll, ch. 13).
+    pub const CZT: Self = Self {
+        name: "CZT",
+        fwhm_662_kev: 10.0,
+        noise_kev2: 12.0,
+        bins: 384,
+        depth: 1.5 * 5.8,
+        ..Self::NAI
+    };
+
+    /// Every kind that has templates.
+    pub const ALL: [Self; 5] = [Self::NAI, Self::CSI, Self::LABR3, Self::CZT, Self::HPGE];
+
+    /// The detector that a device or file declares; none if it declares nothing, or plastic, which shows no peaks.
+    pub fn declared(description: &DetectorDescription) -> Option<Self> {
+        /// Resolutions outside of this are mistakes, keV at 662 keV.
+        const PLAUSIBLE: std::ops::RangeInclusive<f64> = 0.5..=130.0;
+        let fwhm = description.fwhm_662_kev.filter(|fwhm| PLAUSIBLE.contains(fwhm));
+        let kind = match description.material {
+            Some(DetectorMaterial::Pvt) => return None,
+            Some(DetectorMaterial::NaI) => Self::NAI,
+            Some(DetectorMaterial::CsI) => Self::CSI,
+            Some(DetectorMaterial::LaBr3) => Self::LABR3,
+            Some(DetectorMaterial::Czt) => Self::CZT,
+            Some(DetectorMaterial::HpGe) => Self::HPGE,
+            None => Self::of_resolution(fwhm?),
+        };
+        let fwhm_662_kev = fwhm.unwrap_or(kind.fwhm_662_kev);
+        Some(Self { fwhm_662_kev, ..kind })
+    }
+
+    /// The kind whose usual resolution is nearest to this full width at half maximum at 662 keV.
+    pub fn of_resolution(fwhm_662_kev: f64) -> Self {
+        match fwhm_662_kev {
+            ..4.0 => Self::HPGE,
+            ..14.0 => Self::CZT,
+            ..31.0 => Self::LABR3,
+            _ => Self::NAI,
+        }
+    }
+
+    /// A guess between sodium iodide and germanium from the width of a channel: scintillators seldom have channels of half
+    /// a keV, or germanium wider ones.
     pub fn of_channel_width(kev: f64) -> Self {
         if kev < 0.75 { Self::HPGE } else { Self::NAI }
     }
@@ -80,30 +144,21 @@ impl Detector {
         absorbed + (1.0 - absorbed) * self.again(scattered) * self.full(scattered, depth - 1)
     }
 
-    /// Adds what the detector shows of `photons` of one energy to a spectrum on the grid that is not broadened yet, and
-    /// the full-energy peak to one that is.
-    pub(super) fn deposit(&self, grid: &Grid, kev: f64, photons: f64, continuum: &mut [f64], peaks: &mut [f64]) {
-        if photons <= 0.0 {
-            return;
-        }
-        let seen = photons * self.interacting(kev);
+    /// What the detector shows of one photon: its peaks by energy and counts, and the Compton continuum, not yet broadened.
+    pub(super) fn deposit(&self, grid: &Grid, kev: f64) -> (Vec<(f64, f64)>, Vec<f64>) {
+        let seen = self.interacting(kev);
         let full = self.full(kev, 6);
         let once = (1.0 - self.again(kev - mean_transfer(kev))).min(1.0 - full);
         let several = (1.0 - full - once).max(0.0);
-        self.add_peak(grid, kev, seen * full, peaks);
+        let mut peaks = vec![(kev, seen * full)];
         if kev > 2.0 * ELECTRON_KEV + 500.0 {
             // Pairs: one or both annihilation quanta leave. Pairs are what the total has beyond scattering up there.
             let pairs = 1.0 - self.material.scattering(kev) / self.material.total(kev);
             let leaves = 1.0 - self.again(ELECTRON_KEV);
-            let single = seen * pairs * 2.0 * leaves * (1.0 - leaves) * 0.5;
-            self.add_peak(grid, kev - ELECTRON_KEV, single, peaks);
-            self.add_peak(
-                grid,
-                kev - 2.0 * ELECTRON_KEV,
-                seen * pairs * leaves * leaves * 0.5,
-                peaks,
-            );
+            peaks.push((kev - ELECTRON_KEV, seen * pairs * leaves * (1.0 - leaves)));
+            peaks.push((kev - 2.0 * ELECTRON_KEV, seen * pairs * leaves * leaves * 0.5));
         }
+        let mut continuum = vec![0.0; grid.bins()];
         let total = attenuation::klein_nishina_total(kev);
         let edge = attenuation::compton_edge(kev);
         let pairs = grid.edges_kev().iter().zip(grid.edges_kev().iter().skip(1));
@@ -123,34 +178,12 @@ impl Detector {
                 *bin += seen * several * (to - from) / (kev - 0.5 * edge);
             }
         }
+        (peaks, continuum)
     }
 
-    fn add_peak(&self, grid: &Grid, kev: f64, counts: f64, peaks: &mut [f64]) {
-        let sigma = self.fwhm_kev(kev) / 2.354_82;
-        let below = |edge: f64| 0.5 * libm::erfc((kev - edge) / (sigma * std::f64::consts::SQRT_2));
-        let edges = grid.edges_kev();
-        let from = edges
-            .partition_point(|edge| *edge < kev - 6.0 * sigma)
-            .saturating_sub(1);
-        let mut before = edges.get(from).map_or(0.0, |edge| below(*edge));
-        for (edge, bin) in edges.iter().skip(from + 1).zip(peaks.iter_mut().skip(from)) {
-            let upto = below(*edge);
-            *bin += counts * (upto - before);
-            before = upto;
-            if *edge > kev + 6.0 * sigma {
-                break;
-            }
-        }
-    }
-
-    /// Spreads each bin of a continuum by the resolution and adds it to `peaks`.
-    pub(super) fn broaden(&self, grid: &Grid, continuum: &[f64], peaks: &mut [f64]) {
-        let edges = grid.edges_kev().iter().zip(grid.edges_kev().iter().skip(1));
-        for ((low, high), counts) in edges.zip(continuum) {
-            if *counts > 0.0 {
-                self.add_peak(grid, 0.5 * (low + high), *counts, peaks);
-            }
-        }
+    /// Standard deviation of a peak, keV.
+    pub(super) fn sigma_kev(&self, kev: f64) -> f64 {
+        self.fwhm_kev(kev) / 2.354_82
     }
 }
 

@@ -1,11 +1,9 @@
-//! Samples to slices of a second on the grid, and the background they are compared with.
-
-use std::ops::Range;
+//! Samples to slices of a second on the grid.
 
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::reading::{RadiationKind, RadiationSample};
 
-use super::super::{Background, Origin};
+pub use super::background::SpectralBackground;
 use super::grid::{Grid, channel_edges};
 use super::rebinning::Rebinning;
 use super::response::Detector;
@@ -14,14 +12,6 @@ use super::response::Detector;
 const CALIBRATIONS_MAX: usize = 64;
 /// The most kinds of findings about spectra that are kept.
 const FINDINGS_MAX: usize = 16;
-/// A bin of a background that holds so many counts is known by itself; fewer are seen together with their neighbours.
-const ENOUGH: f64 = 10.0;
-/// What the neighbours say about such a bin is worth so many counts of its own.
-const NEIGHBOURS: f64 = 5.0;
-/// How far neighbours may be away, as one part in so many of the grid.
-const REACH: usize = 16;
-/// Nothing counted is no rate of nothing (Jeffreys).
-const UNSEEN: f64 = 0.5;
 
 /// Counts of all detectors over an interval.
 #[derive(Debug, Clone, PartialEq)]
@@ -93,6 +83,8 @@ pub(super) struct Reader {
     pub(super) used: u64,
     pub(super) refused: u64,
     pub(super) live_share_min: f64,
+    /// Width of the widest channels that were used, keV.
+    pub(super) channel_kev: f64,
 }
 
 impl Reader {
@@ -104,6 +96,7 @@ impl Reader {
             used: 0,
             refused: 0,
             live_share_min: 1.0,
+            channel_kev: 0.0,
         }
     }
 
@@ -166,6 +159,7 @@ impl Reader {
         }
         let edges = channel_edges(calibration_kev, channels)?;
         let rebinning = Rebinning::new(&self.grid, &edges)?;
+        self.channel_kev = self.channel_kev.max(channel_width(&edges));
         if self.calibrations.len() >= CALIBRATIONS_MAX {
             self.calibrations.clear();
         }
@@ -178,8 +172,21 @@ impl Reader {
     }
 }
 
-/// The kind of detector that the first usable spectrum of a sample comes from, by the width of its channels.
+/// Width of the channel that holds 186 keV, among the soft lines where it blurs most; of the last one if none does.
+fn channel_width(edges_kev: &[f64]) -> f64 {
+    let channels = edges_kev.iter().zip(edges_kev.iter().skip(1));
+    let last = channels.take_while(|(low, _)| **low <= 186.0).last();
+    last.map_or(0.0, |(low, high)| high - low)
+}
+
+/// The detector that the first usable spectrum of a sample comes from: as declared, else guessed from the width of its
+/// channels.
 pub fn detector_of(sample: &RadiationSample) -> Option<Detector> {
+    first_detector(sample).map(|(detector, _)| detector)
+}
+
+/// The same, and whether it is declared.
+pub(super) fn first_detector(sample: &RadiationSample) -> Option<(Detector, bool)> {
     sample.detectors.iter().find_map(|detector| {
         let spectrum = detector
             .spectrum
@@ -188,132 +195,8 @@ pub fn detector_of(sample: &RadiationSample) -> Option<Detector> {
         let channels = spectrum.counts.len();
         let edges = channel_edges(&spectrum.calibration_kev, channels).ok()?;
         let width = (edges.last()? - edges.first()?) / channels.max(1) as f64;
-        (width.is_finite() && width > 0.0).then(|| Detector::of_channel_width(width))
+        let declared = Detector::declared(&detector.description);
+        let guessed = Detector::of_channel_width(width);
+        (width.is_finite() && width > 0.0).then_some((declared.unwrap_or(guessed), declared.is_some()))
     })
-}
-
-/// Spectrum of an empty portal.
-#[derive(Debug, Clone, PartialEq)]
-pub struct SpectralBackground {
-    /// The counts it is made of.
-    slice: Slice,
-    /// Counts by bin and second of live time of one detector.
-    rates: Vec<f64>,
-    /// Gross counts, of which the neutrons are used.
-    gross: Option<Background>,
-    origin: Origin,
-}
-
-impl SpectralBackground {
-    /// The background that samples of an empty portal show to a kind of detector; none without a usable spectrum.
-    pub fn measured<'s>(
-        detector: &Detector,
-        samples: impl IntoIterator<Item = &'s RadiationSample> + Clone,
-    ) -> Option<Self> {
-        let grid = Grid::new(detector.bins);
-        let mut slice = Slice::empty(grid.bins());
-        let mut reader = Reader::new(grid);
-        for sample in samples.clone() {
-            reader.read(sample, &mut slice);
-        }
-        Self::of(slice, Background::measured(samples), Origin::Measured)
-    }
-
-    /// The background that counts on the grid show; none without counts or live time.
-    pub fn of(slice: Slice, gross: Option<Background>, origin: Origin) -> Option<Self> {
-        let sum: f64 = slice.counts.iter().sum();
-        if !(slice.live_s > 0.0 && sum > 0.0 && sum.is_finite() && slice.first < slice.end) {
-            return None;
-        }
-        let rates = means(&slice).into_iter().map(|mean| mean / slice.live_s).collect();
-        Some(Self {
-            rates,
-            slice,
-            gross,
-            origin,
-        })
-    }
-
-    /// How many bins it has.
-    pub fn bins(&self) -> usize {
-        self.rates.len()
-    }
-
-    /// Counts expected in a slice, by bin, and the variance of that from counting the background. Errors of neighbours that
-    /// were seen together add up over a wide template as those of single bins do.
-    pub fn expected(&self, slice: &Slice) -> (Vec<f64>, Vec<f64>) {
-        let expected: Vec<f64> = self.rates.iter().map(|rate| rate * slice.live_s).collect();
-        let share = slice.live_s / self.slice.live_s * self.doubt();
-        let variance = expected.iter().map(|expected| expected * share).collect();
-        (expected, variance)
-    }
-
-    /// How much less a background is known than counting alone would let it be. In one of a few seconds most bins are made out with
-    /// the help of their neighbours, and what is wrong with those is wrong with all of them; out of a pass it is the quieter of two ends,
-    /// chosen for being low.
-    fn doubt(&self) -> f64 {
-        /// Seconds from which on a background gets to stand by itself.
-        const BRIEF: f64 = 10.0;
-        const OF_A_MOMENT: f64 = 3.0;
-        1.0 + (OF_A_MOMENT - 1.0) * (BRIEF / self.slice.live_s).min(1.0)
-    }
-
-    /// The bins that both cover.
-    pub fn common(&self, slice: &Slice) -> std::ops::Range<usize> {
-        self.slice.first.max(slice.first)..self.slice.end.min(slice.end)
-    }
-
-    /// Counts by second of live time of one detector.
-    pub fn cps(&self) -> f64 {
-        self.slice.cps()
-    }
-
-    /// How well its rate is known, as a share of it.
-    pub fn relative_deviation(&self) -> f64 {
-        self.slice.relative_deviation()
-    }
-
-    /// Where it comes from.
-    pub fn origin(&self) -> Origin {
-        self.origin
-    }
-
-    /// Gross counts, if they are known.
-    pub fn gross(&self) -> Option<&Background> {
-        self.gross.as_ref()
-    }
-}
-
-/// Counts of a background as they would be on average, by bin: where a bin holds few, its neighbours speak too.
-fn means(slice: &Slice) -> Vec<f64> {
-    let covered = slice.first..slice.end.min(slice.counts.len());
-    // Counts before each bin.
-    let mut before = vec![0.0];
-    let mut sum = 0.0;
-    for counts in &slice.counts {
-        sum += counts;
-        before.push(sum);
-    }
-    let between = |bins: &Range<usize>| match (before.get(bins.start), before.get(bins.end)) {
-        (Some(start), Some(end)) => end - start,
-        _ => 0.0,
-    };
-    let reach = slice.counts.len() / REACH;
-    let mean = |(bin, own): (usize, &f64)| {
-        if *own >= ENOUGH || !covered.contains(&bin) {
-            return *own;
-        }
-        let around = |reach: usize| bin.saturating_sub(reach).max(covered.start)..(bin + reach + 1).min(covered.end);
-        let mut bins = around(1);
-        for reach in 2..=reach {
-            if between(&bins) >= ENOUGH {
-                break;
-            }
-            bins = around(reach);
-        }
-        let neighbours = (between(&bins) + UNSEEN) / bins.len() as f64;
-        // A gamma distribution with the neighbours' mean, made narrower by the bin's own counts.
-        (own + NEIGHBOURS) / (1.0 + NEIGHBOURS / neighbours)
-    };
-    slice.counts.iter().enumerate().map(mean).collect()
 }

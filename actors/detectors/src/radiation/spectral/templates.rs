@@ -1,11 +1,33 @@
 //! Expected counts by energy bin for each nuclide behind each shielding.
 
 use std::ops::Range;
+use std::sync::LazyLock;
 
-use super::attenuation::{self, IRON, Material, WATER};
-use super::grid::Grid;
-use super::nuclides::{Beta, LIBRARY, Nuclide, NuclideClass};
-use super::response::Detector;
+use super::attenuation::{IRON, LEAD, Material, WATER};
+use super::emission::Emission;
+use super::grid::{ENERGY_MAX_KEV, ENERGY_MIN_KEV, Grid};
+use super::library::COMMON;
+use super::nuclides::{LIBRARY, Nuclide, NuclideClass};
+use super::peak;
+use super::response::{Detector, INTERVALS};
+use super::transport::{Transport, applied};
+
+/// A shielding that lets less than this share of a source's photons through has no template for it.
+const VISIBLE: f64 = 1e-9;
+/// Natural log of how much less often a nuclide is met that is not among the common ones.
+const UNCOMMON: f64 = 3.0;
+/// Share of its photons that a source in cargo easily shows; one that shows less is stronger than usual.
+const USUAL_TRANSMISSION: f64 = 0.03;
+/// Sources get rarer with this power of their strength.
+const STRENGTH_EXPONENT: f64 = 0.5;
+/// Peaks of a template that follow gain and resolution in a fit; fainter ones are part of its continuum.
+const LINES_MAX: usize = 24;
+/// A peak with less than this share of a template's counts is faint.
+const FAINT: f64 = 1e-5;
+/// K X-rays of lead, keV, with their photons for each photon that leaves a lead shield.
+const LEAD_X_RAYS: [(f64, f64); 3] = [(72.8, 0.008), (74.97, 0.014), (85.4, 0.006)];
+/// Share of the usual scatter that a source has with nothing near it.
+const OPEN_SCATTER: f64 = 0.15;
 
 /// What stands between a source and the detectors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -18,14 +40,25 @@ pub enum Shielding {
     Steel,
     /// 60 g/cm² of iron: a source in its container, or deep in a load.
     Heavy,
-    /// Peaks alone, of a bare source: with them, the continuum of a source
-    /// is not tied to any of the other geometries.
+    /// Air, with hardly any scatter from the surroundings: little but peaks.
     Peaks,
+    /// 3 g/cm² of iron: a container's wall.
+    Wall,
+    /// 8 g/cm² of iron: a centimetre of steel.
+    Plate,
+    /// 8 g/cm² of lead: the pot of a medical dose.
+    Lead,
+    /// 25 g/cm² of lead: a source holder.
+    Holder,
+    /// 65 g/cm² of lead: a transport cask.
+    Cask,
 }
 
 impl Shielding {
-    /// All of them.
+    /// Those without lead or thin steel; the templates have these and [`Shielding::FURTHER`].
     pub const ALL: [Self; 5] = [Self::None, Self::Light, Self::Steel, Self::Heavy, Self::Peaks];
+    /// Thin steel and lead.
+    pub const FURTHER: [Self; 5] = [Self::Wall, Self::Plate, Self::Lead, Self::Holder, Self::Cask];
 
     /// The word in reports.
     pub fn as_str(self) -> &'static str {
@@ -35,6 +68,11 @@ impl Shielding {
             Self::Steel => "steel",
             Self::Heavy => "heavy",
             Self::Peaks => "peaks",
+            Self::Wall => "wall",
+            Self::Plate => "plate",
+            Self::Lead => "lead",
+            Self::Holder => "holder",
+            Self::Cask => "cask",
         }
     }
 
@@ -42,13 +80,18 @@ impl Shielding {
         match self {
             Self::None | Self::Peaks => None,
             Self::Light => Some((WATER, 10.0)),
+            Self::Wall => Some((IRON, 3.0)),
+            Self::Plate => Some((IRON, 8.0)),
             Self::Steel => Some((IRON, 20.0)),
             Self::Heavy => Some((IRON, 60.0)),
+            Self::Lead => Some((LEAD, 8.0)),
+            Self::Holder => Some((LEAD, 25.0)),
+            Self::Cask => Some((LEAD, 65.0)),
         }
     }
 }
 
-/// The shape of one nuclide's spectrum behind one shielding.
+/// The shape of one nuclide's spectrum, in one of its forms, behind one shielding.
 #[derive(Debug, Clone)]
 pub struct Template {
     /// The nuclide.
@@ -57,6 +100,15 @@ pub struct Template {
     pub shielding: Shielding,
     /// Share of the counts in each bin; they add up to 1.
     pub shape: Vec<f64>,
+}
+
+/// The peaks in a template.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Peaks {
+    /// Energy in keV and share of the template's counts.
+    pub(super) lines: Vec<(f64, f64)>,
+    /// The same by bin, where there are any.
+    pub(super) bins: Vec<(usize, f64)>,
 }
 
 /// Every template for one kind of detector, on its grid.
@@ -68,39 +120,104 @@ pub struct Templates {
     pub grid: Grid,
     /// Nuclide by nuclide, in the order of the library.
     pub templates: Vec<Template>,
-    /// Smooth continua, many times wider than a peak, with the energy of their middle in keV: scatter in surroundings that
-    /// no template knows. They belong to no nuclide.
+    /// Triangles of height 1, wider than a peak, with the energy of their tip in keV. Smooth corrections of efficiency and
+    /// scatter are made of them.
     pub continua: Vec<(f64, Vec<f64>)>,
     /// The bins outside of which a shape is zero, numbered like [`Templates::shape`].
     supports: Vec<Range<usize>>,
+    peaks: Vec<Peaks>,
+    /// Natural log of how much less often than a common, bare source each template is met.
+    rarities: Vec<f64>,
 }
 
-/// A shielding that lets less than this share of a nuclide's photons through has no template for it.
-const VISIBLE: f64 = 1e-7;
-/// Photons that the surroundings throw back, per photon that reaches the detector: about the albedo of concrete for
-/// photons of some hundred keV (Chilton, Shultis, Faw, Principles of Radiation Shielding, 1984).
-const ALBEDO: f64 = 0.25;
-/// Slices in which a shielding is crossed.
-const SLICES: u32 = 24;
+/// The photons that reach any detector from one form of a nuclide behind one shielding.
+struct Flux {
+    nuclide: &'static Nuclide,
+    shielding: Shielding,
+    photons: Emission,
+    /// Share of the emitted photons that come through.
+    transmitted: f64,
+}
 
-impl Templates {
-    /// Makes them; some ten milliseconds for a scintillator.
-    pub fn new(detector: Detector) -> Self {
-        let grid = Grid::new(detector.bins);
-        let transport = Transport::new();
-        let mut templates = Vec::new();
-        for nuclide in LIBRARY {
-            for shielding in Shielding::ALL {
-                if let Some(shape) = transport.shape(&detector, &grid, nuclide, shielding) {
-                    templates.push(Template {
-                        nuclide,
-                        shielding,
-                        shape,
-                    });
+impl Flux {
+    /// The less comes through, the stronger the source must be, and strong sources are rare.
+    fn rarity(&self) -> f64 {
+        let uncommon = if COMMON.contains(&self.nuclide.name) {
+            0.0
+        } else {
+            UNCOMMON
+        };
+        uncommon + STRENGTH_EXPONENT * libm::log(USUAL_TRANSMISSION / self.transmitted).max(0.0)
+    }
+}
+
+/// The energy groups, and all fluxes in the order of the library.
+static FLUXES: LazyLock<(Grid, Vec<Flux>)> = LazyLock::new(|| {
+    let transport = Transport::new();
+    let shieldings = Shielding::ALL.into_iter().chain(Shielding::FURTHER);
+    let layer = |shielding: Shielding| {
+        shielding
+            .layer()
+            .map(|(material, depth)| transport.layer(material, depth))
+    };
+    let layers: Vec<_> = shieldings.map(|shielding| (shielding, layer(shielding))).collect();
+    let total = |emission: &Emission| transport.grouped(emission).iter().sum::<f64>();
+    let mut fluxes = Vec::new();
+    for nuclide in LIBRARY {
+        for emitted in Emission::of(nuclide, &transport.groups) {
+            for (shielding, layer) in &layers {
+                let mut photons = layer
+                    .as_ref()
+                    .map_or_else(|| emitted.clone(), |layer| transport.through(&emitted, layer));
+                let arriving = total(&photons);
+                let transmitted = arriving / total(&emitted);
+                if transmitted < VISIBLE {
+                    continue;
                 }
+                if matches!(shielding, Shielding::Lead | Shielding::Holder | Shielding::Cask) {
+                    photons
+                        .lines
+                        .extend(LEAD_X_RAYS.map(|(kev, share)| (kev, share * arriving)));
+                }
+                let share = if *shielding == Shielding::Peaks {
+                    OPEN_SCATTER
+                } else {
+                    1.0
+                };
+                let reflected = transport.reflected(&photons);
+                for (group, reflected) in photons.continuum.iter_mut().zip(reflected) {
+                    *group += share * reflected;
+                }
+                fluxes.push(Flux {
+                    nuclide,
+                    shielding: *shielding,
+                    photons,
+                    transmitted,
+                });
             }
         }
-        let continua = continua(&grid, detector.continua);
+    }
+    (transport.groups, fluxes)
+});
+
+impl Templates {
+    /// Makes them; about a tenth of a second.
+    pub fn new(detector: Detector) -> Self {
+        let grid = Grid::new(detector.bins);
+        let (groups, fluxes) = &*FLUXES;
+        let response = Response::new(&detector, &grid, groups);
+        let template = |flux: &Flux| {
+            let (shape, peaks) = response.to(&flux.photons)?;
+            let template = Template {
+                nuclide: flux.nuclide,
+                shielding: flux.shielding,
+                shape,
+            };
+            Some((template, (peaks, flux.rarity())))
+        };
+        let (templates, (peaks, rarities)): (Vec<Template>, (Vec<Peaks>, Vec<f64>)) =
+            fluxes.iter().filter_map(template).unzip();
+        let continua = triangles(&grid);
         let shapes = templates.iter().map(|template| &template.shape);
         let supports = shapes
             .chain(continua.iter().map(|(_, shape)| shape))
@@ -111,6 +228,8 @@ impl Templates {
             continua,
             grid,
             templates,
+            peaks,
+            rarities,
         }
     }
 
@@ -119,7 +238,7 @@ impl Templates {
         self.supports.get(index).cloned().unwrap_or(0..0)
     }
 
-    /// The shape of a template, or of a continuum, which are numbered after the templates.
+    /// The shape of a template, or of a triangle, which are numbered after the templates.
     pub fn shape(&self, index: usize) -> &[f64] {
         let continuum = || self.continua.get(index.checked_sub(self.templates.len())?);
         match self.templates.get(index) {
@@ -130,204 +249,139 @@ impl Templates {
 
     /// The class of a template.
     pub fn class(&self, template: usize) -> NuclideClass {
-        self.templates
-            .get(template)
-            .map_or(NuclideClass::Unknown, |template| template.nuclide.class)
+        self.nuclide(template)
+            .map_or(NuclideClass::Unknown, |nuclide| nuclide.class)
+    }
+
+    /// The nuclide of a template.
+    pub(super) fn nuclide(&self, template: usize) -> Option<&'static Nuclide> {
+        self.templates.get(template).map(|template| template.nuclide)
+    }
+
+    /// The templates of a nuclide.
+    pub(super) fn of_nuclide(&self, name: &str) -> impl Iterator<Item = usize> {
+        let templates = self.templates.iter().enumerate();
+        templates.filter_map(move |(index, template)| (template.nuclide.name == name).then_some(index))
+    }
+
+    /// Natural log of how much less often than a common, bare source a template is met.
+    pub(super) fn rarity(&self, template: usize) -> f64 {
+        self.rarities.get(template).copied().unwrap_or(0.0)
+    }
+
+    /// The peaks of each template.
+    pub(super) fn peaks(&self) -> &[Peaks] {
+        &self.peaks
+    }
+
+    /// A template without its peaks.
+    pub(super) fn continuum(&self, template: usize) -> Vec<f64> {
+        let mut continuum = self.shape(template).to_vec();
+        for (bin, share) in self.peaks.get(template).map_or(&[][..], |peaks| &peaks.bins) {
+            continuum[*bin] = (continuum[*bin] - share).max(0.0);
+        }
+        continuum
     }
 }
 
-/// Triangles evenly spaced in bins, each as wide as two spacings; together they can make any smooth spectrum.
-fn continua(grid: &Grid, number: usize) -> Vec<(f64, Vec<f64>)> {
-    let spacing = grid.bins() as f64 / number.max(1) as f64;
-    (0..=number)
-        .filter_map(|number| {
-            let middle = number as f64 * spacing;
-            let height = |bin: usize| (1.0 - (bin as f64 + 0.5 - middle).abs() / spacing).max(0.0);
-            let heights: Vec<f64> = (0..grid.bins()).map(height).collect();
-            let sum: f64 = heights.iter().sum();
-            let kev = *grid.edges_kev().get(middle as usize)?;
-            (sum > 0.0).then(|| (kev, heights.iter().map(|height| height / sum).collect()))
-        })
-        .collect()
+/// What a detector shows of photons.
+struct Response<'d> {
+    detector: &'d Detector,
+    grid: &'d Grid,
+    groups: &'d Grid,
+    /// By group: the spectrum of photons that are spread over it.
+    of_group: Vec<Vec<f64>>,
+    /// By group: the Compton continuum alone.
+    compton: Vec<Vec<f64>>,
+    /// By group: each peak as its distance below the photon's energy in keV, with its counts.
+    peaks: Vec<Vec<(f64, f64)>>,
 }
 
-impl Nuclide {
-    /// The highest energy that it emits, keV.
-    pub fn highest_kev(&self) -> f64 {
-        let line = self.lines.iter().map(|(kev, _)| *kev).fold(0.0, f64::max);
-        line.max(self.beta.map_or(0.0, |beta| beta.endpoint_kev))
-    }
-}
-
-/// Photons on their way, in groups of energy. Lines stay exact as long as they have not scattered.
-struct Transport {
-    groups: Grid,
-    middles: Vec<f64>,
-    /// By group and lower group: the share of scatterings that lead there and go on forward.
-    forward: Vec<Vec<f64>>,
-    /// The same for photons that turn back.
-    back: Vec<Vec<f64>>,
-}
-
-impl Transport {
-    fn new() -> Self {
-        let groups = Grid::new(128);
-        let pairs = groups.edges_kev().iter().zip(groups.edges_kev().iter().skip(1));
-        let widths: Vec<(f64, f64)> = pairs.map(|(low, high)| (0.5 * (low + high), high - low)).collect();
-        let kernel = |forward: bool| {
-            let from = widths.iter().enumerate().map(|(group, (kev, _))| {
-                let total = attenuation::klein_nishina_total(*kev);
-                let to = widths.iter().take(group + 1).map(|(to, width)| {
-                    let cosine = attenuation::cosine(*kev, *to);
-                    let share = attenuation::klein_nishina(*kev, kev - to) * width / total;
-                    if (cosine > 0.0) == forward { share } else { 0.0 }
-                });
-                to.collect()
-            });
-            from.collect()
-        };
-        Self {
-            forward: kernel(true),
-            back: kernel(false),
-            middles: widths.iter().map(|(middle, _)| *middle).collect(),
+impl<'d> Response<'d> {
+    fn new(detector: &'d Detector, grid: &'d Grid, groups: &'d Grid) -> Self {
+        let mut response = Self {
+            detector,
+            grid,
             groups,
+            of_group: Vec::new(),
+            compton: Vec::new(),
+            peaks: Vec::new(),
+        };
+        for kev in groups.middles_kev() {
+            let (peaks, sharp) = detector.deposit(grid, kev);
+            let mut spectrum = vec![0.0; grid.bins()];
+            for (middle, counts) in grid.middles_kev().zip(sharp).filter(|(_, counts)| *counts > 0.0) {
+                peak::add(grid, middle, detector.sigma_kev(middle), counts, &mut spectrum);
+            }
+            response.compton.push(spectrum.clone());
+            for (at, counts) in &peaks {
+                let sigma = libm::hypot(detector.sigma_kev(*at), 0.55 * groups.width_kev(kev));
+                peak::add(grid, *at, sigma, *counts, &mut spectrum);
+            }
+            response.of_group.push(spectrum);
+            response
+                .peaks
+                .push(peaks.into_iter().map(|(at, counts)| (kev - at, counts)).collect());
         }
+        response
     }
 
-    /// The shape of a nuclide's spectrum, if enough of it comes through.
-    fn shape(&self, detector: &Detector, grid: &Grid, nuclide: &Nuclide, shielding: Shielding) -> Option<Vec<f64>> {
-        let mut lines: Vec<(f64, f64)> = nuclide
-            .lines
-            .iter()
-            .map(|(kev, percent)| (*kev, percent / 100.0))
-            .collect();
-        if let Some(beta) = nuclide.beta {
-            lines.extend(self.middles.iter().map(|kev| (*kev, self.bremsstrahlung(beta, *kev))));
-        }
-        let emitted: f64 = lines.iter().map(|(_, photons)| photons).sum();
-        let mut scattered = vec![0.0; self.groups.bins()];
-        if let Some((material, depth)) = shielding.layer() {
-            scattered = self.through(&lines, material, depth);
-            for (kev, photons) in &mut lines {
-                *photons *= libm::exp(-material.total(*kev) * depth);
+    /// The shape of the spectrum, whose bins add up to 1, and its peaks; none if nothing is seen.
+    fn to(&self, photons: &Emission) -> Option<(Vec<f64>, Peaks)> {
+        let mut shape = applied(&self.of_group, &photons.continuum);
+        let mut lines = Vec::new();
+        for (kev, photons) in &photons.lines {
+            let Some(group) = self.groups.bin_of(*kev) else {
+                continue;
+            };
+            for (bin, share) in shape.iter_mut().zip(&self.compton[group]) {
+                *bin += photons * share;
             }
+            lines.extend(
+                self.peaks[group]
+                    .iter()
+                    .map(|(below, counts)| (kev - below, photons * counts)),
+            );
         }
-        let arriving: f64 = lines.iter().map(|(_, photons)| photons).sum::<f64>() + scattered.iter().sum::<f64>();
-        if arriving < VISIBLE * emitted {
+        self.add_lines(&lines, &mut shape);
+        let sum: f64 = shape.iter().sum();
+        if !(sum.is_finite() && sum > 0.0) {
             return None;
         }
-        let mut hits = scattered.clone();
-        for (kev, photons) in &lines {
-            if let Some(hit) = self.groups.bin_of(*kev).and_then(|group| hits.get_mut(group)) {
-                *hit += photons;
-            }
-        }
-        if shielding == Shielding::Peaks {
-            let mut peaks = vec![0.0; grid.bins()];
-            for (kev, photons) in &lines {
-                let mut continuum = vec![0.0; grid.bins()];
-                detector.deposit(grid, *kev, *photons, &mut continuum, &mut peaks);
-            }
-            return nuclide.beta.is_none().then(|| normalised(peaks)).flatten();
-        }
-        for (hit, kernel) in hits.iter().zip(&self.back) {
-            for (to, share) in scattered.iter_mut().zip(kernel) {
-                *to += ALBEDO * hit * share;
-            }
-        }
-        let (mut continuum, mut peaks) = (vec![0.0; grid.bins()], vec![0.0; grid.bins()]);
-        for (kev, photons) in &lines {
-            detector.deposit(grid, *kev, *photons, &mut continuum, &mut peaks);
-        }
-        for (kev, photons) in self.middles.iter().zip(&scattered) {
-            // A group has no line in it: its peak is part of the continuum and is spread with it.
-            let mut full = vec![0.0; grid.bins()];
-            detector.deposit(grid, *kev, *photons, &mut continuum, &mut full);
-            self.spread(grid, *kev, full.iter().sum(), &mut continuum);
-        }
-        detector.broaden(grid, &continuum, &mut peaks);
-        normalised(peaks)
+        shape
+            .iter_mut()
+            .chain(lines.iter_mut().map(|(_, counts)| counts))
+            .for_each(|counts| *counts /= sum);
+        // A hard line stands on less background than a soft one.
+        lines.retain(|(_, share)| *share > FAINT);
+        lines.sort_by(|a, b| (b.0 * b.1).total_cmp(&(a.0 * a.1)));
+        lines.truncate(LINES_MAX);
+        let mut bins = vec![0.0; self.grid.bins()];
+        self.add_lines(&lines, &mut bins);
+        let bins = bins
+            .into_iter()
+            .enumerate()
+            .filter(|(_, share)| *share > 0.1 * FAINT)
+            .collect();
+        Some((shape, Peaks { lines, bins }))
     }
 
-    /// Spreads the full-energy events of a group over the bins that the group covers.
-    fn spread(&self, grid: &Grid, kev: f64, counts: f64, continuum: &mut [f64]) {
-        let Some(group) = self.groups.bin_of(kev) else {
-            return;
-        };
-        let edges = self.groups.edges_kev();
-        let (Some(low), Some(high)) = (edges.get(group), edges.get(group + 1)) else {
-            return;
-        };
-        let pairs = grid.edges_kev().iter().zip(grid.edges_kev().iter().skip(1));
-        for ((from, to), bin) in pairs.zip(continuum.iter_mut()) {
-            let common = (to.min(*high) - from.max(*low)).max(0.0);
-            *bin += counts * common / (high - low);
+    fn add_lines(&self, lines: &[(f64, f64)], spectrum: &mut [f64]) {
+        for (kev, counts) in lines {
+            peak::add(self.grid, *kev, self.detector.sigma_kev(*kev), *counts, spectrum);
         }
-    }
-
-    /// Photons that have scattered on their way through a layer and still go forward, by group. Straight ahead: a photon
-    /// that turns by more than a right angle is lost, one that does not keeps to the normal of the layer.
-    fn through(&self, lines: &[(f64, f64)], material: Material, depth: f64) -> Vec<f64> {
-        let slice = depth / f64::from(SLICES);
-        let mut direct = vec![0.0; self.groups.bins()];
-        for (kev, photons) in lines {
-            if let Some(group) = self.groups.bin_of(*kev).and_then(|group| direct.get_mut(group)) {
-                *group += photons;
-            }
-        }
-        let mut scattered = vec![0.0; self.groups.bins()];
-        for _ in 0..SLICES {
-            let mut gained = vec![0.0; self.groups.bins()];
-            let groups = self.middles.iter().zip(direct.iter_mut().zip(scattered.iter_mut()));
-            for ((kev, (direct, scattered)), kernel) in groups.zip(&self.forward) {
-                let passing = libm::exp(-material.total(*kev) * slice);
-                let hits = (*direct + *scattered) * (1.0 - passing);
-                let share = hits * material.scattering(*kev) / material.total(*kev);
-                for (to, probability) in gained.iter_mut().zip(kernel) {
-                    *to += share * probability;
-                }
-                *direct *= passing;
-                *scattered *= passing;
-            }
-            for (group, gained) in scattered.iter_mut().zip(&gained) {
-                *group += gained;
-            }
-        }
-        scattered
-    }
-
-    /// Photons of bremsstrahlung per decay in the group at `kev`. Of a beta's mean energy, a third of the endpoint, the
-    /// share 3.5e-4 Z E (in MeV) becomes photons (Cember, Introduction to Health Physics, ch. 5); their number falls like
-    /// (1 - k/E)² / k, thick-target bremsstrahlung averaged over a beta spectrum.
-    fn bremsstrahlung(&self, beta: Beta, kev: f64) -> f64 {
-        let end = beta.endpoint_kev;
-        if kev >= end {
-            return 0.0;
-        }
-        let radiated = 3.5e-4 * beta.stopper * end / 1_000.0 * end / 3.0;
-        let left = 1.0 - kev / end;
-        // The integral of (1 - k/E)² over k is E/3.
-        let per_kev = radiated * 3.0 / end * left * left / kev;
-        let edges = self.groups.edges_kev();
-        let group = self.groups.bin_of(kev).unwrap_or(0);
-        let width = match (edges.get(group), edges.get(group + 1)) {
-            (Some(low), Some(high)) => high - low,
-            _ => 0.0,
-        };
-        per_kev * width
     }
 }
 
-/// A shape whose bins add up to 1; none if there is nothing in it.
-fn normalised(mut shape: Vec<f64>) -> Option<Vec<f64>> {
-    let sum: f64 = shape.iter().sum();
-    if !(sum.is_finite() && sum > 0.0) {
-        return None;
-    }
-    for bin in &mut shape {
-        *bin /= sum;
-    }
-    Some(shape)
+/// Triangles evenly spaced in the log of the energy, each as wide as two spacings; in every bin they add up to 1.
+fn triangles(grid: &Grid) -> Vec<(f64, Vec<f64>)> {
+    let spacing = libm::log(ENERGY_MAX_KEV / ENERGY_MIN_KEV) / INTERVALS as f64;
+    let triangle = |number: usize| {
+        let tip = ENERGY_MIN_KEV * libm::exp(number as f64 * spacing);
+        let height = |kev: f64| (1.0 - libm::log(kev / tip).abs() / spacing).max(0.0);
+        (tip, grid.middles_kev().map(height).collect())
+    };
+    (0..=INTERVALS).map(triangle).collect()
 }
 
 /// The bins outside of which a shape is zero.

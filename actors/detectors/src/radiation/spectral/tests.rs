@@ -1,6 +1,7 @@
 //! The spectral interpreter against spectra made from lines by other means, and against a recorded pass.
 
 use portcullis_domain::evidence::{STEPS_MAX, Step};
+use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::manifest::GoodsItem;
 use portcullis_domain::reading::{DetectorCounts, RadiationKind, Spectrum};
@@ -118,6 +119,16 @@ fn codes(interpreter: &SpectralInterpreter) -> Vec<FindingCode> {
     interpreter.findings().iter().map(|finding| finding.code).collect()
 }
 
+fn manifest(code: &str) -> Manifest {
+    Manifest {
+        goods: vec![GoodsItem {
+            commodity_code: code.into(),
+            ..GoodsItem::default()
+        }],
+        ..Manifest::default()
+    }
+}
+
 const POTASSIUM: &[(f64, f64)] = &[(1_460.8, 1.0)];
 const URANIUM: &[(f64, f64)] = &[(185.7, 57.0), (143.8, 11.0), (163.4, 5.0), (205.3, 5.0), (93.0, 9.0)];
 
@@ -191,19 +202,84 @@ fn medical_nuclides_are_named_and_weigh_nothing_for_nuclear_material() {
 
 #[test]
 fn goods_that_explain_potassium_lower_the_weight_and_others_are_a_finding() {
-    let manifest = |code: &str| Manifest {
-        goods: vec![GoodsItem {
-            commodity_code: code.into(),
-            ..GoodsItem::default()
-        }],
-        ..Manifest::default()
-    };
     let added = source(POTASSIUM, 500.0);
     let (potash, _) = pass(50, &added, Some(&manifest("310420")), 0);
     let (shirts, _) = pass(50, &added, Some(&manifest("610510")), 0);
     assert!(weight(&potash) < 0 && weight(&potash) + 4_000 < weight(&shirts));
     assert!(codes(&potash).contains(&FindingCode::NaturalExplained));
     assert!(codes(&shirts).contains(&FindingCode::NaturalUnexplained));
+}
+
+/// A pass of forty seconds at a third less background, with what each second adds.
+fn moving(seed: u64, manifest: Option<&Manifest>, added: impl Fn(f64) -> [Vec<f64>; 2]) -> SpectralInterpreter {
+    let mut noise = Noise(seed);
+    let shadowed = surroundings(0.65 * BACKGROUND_CPS);
+    let mut interpreter = SpectralInterpreter::new(Some(background()), manifest, 40);
+    for second in 0..40 {
+        let [load, point] = added(f64::from(second));
+        interpreter.push(&sample(&mut noise, 1.0, &[&shadowed, &load, &point], Some(2)));
+    }
+    interpreter.finish();
+    interpreter
+}
+
+#[test]
+fn a_point_source_inside_declared_fertiliser_is_held_whatever_its_nuclide() {
+    let potash = manifest("310420");
+    let with = |lines: &[(f64, f64)], cps: f64| {
+        moving(55, Some(&potash), |second| {
+            let load = if (6.0..34.0).contains(&second) { 1_500.0 } else { 0.0 };
+            let point = cps / (1.0 + ((second - 20.0) / 2.5).powi(2));
+            [source(POTASSIUM, load), source(lines, point)]
+        })
+    };
+    let honest = with(POTASSIUM, 0.0);
+    assert!(weight(&honest) < 0, "{:?}", honest.findings());
+    assert!(codes(&honest).contains(&FindingCode::NaturalExplained));
+    for (lines, cps) in [(POTASSIUM, 2_500.0), (&[(661.7, 1.0)][..], 300.0), (URANIUM, 300.0)] {
+        let found = with(lines, cps);
+        assert!(weight(&found) >= 13_000, "{:?}", found.findings());
+        assert!(codes(&found).contains(&FindingCode::GammaUnexplained));
+    }
+}
+
+#[test]
+fn uranium_is_found_under_a_medical_source_ten_times_as_strong() {
+    let found = moving(56, None, |_| [source(&[(511.0, 1.0)], 5_000.0), source(URANIUM, 500.0)]);
+    let explanation = found.explanation().unwrap();
+    assert!(explanation.names("F18") && explanation.names("U235"), "{explanation:?}");
+    assert_eq!(explanation.class, NuclideClass::SpecialNuclear);
+}
+
+#[test]
+fn a_line_that_no_nuclide_has_is_not_released_beside_a_medical_source() {
+    let found = moving(57, None, |_| {
+        [source(&[(140.5, 1.0)], 2_000.0), source(&[(2_300.0, 1.0)], 300.0)]
+    });
+    assert!(
+        codes(&found).contains(&FindingCode::GammaUnexplained),
+        "{:?}",
+        found.findings()
+    );
+}
+
+#[test]
+fn a_shadow_of_half_the_background_is_no_source() {
+    for (seed, left) in [(1, 0.8), (2, 0.65), (3, 0.5)] {
+        let mut interpreter = SpectralInterpreter::new(Some(background()), None, 30);
+        interpreter.push(&sample(
+            &mut Noise(seed),
+            30.0,
+            &[&surroundings(left * BACKGROUND_CPS)],
+            Some(60),
+        ));
+        interpreter.finish();
+        let found = interpreter.explanation().unwrap();
+        assert!(
+            !found.alarms() && (found.background_scale - left).abs() < 0.02,
+            "{found:?}"
+        );
+    }
 }
 
 #[test]
@@ -269,7 +345,7 @@ fn without_any_spectrum_nothing_was_seen() {
 
 #[test]
 fn every_template_is_a_spectrum_and_peaks_stand_where_the_lines_are() {
-    for detector in [Detector::NAI, Detector::HPGE] {
+    for detector in Detector::ALL {
         let templates = templates_of(&detector);
         for template in &templates.templates {
             assert!(template.shape.iter().all(|share| share.is_finite() && *share >= 0.0));

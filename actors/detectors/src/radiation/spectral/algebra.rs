@@ -1,0 +1,91 @@
+//! The linear algebra of a fit.
+
+use multiversion::multiversion;
+
+/// Sums that are made side by side, so that a processor can work on several bins at once, which the fixed order of a single
+/// sum forbids.
+const LANES: usize = 8;
+
+/// The sum of the products of three slices of the same length.
+#[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
+pub(super) fn weighted_dot(weights: &[f64], a: &[f64], b: &[f64]) -> f64 {
+    let mut sums = [0.0; LANES];
+    let (weights, weights_left) = weights.as_chunks::<LANES>();
+    let (a, a_left) = a.as_chunks::<LANES>();
+    let (b, b_left) = b.as_chunks::<LANES>();
+    for ((weights, a), b) in weights.iter().zip(a).zip(b) {
+        for lane in 0..LANES {
+            sums[lane] += weights[lane] * a[lane] * b[lane];
+        }
+    }
+    for ((weight, a), b) in weights_left.iter().zip(a_left).zip(b_left) {
+        sums[0] += weight * a * b;
+    }
+    sums.iter().sum()
+}
+
+/// A symmetric, positive definite matrix as a lower triangle times its transpose.
+pub(super) struct Cholesky {
+    rows: Vec<Vec<f64>>,
+}
+
+impl Cholesky {
+    /// Factors the matrix whose lower triangle is given row by row; none if it is not positive definite.
+    pub(super) fn of(mut rows: Vec<Vec<f64>>) -> Option<Self> {
+        for at in 0..rows.len() {
+            let (above, rest) = rows.split_at_mut(at);
+            let row = rest.first_mut()?;
+            for (column, above) in above.iter().enumerate() {
+                row[column] = (row[column] - dot(&row[..column], above)) / above[column];
+            }
+            let square = row[at] - dot(&row[..at], &row[..at]);
+            if !(square.is_finite() && square > 0.0) {
+                return None;
+            }
+            row[at] = libm::sqrt(square);
+        }
+        Some(Self { rows })
+    }
+
+    /// The vector that the matrix turns into `right`.
+    pub(super) fn solve(&self, right: &[f64]) -> Vec<f64> {
+        let mut solution = right.to_vec();
+        for (at, row) in self.rows.iter().enumerate() {
+            solution[at] = (solution[at] - dot(&solution[..at], row)) / row[at];
+        }
+        for (at, row) in self.rows.iter().enumerate().rev() {
+            let known = solution[at] / row[at];
+            solution[at] = known;
+            for (unknown, factor) in solution[..at].iter_mut().zip(row) {
+                *unknown -= factor * known;
+            }
+        }
+        solution
+    }
+
+    /// Natural log of the matrix's determinant.
+    pub(super) fn log_determinant(&self) -> f64 {
+        let diagonal = self.rows.iter().filter_map(|row| row.last());
+        2.0 * diagonal.map(|value| libm::log(*value)).sum::<f64>()
+    }
+}
+
+/// The sum of products, as far as both slices reach.
+pub(super) fn dot(a: &[f64], b: &[f64]) -> f64 {
+    a.iter().zip(b).map(|(a, b)| a * b).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_known_system_is_solved_and_an_indefinite_one_refused() {
+        let matrix = Cholesky::of(vec![vec![4.0], vec![12.0, 37.0], vec![-16.0, -43.0, 98.0]]).unwrap();
+        assert!((matrix.log_determinant() - 36.0_f64.ln()).abs() < 1e-9);
+        for (found, wanted) in matrix.solve(&[-20.0, -43.0, 192.0]).iter().zip([1.0, 2.0, 3.0]) {
+            assert!((found - wanted).abs() < 1e-9);
+        }
+        assert!(Cholesky::of(vec![vec![1.0], vec![2.0, 1.0]]).is_none());
+    }
+}

@@ -1,0 +1,137 @@
+//! What leaves a source: a nuclide's own photons with those of its usual impurities, less what the source itself absorbs.
+
+use super::attenuation::URANIUM;
+use super::grid::Grid;
+use super::library::{AM241, Lines, TH228, U235};
+use super::nuclides::{self, Beta, Nuclide};
+
+/// K X-rays that radiation excites in uranium and plutonium metal, as shares of all (Bearden, Rev. Mod. Phys. 39 (1967) 78).
+const URANIUM_X_RAYS: Lines = &[(94.65, 29.0), (98.43, 47.0), (111.0, 18.0), (114.5, 6.0)];
+const PLUTONIUM_X_RAYS: Lines = &[(99.53, 29.0), (103.73, 47.0), (117.0, 24.0)];
+/// Pu-241 with U-237.
+const PU241: Lines = &[
+    (97.07, 0.0007),
+    (101.06, 0.0011),
+    (148.57, 0.00019),
+    (164.6, 0.00005),
+    (208.0, 0.00052),
+];
+const TL202: Lines = &[(68.9, 22.0), (70.8, 38.0), (80.2, 16.0), (439.51, 91.5), (520.28, 0.58)];
+const XE133M: Lines = &[(233.22, 10.1)];
+/// Li-7, excited by alpha particles in an Am-Li neutron source.
+const LI7: Lines = &[(477.6, 100.0)];
+/// C-12 is excited in an Am-Be source; its 4.4 MeV line shows as a hard continuum, like the gamma rays of fission.
+const BERYLLIUM_HARD: f64 = 0.02;
+/// Gamma rays of fission fall off exponentially with this energy, keV (Maienschein et al., 1958).
+const FISSION_KEV: f64 = 950.0;
+/// Share of the rule of thumb for bremsstrahlung that spectra of uranium show; a working value.
+const THICK_TARGET: f64 = 0.7;
+
+/// A form in which a nuclide is met.
+#[derive(Debug, Clone, Copy)]
+struct Form {
+    /// Other emitters in it, with their activity for each decay of the nuclide.
+    with: &'static [(Lines, f64)],
+    /// Activity of U-238 for each decay of the nuclide.
+    uranium_238: f64,
+    /// Gamma rays of fission per 100 decays.
+    fission: f64,
+    /// It is metal or oxide, thick enough that photons come from its surface only.
+    bulk: bool,
+}
+
+const PURE: Form = Form {
+    with: &[],
+    uranium_238: 0.0,
+    fission: 0.0,
+    bulk: false,
+};
+const BULK: Form = Form { bulk: true, ..PURE };
+
+/// The forms of a nuclide. Activities follow from half-lives and usual compositions (Reilly et al., Passive Nondestructive
+/// Assay of Nuclear Materials, 1991, ch. 7 and 8) and from the impurities that pharmacopoeias allow.
+#[rustfmt::skip]
+fn forms(nuclide: &Nuclide) -> &'static [Form] {
+    match nuclide.name {
+        // Enriched to 93, 20 and 4 %.
+        "U235" => &[
+            Form { with: &[(URANIUM_X_RAYS, 0.35), (TH228, 0.0005)], uranium_238: 0.01, ..BULK },
+            Form { with: &[(URANIUM_X_RAYS, 0.35)], uranium_238: 0.62, ..BULK },
+            Form { with: &[(URANIUM_X_RAYS, 0.6)], uranium_238: 3.7, ..BULK },
+        ],
+        // Depleted to 0.3 %.
+        "U238" => &[Form { with: &[(URANIUM_X_RAYS, 0.1), (U235, 0.02)], ..BULK }],
+        // Weapons grade, fresh and aged, and reactor grade.
+        "Pu239" => &[
+            Form { with: &[(AM241, 0.02), (PU241, 4.0), (PLUTONIUM_X_RAYS, 0.0004)], fission: 0.00005, ..BULK },
+            Form { with: &[(AM241, 0.2), (PU241, 1.5), (PLUTONIUM_X_RAYS, 0.0004)], fission: 0.0001, ..BULK },
+            Form { with: &[(AM241, 3.0), (PU241, 50.0), (PLUTONIUM_X_RAYS, 0.002)], fission: 0.0005, ..BULK },
+        ],
+        "Np237" | "Pu238" => &[PURE, BULK],
+        // With 0.1 and 5 ppm of U-232.
+        "U233" => &[
+            Form { with: &[(TH228, 0.0002)], ..BULK },
+            Form { with: &[(TH228, 0.01)], ..BULK },
+            Form { with: &[(TH228, 0.01)], ..PURE },
+        ],
+        "Cf252" => &[Form { fission: 25.0, ..PURE }, Form { fission: 3.0, ..PURE }],
+        "Am241" => &[PURE, Form { with: &[(LI7, 0.00005)], ..PURE }, Form { fission: BERYLLIUM_HARD, ..PURE }],
+        // Purified, and as uranium ore.
+        "Ra226" => &[PURE, Form { with: &[(U235, 0.046)], uranium_238: 1.0, ..PURE }],
+        "Tl201" => &[PURE, Form { with: &[(TL202, 0.001)], ..PURE }, Form { with: &[(TL202, 0.01)], ..PURE }],
+        "Xe133" => &[PURE, Form { with: &[(XE133M, 0.003)], ..PURE }, Form { with: &[(XE133M, 0.02)], ..PURE }],
+        _ => &[PURE],
+    }
+}
+
+/// The photons that leave a source, in arbitrary units.
+#[derive(Debug, Clone)]
+pub(super) struct Emission {
+    /// Energy in keV and photons.
+    pub(super) lines: Vec<(f64, f64)>,
+    /// Photons of bremsstrahlung and fission, by energy group.
+    pub(super) continuum: Vec<f64>,
+}
+
+impl Emission {
+    /// What each form of a nuclide emits.
+    pub(super) fn of(nuclide: &Nuclide, groups: &Grid) -> Vec<Self> {
+        forms(nuclide)
+            .iter()
+            .map(|form| Self::of_form(nuclide, form, groups))
+            .collect()
+    }
+
+    fn of_form(nuclide: &Nuclide, form: &Form, groups: &Grid) -> Self {
+        let uranium = nuclides::named("U238").filter(|_| form.uranium_238 > 0.0);
+        let nuclides = || std::iter::once((nuclide, 1.0)).chain(uranium.map(|uranium| (uranium, form.uranium_238)));
+        let escaping = |kev: f64| if form.bulk { 1.0 / URANIUM.total(kev) } else { 1.0 };
+        let emitters = nuclides().map(|(nuclide, activity)| (nuclide.lines, activity));
+        let lines = emitters.chain(form.with.iter().copied()).flat_map(|(lines, activity)| {
+            lines
+                .iter()
+                .map(move |(kev, photons)| (*kev, photons * activity * escaping(*kev)))
+        });
+        // Outside of bulk metal, uranium's electrons are stopped in rock, which radiates far less.
+        let betas = || nuclides().take(if form.bulk { 2 } else { 1 });
+        let continuum = groups.middles_kev().map(|kev| {
+            let braked = betas().filter_map(|(nuclide, activity)| Some(activity * bremsstrahlung(nuclide.beta?, kev)));
+            let fission = form.fission / FISSION_KEV * libm::exp(-kev / FISSION_KEV);
+            (braked.sum::<f64>() + fission) * groups.width_kev(kev) * escaping(kev)
+        });
+        Self {
+            lines: lines.collect(),
+            continuum: continuum.collect(),
+        }
+    }
+}
+
+/// Photons of bremsstrahlung per keV and 100 decays. Of a beta's mean energy, a third of the endpoint, the share
+/// 3.5e-4 Z E (in MeV) becomes photons (Cember, Introduction to Health Physics, ch. 5); their number falls like
+/// (1 - k/E)⁴ / k, thick-target bremsstrahlung averaged over a beta spectrum.
+fn bremsstrahlung(beta: Beta, kev: f64) -> f64 {
+    let end = beta.endpoint_kev;
+    let radiated = 3.5e-4 * beta.stopper * end / 1_000.0 * end / 3.0;
+    // The integral of (1 - k/E)⁴ over k is E/5.
+    100.0 * THICK_TARGET * radiated * 5.0 / end * libm::pow((1.0 - kev / end).max(0.0), 4.0) / kev
+}

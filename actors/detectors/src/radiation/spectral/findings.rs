@@ -1,0 +1,145 @@
+//! What a pass tells an officer. Nuclides and alarms are stated once the vehicle is through, as the first statement stays.
+
+use portcullis_domain::finding::{Finding, FindingCode};
+
+use super::super::{Origin, neutrons_from_pass};
+use super::SpectralInterpreter;
+use super::explain::Explanation;
+use super::gain::Tracked;
+use super::nuclides::NuclideClass;
+use super::slices::{Slice, SpectralBackground};
+use super::spectrometer::Spectrometer;
+
+/// Evidence of neutrons, as a natural log, at which an alarm is noted: 1,000 to 1.
+const NEUTRON_ALARM: f64 = 6.9;
+/// A gain that is off by less than this share is not worth a finding.
+const GAIN_NOTED: f64 = 0.005;
+
+impl SpectralInterpreter {
+    /// What casts doubt on the weights, or explains them.
+    pub fn findings(&self) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        let mut note = |code, field: &str, detail: String| findings.push(Finding::new(code, field, detail));
+        // Which end is the quieter one, and whether there is any, is known once the vehicle is through.
+        match self.background.as_ref().filter(|_| self.passed) {
+            None if self.passed => note(
+                FindingCode::BackgroundMissing,
+                "background",
+                "no background spectrum was measured, and the pass gives none".to_owned(),
+            ),
+            Some(background) if background.origin() == Origin::Pass => note(
+                FindingCode::BackgroundFromPass,
+                "background",
+                format!(
+                    "{:.0} counts/s by detector, from the quieter end of the pass",
+                    background.cps()
+                ),
+            ),
+            _ => {}
+        }
+        if let Some(cps) = self.neutrons.neutrons_from_pass().filter(|_| self.passed) {
+            note(FindingCode::BackgroundFromPass, "neutron", neutrons_from_pass(cps));
+        }
+        let neutrons = &self.neutrons.view;
+        if !neutrons.neutron_seen {
+            note(
+                FindingCode::NeutronsAbsent,
+                "neutron",
+                "no neutron counts came".to_owned(),
+            );
+        }
+        if let Some(scan) = neutrons.neutron.as_ref().filter(|scan| scan.evidence() > NEUTRON_ALARM) {
+            note(FindingCode::NeutronAlarm, "neutron", scan.highest());
+        }
+        if self.spectrometer.as_ref().is_none_or(|known| known.reader.used == 0) {
+            note(
+                FindingCode::SpectrumMissing,
+                "spectrum",
+                "no gamma spectrum could be used".to_owned(),
+            );
+        }
+        if let Some(best) = self.best.as_ref().filter(|_| self.passed) {
+            self.note_alarm(&best.explanation, &mut note);
+            self.note_conditions(best, &mut note);
+        }
+        if let Some(Spectrometer {
+            detector,
+            declared,
+            reader,
+            ..
+        }) = &self.spectrometer
+        {
+            if !declared {
+                note(
+                    FindingCode::DetectorAssumed,
+                    "detector",
+                    format!("taken for {}", detector.name),
+                );
+            }
+            if reader.live_share_min < 0.9 {
+                let detail = format!("live for {:.0} % of a sample", reader.live_share_min * 100.0);
+                note(FindingCode::DeadTimeHigh, "live_time", detail);
+            }
+            findings.extend(reader.findings.iter().cloned());
+        }
+        findings
+    }
+
+    fn note_alarm(&self, best: &Explanation, note: &mut impl FnMut(FindingCode, &str, String)) {
+        if !best.alarms() {
+            return;
+        }
+        let detail = format!("natural log of the likelihood ratio {:.0}", best.evidence);
+        note(FindingCode::GammaAlarm, "gamma", detail);
+        note(FindingCode::NuclideFound, best.class.as_str(), best.summary());
+        if best.class == NuclideClass::Unknown {
+            let detail = "the identification is uncertain: another source may be there".to_owned();
+            note(FindingCode::SourceUnknown, "gamma", detail);
+        }
+        if self.unexplained() {
+            let why = match best.class {
+                NuclideClass::SpecialNuclear => "special nuclear material",
+                NuclideClass::Industrial => "an industrial source",
+                NuclideClass::Unknown => "an unidentified source",
+                _ => "a point source, not a load",
+            };
+            note(FindingCode::GammaUnexplained, "gamma", why.to_owned());
+        }
+        let natural = best.nuclides.iter().find(|named| named.class == NuclideClass::Norm);
+        match (natural.filter(|_| !self.point), self.goods) {
+            (Some(natural), Some((heading, why))) => note(
+                FindingCode::NaturalExplained,
+                "commodity_code",
+                format!("{}: heading {heading} is known for {why}", natural.nuclide),
+            ),
+            (Some(natural), None) => note(
+                FindingCode::NaturalUnexplained,
+                "commodity_code",
+                format!("{}: no declared goods are known for it", natural.nuclide),
+            ),
+            (None, _) => {}
+        }
+    }
+
+    /// Gain and shadow.
+    fn note_conditions(&self, best: &Tracked, note: &mut impl FnMut(FindingCode, &str, String)) {
+        if (best.gain - 1.0).abs() > GAIN_NOTED {
+            let detail = format!(
+                "peaks lie {:+.1} % off the stated calibration",
+                (best.gain - 1.0) * 100.0
+            );
+            note(FindingCode::GainCorrected, "calibration", detail);
+        }
+        let of_background = self
+            .background
+            .as_ref()
+            .map_or(0.0, SpectralBackground::relative_deviation);
+        let of_pass = self.total.as_ref().map_or(0.0, Slice::relative_deviation);
+        let chance = 3.0 * libm::hypot(of_background, of_pass);
+        let left = best.explanation.background_scale;
+        if left < 0.9 && left < 1.0 - chance {
+            let detail = format!("{:.0} % of the background were left", left * 100.0);
+            note(FindingCode::BackgroundSuppressed, "gamma", detail);
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! Gain tracking. Photomultipliers drift with temperature, by some percent in a day.
+//!
+//! The potassium line of the background says how far the stated calibration was off when the background was measured. The
+//! pass may have drifted from there: background and templates are shifted against its counts, which stay as they are.
+
+use super::background::SpectralBackground;
+use super::explain::{Explanation, Search};
+use super::fit::Observation;
+use super::grid::cumulative;
+use super::model::Calibration;
+use super::response::Detector;
+use super::screening::Residuals;
+use super::slices::Slice;
+
+const POTASSIUM_KEV: f64 = 1_460.82;
+const LANTHANUM_KEV: f64 = 1_435.8;
+/// No lanthanum bromide shows a narrower line there, keV.
+const LANTHANUM_FWHM_KEV: f64 = 25.0;
+/// The gain is looked for within this share of the stated one.
+const RANGE: f64 = 0.07;
+/// Standard deviation of a gain that has drifted.
+const DRIFT_DEVIATION: f64 = 0.03;
+/// Share of the passes whose gain has drifted by more than a fit follows.
+const DRIFTED: f64 = 0.1;
+/// With this many times its counts, a background no longer tells the gain.
+const OUTSHONE: f64 = 3.0;
+/// Standard deviations by which the potassium line must stand out.
+const SIGNIFICANT: f64 = 6.0;
+/// Widths at half maximum that the line is looked for with, keV.
+const WIDTHS_KEV: [f64; 12] = [2.5, 3.5, 5.0, 7.0, 10.0, 14.0, 20.0, 28.0, 40.0, 56.0, 75.0, 100.0];
+
+/// The potassium line as a background shows it.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) struct Potassium {
+    kev: f64,
+    fwhm_kev: f64,
+}
+
+impl Potassium {
+    /// Finds it by top-hat filters of several widths; none if it does not stand out.
+    pub(super) fn of(background: &SpectralBackground) -> Option<Self> {
+        let (grid, slice) = background.fine();
+        let before = cumulative(&slice.counts);
+        let below = |kev: f64| {
+            let position = grid.position(kev);
+            let bin = Some(position as usize).filter(|bin| (slice.first..slice.end).contains(bin))?;
+            Some(before.get(bin)? + slice.counts.get(bin)? * position.fract())
+        };
+        let significance = |line: Self| {
+            let within = |widths: f64| {
+                Some(below(line.kev + widths * line.fwhm_kev)? - below(line.kev - widths * line.fwhm_kev)?)
+            };
+            let (centre, all) = (within(0.7)?, within(1.4)?);
+            Some(((2.0 * centre - all) / libm::sqrt(all.max(1.0)), line))
+        };
+        let best_of_width = |fwhm_kev: f64| {
+            let step = fwhm_kev / 8.0;
+            let steps = (RANGE * POTASSIUM_KEV / step) as i32;
+            let lines = (-steps..=steps).map(|number| Self {
+                kev: POTASSIUM_KEV + f64::from(number) * step,
+                fwhm_kev,
+            });
+            lines.filter_map(significance).max_by(|a, b| a.0.total_cmp(&b.0))
+        };
+        let lines: Vec<(f64, Self)> = WIDTHS_KEV.into_iter().filter_map(best_of_width).collect();
+        let highest = lines.iter().map(|(significance, _)| *significance).fold(0.0, f64::max);
+        // Over a low continuum any wider filter does as well, so the narrowest that comes near tells the width.
+        let (_, line) = lines
+            .into_iter()
+            .find(|(significance, _)| *significance > 0.8 * highest)?;
+        (highest > SIGNIFICANT).then_some(line)
+    }
+
+    /// The resolution that it shows, as the width at half maximum at 662 keV.
+    pub(super) fn fwhm_662_kev(&self) -> f64 {
+        self.fwhm_kev * libm::sqrt(661.66 / POTASSIUM_KEV)
+    }
+
+    /// The gain that it shows; 1 unless the line is off by more than its own shape and neighbours can account for.
+    pub(super) fn gain(&self, declared: Option<&Detector>) -> f64 {
+        // Lanthanum bromide shows a line of its own just below, which it does not resolve from that of potassium.
+        let lanthanum = declared.map_or(self.fwhm_kev > LANTHANUM_FWHM_KEV, |detector| {
+            detector.name == Detector::LABR3.name
+        });
+        let (lowest, slack) = (
+            if lanthanum { LANTHANUM_KEV } else { POTASSIUM_KEV },
+            0.35 * self.fwhm_kev,
+        );
+        if (lowest - slack..=POTASSIUM_KEV + slack).contains(&self.kev) {
+            1.0
+        } else {
+            self.kev / POTASSIUM_KEV
+        }
+    }
+}
+
+/// An explanation, with the gain at which it was found.
+#[derive(Debug, Clone)]
+pub(super) struct Tracked {
+    pub(super) explanation: Explanation,
+    /// Energy at which a line shows, over its true energy.
+    pub(super) gain: f64,
+}
+
+/// One gain that a pass may have had.
+struct Hypothesis<'t> {
+    observation: Observation<'t>,
+    /// Natural log of its prior odds against no drift.
+    log_prior: f64,
+}
+
+/// Explains a slice at the gain that suits it best. `calibration` is that of the background; `observation` is the slice's.
+pub(super) fn explain(
+    observation: &Observation<'_>,
+    (background, slice): (&SpectralBackground, &Slice),
+    calibration: Calibration,
+    norm_declared: bool,
+    looks: usize,
+) -> Tracked {
+    let step = calibration.gain_deviation();
+    let log_prior = |drift: f64| {
+        let density = DRIFTED * 2.0 * step / (DRIFT_DEVIATION * libm::sqrt(std::f64::consts::TAU));
+        if drift == 0.0 {
+            0.0
+        } else {
+            libm::log(density) - 0.5 * (drift / DRIFT_DEVIATION) * (drift / DRIFT_DEVIATION)
+        }
+    };
+    let expected = |drift: f64| background.expected_at(&observation.templates().grid, slice, 1.0 + drift);
+    let at = |drift: f64| Hypothesis {
+        observation: observation.calibrated(
+            Calibration {
+                gain: calibration.gain * (1.0 + drift),
+                ..calibration
+            },
+            &expected(drift),
+        ),
+        log_prior: log_prior(drift),
+    };
+    let steps = (RANGE / step) as i32;
+    let best_drift = |score: &dyn Fn(f64) -> f64| {
+        let drifts = (-steps..=steps).map(|number| f64::from(number) * step);
+        let scored = drifts.map(|drift| (score(drift) + log_prior(drift), drift));
+        scored
+            .max_by(|a, b| a.0.total_cmp(&b.0))
+            .map_or(0.0, |(_, drift)| drift)
+    };
+
+    // The background's own lines tell the drift if a source is weak, and the source's if it is strong.
+    let steady = at(0.0);
+    let residuals = Residuals::of(&steady.observation, &steady.observation.background());
+    let outshone = observation.gross() > OUTSHONE * observation.model.background.iter().sum::<f64>();
+    let by_background = if outshone {
+        0.0
+    } else {
+        best_drift(&|drift| observation.likelihood_of_shape(&expected(drift)))
+    };
+    let by_source = if residuals.has_peaks() {
+        best_drift(&|drift| residuals.peaks_at(calibration.gain * (1.0 + drift)))
+    } else {
+        0.0
+    };
+    // A fit follows one step by itself.
+    let mut drifts = vec![
+        by_background,
+        if by_source.abs() > 1.5 * step { by_source } else { 0.0 },
+    ];
+    drifts.dedup();
+    drifts.retain(|drift| *drift != 0.0);
+    let drifted: Vec<Hypothesis<'_>> = drifts.into_iter().map(at).collect();
+
+    let search = |hypothesis| -> (&Hypothesis<'_>, Search<'_>) {
+        let hypothesis: &Hypothesis<'_> = hypothesis;
+        (hypothesis, Search::of(&hypothesis.observation, norm_declared))
+    };
+    let (steady, drifted): (_, Vec<_>) = (search(&steady), drifted.iter().map(search).collect());
+    let best_by = |score: &dyn Fn(&Search<'_>) -> f64| {
+        let posterior = |(hypothesis, search): &(&Hypothesis<'_>, Search<'_>)| score(search) + hypothesis.log_prior;
+        drifted.iter().fold(
+            &steady,
+            |best, next| if posterior(next) > posterior(best) { next } else { best },
+        )
+    };
+    let (quiet, without_source) = best_by(&|search| search.background.log_likelihood);
+    let (loud, with_source) = best_by(&|search| search.score());
+    // Drift is the commoner cause of a shifted spectrum, so the background alone pays only half of its price.
+    let background = without_source.background.log_likelihood + 0.5 * quiet.log_prior - loud.log_prior;
+    let explanation = with_source.explanation(background, looks);
+    let chosen = if explanation.alarms() { loud } else { quiet };
+    Tracked {
+        explanation,
+        gain: chosen.observation.model.calibration.gain,
+    }
+}

@@ -1,0 +1,39 @@
+//! Pile-up: at very high rates two photons are counted as one of their summed energy (Knoll, Radiation Detection and
+//! Measurement, ch. 17).
+
+use std::ops::Range;
+
+use super::grid::Grid;
+
+/// A spectrum with fewer counts than this many backgrounds is not looked at for pile-up.
+const OUTSHINING: f64 = 200.0;
+/// Bins with less than this share of an even spread of all sums say nothing about their amount.
+const TELLING: f64 = 0.05;
+
+/// Counts of pile-up by bin: the spectrum convolved with itself, as much of it as every bin has room for.
+pub(super) fn estimate(grid: &Grid, counts: &[f64], background: &[f64], bins: &Range<usize>) -> Vec<f64> {
+    let mut sums = vec![0.0; counts.len()];
+    let gross: f64 = counts[bins.clone()].iter().sum();
+    if gross <= OUTSHINING * background[bins.clone()].iter().sum::<f64>() {
+        return sums;
+    }
+    let shares: Vec<(f64, f64)> = grid
+        .middles_kev()
+        .zip(counts)
+        .map(|(kev, counts)| (kev, counts / gross))
+        .collect();
+    for (kev, share) in &shares[bins.clone()] {
+        for (other_kev, other_share) in &shares[bins.clone()] {
+            // Spread between the two nearest bins, which keeps the sums smooth.
+            let position = (grid.position(kev + other_kev) - 0.5).max(0.0);
+            let parts = [1.0 - position.fract(), position.fract()];
+            for (sum, part) in sums.iter_mut().skip(position as usize).zip(parts) {
+                *sum += share * other_share * part;
+            }
+        }
+    }
+    let telling = bins.clone().filter(|bin| sums[*bin] > TELLING / bins.len() as f64);
+    let room = telling.map(|bin| (counts[bin] - background[bin]).max(0.0) / sums[bin]);
+    let amount = room.reduce(f64::min).unwrap_or(0.0);
+    sums.into_iter().map(|share| amount * share).collect()
+}

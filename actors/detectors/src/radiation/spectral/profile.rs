@@ -1,0 +1,91 @@
+//! The seconds of a pass: where a source stands out, and whether it is a point or a load.
+
+use super::background::SpectralBackground;
+use super::slices::Slice;
+
+/// Seconds in which a point source is beside the detectors.
+pub(super) const WINDOW: usize = 4;
+/// Bands of energy, each overlapping half of the next, in which a window is compared with the rest.
+const BANDS: usize = 16;
+/// Standard deviations by which a band of a window must stand out.
+const STANDS_OUT: f64 = 3.5;
+/// A point source's profile is a Lorentzian: at 80 % of its height it is a quarter as wide as at 20 %. The shortest load, in a
+/// 20-foot box, is more than a third as wide.
+const POINT_WIDTHS: f64 = 0.3;
+/// Standard deviations that a profile must be high for its shape to be judged.
+const SHAPED: f64 = 25.0;
+
+/// The sum of some seconds; none of none.
+pub(super) fn sum<'s>(seconds: impl IntoIterator<Item = &'s Slice>) -> Option<Slice> {
+    let mut seconds = seconds.into_iter();
+    let mut sum = seconds.next()?.clone();
+    seconds.for_each(|second| sum.add(second));
+    Some(sum)
+}
+
+/// Windows that may show more than the whole pass: the one that differs most from the background, and the one that differs
+/// most from any mix of background and whole pass. A source that stays gives none, so it is judged once, on all counts.
+pub(super) fn windows(seconds: &[Slice], whole: &Slice, background: &SpectralBackground) -> Vec<Slice> {
+    if seconds.len() < 2 * WINDOW {
+        return Vec::new();
+    }
+    let windows: Vec<Slice> = seconds.windows(WINDOW).filter_map(sum).collect();
+    let bands = |counts: &[f64]| bands(counts.get(background.common(whole)).unwrap_or_default());
+    let of_whole = bands(&whole.counts);
+    let of_background = bands(&background.expected(whole).0);
+    let excess = |slice: &Slice, share_of_whole: f64| {
+        let (counts, share) = (bands(&slice.counts), slice.live_s / whole.live_s);
+        let mixed = of_background.iter().zip(&of_whole);
+        let usual: Vec<f64> = mixed
+            .map(|(background, whole)| background + share_of_whole * (whole - background))
+            .collect();
+        // Shadow lowers a background, and nothing raises it.
+        let scale = counts.iter().sum::<f64>() / usual.iter().sum::<f64>().max(1.0);
+        let scale = if share_of_whole > 0.0 { scale } else { scale.min(share) };
+        let deviations = counts
+            .iter()
+            .zip(&usual)
+            .map(|(counts, usual)| 2.0 * (libm::sqrt(*counts) - libm::sqrt(scale * usual)));
+        deviations.fold(0.0, f64::max)
+    };
+    let highest = |score: &dyn Fn(&Slice) -> f64, least: f64| {
+        let best = windows.iter().map(score).enumerate().max_by(|a, b| a.1.total_cmp(&b.1));
+        best.filter(|(_, score)| *score > least).map(|(first, _)| first)
+    };
+    let strongest = highest(&|window| excess(window, 0.0), STANDS_OUT.max(excess(whole, 0.0)));
+    let unlike = |window: &Slice| {
+        [0.5, 1.0, 1.5, 2.0, 3.0]
+            .map(|share| excess(window, share))
+            .into_iter()
+            .fold(excess(window, 0.0), f64::min)
+    };
+    let oddest =
+        highest(&unlike, STANDS_OUT).filter(|oddest| strongest.is_none_or(|first| first.abs_diff(*oddest) > 1));
+    strongest
+        .into_iter()
+        .chain(oddest)
+        .filter_map(|first| windows.get(first).cloned())
+        .collect()
+}
+
+/// Counts in overlapping bands.
+fn bands(counts: &[f64]) -> Vec<f64> {
+    let halves: Vec<f64> = counts
+        .chunks(counts.len().div_ceil(2 * BANDS).max(1))
+        .map(|bins| bins.iter().sum())
+        .collect();
+    halves.windows(2).map(|halves| halves.iter().sum()).collect()
+}
+
+/// Whether the count rate peaks as sharply as only a point source makes it, alone or on top of a load.
+pub(super) fn shows_point(seconds: &[Slice], background: &SpectralBackground) -> bool {
+    let net: Vec<f64> = seconds.iter().map(|second| second.cps() - background.cps()).collect();
+    // The median of three takes out a burst in one sample.
+    let median = |three: &[f64]| three[0].max(three[1]).min(three[0].min(three[1]).max(three[2]));
+    let net: Vec<f64> = net.windows(3).map(median).collect();
+    let height = net.iter().copied().fold(0.0, f64::max);
+    let live_s = seconds.iter().map(|second| second.live_s).sum::<f64>() / seconds.len().max(1) as f64;
+    let deviation = libm::sqrt((height + background.cps()) / live_s);
+    let width = |share: f64| net.iter().filter(|net| **net > share * height).count() as f64;
+    height > SHAPED * deviation && width(0.8) < POINT_WIDTHS * width(0.2)
+}

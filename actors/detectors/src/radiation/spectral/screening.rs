@@ -1,0 +1,262 @@
+//! Which templates are worth a fit: score tests of all of them against what a fit leaves over.
+
+use super::algebra::weighted_dot;
+use super::fit::{Fit, Observation};
+use super::grid::cumulative;
+use super::model::{SCALE_DEVIATION, SCALE_MIN};
+use super::nuclides::Nuclide;
+use super::templates::Peaks;
+
+/// Relative uncertainty of a bin of a template whose nuisance parameters have not been fitted.
+const UNFITTED: f64 = 0.3;
+/// How far above 1 the scale of the background may be while templates are screened.
+const RISE_DEVIATION: f64 = 0.03;
+/// Steps of a fit without nuisance parameters.
+const RIGID_STEPS: usize = 3;
+
+/// A template that may explain what a fit leaves over.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Candidate {
+    pub(super) template: usize,
+    /// Counts to start its fit from.
+    pub(super) counts: f64,
+    /// About the log-likelihood that it would win with its whole shape.
+    pub(super) by_shape: f64,
+    /// The same with its peaks alone, whatever the continuum under them.
+    pub(super) by_peaks: f64,
+}
+
+/// What a fit leaves over, with the inverse variance of each bin.
+pub(super) struct Residuals<'o> {
+    observation: &'o Observation<'o>,
+    scale: f64,
+    counts: Vec<f64>,
+    /// The same less their local mean.
+    peaks: Vec<f64>,
+    weights: Vec<f64>,
+}
+
+impl<'o> Residuals<'o> {
+    pub(super) fn of(observation: &'o Observation<'o>, fit: &Fit) -> Self {
+        // A background that has risen to cover a source is taken back.
+        let scale = fit.scale.min(1.0);
+        let model = fit.expected.iter().zip(&observation.model.background);
+        let expected = model.map(|(expected, background)| (expected - (fit.scale - scale) * background).max(1e-3));
+        let residual = |((counts, worth), expected): ((&f64, &f64), f64)| {
+            let off = counts - expected;
+            // Weights that follow the noise would bias a sparse spectrum: only what is beyond it is uncertain.
+            let beyond_noise = (off.abs() - 2.0 * libm::sqrt(expected) - 1.0).max(0.0);
+            let variance = (expected + 0.25 * beyond_noise) / worth + UNFITTED * UNFITTED * beyond_noise * beyond_noise;
+            (off, 1.0 / variance)
+        };
+        let bins = observation.counts.iter().zip(&observation.worth).zip(expected);
+        let (counts, weights): (Vec<f64>, Vec<f64>) = bins.map(residual).unzip();
+        Self {
+            peaks: high_pass(observation, &counts),
+            observation,
+            scale,
+            counts,
+            weights,
+        }
+    }
+
+    /// Every template of the allowed nuclides.
+    pub(super) fn candidates(&self, allowed: impl Fn(&Nuclide) -> bool) -> Vec<Candidate> {
+        let (templates, gain) = (self.observation.templates(), self.observation.model.calibration.gain);
+        let [counts, peaks, weights, background] = [
+            &self.counts,
+            &self.peaks,
+            &self.weights,
+            &self.observation.model.background,
+        ]
+        .map(|values| self.at_true_energies(values, gain));
+        // The scale of the background gives way to a template as far as its prior lets it.
+        let deviation = if self.scale < 1.0 - RISE_DEVIATION {
+            SCALE_DEVIATION
+        } else {
+            RISE_DEVIATION
+        };
+        let scale_bend = weighted_dot(&weights, &background, &background) + 1.0 / (deviation * deviation);
+        let scale_slope = weighted_dot(&weights, &background, &counts);
+        let candidate = |template: usize| {
+            let bins = templates.support(template);
+            let shape = &templates.shape(template)[bins.clone()];
+            let with = |values: &[f64]| weighted_dot(&weights[bins.clone()], shape, &values[bins.clone()]);
+            let shared = with(&background);
+            let slope = with(&counts) - shared * scale_slope / scale_bend;
+            let bend = with(templates.shape(template)) - shared * shared / scale_bend;
+            let (by_shape, from_shape) = score(slope, bend);
+            let (by_peaks, from_peaks) = peak_score(&templates.peaks()[template], &peaks, &weights);
+            Candidate {
+                template,
+                counts: if by_shape >= by_peaks { from_shape } else { from_peaks },
+                by_shape,
+                by_peaks,
+            }
+        };
+        let all = templates.templates.iter().enumerate();
+        all.filter(|(_, template)| allowed(template.nuclide))
+            .map(|(index, _)| candidate(index))
+            .collect()
+    }
+
+    /// Scores the shapes of candidates by a Poisson fit of amount and background alone. The score test is a parabola, which
+    /// says little about a source that outshines the background.
+    pub(super) fn rescore(&self, candidates: &mut [Candidate]) {
+        let observation = self.observation;
+        let gain = observation.model.calibration.gain;
+        let [counts, worth, background] = [&observation.counts, &observation.worth, &observation.model.background]
+            .map(|values| self.at_true_energies(values, gain));
+        let mut rigid = RigidFit::new(&counts, &worth, &background);
+        let without = rigid.misfit(&background, self.scale, 0.0);
+        let excess = counts
+            .iter()
+            .zip(&background)
+            .map(|(counts, background)| counts - self.scale * background)
+            .sum::<f64>();
+        for candidate in candidates {
+            let shape = observation.templates().shape(candidate.template);
+            let (misfit, counts) = rigid.fit(shape, self.scale, candidate.counts.max(excess));
+            candidate.by_shape = without - misfit;
+            candidate.counts = counts;
+        }
+    }
+
+    /// Whether any bin stands two standard deviations above its neighbours.
+    pub(super) fn has_peaks(&self) -> bool {
+        let mut bins = self.peaks.iter().zip(&self.weights);
+        bins.any(|(peak, weight)| peak * libm::sqrt(*weight) > 2.0)
+    }
+
+    /// About the log-likelihood that the peaks of the best template would win at a gain.
+    pub(super) fn peaks_at(&self, gain: f64) -> f64 {
+        let [peaks, weights] = [&self.peaks, &self.weights].map(|values| self.at_true_energies(values, gain));
+        let templates = self.observation.templates().peaks().iter();
+        templates
+            .map(|template| peak_score(template, &peaks, &weights).0)
+            .fold(0.0, f64::max)
+    }
+
+    /// Values by bin, each taken from where that bin's energy shows at a gain.
+    fn at_true_energies(&self, values: &[f64], gain: f64) -> Vec<f64> {
+        let grid = &self.observation.templates().grid;
+        let at = |kev: f64| {
+            let position = (grid.position(kev * gain) - 0.5).max(0.0);
+            let (bin, part) = (position as usize, position.fract());
+            let value = |bin: usize| values.get(bin).copied().unwrap_or(0.0);
+            (1.0 - part) * value(bin) + part * value(bin + 1)
+        };
+        grid.middles_kev().map(at).collect()
+    }
+}
+
+/// Fits one template and the background, and nothing else, by iteratively reweighted least squares.
+struct RigidFit<'r> {
+    counts: &'r [f64],
+    worth: &'r [f64],
+    background: &'r [f64],
+    residuals: Vec<f64>,
+    weights: Vec<f64>,
+}
+
+impl<'r> RigidFit<'r> {
+    fn new(counts: &'r [f64], worth: &'r [f64], background: &'r [f64]) -> Self {
+        Self {
+            counts,
+            worth,
+            background,
+            residuals: vec![0.0; counts.len()],
+            weights: vec![0.0; counts.len()],
+        }
+    }
+
+    /// Sets residuals and weights for these amounts; the variance of a bin follows from its expected and its real counts.
+    fn weigh(&mut self, shape: &[f64], scale: f64, amount: f64, variance: impl Fn(f64, f64) -> f64) {
+        let bins = self.counts.iter().zip(self.worth).zip(self.background).zip(shape);
+        for ((((counts, worth), background), shape), (residual, weight)) in
+            bins.zip(self.residuals.iter_mut().zip(&mut self.weights))
+        {
+            let expected = scale * background + amount * shape;
+            *residual = counts - expected;
+            *weight = worth / (variance(expected, *counts) + 1e-3);
+        }
+    }
+
+    /// Half the deviance at these amounts, to third order.
+    fn misfit(&mut self, shape: &[f64], scale: f64, amount: f64) -> f64 {
+        self.weigh(shape, scale, amount, |expected, counts| (2.0 * expected + counts) / 3.0);
+        0.5 * weighted_dot(&self.weights, &self.residuals, &self.residuals)
+    }
+
+    /// The misfit and the counts of a shape.
+    fn fit(&mut self, shape: &[f64], mut scale: f64, mut amount: f64) -> (f64, f64) {
+        for _ in 0..RIGID_STEPS {
+            self.weigh(shape, scale, amount, |expected, _| expected);
+            let dot = |a: &[f64], b: &[f64]| weighted_dot(&self.weights, a, b);
+            let (own, shared) = (dot(shape, shape).max(f64::MIN_POSITIVE), dot(shape, self.background));
+            let slope = dot(shape, &self.residuals);
+            let prior = 1.0 / (SCALE_DEVIATION * SCALE_DEVIATION);
+            let scale_slope = dot(self.background, &self.residuals) - shared * slope / own - prior * (scale - 1.0);
+            let scale_bend = dot(self.background, self.background) - shared * shared / own + prior;
+            let next = (scale + scale_slope / scale_bend).clamp(SCALE_MIN, 1.0);
+            amount = (amount + (slope - shared * (next - scale)) / own).max(0.2 * amount);
+            scale = next;
+        }
+        (self.misfit(shape, scale, amount), amount)
+    }
+}
+
+/// The best candidate of each nuclide by a score, best first.
+pub(super) fn best_by(
+    observation: &Observation<'_>,
+    candidates: &[Candidate],
+    score: impl Fn(&Candidate) -> f64,
+) -> Vec<Candidate> {
+    let name = |candidate: &Candidate| {
+        observation
+            .templates()
+            .nuclide(candidate.template)
+            .map(|nuclide| nuclide.name)
+    };
+    let nuclides = candidates.chunk_by(|a, b| name(a) == name(b));
+    let best = nuclides.filter_map(|templates| templates.iter().max_by(|a, b| score(a).total_cmp(&score(b))));
+    let mut best: Vec<Candidate> = best.copied().collect();
+    best.sort_by(|a, b| score(b).total_cmp(&score(a)));
+    best
+}
+
+/// Values less their mean over a few widths of a peak.
+fn high_pass(observation: &Observation<'_>, values: &[f64]) -> Vec<f64> {
+    let (before, bins) = (cumulative(values), &observation.bins);
+    let reach = 2 * observation.peak_bins();
+    let less_mean = |(bin, value): (usize, &f64)| {
+        let (from, to) = (
+            bin.saturating_sub(reach).max(bins.start),
+            (bin + reach + 1).min(bins.end),
+        );
+        if bins.contains(&bin) {
+            value - (before[to] - before[from]) / (to - from) as f64
+        } else {
+            0.0
+        }
+    };
+    values.iter().enumerate().map(less_mean).collect()
+}
+
+fn peak_score(peaks: &Peaks, residuals: &[f64], weights: &[f64]) -> (f64, f64) {
+    let (mut slope, mut bend) = (0.0, 0.0);
+    for (bin, share) in &peaks.bins {
+        slope += weights[*bin] * share * residuals[*bin];
+        bend += weights[*bin] * share * share;
+    }
+    score(slope, bend)
+}
+
+/// What an amount that cannot be negative wins by the parabola of its derivatives, and that amount.
+fn score(slope: f64, bend: f64) -> (f64, f64) {
+    if slope > 0.0 && bend > 0.0 {
+        (0.5 * slope * slope / bend, slope / bend)
+    } else {
+        (0.0, 0.0)
+    }
+}

@@ -1,0 +1,166 @@
+//! Photons on their way from a source through its shielding and off the surroundings, in groups of energy.
+
+use super::attenuation::{self, Material};
+use super::emission::Emission;
+use super::grid::Grid;
+
+/// Groups of energy.
+const GROUPS: usize = 128;
+/// Directions into which a photon may scatter.
+const ANGLES: u32 = 96;
+/// Slices in which a shielding is crossed.
+const SLICES: u32 = 24;
+/// Share of the photons that turn back in a shielding and leave it all the same, as it surrounds the source.
+const RETURNING: f64 = 0.6;
+/// Photons that the surroundings throw back, per photon that reaches the detector: about the albedo of concrete for
+/// photons of some hundred keV (Chilton, Shultis, Faw, Principles of Radiation Shielding, 1984).
+const ALBEDO: f64 = 0.17;
+/// Weights of the forward and the backward half of that first scattering.
+const GLANCING: (f64, f64) = (0.3, 2.0);
+/// Share of those that scatter once more, each time.
+const AGAIN: f64 = 0.75;
+/// Scatterings in the surroundings that are followed.
+const BOUNCES: usize = 14;
+
+/// By group, the photons that one photon becomes in each group up to its own.
+type Kernel = Vec<Vec<f64>>;
+
+/// How photons scatter from group to group.
+pub(super) struct Transport {
+    pub(super) groups: Grid,
+    in_shielding: Kernel,
+    /// The first scattering in the surroundings, mostly backward.
+    off_surroundings: Kernel,
+    in_surroundings: Kernel,
+}
+
+/// A layer of shielding, with the scattered photons that come out of it for each that goes in.
+pub(super) struct Layer {
+    material: Material,
+    depth: f64,
+    scattered: Kernel,
+}
+
+impl Transport {
+    pub(super) fn new() -> Self {
+        let groups = Grid::new(GROUPS);
+        Self {
+            in_shielding: kernel(&groups, 1.0, RETURNING),
+            off_surroundings: kernel(&groups, GLANCING.0, GLANCING.1),
+            in_surroundings: kernel(&groups, 1.0, 1.0),
+            groups,
+        }
+    }
+
+    /// A layer of so many g/cm². Straight ahead: scattered photons keep to the normal of the layer.
+    pub(super) fn layer(&self, material: Material, depth: f64) -> Layer {
+        let slice = depth / f64::from(SLICES);
+        let of_group = |kev: f64| {
+            let passing = libm::exp(-material.total(kev) * slice);
+            (
+                passing,
+                (1.0 - passing) * material.scattering(kev) / material.total(kev),
+            )
+        };
+        let (passing, scattering): (Vec<f64>, Vec<f64>) = self.groups.middles_kev().map(of_group).unzip();
+        let through = |group: usize| {
+            let (mut direct, mut scattered) = (1.0, vec![0.0; group + 1]);
+            for _ in 0..SLICES {
+                let mut hits: Vec<f64> = scattered
+                    .iter()
+                    .zip(&scattering)
+                    .map(|(photons, share)| photons * share)
+                    .collect();
+                hits[group] += direct * scattering[group];
+                direct *= passing[group];
+                let gained = applied(&self.in_shielding, &hits);
+                for ((photons, gained), passing) in scattered.iter_mut().zip(gained).zip(&passing) {
+                    // What scatters does so in the middle of the slice.
+                    *photons = *photons * passing + gained * libm::sqrt(*passing);
+                }
+            }
+            scattered
+        };
+        Layer {
+            material,
+            depth,
+            scattered: (0..GROUPS).map(through).collect(),
+        }
+    }
+
+    /// What comes out of a layer. Lines stay exact as long as they have not scattered.
+    pub(super) fn through(&self, emission: &Emission, layer: &Layer) -> Emission {
+        let passing = |kev: f64| libm::exp(-layer.material.total(kev) * layer.depth);
+        let scattered = applied(&layer.scattered, &self.grouped(emission));
+        let groups = self.groups.middles_kev().zip(&emission.continuum).zip(scattered);
+        Emission {
+            lines: emission
+                .lines
+                .iter()
+                .map(|(kev, photons)| (*kev, photons * passing(*kev)))
+                .collect(),
+            continuum: groups
+                .map(|((kev, photons), scattered)| photons * passing(kev) + scattered)
+                .collect(),
+        }
+    }
+
+    /// What ground, walls and vehicle add, by group.
+    pub(super) fn reflected(&self, emission: &Emission) -> Vec<f64> {
+        let mut photons = applied(&self.off_surroundings, &self.grouped(emission));
+        let (mut reflected, mut share) = (vec![0.0; GROUPS], ALBEDO);
+        for _ in 0..BOUNCES {
+            for (sum, photons) in reflected.iter_mut().zip(&photons) {
+                *sum += share * photons;
+            }
+            photons = applied(&self.in_surroundings, &photons);
+            share *= AGAIN;
+        }
+        reflected
+    }
+
+    /// All photons by group.
+    pub(super) fn grouped(&self, emission: &Emission) -> Vec<f64> {
+        let mut grouped = emission.continuum.clone();
+        for (kev, photons) in &emission.lines {
+            if let Some(group) = self.groups.bin_of(*kev).and_then(|group| grouped.get_mut(group)) {
+                *group += photons;
+            }
+        }
+        grouped
+    }
+}
+
+/// Where one Compton scattering leads (Klein-Nishina), with weights for photons that go on and that turn back.
+fn kernel(groups: &Grid, forward: f64, back: f64) -> Kernel {
+    let from = |(group, kev): (usize, f64)| {
+        let (mut to, mut total) = (vec![0.0; group + 1], 0.0);
+        for angle in 0..ANGLES {
+            let cosine = 1.0 - (2.0 * f64::from(angle) + 1.0) / f64::from(ANGLES);
+            let left = attenuation::scattered_kev(kev, cosine) / kev;
+            let chance = left * left * (left + 1.0 / left - 1.0 + cosine * cosine);
+            total += chance;
+            // An angle stands for a range of them, and so for a range of energies.
+            let ends = [1.0, -1.0].map(|side| attenuation::scattered_kev(kev, cosine - side / f64::from(ANGLES)));
+            let [low, high] = ends.map(|kev| groups.position(kev));
+            let weight = chance * if cosine > 0.0 { forward } else { back };
+            for (bin, to) in to.iter_mut().enumerate().take(high as usize + 1).skip(low as usize) {
+                *to += weight * (high.min(bin as f64 + 1.0) - low.max(bin as f64)).max(0.0) / (high - low);
+            }
+        }
+        to.into_iter().map(|share| share / total).collect()
+    };
+    groups.middles_kev().enumerate().map(from).collect()
+}
+
+/// What a kernel makes of photons by group.
+pub(super) fn applied(kernel: &[Vec<f64>], photons: &[f64]) -> Vec<f64> {
+    let rows = kernel.iter().zip(photons);
+    let mut result = vec![0.0; rows.clone().map(|(row, _)| row.len()).max().unwrap_or(0)];
+    for (row, photons) in rows.filter(|(_, photons)| **photons > 0.0) {
+        for (to, share) in result.iter_mut().zip(row) {
+            *to += photons * share;
+        }
+    }
+    result
+}
