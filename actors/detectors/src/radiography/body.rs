@@ -7,7 +7,7 @@
 //! the soft upper edge of every load is a long band of that thickness.
 
 use super::View;
-use super::anomaly::field::{Region, Sums, Window, quantile};
+use super::anomaly::field::{Region, Sums, Window, flanks, quantile};
 use super::anomaly::scene::Scene;
 use super::goods::Order;
 
@@ -66,7 +66,8 @@ fn silhouette(region: Region, scene: &Scene, sums: &Sums, goods: Option<f32>) ->
     };
     let level = third(bounds.rows.end - bounds.rows.len() / 3) <= SLOPE_MAX * third(bounds.rows.start);
     let areal = quantile(&mut masses, 0.5);
-    let [left, right, ..] = bounds.sides(2, 3).map(|side| sums.mean(&side));
+    let band = sums.band(&bounds.rows);
+    let [left, right] = flanks(&bounds.columns, 2, 3).map(|side| band.mean(&side));
     let mut others = [left, right].into_iter().chain(goods);
     let distinct = !others.any(|other| LIKE_GOODS.contains(&(other / areal)));
     let kg = f64::from(areal) * cells.len() as f64 * scene.cell_cm2() / 1_000.0;

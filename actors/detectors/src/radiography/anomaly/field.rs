@@ -54,20 +54,6 @@ impl Window {
             rows: join(&self.rows, &other.rows),
         }
     }
-
-    /// Strips to its left, to its right, above and below it, `gap` cells away. They may be empty or reach beyond a field.
-    pub(crate) fn sides(&self, gap: usize, depth: usize) -> [Self; 4] {
-        let before = |range: &Range<usize>| range.start.saturating_sub(gap + depth)..range.start.saturating_sub(gap);
-        let after = |range: &Range<usize>| range.end + gap..range.end + gap + depth;
-        let Self { columns, rows } = self;
-        [
-            (before(columns), rows.clone()),
-            (after(columns), rows.clone()),
-            (columns.clone(), before(rows)),
-            (columns.clone(), after(rows)),
-        ]
-        .map(|(columns, rows)| Self { columns, rows })
-    }
 }
 
 /// Cells that touch by their sides.
@@ -234,6 +220,35 @@ impl Sums {
         let sum = at(right, bottom) + at(left, top) - at(left, bottom) - at(right, top);
         sum as f32 / ((right - left) * (bottom - top)) as f32
     }
+
+    /// The part of these rows that is in the field.
+    pub(crate) fn band(&self, rows: &Range<usize>) -> Band {
+        let (top, bottom) = (rows.start.min(self.rows), rows.end.min(self.rows));
+        let columns = self.sums.chunks(self.rows + 1);
+        Band(columns.map(|sums| (sums[bottom] - sums[top]) as f32 / (bottom - top) as f32).collect())
+    }
+}
+
+/// Running sums along some rows: quicker than [`Sums`] for many windows at one height.
+pub(in crate::radiography) struct Band(Vec<f32>);
+
+impl Band {
+    /// Mean of the part of these columns that is in the field; not a number if no part is.
+    #[inline(always)]
+    pub(crate) fn mean(&self, columns: &Range<usize>) -> f32 {
+        let last = self.0.len() - 1;
+        let (left, right) = (columns.start.min(last), columns.end.min(last));
+        (self.0[right] - self.0[left]) / (right - left) as f32
+    }
+}
+
+/// The strips before and after a range, `gap` cells away.
+#[inline(always)]
+pub(in crate::radiography) fn flanks(range: &Range<usize>, gap: usize, depth: usize) -> [Range<usize>; 2] {
+    [
+        range.start.saturating_sub(gap + depth)..range.start.saturating_sub(gap),
+        range.end + gap..range.end + gap + depth,
+    ]
 }
 
 /// The value that this share of the others is below; 0 of none.

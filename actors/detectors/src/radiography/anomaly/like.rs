@@ -85,19 +85,29 @@ fn from_likes(mass: &Field, scene: &Scene) -> Field {
         let limit = WORSE_MAX * likes[0].0 + NOISE * mass.rows as f32;
         let found = likes.iter().take(LIKES.1).filter(|(distance, _)| distance.is_finite());
         let good = found.enumerate().filter(|(rank, like)| *rank < LIKES.0 || like.0 <= limit);
-        let likes: Vec<&[f32]> = good.map(|(_, like)| mass.column(like.1)).collect();
+        let mut likes: Vec<Vec<f32>> = good.map(|(_, like)| mass.column(like.1).to_vec()).collect();
         if likes.is_empty() {
             continue;
         }
-        for (row, cell) in cells.iter_mut().enumerate() {
-            let mut values = [0.0; LIKES.1];
-            let values = &mut values[..likes.len()];
-            values.iter_mut().zip(&likes).for_each(|(value, like)| *value = like[row]);
-            values.sort_unstable_by(f32::total_cmp);
-            *cell = f32::midpoint(values[(values.len() - 1) / 2], values[values.len() / 2]);
+        sort_cellwise(&mut likes);
+        let middle = likes[(likes.len() - 1) / 2].iter().zip(&likes[likes.len() / 2]);
+        for (cell, (low, high)) in cells.iter_mut().zip(middle) {
+            *cell = 0.5 * (low + high);
         }
     }
     expected
+}
+
+/// Sorts the values of each row across a few columns, all rows at once.
+fn sort_cellwise(columns: &mut [Vec<f32>]) {
+    for next in 1..columns.len() {
+        let (sorted, rest) = columns.split_at_mut(next);
+        for column in sorted {
+            for (low, high) in column.iter_mut().zip(&mut rest[0]) {
+                (*low, *high) = (low.min(*high), low.max(*high));
+            }
+        }
+    }
 }
 
 /// Sum of absolute differences, in lanes that the compiler vectorises.
@@ -111,7 +121,7 @@ fn distance(one: &[f32], other: &[f32]) -> f32 {
         }
     }
     let rest = one_rest.iter().zip(other_rest).map(|(one, other)| (one - other).abs());
-    sums.into_iter().chain(rest).sum()
+    sums.iter().sum::<f32>() + rest.sum::<f32>()
 }
 
 /// The row at which a column first reaches half the mass of its stack; none without a stack, or without room above and below.

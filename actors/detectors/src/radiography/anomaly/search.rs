@@ -3,7 +3,9 @@
 //! This is a constant-false-alarm-rate detector with ordered statistics. Even loads show faint objects; among tyres or machine
 //! parts an object must stand out further.
 
-use super::field::{Field, Sums, Window, quantile};
+use std::ops::Range;
+
+use super::field::{Band, Field, Sums, Window, flanks, quantile};
 use super::scene::Scene;
 use crate::radiography::sorted_blocks::{self, SortedBlock};
 
@@ -31,6 +33,9 @@ const BLOCK_MM: f64 = 450.0;
 const WALLS: f32 = 0.7;
 /// Fittings such as lashing rings and gussets are small: they add this to a window of one cell, and less to larger ones, g/cm².
 const FITTINGS: f32 = 13.0;
+/// The same for castings, posts, rails and cross members, and how far they reach from the ends and from roof and floor, millimetres.
+const FRAME: f32 = 70.0;
+const FRAME_MM: (f64, f64) = (120.0, 90.0);
 /// Edges of a column and of its likes lie this many cells apart.
 const MISALIGNMENT: f32 = 0.3;
 /// Share of a grey level that rounding leaves in the mean of a window.
@@ -81,34 +86,37 @@ struct Means {
 }
 
 impl Means {
-    #[inline]
-    fn of(sums: &Sums, window: &Window, sides: &[Window; 4]) -> Self {
-        Self {
-            centre: sums.mean(window),
-            left: sums.mean(&sides[0]),
-            right: sums.mean(&sides[1]),
-            above: sums.mean(&sides[2]),
-            below: sums.mean(&sides[3]),
-        }
-    }
-
-    fn times(&self, factor: f32) -> Self {
-        Self {
-            centre: self.centre * factor,
-            left: self.left * factor,
-            right: self.right * factor,
-            above: self.above * factor,
-            below: self.below * factor,
-        }
-    }
-
+    #[inline(always)]
     fn beside(&self) -> f32 {
         mean_of_known(self.left, self.right)
     }
 }
 
+#[inline(always)]
 fn mean_of_known(one: f32, other: f32) -> f32 {
-    f32::midpoint(one.min(other), one.max(other))
+    0.5 * (one.min(other) + one.max(other))
+}
+
+/// A field at the height of a window, above it and below it.
+struct Bands([Band; 3]);
+
+impl Bands {
+    fn of(sums: &Sums, rows: &Range<usize>) -> Self {
+        let [above, below] = flanks(rows, GUARD, SURROUND);
+        Self([sums.band(rows), sums.band(&above), sums.band(&below)])
+    }
+
+    #[inline(always)]
+    fn means(&self, columns: &Range<usize>) -> Means {
+        let ([level, above, below], [left, right]) = (&self.0, flanks(columns, GUARD, SURROUND));
+        Means {
+            centre: level.mean(columns),
+            left: level.mean(&left),
+            right: level.mean(&right),
+            above: above.mean(columns),
+            below: below.mean(columns),
+        }
+    }
 }
 
 /// One position of a window.
@@ -129,6 +137,9 @@ struct Search<'a> {
     mass: Sums,
     residual: Sums,
     texture: Texture,
+    /// Cells at the ends, and at roof and floor, in which the frame may show.
+    frame: (usize, usize),
+    frame_scale: f32,
 }
 
 /// The windows that stand out most at each height, the highest score first.
@@ -138,18 +149,25 @@ pub(super) fn peaks(scene: &Scene, residual: &Field) -> Vec<Peak> {
         mass: Sums::of(&scene.mass),
         residual: Sums::of(residual),
         texture: Texture::of(scene, residual),
+        frame: scene.cells(FRAME_MM),
+        frame_scale: tune("FRAME", 0.5),
     };
     let mut peaks = Vec::new();
     for (size, mm) in SIZES_MM.into_iter().enumerate() {
         let cells = scene.cells(mm);
         let starts = |length: usize, side: usize| {
             let last = length.checked_sub(side);
-            let step = (side / 4).max(1);
+            let step = side.div_ceil(4);
             last.into_iter().flat_map(move |last| (0..last).step_by(step).chain([last]))
         };
         for row in starts(residual.rows, cells.1) {
-            let windows = starts(residual.columns, cells.0).map(|column| Window::at((column, row), cells));
-            let probes: Vec<Probe> = windows.map(|window| search.probe(&window)).collect();
+            let rows = row..row + cells.1;
+            let (mass, rest) = (Bands::of(&search.mass, &rows), Bands::of(&search.residual, &rows));
+            let probe = |column: usize| {
+                let window = Window::at((column, row), cells);
+                search.probe(&window, &mass.means(&window.columns), &rest.means(&window.columns))
+            };
+            let probes: Vec<Probe> = starts(residual.columns, cells.0).map(probe).collect();
             for sign in Sign::BOTH {
                 search.score(&probes, (size, row), sign, &mut peaks);
             }
@@ -160,33 +178,35 @@ pub(super) fn peaks(scene: &Scene, residual: &Field) -> Vec<Peak> {
 }
 
 impl Search<'_> {
-    fn probe(&self, window: &Window) -> Probe {
-        let sides = window.sides(GUARD, SURROUND);
-        let mass = Means::of(&self.mass, window, &sides);
-        let residual = Means::of(&self.residual, window, &sides);
-        let contrasts = Sign::BOTH.map(|sign| {
-            let (mass, residual) = (mass.times(sign.factor()), residual.times(sign.factor()));
-            // An object ends above and below; a whole stack of other goods does not.
-            let around = residual.beside().max(residual.above).max(residual.below).max(0.0);
-            // It also shows in the image itself: otherwise the likes lack something.
-            let in_image = mass.left.min(mass.right).max(mass.above.min(mass.below));
-            (residual.centre - around).min(mass.centre - in_image)
-        });
-        // A lighter place that is open to the air is a space between the goods.
-        let thinnest = mass.left.min(mass.right).min(mass.above).min(mass.below);
-        let enclosed = mass.centre > self.scene.goods_min;
-        let lighter = contrasts[1].min(thinnest - mass.centre);
+    #[inline(always)]
+    fn probe(&self, window: &Window, mass: &Means, residual: &Means) -> Probe {
+        // An object ends above and below; a whole stack of other goods does not.
+        let beside = residual.beside();
+        let denser = residual.centre - beside.max(residual.above).max(residual.below).max(0.0);
+        let lighter = beside.min(residual.above).min(residual.below).min(0.0) - residual.centre;
+        // It also shows in the image itself: otherwise the likes lack something.
+        let (thinner_side, thinner_end) = (mass.left.min(mass.right), mass.above.min(mass.below));
+        let denser = denser.min(mass.centre - thinner_side.max(thinner_end));
+        // A lighter place that is empty, or open to one side, is a space between the goods.
+        let lighter = lighter.min(thinner_side.min(thinner_end) - mass.centre);
+        let lighter = if mass.centre > self.scene.goods_min { lighter } else { 0.0 };
         let (width, height) = (window.columns.len() as f32, window.rows.len() as f32);
-        let step = |before: f32, after: f32| (after - before).abs().max(0.0);
-        let edges = step(mass.above - residual.above, mass.below - residual.below) / height
-            + step(mass.left - residual.left, mass.right - residual.right) / width;
-        let around = mean_of_known(residual.beside(), mean_of_known(residual.above, residual.below));
+        let edges = MISALIGNMENT
+            * ((mass.above - residual.above - mass.below + residual.below).abs().max(0.0) / height
+                + (mass.left - residual.left - mass.right + residual.right).abs().max(0.0) / width);
+        let Field { columns, rows, .. } = self.scene.mass;
+        let at_end = window.columns.start < self.frame.0 || window.columns.end + self.frame.0 > columns;
+        let at_rail = window.rows.start < self.frame.1 || window.rows.end + self.frame.1 > rows;
+        // Only the part of a window that lies on the frame is affected by it.
+        let frame = FRAME * (f32::from(at_end) / width + f32::from(at_rail) / height) * self.frame_scale;
+        let steel = WALLS + FITTINGS / (width * height).sqrt();
+        let around = mean_of_known(beside, mean_of_known(residual.above, residual.below));
         Probe {
             column: window.columns.start,
             mass: mass.centre,
-            contrasts: [contrasts[0], if enclosed { lighter } else { 0.0 }],
+            contrasts: [denser, lighter],
             deviation: (residual.centre - around).abs().max(0.0),
-            floor: norm([WALLS + FITTINGS / (width * height).sqrt(), MISALIGNMENT * edges]),
+            floor: (steel * steel + edges * edges + frame * frame).sqrt(),
         }
     }
 
@@ -267,7 +287,7 @@ impl Texture {
     }
 
     fn at(&self, window: &Window) -> f32 {
-        let middle = |range: &std::ops::Range<usize>| usize::midpoint(range.start, range.end - 1);
+        let middle = |range: &Range<usize>| usize::midpoint(range.start, range.end - 1);
         self.medians.at(middle(&window.columns) / self.block.0, middle(&window.rows) / self.block.1)
     }
 }
