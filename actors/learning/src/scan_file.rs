@@ -3,12 +3,15 @@
 //! Grey is taken as proportional to transmission. A file states neither the open-beam level nor the pixel size: the first is
 //! measured in the air around the vehicle, the second follows from the located container and its nominal size.
 
+mod scale;
+
 use std::borrow::Cow;
 use std::io::{Cursor, Read};
 
 use flate2::read::MultiGzDecoder;
 use image::{DynamicImage, ImageDecoder, ImageFormat, ImageReader, Limits};
 use portcullis_detectors::file_type;
+use portcullis_detectors::radiography::ENDPOINTS_KEV;
 use portcullis_domain::reading::{
     EnergyImage, ImageStrip, RowRange, STRIP_ROWS_MAX, STRIP_SAMPLES_MAX, TRANSMISSION_FULL,
 };
@@ -87,6 +90,19 @@ pub struct Geometry {
     pub endpoint_kev: Option<u32>,
 }
 
+impl Geometry {
+    fn stated_size_type(&self) -> Option<&str> {
+        self.size_type.as_deref().filter(|code| !code.is_empty())
+    }
+}
+
+/// Distances of two columns and of two rows, micrometres.
+#[derive(Debug, Clone, Copy)]
+struct Pitch {
+    column_um: u32,
+    row_um: u32,
+}
+
 /// A transmission image that was read from a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Scan {
@@ -131,13 +147,36 @@ impl Scan {
     /// # Errors
     /// When the geometry cannot be used, or the pixel size is not stated and no container is found.
     pub fn strips(&self, geometry: &Geometry) -> Result<Vec<ImageStrip>, ScanError> {
-        if !SIDE.contains(&(self.width * self.binning))
-            || !(1..=STRIP_ROWS_MAX).contains(&self.height)
-            || self.pixels.len() != self.width as usize * self.height as usize
-        {
-            return Err(ScanError::Size(self.width, self.height));
+        self.check_size()?;
+        self.cut(geometry, self.pitch(geometry)?)
+    }
+
+    /// The size and type code that the pixel size rests on, if neither was stated and a container is found.
+    pub fn size_type_assumed(&self, geometry: &Geometry) -> Option<&'static str> {
+        if geometry.stated_size_type().is_some() || (geometry.column_um.is_some() && geometry.row_um.is_some()) {
+            return None;
         }
-        let (column_um, row_um) = self.pitch(geometry)?;
+        self.check_size().ok()?;
+        self.likeliest_size_type(geometry)
+    }
+
+    /// The public fields may have been changed since the file was read.
+    fn check_size(&self) -> Result<(), ScanError> {
+        let sound = (1..=*SIDE.end()).contains(&self.width)
+            && (1..=STRIP_ROWS_MAX).contains(&self.height)
+            && self.pixels.len() == self.width as usize * self.height as usize;
+        sound.then_some(()).ok_or(ScanError::Size(self.width, self.height))
+    }
+
+    fn cut(&self, geometry: &Geometry, pitch: Pitch) -> Result<Vec<ImageStrip>, ScanError> {
+        let Pitch { column_um, row_um } = pitch;
+        let endpoint_kev = geometry.endpoint_kev.unwrap_or(ENDPOINT_KEV);
+        if !ENDPOINTS_KEV.contains(&endpoint_kev) {
+            return Err(ScanError::Geometry {
+                field: "endpoint_kev",
+                why: format!("{endpoint_kev} keV is outside {ENDPOINTS_KEV:?} keV; a beam of 6 MV has 6000"),
+            });
+        }
         let container_rows = geometry.container_rows.map(|rows| RowRange {
             first: rows.first / self.binning,
             end: rows.end / self.binning,
@@ -165,29 +204,13 @@ impl Scan {
                 row_um,
                 container_rows,
                 energies: vec![EnergyImage {
-                    endpoint_kev: geometry.endpoint_kev.unwrap_or(ENDPOINT_KEV),
+                    endpoint_kev,
                     references: None,
                     pixels: (first_column..first_column + width).flat_map(column).copied().collect(),
                 }],
             }
         };
         Ok((0..self.width).step_by(columns as usize).map(strip).collect())
-    }
-
-    /// The size and type code that the pixel size rests on, if neither was stated.
-    pub fn size_type_assumed(&self, geometry: &Geometry) -> Option<&'static str> {
-        let stated = geometry.size_type.is_some() || (geometry.column_um.is_some() && geometry.row_um.is_some());
-        (!stated).then_some("22G1")
-    }
-
-    /// Distances of columns and of rows, micrometres.
-    fn pitch(&self, geometry: &Geometry) -> Result<(u32, u32), ScanError> {
-        // The whole image is taken for a vehicle of the usual size.
-        let or = |stated: Option<u32>, derived: u32| stated.map_or(derived, |um| um.saturating_mul(self.binning));
-        Ok((
-            or(geometry.column_um, 17_000_000 / self.width),
-            or(geometry.row_um, 4_400_000 / self.height),
-        ))
     }
 
     /// The same with square groups of pixels averaged, as few as make it fit into strips.

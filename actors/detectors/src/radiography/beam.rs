@@ -18,7 +18,7 @@ use portcullis_domain::reading::TRANSMISSION_FULL;
 pub(super) const PENETRATION_LIMIT: f64 = 4e-4;
 
 /// The lowest and the highest endpoint that the tables are good for, keV.
-pub(super) const ENDPOINTS_KEV: std::ops::RangeInclusive<u32> = 2_000..=10_000;
+pub const ENDPOINTS_KEV: std::ops::RangeInclusive<u32> = 2_000..=10_000;
 
 const POINTS: usize = 17;
 const ENERGIES_MEV: [f64; POINTS] = [

@@ -11,6 +11,9 @@ use super::View;
 use super::beam::Material;
 use super::goods::Declared;
 use super::grid::Grid;
+use super::locate::{Body, END_MM, Floor, Side, Unit, Vehicle};
+use super::outline::Outline;
+use super::size_type::SizeType;
 
 /// Two side walls of corrugated steel of 1.6 mm, g/cm²: 2 x 0.16 cm x 7.86 g/cm3 x 1.2 for the corrugation. Their standard
 /// deviation covers sheets of 1.5 to 2 mm.
@@ -25,10 +28,10 @@ const ROOF_AND_FLOOR: f64 = 5.9;
 const ROOF_AND_FLOOR_SIGMA: f64 = 0.8;
 /// The same with insulation.
 const INSULATED_ROOF_AND_FLOOR: f64 = 7.4;
-/// A column belongs to the container if its mean areal mass is at least this, g/cm²: a third of the walls.
-const COLUMN_MIN: f64 = 1.0;
-/// At each end, doors, front wall and corner posts stand in the way, millimetres.
-const END_MM: f64 = 120.0;
+/// A container may be longer or shorter in the image than its size code says by this factor, since the speed of the vehicle sets
+/// the distance of columns. Beyond the second factor, which doors and whole cells explain, lengths are corrected.
+const LENGTH_OFF_MAX: f64 = 1.25;
+const LENGTH_OFF_USUAL: f64 = 1.04;
 /// The most that can stand in the way: a container full of steel, g/cm².
 const SOLID: f64 = 235.0 * 7.86;
 /// Below this there are no goods, g/cm²; from above, where a cross member of the floor weighs more than light goods do, below the other.
@@ -46,12 +49,13 @@ pub(super) struct Load {
     pub(super) machinery: Option<(usize, usize)>,
     /// The mass is that of the one declared container.
     pub(super) mass_comparable: bool,
-    /// The column at which the container begins.
-    front: usize,
+    /// The end of the image that the front of the container points to.
+    front: Side,
+    /// True lengths over those that the stated pixel size gives.
+    stretch: f64,
     /// Share of the load that was before the beam, 0 to 1.
     pub(super) coverage: f64,
-    /// The length of the container is known, so that the share is.
-    pub(super) length_known: bool,
+    pub(super) length: Length,
     /// Share of what was seen that the beam did not get through.
     pub(super) dark_share: f64,
     /// Mass of the goods in the columns that were seen, kilograms, with its standard deviation.
@@ -67,45 +71,109 @@ pub(super) struct Load {
     pub(super) typical: f64,
 }
 
-/// Inner length by the first sign of an ISO 6346 size code, millimetres (ISO 668: 20, 40, 45 and 48 feet).
-fn length_mm(manifest: &Manifest) -> Option<f64> {
-    match manifest.size_type.chars().next()? {
-        '2' => Some(6_058.0),
-        '4' => Some(12_192.0),
-        'L' => Some(13_716.0),
-        'M' => Some(14_630.0),
-        _ => None,
+/// The length of the container in the image against what is known of it.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) enum Length {
+    /// Nothing says whether all of it was seen.
+    Unknown,
+    Fits,
+    /// It is not the declared container, or the pixel size is far off.
+    Misfit {
+        seen_mm: f64,
+        declared_mm: f64,
+    },
+}
+
+/// The columns of the load, and how they compare with the declared container.
+struct Extent {
+    columns: (usize, usize),
+    unit: Option<Unit>,
+    /// Columns that the load has, with those that did not come.
+    expected: f64,
+    length: Length,
+    stretch: f64,
+}
+
+impl Extent {
+    /// None while no container was found and more of the image is to come.
+    fn of(grid: &Grid, size_type: SizeType) -> Option<Self> {
+        let Some(vehicle) = grid.vehicle() else {
+            let columns = grid.size().0;
+            return grid.is_finished().then_some(Self {
+                columns: (0, columns),
+                unit: None,
+                expected: columns as f64,
+                length: Length::Unknown,
+                stretch: 1.0,
+            });
+        };
+        let (bodies, cell_mm) = (&vehicle.bodies, grid.cell_mm().0);
+        let (first, last) = (bodies.first()?, bodies.last()?);
+        let ends = (first.interior.start, last.interior.end);
+        // In a box that is declared dry, the same sight is a false wall: load, to be weighed as such.
+        let unit = vehicle
+            .unit
+            .clone()
+            .filter(|unit| size_type.is_reefer().unwrap_or(unit.evident));
+        let columns = match &unit {
+            Some(unit) if unit.side == Side::Left => (unit.columns.end, ends.1),
+            Some(unit) => (ends.0, unit.columns.start),
+            None => ends,
+        };
+        let interiors: usize = bodies.iter().map(|body| body.interior.len()).sum();
+        let found = (interiors + columns.1 - columns.0).saturating_sub(ends.1 - ends.0) as f64;
+        let seen_mm =
+            bodies.iter().map(|body| body.columns.len()).sum::<usize>() as f64 * cell_mm / bodies.len() as f64;
+        let whole = bodies.iter().all(|body| body.whole);
+        let mut extent = Self {
+            columns,
+            unit,
+            expected: found,
+            length: Length::Fits,
+            stretch: 1.0,
+        };
+        let Some(declared_mm) = size_type.length_mm() else {
+            if !whole && grid.raster().share_of_planned().is_none() {
+                extent.length = Length::Unknown;
+            }
+            return Some(extent);
+        };
+        let off = (seen_mm / declared_mm).max(declared_mm / seen_mm);
+        // Too short is no contradiction while an end is out of view.
+        let measured = whole || seen_mm > declared_mm;
+        if measured && off <= LENGTH_OFF_MAX {
+            extent.stretch = if off > LENGTH_OFF_USUAL {
+                declared_mm / seen_mm
+            } else {
+                1.0
+            };
+        } else {
+            extent.expected += (declared_mm - seen_mm - END_MM).max(0.0) / cell_mm * bodies.len() as f64;
+            if measured {
+                extent.length = Length::Misfit { seen_mm, declared_mm };
+            }
+        }
+        Some(extent)
     }
 }
 
-/// Refrigerated or insulated: the third sign of the size and type code.
-fn is_insulated(manifest: &Manifest) -> bool {
-    matches!(manifest.size_type.chars().nth(2), Some('R' | 'H'))
+/// By how many rows the floor of a box may be off.
+fn floor_sigma_rows(body: &Body) -> f64 {
+    match body.floor {
+        Floor::Stated => 0.0,
+        Floor::Seen => 1.0,
+        Floor::Estimated => 0.04 * body.rows as f64,
+    }
 }
 
 impl Load {
-    /// Finds the load; none if no column shows a container yet.
+    /// Finds the load; none while no container was found and more of the image is to come.
     pub(super) fn find(grid: &Grid, view: View, manifest: &Manifest, declared: &Declared) -> Option<Self> {
         let beam = grid.beam(0)?;
-        let (columns, rows) = grid.size();
-        let solid = |column: &usize| {
-            let seen = (0..rows).filter_map(|row| grid.areal(*column, row, 0));
-            let (sum, count) = seen.fold((0.0, 0_usize), |(sum, count), areal| (sum + areal, count + 1));
-            count > 0 && sum / count as f64 >= COLUMN_MIN
-        };
-        let first = (0..columns).find(solid)?;
-        let last = (0..columns).rev().find(solid)?;
-        let (cell_mm, _) = grid.cell_mm();
-        let end = (END_MM / cell_mm).ceil() as usize;
-        let from = first + end;
-        // The last column seen is the end of the container only if air was seen behind it.
-        let air_behind = last + 1 < columns;
-        let to = (last + 1).saturating_sub(if air_behind { end } else { 0 });
-        if from >= to {
-            return None;
-        }
-
-        let (walls, walls_sigma) = match (view, is_insulated(manifest)) {
+        let size_type = SizeType(&manifest.size_type);
+        let extent = Extent::of(grid, size_type)?;
+        let ((from, to), rows) = (extent.columns, grid.size().1);
+        let (walls, walls_sigma) = match (view, size_type.is_insulated()) {
             (View::Side, false) => (WALLS, WALLS_SIGMA),
             (View::Side, true) => (INSULATED, INSULATED_SIGMA),
             (View::Above, false) => (ROOF_AND_FLOOR, ROOF_AND_FLOOR_SIGMA),
@@ -126,42 +194,42 @@ impl Load {
         let walls_as_goods = as_goods(walls);
         let (mut goods_g, mut area, mut dark, mut seen_columns) = (0.0, 0.0, 0.0, 0_usize);
         let mut laden = Vec::new();
+        let mut floor_sigma_g = 0.0;
         for column in from..to {
-            let mut seen = false;
+            let mut lowest_g = None;
             for row in 0..rows {
                 let Some(areal) = grid.areal(column, row, 0) else {
                     continue;
                 };
-                let cell = grid.area_cm2(column, row);
+                let cell = grid.area_cm2(column, row) * extent.stretch;
                 laden.extend(Some(areal - walls).filter(|goods| *goods > goods_min));
-                goods_g += (as_goods(areal) - walls_as_goods) * cell;
+                goods_g += *lowest_g.insert((as_goods(areal) - walls_as_goods) * cell);
                 area += cell;
                 dark += if grid.is_dark(column, row) { cell } else { 0.0 };
-                seen = true;
             }
-            seen_columns += usize::from(seen);
+            seen_columns += usize::from(lowest_g.is_some());
+            floor_sigma_g += lowest_g.unwrap_or(0.0) * grid.body_at(column as f64).map_or(0.0, floor_sigma_rows);
         }
-        let length = length_mm(manifest);
-        let planned = grid.columns_planned.filter(|planned| *planned > 0);
         // The scanner may be wrong about the whole, and so may the declaration: the lesser share counts.
-        let coverage = [
-            planned.map(|planned| grid.columns_seen() as f64 / f64::from(planned)),
-            length.map(|length| seen_columns as f64 * cell_mm / (length - 2.0 * END_MM - 2.0 * cell_mm)),
-        ]
-        .into_iter()
-        .flatten()
-        .fold(1.0, f64::min);
+        let planned = grid.raster().share_of_planned().unwrap_or(1.0);
+        let coverage = (seen_columns as f64 / extent.expected.max(1.0)).min(planned).min(1.0);
+        let vehicle = grid.vehicle();
+        let one_box = vehicle.is_some_and(|vehicle| vehicle.bodies.len() == 1);
+        let front = extent.unit.as_ref().map(|unit| unit.side);
         let goods_kg = goods_g / 1_000.0;
         Some(Self {
             columns: (from, to),
-            machinery: None,
-            mass_comparable: grid.outlined(),
-            front: first,
+            machinery: extent.unit.map(|unit| (unit.columns.start, unit.columns.end)),
+            mass_comparable: one_box && !matches!(extent.length, Length::Misfit { .. }),
+            front: front
+                .or(vehicle.and_then(|vehicle| vehicle.front))
+                .unwrap_or(Side::Left),
+            stretch: extent.stretch,
             coverage,
-            length_known: planned.is_some() || length.is_some(),
+            length: extent.length,
             dark_share: if area > 0.0 { dark / area } else { 1.0 },
             goods_kg,
-            sigma_kg: (declared.relative_sigma() * goods_kg).hypot(walls_sigma * area / 1_000.0),
+            sigma_kg: (declared.relative_sigma() * goods_kg).hypot((walls_sigma * area).hypot(floor_sigma_g) / 1_000.0),
             hidden_kg_max: dark * SOLID / 1_000.0,
             walls,
             goods_min,
@@ -173,18 +241,38 @@ impl Load {
     pub(super) fn place(&self, grid: &Grid, view: View, bounds_mm: [f64; 4]) -> String {
         let (cell_width, cell_height) = grid.cell_mm();
         let [left, top, width, height] = bounds_mm;
-        let first = grid.pixel(left / cell_width, top / cell_height);
-        let last = grid.pixel((left + width) / cell_width, (top + height) / cell_height);
-        let from_front = (left - self.front as f64 * cell_width).max(0.0);
-        let [from_front, top, width, height] = [from_front, top, width, height].map(|mm| mm / 1_000.0);
+        let (from, to) = (left / cell_width, (left + width) / cell_width);
+        let [a, b, c, d] = grid.corners([from, top / cell_height, to, (top + height) / cell_height]);
+        let body = grid.body_at(from.midpoint(to));
+        let columns = body.map_or(0..grid.size().0, |body| body.columns.clone());
+        let from_front = match self.front {
+            Side::Left => from - columns.start as f64,
+            Side::Right => columns.end as f64 - to,
+        };
+        let [from_front, width] = [from_front.max(0.0) * cell_width, width].map(|mm| mm * self.stretch / 1_000.0);
         format!(
-            "{width:.2} x {height:.2} m at {from_front:.2} m from the front, {top:.2} m {} (pixels {},{} to {},{})",
+            "{width:.2} x {:.2} m at {from_front:.2} m from the front, {:.2} m {} (pixels {},{} to {},{})",
+            height / 1_000.0,
+            top / 1_000.0,
             view.rows_from(),
-            first.0,
-            first.1,
-            last.0,
-            last.1
+            a.0.min(d.0),
+            a.1.min(b.1),
+            b.0.max(c.0),
+            c.1.max(d.1),
         )
+    }
+
+    /// The boxes of the vehicle and the reefer unit, in pixels.
+    pub(super) fn outline(&self, grid: &Grid, vehicle: &Vehicle) -> Outline {
+        let corners = |(from, to): (usize, usize)| {
+            let rows = grid.body_at(from as f64).map_or(0, |body| body.rows);
+            grid.corners([from, 0, to, rows].map(|cells| cells as f64))
+        };
+        let boxes = vehicle.bodies.iter().map(|body| (body.columns.start, body.columns.end));
+        Outline {
+            boxes: boxes.map(corners).collect(),
+            reefer_unit: self.machinery.map(corners),
+        }
     }
 }
 

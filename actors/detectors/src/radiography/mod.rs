@@ -1,5 +1,9 @@
 //! Transmission images to mass and anomalies, strip by strip, and what a vendor's recognition makes of the same image.
 //!
+//! # Where the container is
+//! Strips are corrected and binned (`raster`, `dead_rows`), the container is found among cab and chassis (`locate`), and its
+//! interior is made level (`grid`).
+//!
 //! # What is weighed
 //! - **Mass.** Transmission becomes areal mass (`beam`), the walls of the container are taken off (`load`), and what is left
 //!   is compared with the declared mass: a weight for undeclared goods.
@@ -12,12 +16,13 @@
 //!
 //! # Learned
 //! A model that was learned from images whose content is known (`model`) takes the place of these rules, once all of the load was
-//! seen. Before that, and for a scanner that does not show which rows are the load, rules weigh.
+//! seen. Before that, and if no container is found, rules weigh.
 //!
 //! # Seeing
 //! What has not been before the beam was not seen, so the view is shielded until the pass has ended. It stays so if less than
-//! half of the container came, or if the beam did not get through more than a quarter of what came; it is degraded if any
-//! noticeable part is missing or dark, or the rows that show the load are not known.
+//! half of the container came, if the beam did not get through more than a quarter of what came, or if neither the image nor
+//! the scanner says where the container is. It is degraded if any noticeable part is missing or dark, if no container is found
+//! in the stated rows, or if its length does not fit the declared one (`quality`).
 //!
 //! # Limits
 //! Rays are taken as level: what they are longer at the edges of the fan is part of the stated error
@@ -28,33 +33,40 @@ mod appearance;
 mod assess;
 mod beam;
 mod body;
+mod dead_rows;
 mod goods;
 mod grid;
 mod load;
+mod locate;
 mod look;
 mod model;
 mod outline;
+mod quality;
+mod raster;
 mod report;
+mod size_type;
 mod sorted_blocks;
 mod sorted_window;
 mod weigh;
 
 use std::sync::Arc;
 
-use portcullis_domain::evidence::Ability;
-use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{ImageStrip, ThreatReport};
 
+pub use beam::ENDPOINTS_KEV;
 use goods::Declared;
-use grid::{Grid, Taken};
+use grid::Grid;
 use load::Load;
 pub use look::{Look, TRAITS};
 pub use model::{Customary, ImageModel, ImageParts, Looks, ViewParts, Way};
 pub use outline::{Corners, Outline};
+use raster::Taken;
+pub use raster::{HEIGHT_MAX_UM, LENGTH_MAX_UM, PITCH_UM};
+pub use size_type::SizeType;
 
 /// Name and version of this interpreter.
-pub const VERSION: &str = "radiography-areal/2";
+pub const VERSION: &str = "radiography-areal/3";
 /// Name and version of weighing with a learned model; a digest of which model follows.
 const LEARNED_VERSION: &str = "radiography-learned/1";
 
@@ -157,7 +169,7 @@ impl RadiographyInterpreter {
     pub fn push_strip(&mut self, strip: &ImageStrip) -> bool {
         let taken = match &mut self.grid {
             Some(grid) => grid.push(strip),
-            None => match Grid::new(strip) {
+            None => match Grid::new(strip, self.view) {
                 Ok(mut grid) => {
                     let taken = grid.push(strip);
                     // A first strip of no use must not fix what all others have to look like.
@@ -179,8 +191,8 @@ impl RadiographyInterpreter {
             }
         }
         let Some(grid) = &self.grid else { return false };
-        let seen = grid.columns_seen();
-        let grown_mm = seen.saturating_sub(self.weighed_columns) as f64 * grid.column_mm();
+        let seen = grid.raster().columns_seen();
+        let grown_mm = seen.saturating_sub(self.weighed_columns) as f64 * grid.raster().column_mm();
         let worth = self.weighed_columns == 0 || grown_mm >= STRIDE_MM;
         if worth {
             self.weighed_columns = seen;
@@ -198,10 +210,13 @@ impl RadiographyInterpreter {
     /// The vehicle is through: what is known now is about all of it.
     pub fn finish(&mut self) {
         self.passed = true;
+        if let Some(grid) = &mut self.grid {
+            grid.finish();
+        }
     }
 
-    /// The mass of the load in what was seen, with its standard deviation, kilograms; none before a load was seen, or if the
-    /// rows that show it are not known.
+    /// The mass of the load in what was seen, with its standard deviation, kilograms; none unless the container was
+    /// located.
     pub fn goods_kg(&self, manifest: &Manifest) -> Option<(f64, f64)> {
         let grid = self.grid.as_ref().filter(|grid| grid.outlined())?;
         let load = Load::find(grid, self.view, manifest, &Declared::of(manifest))?;
@@ -212,66 +227,7 @@ impl RadiographyInterpreter {
     pub fn outline(&self, manifest: &Manifest) -> Option<Outline> {
         let grid = self.grid.as_ref().filter(|grid| grid.outlined())?;
         let load = Load::find(grid, self.view, manifest, &Declared::of(manifest))?;
-        let corners = |(from, to): (usize, usize)| {
-            let (left, right, rows) = (from as f64, to as f64, grid.size().1 as f64);
-            [(left, 0.0), (right, 0.0), (right, rows), (left, rows)].map(|(column, row)| grid.pixel(column, row))
-        };
-        Some(Outline {
-            boxes: vec![corners(load.columns)],
-            reefer_unit: load.machinery.map(corners),
-        })
-    }
-
-    /// The pass is over and showed all of the load: what a learned model may be asked about.
-    fn saw_all(&self, grid: &Grid, load: &Load) -> bool {
-        self.passed && grid.outlined() && load.coverage >= COVERAGE_CLEAR
-    }
-
-    fn ability(&self, grid: &Grid, load: &Load) -> Ability {
-        if !self.passed || load.coverage < COVERAGE_MIN || load.dark_share > DARK_MAX {
-            return Ability::Shielded;
-        }
-        let clear = load.coverage >= COVERAGE_CLEAR
-            && load.length_known
-            && load.dark_share <= DARK_CLEAR
-            && grid.outlined()
-            && !grid.has_hole()
-            && grid.unsteady_columns == 0
-            && grid.dead_rows == 0
-            && self.strips_refused == 0
-            && self.strips_disordered == 0;
-        if clear { Ability::Clear } else { Ability::Degraded }
-    }
-
-    fn note_quality(&self, grid: &Grid, load: &Load, findings: &mut Vec<Finding>) {
-        let mut note = |code, field: &str, detail: String| findings.push(Finding::new(code, field, detail));
-        if grid.has_hole() || load.coverage < COVERAGE_CLEAR {
-            let detail = format!("{:.0} % of the load was before the beam", load.coverage * 100.0);
-            note(FindingCode::ColumnsMissing, "image", detail);
-        }
-        if self.strips_disordered > 0 {
-            let detail = format!(
-                "{} strips did not begin where the last one ended",
-                self.strips_disordered
-            );
-            note(FindingCode::ColumnsDisordered, "first_column", detail);
-        }
-        if !grid.outlined() {
-            let detail = "the mass cannot be compared: chassis and floor may be in the image".to_owned();
-            note(FindingCode::OutlineUnknown, "container_rows", detail);
-        }
-        if grid.unsteady_columns > 0 {
-            let detail = format!("in {} columns", grid.unsteady_columns);
-            note(FindingCode::BeamUnsteady, "image", detail);
-        }
-        if grid.dead_rows > 0 {
-            let detail = format!("the references of {} rows show no beam", grid.dead_rows);
-            note(FindingCode::ImageUnusable, "references", detail);
-        }
-        if load.dark_share > DARK_CLEAR {
-            let detail = format!("{:.0} % of what was seen of the load", load.dark_share * 100.0);
-            note(FindingCode::NotPenetrated, "image", detail);
-        }
+        Some(load.outline(grid, grid.vehicle()?))
     }
 }
 

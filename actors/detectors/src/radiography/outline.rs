@@ -7,7 +7,7 @@ pub type Corners = [(u32, u32); 4];
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Outline {
-    /// The container from end to end and from roof to floor; two of them, left to right, if the chassis carries two.
+    /// The container from end to end and from under its roof to its floor; two of them, left to right, if the chassis carries two.
     pub boxes: Vec<Corners>,
     /// The refrigeration unit, which is part of its box.
     pub reefer_unit: Option<Corners>,

@@ -1,0 +1,191 @@
+//! Finds the container in an image of a whole vehicle.
+//!
+//! 1. **Roof** (`roof`). The upper edge of the silhouette is traced. A container is a long, straight run of it, which gives its
+//!    ends and its tilt. A cab is too short, and a chassis too low.
+//! 2. **Floor** (`floor`). It is where even the lightest columns turn dark; under a dense load it is estimated from the chassis.
+//! 3. **Ends** (`ends`). Corner posts and doors are taken off, and a refrigeration unit is looked for behind them.
+//!
+//! The declaration plays no part in this. The rows that a scanner states are a hint for the floor. Sizes in millimetres are
+//! loose limits, so that the pixel size need only be roughly right.
+
+mod ends;
+mod floor;
+mod roof;
+
+use std::ops::Range;
+
+pub(super) use ends::{END_MM, Unit};
+pub(super) use floor::Floor;
+
+use super::View;
+use super::raster::Raster;
+use roof::{Roof, Skyline};
+
+/// Less than this is air, g/cm²: a third of the walls.
+const AIR_MAX: f32 = 1.0;
+/// A container is at least this long, millimetres: a 10-foot box is longer, the roof of a cab is not.
+const LENGTH_MIN_MM: f64 = 2_700.0;
+/// A second box is at least this share of the length of the first.
+const TWIN_SHARE_MIN: f64 = 0.7;
+/// A cab is at least this long, millimetres.
+const CAB_MIN_MM: f64 = 900.0;
+/// Profiles along the container are taken from about this many columns.
+const SAMPLED_COLUMNS: usize = 96;
+
+/// An end of the image or of a box.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Side {
+    Left,
+    Right,
+}
+
+/// Coordinates in which a box is level and upright: columns as in the image at the roof, rows down from the roof.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) struct Frame {
+    /// The row of the image at which the first row begins in column 0.
+    top: f64,
+    /// Rows that the roof falls in each column.
+    slope: f64,
+    /// Columns that the ends move to the right in each row.
+    lean: f64,
+}
+
+impl Frame {
+    /// The frame that begins at this row of the image.
+    pub(super) fn level(top: usize) -> Self {
+        Self {
+            top: top as f64,
+            slope: 0.0,
+            lean: 0.0,
+        }
+    }
+
+    pub(super) fn is_level(&self) -> bool {
+        self.slope == 0.0
+    }
+
+    /// Column and row in the image of a position in the frame.
+    pub(super) fn in_image(&self, column: f64, row: f64) -> (f64, f64) {
+        (column + self.lean * row, self.top + self.slope * column + row)
+    }
+
+    /// Areal mass of the cell of the image that is nearest to a cell of the frame.
+    fn areal(&self, raster: &Raster, column: usize, row: usize) -> Option<f32> {
+        let (x, y) = self.in_image(column as f64, row as f64);
+        (x >= -0.5 && y >= -0.5).then(|| raster.areal((x + 0.5) as usize, (y + 0.5) as usize))?
+    }
+
+    /// The same frame, beginning so many rows further down.
+    fn lowered(self, rows: usize) -> Self {
+        Self {
+            top: self.top + rows as f64,
+            ..self
+        }
+    }
+}
+
+/// One container in the image, in cells.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Body {
+    /// Its rows begin under the roof.
+    pub(super) frame: Frame,
+    /// From end to end.
+    pub(super) columns: Range<usize>,
+    /// Without corner posts and doors.
+    pub(super) interior: Range<usize>,
+    /// Both ends were seen, so that its length is known.
+    pub(super) whole: bool,
+    /// Rows of the roof, above the frame.
+    pub(super) roof_rows: usize,
+    /// Rows from under the roof to the floor.
+    pub(super) rows: usize,
+    pub(super) floor: Floor,
+}
+
+/// What was found in an image.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Vehicle {
+    /// One or two, from left to right.
+    pub(super) bodies: Vec<Body>,
+    /// What could be a refrigeration unit, at an outer end.
+    pub(super) unit: Option<Unit>,
+    /// The end with the cab, or else the one away from the doors; none if neither shows.
+    pub(super) front: Option<Side>,
+}
+
+impl Vehicle {
+    /// Finds the vehicle; none if the image shows no container.
+    pub(super) fn locate(raster: &Raster, view: View) -> Option<Self> {
+        let skyline = Skyline::trace(raster);
+        let mut roofs = skyline.roofs(raster);
+        roofs.sort_by_key(|roof| std::cmp::Reverse(roof.columns.len()));
+        let longest = roofs.first()?.columns.len();
+        roofs.retain(|roof| roof.columns.len() as f64 >= TWIN_SHARE_MIN * longest as f64);
+        roofs.truncate(2);
+        if let [roof] = roofs.as_slice()
+            && let Some(twins) = roof.split_at_joint(raster)
+        {
+            roofs = twins.to_vec();
+        }
+        roofs.sort_by_key(|roof| roof.columns.start);
+        let bodies = roofs
+            .iter()
+            .filter_map(|roof| Body::under(roof, raster, &skyline, view));
+        let bodies: Vec<Body> = bodies.collect();
+        let (first, last) = (bodies.first()?, bodies.last()?);
+        let tall = |columns| skyline.tall_columns(columns) as f64 * raster.cell_mm().0;
+        let (left, right) = (tall(0..first.columns.start), tall(last.columns.end..raster.columns()));
+        let cab = (left.max(right) >= CAB_MIN_MM).then_some(if left >= right { Side::Left } else { Side::Right });
+        let units = [(first, Side::Left), (last, Side::Right)].map(|(body, side)| Unit::at(side, body, raster, view));
+        Some(Self {
+            unit: Unit::likelier(units),
+            front: cab.or_else(|| ends::away_from_doors(raster, first)),
+            bodies,
+        })
+    }
+}
+
+impl Body {
+    fn under(roof: &Roof, raster: &Raster, skyline: &Skyline, view: View) -> Option<Self> {
+        // Without air anywhere around it, only the scanner can say that this is a container.
+        if !roof.has_air_above() && !roof.ends_seen.contains(&true) && raster.stated_rows().is_none() {
+            return None;
+        }
+        let roof_rows = roof.thickness(raster);
+        let frame = roof.frame.lowered(roof_rows);
+        let (rows, floor) = floor::find(raster, skyline, frame, &roof.columns, view)?;
+        let frame = Frame {
+            lean: ends::lean(raster, frame, &roof.columns, rows),
+            ..frame
+        };
+        Some(Self {
+            frame,
+            columns: roof.columns.clone(),
+            interior: ends::interior(raster, frame, roof, rows)?,
+            whole: roof.ends_seen == [true; 2],
+            roof_rows,
+            rows,
+            floor,
+        })
+    }
+}
+
+/// Some of these columns, evenly spread.
+fn sampled(columns: &Range<usize>) -> impl Iterator<Item = usize> + Clone + use<> {
+    columns.clone().step_by((columns.len() / SAMPLED_COLUMNS).max(1))
+}
+
+/// The value that this share of them is below; none of nothing.
+fn quantile(values: impl Iterator<Item = f32>, share: f32) -> Option<f32> {
+    let mut values: Vec<f32> = values.collect();
+    let at = (values.len().checked_sub(1)? as f32 * share).round() as usize;
+    Some(*values.select_nth_unstable_by(at, f32::total_cmp).1)
+}
+
+/// So many cells of this size come nearest to a length, and at least one.
+fn cells(length_mm: f64, cell_mm: f64) -> usize {
+    ((length_mm / cell_mm).round() as usize).max(1)
+}
+
+#[cfg(test)]
+mod tests;

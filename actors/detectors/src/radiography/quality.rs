@@ -1,0 +1,96 @@
+//! How well the container was seen, and the findings that say so.
+
+use portcullis_domain::evidence::Ability;
+use portcullis_domain::finding::{Finding, FindingCode};
+
+use super::grid::{Grid, RowCounts};
+use super::load::{Length, Load};
+use super::locate::Vehicle;
+use super::{COVERAGE_CLEAR, COVERAGE_MIN, DARK_CLEAR, DARK_MAX, RadiographyInterpreter};
+
+/// With a larger share of its rows interpolated, the view is degraded.
+const INTERPOLATED_CLEAR: f64 = 0.05;
+
+impl RadiographyInterpreter {
+    /// The pass is over and showed all of the load: what a learned model may be asked about.
+    pub(super) fn saw_all(&self, grid: &Grid, load: &Load) -> bool {
+        self.passed && grid.outlined() && load.coverage >= COVERAGE_CLEAR
+    }
+
+    pub(super) fn ability(&self, grid: &Grid, load: &Load) -> Ability {
+        let nothing_known = !grid.outlined() && grid.raster().stated_rows().is_none();
+        if !self.passed || nothing_known || load.coverage < COVERAGE_MIN || load.dark_share > DARK_MAX {
+            return Ability::Shielded;
+        }
+        let rows = grid.row_counts(load.columns);
+        let clear = load.coverage >= COVERAGE_CLEAR
+            && load.length == Length::Fits
+            && load.dark_share <= DARK_CLEAR
+            && grid.outlined()
+            && !grid.raster().has_hole()
+            && grid.unsteady_columns() == 0
+            && rows.lost == 0
+            && rows.interpolated as f64 <= INTERPOLATED_CLEAR * rows.all as f64
+            && self.strips_refused == 0
+            && self.strips_disordered == 0;
+        if clear { Ability::Clear } else { Ability::Degraded }
+    }
+
+    pub(super) fn note_quality(&self, grid: &Grid, load: &Load, findings: &mut Vec<Finding>) {
+        let mut note = |code, field: &str, detail: String| findings.push(Finding::new(code, field, detail));
+        match grid.vehicle() {
+            Some(vehicle) => note(FindingCode::ContainerLocated, "image", describe(vehicle, grid, load)),
+            None => {
+                let detail = "no container was found in the image".to_owned();
+                note(FindingCode::OutlineUnknown, "container_rows", detail);
+            }
+        }
+        if let Length::Misfit { seen_mm, declared_mm } = load.length {
+            let (seen, declared) = (seen_mm / 1_000.0, declared_mm / 1_000.0);
+            let detail = format!("the container is {seen:.1} m long in the image and {declared:.1} m by its size code");
+            note(FindingCode::OutlineUnknown, "size_type", detail);
+        } else if grid.raster().has_hole() || (grid.outlined() && load.coverage < COVERAGE_CLEAR) {
+            let detail = format!("{:.0} % of the load was scanned", load.coverage * 100.0);
+            note(FindingCode::ColumnsMissing, "image", detail);
+        }
+        if self.strips_disordered > 0 {
+            let detail = format!(
+                "{} strips did not begin where the last one ended",
+                self.strips_disordered
+            );
+            note(FindingCode::ColumnsDisordered, "first_column", detail);
+        }
+        if let unsteady @ 1.. = grid.unsteady_columns() {
+            note(FindingCode::BeamUnsteady, "image", format!("in {unsteady} columns"));
+        }
+        let RowCounts {
+            all,
+            interpolated,
+            lost,
+        } = grid.row_counts(load.columns);
+        if interpolated > 0 {
+            note(FindingCode::RowsDead, "image", format!("{interpolated} of {all} rows"));
+        }
+        if lost > 0 {
+            let detail = format!("the references of {lost} rows show no beam");
+            note(FindingCode::ImageUnusable, "references", detail);
+        }
+        if load.dark_share > DARK_CLEAR {
+            let detail = format!("{:.0} % of what was seen of the load", load.dark_share * 100.0);
+            note(FindingCode::NotPenetrated, "image", detail);
+        }
+    }
+}
+
+/// Such as `12.2 m box with a reefer unit (pixels 10,35 to 438,228)`.
+fn describe(vehicle: &Vehicle, grid: &Grid, load: &Load) -> String {
+    let outline = load.outline(grid, vehicle);
+    let (left, top) = outline.boxes.first().map_or((0, 0), |corners| corners[0]);
+    let (right, bottom) = outline.boxes.last().map_or((0, 0), |corners| corners[2]);
+    let boxes = match vehicle.bodies.as_slice() {
+        [body] => format!("{:.1} m box", body.columns.len() as f64 * grid.cell_mm().0 / 1_000.0),
+        _ => "two boxes".to_owned(),
+    };
+    let unit = load.machinery.map_or("", |_| " with a reefer unit");
+    format!("{boxes}{unit} (pixels {left},{top} to {right},{bottom})")
+}

@@ -1,0 +1,449 @@
+//! The image as it arrives, binned into cells of about 3 cm: enough for whatever is looked for, and bounded however fine the
+//! pixels are. Pixels are corrected for their references, dead rows and the drift of the beam, and become areal mass.
+
+use std::borrow::Cow;
+use std::ops::{Range, RangeInclusive};
+
+use multiversion::multiversion;
+use portcullis_domain::reading::{EnergyImage, ImageStrip, RowRange, TRANSMISSION_FULL};
+
+use super::beam::{Beam, ENDPOINTS_KEV, PENETRATION_LIMIT};
+use super::dead_rows::{DeadRows, RowExtremes};
+
+/// Wanted size of a cell, micrometres.
+const CELL_UM: u32 = 30_000;
+/// Pixels may be this far apart, micrometres: finer is not built, coarser shows nothing that is looked for.
+pub const PITCH_UM: RangeInclusive<u32> = 1_000..=50_000;
+/// No image is longer than the longest road vehicle with air around it, micrometres.
+pub const LENGTH_MAX_UM: u64 = 30_000_000;
+/// No image is higher than a portal, micrometres.
+pub const HEIGHT_MAX_UM: u64 = 8_000_000;
+/// Dead rows are interpolated across this distance, micrometres, and at least across so many rows.
+const INTERPOLATED_UM: u32 = 60_000;
+const INTERPOLATED_ROWS: u32 = 3;
+/// Rows of air at the top that are needed to follow the beam, and the most that are used.
+const AIR_ROWS: RangeInclusive<usize> = 4..=32;
+/// Rows above the stated ones that are never taken for air.
+const AIR_MARGIN: usize = 2;
+/// Air ends where a row differs from the first ones by more than this share.
+const AIR_SPREAD: f64 = 0.06;
+/// A beam that changes by more than this is not followed.
+const BEAM_CHANGE_MAX: f64 = 0.2;
+/// The level of [`PENETRATION_LIMIT`].
+const DARK_LEVEL: u16 = (PENETRATION_LIMIT * TRANSMISSION_FULL as f64 + 0.5) as u16;
+/// An image whose least signal is within these levels is coarsely quantised: 8 bits give steps of 235 and more.
+const COARSE_STEP: RangeInclusive<u16> = 2 * DARK_LEVEL..=480;
+
+/// What all strips of an image have in common.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Geometry {
+    height: u32,
+    column_um: u32,
+    row_um: u32,
+    container_rows: Option<RowRange>,
+    endpoints_kev: [u32; 2],
+    /// 1 or 2.
+    energies: usize,
+}
+
+impl Geometry {
+    fn of(strip: &ImageStrip) -> Result<Self, String> {
+        let pitches = [strip.column_um, strip.row_um];
+        if !pitches.iter().all(|pitch| PITCH_UM.contains(pitch)) {
+            return Err(format!("pixels of {pitches:?} micrometres; {PITCH_UM:?} can be used"));
+        }
+        if u64::from(strip.height) * u64::from(strip.row_um) > HEIGHT_MAX_UM {
+            return Err(format!("{} rows are higher than any portal", strip.height));
+        }
+        let rows = strip
+            .container_rows
+            .map_or((0, strip.height), |rows| (rows.first, rows.end));
+        if rows.0 >= rows.1 || rows.1 > strip.height {
+            return Err(format!("rows {} to {} are not within {}", rows.0, rows.1, strip.height));
+        }
+        let mut endpoints_kev = [0; 2];
+        if strip.energies.is_empty() || strip.energies.len() > endpoints_kev.len() {
+            return Err(format!("{} energies; 1 or 2 can be used", strip.energies.len()));
+        }
+        for (endpoint, energy) in endpoints_kev.iter_mut().zip(&strip.energies) {
+            *endpoint = energy.endpoint_kev;
+            if !ENDPOINTS_KEV.contains(endpoint) {
+                return Err(format!("a beam of {endpoint} keV; {ENDPOINTS_KEV:?} keV can be used"));
+            }
+        }
+        Ok(Self {
+            height: strip.height,
+            column_um: strip.column_um,
+            row_um: strip.row_um,
+            container_rows: strip.container_rows,
+            endpoints_kev,
+            energies: strip.energies.len(),
+        })
+    }
+
+    /// The first pixel row of each row of cells, and the height. No cell straddles a limit of the stated rows.
+    fn row_edges(&self, step: usize) -> Vec<usize> {
+        let height = self.height as usize;
+        let stated = self.container_rows;
+        let (first, end) = stated.map_or((0, height), |rows| (rows.first as usize, rows.end as usize));
+        let mut edges = vec![0];
+        edges.extend((first % step..end).step_by(step));
+        edges.extend((end..height).step_by(step));
+        edges.push(height);
+        edges.dedup();
+        edges
+    }
+}
+
+/// Sums over the pixels of a cell.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+struct Sums {
+    /// Areal mass as cellulose, g/cm², for each energy.
+    areal: [f32; 2],
+    pixels: u16,
+    /// Pixels below the penetration limit at every energy.
+    dark: u16,
+}
+
+/// What was seen in a cell.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) struct Cell {
+    /// Mean areal mass as cellulose, g/cm², for each energy.
+    pub(super) areal: [f32; 2],
+    pub(super) area_cm2: f32,
+    /// The beam did not get through.
+    pub(super) dark: bool,
+}
+
+/// What came of a strip.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Taken {
+    /// All of it is new and in order.
+    InOrder,
+    /// It is not where the last one ended.
+    OutOfOrder,
+    /// Nothing of it could be used, for this reason.
+    Refused(String),
+}
+
+/// The image so far, with all its rows.
+#[derive(Debug, Clone)]
+pub(super) struct Raster {
+    geometry: Geometry,
+    beams: Vec<Cow<'static, Beam>>,
+    /// Pixels of a whole cell, across and down.
+    cell_pixels: (usize, usize),
+    row_edges: Vec<usize>,
+    /// Column after column, each from top to bottom.
+    cells: Vec<Sums>,
+    /// Which pixel columns have come.
+    covered: Vec<bool>,
+    next_column: u32,
+    columns_planned: Option<u32>,
+    /// Pixel columns whose top rows were flat like air, but too far from open beam to be followed.
+    unfollowed: Vec<usize>,
+    extremes: RowExtremes,
+    /// Rows whose references showed no beam in any strip.
+    reported_dead: Vec<bool>,
+    dead_rows: DeadRows,
+    /// The lowest level above 0 that any pixel had.
+    least_signal: u16,
+}
+
+impl Raster {
+    /// An image that begins with this strip, which is still to be pushed.
+    pub(super) fn new(strip: &ImageStrip) -> Result<Self, String> {
+        let geometry = Geometry::of(strip)?;
+        let beams = geometry.endpoints_kev[..geometry.energies]
+            .iter()
+            .filter_map(|endpoint| Beam::of(*endpoint))
+            .collect();
+        let across = |pitch: u32| ((CELL_UM + pitch / 2) / pitch).max(1) as usize;
+        let cell_pixels = (across(geometry.column_um), across(geometry.row_um));
+        Ok(Self {
+            geometry,
+            beams,
+            cell_pixels,
+            row_edges: geometry.row_edges(cell_pixels.1),
+            cells: Vec::new(),
+            covered: Vec::new(),
+            next_column: strip.first_column,
+            columns_planned: None,
+            unfollowed: Vec::new(),
+            extremes: RowExtremes::new(strip.height as usize),
+            reported_dead: vec![false; strip.height as usize],
+            dead_rows: DeadRows::default(),
+            least_signal: u16::MAX,
+        })
+    }
+
+    /// Takes a strip in. Columns that came before are left out.
+    pub(super) fn push(&mut self, strip: &ImageStrip) -> Taken {
+        if let Err(why) = self.check(strip) {
+            return Taken::Refused(why);
+        }
+        let (first, rows) = (strip.first_column as usize, strip.height as usize);
+        let end = first + strip.width as usize;
+        if self.covered.len() < end {
+            self.covered.resize(end, false);
+            let cells = end.div_ceil(self.cell_pixels.0) * self.rows();
+            self.cells.resize(cells, Sums::default());
+        }
+        let mut energies: Vec<Vec<u16>> = strip.energies.iter().map(|energy| self.correct(energy)).collect();
+        self.find_dead_rows(&energies[0]);
+        let mut repeated = false;
+        for column in first..end {
+            if std::mem::replace(&mut self.covered[column], true) {
+                repeated = true;
+                continue;
+            }
+            let within = (column - first) * rows..(column - first + 1) * rows;
+            let mut followed = true;
+            for levels in &mut energies {
+                self.dead_rows.interpolate(&mut levels[within.clone()]);
+                followed &= self.follow_beam(&mut levels[within.clone()]);
+            }
+            self.unfollowed.extend((!followed).then_some(column));
+            self.bin(column, &energies, within);
+        }
+        self.columns_planned = strip.columns_planned.or(self.columns_planned);
+        let in_order = strip.first_column == self.next_column && !repeated;
+        self.next_column = strip.first_column + strip.width;
+        if in_order { Taken::InOrder } else { Taken::OutOfOrder }
+    }
+
+    fn check(&self, strip: &ImageStrip) -> Result<(), String> {
+        if Geometry::of(strip)? != self.geometry {
+            return Err("its geometry is not that of the strips before".to_owned());
+        }
+        let pixels = u64::from(strip.width) * u64::from(strip.height);
+        if strip.width == 0 || strip.energies.iter().any(|energy| energy.pixels.len() as u64 != pixels) {
+            return Err(format!("its pixels are not {} x {}", strip.width, strip.height));
+        }
+        let end = u64::from(strip.first_column) + u64::from(strip.width);
+        if end * u64::from(strip.column_um) > LENGTH_MAX_UM {
+            return Err(format!("column {end} is beyond the longest vehicle"));
+        }
+        let rows = strip.height as usize;
+        let mut references = strip.energies.iter().filter_map(|energy| energy.references.as_ref());
+        if references.any(|references| references.dark.len() != rows || references.air.len() != rows) {
+            return Err(format!("its references are not of {rows} rows"));
+        }
+        Ok(())
+    }
+
+    /// The pixels as levels of transmission: 0 is dark and [`TRANSMISSION_FULL`] is open beam.
+    fn correct(&mut self, energy: &EnergyImage) -> Vec<u16> {
+        let mut levels = energy.pixels.clone();
+        if let Some(references) = &energy.references {
+            let open = references.air.iter().zip(&references.dark);
+            let open = open.map(|(air, dark)| air.saturating_sub(*dark));
+            let mut gains = Vec::with_capacity(references.air.len());
+            for (open, dead) in open.zip(&mut self.reported_dead) {
+                *dead |= open == 0;
+                gains.push(if open == 0 { 0.0 } else { 1.0 / f64::from(open) });
+            }
+            for column in levels.chunks_exact_mut(gains.len()) {
+                apply_references(column, &references.dark, &gains);
+            }
+        }
+        self.least_signal = self.least_signal.min(least_signal(&levels));
+        levels
+    }
+
+    fn find_dead_rows(&mut self, levels: &[u16]) {
+        let mut dead = self.reported_dead.clone();
+        for column in levels.chunks_exact(dead.len()) {
+            self.extremes.observe(column);
+        }
+        let longest = (INTERPOLATED_UM / self.geometry.row_um).max(INTERPOLATED_ROWS) as usize;
+        self.extremes.mark_dead(longest, &mut dead);
+        self.dead_rows = DeadRows::of(&dead, longest);
+    }
+
+    /// Scales a column so that the air at its top is open beam. False if that air is too far from open beam.
+    fn follow_beam(&self, levels: &mut [u16]) -> bool {
+        let stated = self.geometry.container_rows;
+        let above = stated.map_or(levels.len(), |rows| (rows.first as usize).saturating_sub(AIR_MARGIN));
+        let lost = self.dead_rows.lost.first().filter(|run| run.start == 0);
+        let top = levels.get(lost.map_or(0, |run| run.end)..above).unwrap_or_default();
+        match air_level(top) {
+            Some(air) if (air / f64::from(TRANSMISSION_FULL) - 1.0).abs() > BEAM_CHANGE_MAX => return false,
+            Some(air) => scale(levels, 1.0 / air),
+            None => {}
+        }
+        true
+    }
+
+    /// Adds a column of pixels, which lies `within` the levels of each energy, to its cells.
+    fn bin(&mut self, column: usize, energies: &[Vec<u16>], within: Range<usize>) {
+        let rows = self.rows();
+        let cells = &mut self.cells[column / self.cell_pixels.0 * rows..][..rows];
+        let low = &energies[0][within.clone()];
+        let high = energies.get(1).map(|levels| &levels[within]).zip(self.beams.get(1));
+        let (beam, lost): (&Beam, _) = (&self.beams[0], &self.dead_rows.lost);
+        for (cell, edges) in cells.iter_mut().zip(self.row_edges.windows(2)) {
+            if lost.iter().any(|run| run.start < edges[1] && edges[0] < run.end) {
+                continue;
+            }
+            let low = &low[edges[0]..edges[1]];
+            cell.pixels += low.len() as u16;
+            cell.areal[0] += low.iter().map(|level| beam.cellulose(*level)).sum::<f32>();
+            let dark = match high {
+                None => low.iter().filter(|level| **level < DARK_LEVEL).count(),
+                Some((high, beam)) => {
+                    let high = &high[edges[0]..edges[1]];
+                    cell.areal[1] += high.iter().map(|level| beam.cellulose(*level)).sum::<f32>();
+                    low.iter()
+                        .zip(high)
+                        .filter(|(a, b)| (**a).max(**b) < DARK_LEVEL)
+                        .count()
+                }
+            };
+            cell.dark += dark as u16;
+        }
+    }
+
+    /// What was seen in a cell; none if too little of it has come.
+    ///
+    /// A cell is dark if most of its pixels are below the penetration limit. In a coarsely quantised image a pixel of 0 says
+    /// only that less than half a step came through, which is several times that limit. It is given that transmission, and a
+    /// cell is dark only if none of its pixels has a signal.
+    pub(super) fn cell(&self, column: usize, row: usize) -> Option<Cell> {
+        let sums = self
+            .cells
+            .get(column * self.rows() + row)
+            .filter(|_| row < self.rows())?;
+        // A quarter of a whole cell, since cells at the edges are cut.
+        if usize::from(sums.pixels) * 4 < self.cell_pixels.0 * self.cell_pixels.1 {
+            return None;
+        }
+        let (mut areal, mut dark) = (sums.areal, sums.dark * 2 > sums.pixels);
+        if sums.dark > 0 && COARSE_STEP.contains(&self.least_signal) {
+            for (sum, beam) in areal.iter_mut().zip(&self.beams) {
+                *sum -= f32::from(sums.dark) * (beam.cellulose(0) - beam.cellulose(self.least_signal / 2));
+            }
+            dark = sums.dark == sums.pixels;
+        }
+        let pixels = f32::from(sums.pixels);
+        Some(Cell {
+            areal: areal.map(|sum| sum / pixels),
+            area_cm2: pixels * self.geometry.column_um as f32 * self.geometry.row_um as f32 * 1e-8,
+            dark,
+        })
+    }
+
+    /// Mean areal mass of a cell as cellulose at the first energy, g/cm².
+    pub(super) fn areal(&self, column: usize, row: usize) -> Option<f32> {
+        self.cell(column, row).map(|cell| cell.areal[0])
+    }
+
+    pub(super) fn beam(&self, energy: usize) -> Option<&Beam> {
+        self.beams.get(energy).map(AsRef::as_ref)
+    }
+
+    /// Columns of cells.
+    pub(super) fn columns(&self) -> usize {
+        self.cells.len() / self.rows()
+    }
+
+    /// Rows of cells.
+    pub(super) fn rows(&self) -> usize {
+        self.row_edges.len() - 1
+    }
+
+    /// Width and height of a cell, millimetres.
+    pub(super) fn cell_mm(&self) -> (f64, f64) {
+        (
+            self.cell_pixels.0 as f64 * self.column_mm(),
+            self.cell_pixels.1 as f64 * f64::from(self.geometry.row_um) / 1_000.0,
+        )
+    }
+
+    /// Distance of two pixel columns, millimetres.
+    pub(super) fn column_mm(&self) -> f64 {
+        f64::from(self.geometry.column_um) / 1_000.0
+    }
+
+    /// The rows of cells that the scanner states for the container.
+    pub(super) fn stated_rows(&self) -> Option<Range<usize>> {
+        let cell_row = |row: u32| self.row_edges.partition_point(|edge| *edge < row as usize);
+        let rows = self.geometry.container_rows?;
+        Some(cell_row(rows.first)..cell_row(rows.end))
+    }
+
+    /// Column and row of the pixel corner nearest to a position in cells, within the image.
+    pub(super) fn pixel(&self, column: f64, row: f64) -> (u32, u32) {
+        let row = row.clamp(0.0, self.rows() as f64);
+        let whole = (row as usize).min(self.rows() - 1);
+        let (top, bottom) = (self.row_edges[whole] as f64, self.row_edges[whole + 1] as f64);
+        let column = (column * self.cell_pixels.0 as f64).min(self.covered.len() as f64);
+        let row = top + (row - whole as f64) * (bottom - top);
+        (column.round() as u32, row.round() as u32)
+    }
+
+    /// How many pixel columns have come.
+    pub(super) fn columns_seen(&self) -> usize {
+        self.covered.iter().filter(|covered| **covered).count()
+    }
+
+    /// The share of the planned columns that has come; none if the scanner plans none.
+    pub(super) fn share_of_planned(&self) -> Option<f64> {
+        let planned = self.columns_planned.filter(|planned| *planned > 0)?;
+        Some(self.columns_seen() as f64 / f64::from(planned))
+    }
+
+    /// Whether columns between the first and the last are missing.
+    pub(super) fn has_hole(&self) -> bool {
+        let first = self.covered.iter().position(|covered| *covered);
+        first.is_some_and(|first| self.covered[first..].iter().any(|covered| !covered))
+    }
+
+    /// The column of cells of each pixel column in which the beam could not be followed.
+    pub(super) fn unfollowed(&self) -> impl Iterator<Item = usize> {
+        self.unfollowed.iter().map(|column| column / self.cell_pixels.0)
+    }
+
+    /// Pixel rows of air above the container that it takes to follow the beam.
+    pub(super) const HEADROOM: u32 = *AIR_ROWS.start() as u32 + AIR_MARGIN as u32;
+
+    pub(super) fn dead_rows(&self) -> &DeadRows {
+        &self.dead_rows
+    }
+}
+
+/// The mean level of the flat run at the top of a column; none if it is too short to be air.
+fn air_level(top: &[u16]) -> Option<f64> {
+    let mut first: [u16; 3] = *top.first_chunk()?;
+    first.sort_unstable();
+    let reference = f64::from(first[1]);
+    let flat = |level: &&u16| (f64::from(**level) - reference).abs() <= AIR_SPREAD * reference;
+    let rows = top.iter().take(*AIR_ROWS.end()).take_while(flat).count();
+    let sum: u32 = top[..rows].iter().map(|level| u32::from(*level)).sum();
+    AIR_ROWS.contains(&rows).then(|| f64::from(sum) / rows as f64)
+}
+
+#[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
+fn apply_references(pixels: &mut [u16], dark: &[u16], gains: &[f64]) {
+    for ((pixel, dark), gain) in pixels.iter_mut().zip(dark).zip(gains) {
+        *pixel = Beam::level(f64::from(pixel.saturating_sub(*dark)) * gain);
+    }
+}
+
+/// Takes a level times `gain` as its transmission.
+#[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
+fn scale(levels: &mut [u16], gain: f64) {
+    for level in levels {
+        *level = Beam::level(f64::from(*level) * gain);
+    }
+}
+
+/// The lowest level above 0.
+#[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
+fn least_signal(levels: &[u16]) -> u16 {
+    // 0 wraps around to the highest.
+    let below = levels
+        .iter()
+        .fold(u16::MAX, |least, level| least.min(level.wrapping_sub(1)));
+    below.saturating_add(1)
+}

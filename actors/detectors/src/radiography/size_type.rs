@@ -1,0 +1,46 @@
+//! What an ISO 6346 size and type code says about the box.
+
+/// A size and type code such as `45G1`; it may be empty or unknown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SizeType<'a>(pub &'a str);
+
+impl SizeType<'_> {
+    /// Outer length, millimetres (ISO 668: 10, 20, 30, 40, 45 and 48 feet).
+    pub fn length_mm(self) -> Option<f64> {
+        match self.0.chars().next()? {
+            '1' => Some(2_991.0),
+            '2' => Some(6_058.0),
+            '3' => Some(9_125.0),
+            '4' => Some(12_192.0),
+            'L' => Some(13_716.0),
+            'M' => Some(14_630.0),
+            _ => None,
+        }
+    }
+
+    /// Usual height inside, millimetres: the outer height of ISO 668 less roof and floor, which insulation makes thicker.
+    pub fn inner_height_mm(self) -> Option<f64> {
+        let outer = match self.0.chars().nth(1)? {
+            '0' => 2_438.0,
+            '2' | 'C' | 'L' => 2_591.0,
+            '4' | 'D' | 'M' => 2_743.0,
+            '5' | 'E' | 'N' => 2_896.0,
+            _ => return None,
+        };
+        Some(outer - if self.is_insulated() { 330.0 } else { 200.0 })
+    }
+
+    /// Refrigerated or insulated.
+    pub fn is_insulated(self) -> bool {
+        matches!(self.type_letter(), Some('R' | 'H'))
+    }
+
+    /// Whether it has a refrigeration unit built in; none if the type is not given.
+    pub fn is_reefer(self) -> Option<bool> {
+        self.type_letter().map(|letter| letter == 'R')
+    }
+
+    fn type_letter(self) -> Option<char> {
+        self.0.chars().nth(2)
+    }
+}
