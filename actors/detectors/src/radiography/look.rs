@@ -118,7 +118,7 @@ impl Condition {
         match self {
             Self::Depth if study.scene.greys == Greys::Coarse => 8.0,
             Self::Depth => 16.0,
-            Self::Pitch => study.grid.column_mm(),
+            Self::Pitch => study.grid.raster().column_mm(),
             Self::Thickness => seen.level,
             Self::Dark => 100.0 * study.load.dark_share,
             Self::Misfit => study.outliers.misfit,
