@@ -195,7 +195,9 @@ impl<'a> Seen<'a> {
 
     /// An honest container, or one with something hidden this way.
     fn shows(&self, hiding: Hiding) -> bool {
-        self.hiding.is_none_or(|way| way == hiding)
+        // An image cannot tell one organic block from another, so each kind learns from both.
+        let organic = |way| matches!(way, Hiding::Narcotics | Hiding::Explosives);
+        self.hiding.is_none_or(|way| way == hiding || (organic(way) && organic(hiding)))
     }
 }
 

@@ -13,7 +13,7 @@ pub(super) mod search;
 
 use field::{Field, Window, quantile, regions};
 use scene::Scene;
-use search::{Peak, Sign};
+use search::{Peak, Sign, Windows};
 
 use super::body::{self, Silhouette};
 use super::goods::Order;
@@ -41,6 +41,10 @@ pub(super) struct Anomaly {
     pub(super) around: f64,
     /// Signal-to-clutter ratio of its best window.
     pub(super) score: f64,
+    /// Height of its lower edge above the floor, millimetres; from above, its distance from the right wall.
+    pub(super) clearance_mm: f64,
+    /// Its share of all mass in the container.
+    pub(super) share: f64,
     /// The beam did not get through a good part of it, so that mass and contrast are lower bounds.
     pub(super) opaque: bool,
 }
@@ -52,8 +56,8 @@ pub(super) struct Outliers {
     pub(super) anomalies: Vec<Anomaly>,
     /// What could be people, the largest first.
     pub(super) silhouettes: Vec<Silhouette>,
-    /// The windows that the anomalies come from, and fainter ones; the highest score first.
-    pub(super) peaks: Vec<Peak>,
+    /// The windows that the anomalies come from, and fainter ones.
+    pub(super) windows: Windows,
     /// Median difference between the goods and their likes, g/cm²: how little the load repeats.
     pub(super) misfit: f64,
 }
@@ -62,9 +66,9 @@ pub(super) struct Outliers {
 pub(super) fn find(grid: &Grid, scene: &Scene, order: Order) -> Outliers {
     let expected = like::expected(scene);
     let residual = expected.with(|column, row| scene.mass.at(column, row) - expected.at(column, row));
-    let peaks = search::peaks(scene, &residual);
+    let windows = search::windows(scene, &residual);
     let mut anomalies: Vec<Anomaly> = Vec::new();
-    for peak in peaks.iter().take_while(|peak| peak.score >= SCORE_MIN) {
+    for peak in windows.peaks.iter().take_while(|peak| peak.score >= SCORE_MIN) {
         let touching = |window: &Window| {
             let near = window.grown(TOUCHING, &residual);
             anomalies.iter().any(|known| known.window.overlaps(&near))
@@ -83,7 +87,7 @@ pub(super) fn find(grid: &Grid, scene: &Scene, order: Order) -> Outliers {
     Outliers {
         anomalies,
         silhouettes: body::find(scene, order),
-        peaks,
+        windows,
         misfit: f64::from(quantile(&mut misfits, 0.5)),
     }
 }
@@ -102,8 +106,16 @@ fn outlined(peak: &Peak, grid: &Grid, scene: &Scene, residual: &Field) -> Option
     let likes = region.cells.iter().map(|&(column, row)| scene.mass.at(column, row) - residual.at(column, row));
     let dark = region.cells.iter().filter(|cell| scene.is_dark(grid, **cell)).count();
     let factor = f64::from(peak.sign.factor());
+    let sum = f64::from(excesses.iter().sum::<f32>());
+    let goods: f32 = scene.mass.values.iter().filter(|mass| **mass > scene.goods_min).sum();
+    let below = Window {
+        columns: region.bounds.columns.clone(),
+        rows: region.bounds.rows.end..residual.rows,
+    };
     Some(Anomaly {
-        excess_kg: factor * f64::from(excesses.iter().sum::<f32>()) * scene.cell_cm2() / 1_000.0,
+        clearance_mm: scene.bounds_mm(&below)[3],
+        share: sum / f64::from(goods).max(sum),
+        excess_kg: factor * sum * scene.cell_cm2() / 1_000.0,
         contrast: factor * f64::from(quantile(&mut excesses, 0.7)),
         around: f64::from(quantile(&mut likes.collect::<Vec<_>>(), 0.5)),
         score: f64::from(peak.score),

@@ -12,9 +12,11 @@ const WIDTH_CM: f64 = 235.0;
 /// Anomalies from this score on are counted.
 const COUNTED: f64 = 1.8;
 
+/// Figures of [`standing_out`].
+const STANDING_OUT: usize = 3 * SIZES_MM.len() + 12;
 /// Where the figures about each subject end.
-const THICKER: usize = 3 * SIZES_MM.len() + 9;
-const THINNER: usize = THICKER + 3 * SIZES_MM.len() + 9;
+const THICKER: usize = STANDING_OUT + SIZES_MM.len();
+const THINNER: usize = THICKER + STANDING_OUT;
 const BODIES: usize = THINNER + 3;
 const LOAD: usize = BODIES + 8;
 const DARK: usize = LOAD + 1;
@@ -144,7 +146,9 @@ impl Look {
         let Study { outliers, mass, .. } = study;
         let seen = Appearance::of(&study.scene);
         let largest = outliers.silhouettes.first();
-        let mut known: Vec<f64> = Sign::BOTH.into_iter().flat_map(|sign| standing_out(outliers, sign)).collect();
+        let mut known = standing_out(outliers, Sign::Denser);
+        known.extend(outliers.windows.faint.map(f64::from));
+        known.extend(standing_out(outliers, Sign::Lighter));
         known.extend([
             outliers.silhouettes.len() as f64,
             largest.map_or(0.0, |one| one.kg),
@@ -187,6 +191,11 @@ impl Look {
         }
     }
 
+    /// Whether the image has only 8 bits: a picture for display, whose grey scale is not known.
+    pub fn is_coarse(&self) -> bool {
+        self.conditions[Condition::Depth as usize] <= thousandths(8.0)
+    }
+
     /// The same image with a declaration that lacks the mass, for training.
     #[must_use]
     pub fn without_mass(mut self) -> Self {
@@ -210,15 +219,15 @@ impl Look {
 fn standing_out(outliers: &Outliers, sign: Sign) -> Vec<f64> {
     let mut figures = Vec::new();
     for size in 0..SIZES_MM.len() {
-        let best = outliers.peaks.iter().find(|peak| (peak.size, peak.sign) == (size, sign));
+        let best = outliers.windows.peaks.iter().find(|peak| (peak.size, peak.sign) == (size, sign));
         let of_best = best.map_or([0.0; 3], |peak| [peak.score, peak.contrast, peak.contrast / (0.2 + peak.clutter)]);
         figures.extend(of_best.map(f64::from));
     }
     let of_sign = |anomaly: &&Anomaly| (anomaly.excess_kg > 0.0) == (sign == Sign::Denser);
     let anomalies: Vec<&Anomaly> = outliers.anomalies.iter().filter(of_sign).collect();
-    figures.extend(anomalies.first().map_or([0.0; 6], |best| {
+    figures.extend(anomalies.first().map_or([0.0; 9], |best| {
         let shape = best.window.columns.len() as f64 / best.window.rows.len() as f64;
-        [best.score, best.contrast.abs(), best.excess_kg.abs(), best.around, shape, f64::from(best.opaque)]
+        [best.score, best.contrast.abs(), best.excess_kg.abs(), best.around, shape, f64::from(best.opaque), best.clearance_mm / 1_000.0, best.share, best.score / (1.0 + outliers.misfit / 4.0)]
     }));
     let counted = || anomalies.iter().filter(|anomaly| anomaly.score >= COUNTED);
     figures.extend([

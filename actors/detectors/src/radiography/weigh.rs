@@ -41,7 +41,7 @@ impl Scores {
             Order::Packed | Order::Unknown => 1.5,
             Order::Mixed => 1.8,
         };
-        Self { median, shape: 7.0 }
+        Self { median: median * f64::from(super::anomaly::search::tune("MED", 1.0)), shape: 7.0 }
     }
 
     /// Density over the logarithm of the score.
@@ -58,7 +58,14 @@ const RATIO_MARKED: f64 = 3.0;
 /// How much more common a thick block in the evaporator section of a reefer unit is with narcotics. Units differ by maker.
 const RATIO_PACKETS: f64 = 15.0;
 /// Goods are lighter in places for many reasons, so such a score counts for this share.
-const LIGHTER: f64 = 0.6;
+const LIGHTER: f64 = 0.5;
+/// So does the score of what stands free on the floor, as a single package does: no higher than a pallet (millimetres), and with
+/// less than this share of its own thickness around it.
+const STANDING: f64 = 0.5;
+const PALLET_MM: f64 = 200.0;
+const FREE: f64 = 0.3;
+/// What holds more than this share of all mass is the declared load.
+const SHARE_MAX: f64 = 0.25;
 /// No hidden block of organic matter is thicker than this, g/cm²: a metre of powder.
 const ORGANIC_MAX: f64 = 100.0;
 /// Less is not dense, g/cm²: 4 cm of steel.
@@ -67,6 +74,10 @@ const DENSE_MIN: f64 = 30.0;
 const SHIELD_MIN: f64 = 70.0;
 /// Honest containers that are declared empty and hold a load, and those with undeclared goods in which it shows.
 const LOAD_IN_EMPTY: (f64, f64) = (0.005, 0.8);
+/// Relative error of a mass from the fan beam, which magnifies what is nearer to its source.
+const FAN_SIGMA: f64 = 0.05;
+/// Error of a mass from pallets, dunnage and the floor in view, kilograms.
+const FITTINGS_KG: f64 = 300.0;
 /// Relative error of a mass from a picture in 8 bits: its grey scale is unknown, and its dark parts have few levels.
 const COARSE_SIGMA: f64 = 0.5;
 
@@ -91,7 +102,13 @@ impl Anomaly {
     /// How much more common its score is among threats that show than in honest loads.
     fn ratio(&self, order: Order) -> f64 {
         let honest = Scores::honest(order);
-        let score = self.score * if self.excess_kg < 0.0 { LIGHTER } else { 1.0 };
+        let goods = order != Order::Empty;
+        let score = match () {
+            () if goods && self.share > SHARE_MAX => 0.0,
+            () if self.excess_kg < 0.0 => LIGHTER * self.score,
+            () if goods && self.clearance_mm < PALLET_MM && self.around < FREE * self.contrast => STANDING * self.score,
+            () => self.score,
+        };
         // Below the median the ratio would rise again, which only says that the tails are assumed.
         let score = score.clamp(honest.median, 100.0);
         (Scores::THREATS.density(score) / honest.density(score)).min(RATIO_MAX)
@@ -162,13 +179,13 @@ impl Mass {
     pub(super) fn of(load: &Load, greys: Greys, declared_kg: f64) -> Self {
         let part_kg = declared_kg * load.coverage;
         let relative = match greys {
-            Greys::Fine => load.dark_share,
+            Greys::Fine => FAN_SIGMA.hypot(load.dark_share),
             Greys::Coarse => COARSE_SIGMA,
         };
         let sigma_kg = (load.sigma_kg)
             .hypot(0.5 * (1.0 - load.coverage) * part_kg)
             .hypot(relative * part_kg.max(load.goods_kg))
-            .max(1.0);
+            .hypot(FITTINGS_KG);
         let measured = load.goods_kg - part_kg;
         // What is missing may be where the beam did not get through.
         let excess_kg = if measured < 0.0 {

@@ -12,6 +12,8 @@ const BLACK_LEVELS: f64 = 2.0;
 /// Neighbouring cells that differ by less than these are equal, and differ by noise, g/cm².
 const EQUAL: f64 = 2e-5;
 const NOISE: f64 = 1.0;
+/// Air may be clipped to white in any image, g/cm².
+const AIR_MAX: f32 = 1.0;
 /// Share of neighbouring cells that must be of each kind in a rounded image.
 const SHARE_MIN: f64 = 0.015;
 
@@ -28,9 +30,12 @@ impl Greys {
     /// A strip does not state the depth of its source, but rounding shows: it makes neighbours equal that noise would set apart.
     pub(crate) fn of(grid: &Grid, load: &Load) -> Self {
         let (mut pairs, mut equal, mut noisy) = (0.0, 0.0, 0.0);
-        for column in (load.columns.0..load.columns.1).step_by(3) {
-            let lit = |row: usize| grid.areal(column, row, 0).filter(|_| !grid.is_dark(column, row));
-            for difference in (1..grid.size().1).filter_map(|row| Some((lit(row)? - lit(row - 1)?).abs())) {
+        // Before the container is straightened, because interpolation hides it.
+        let raster = grid.raster();
+        for column in (load.columns.0..load.columns.1).step_by(5) {
+            let lit = |row: usize| Some(raster.cell(column, row).filter(|cell| !cell.dark)?.areal[0]);
+            let masses: Vec<f32> = (0..raster.rows()).filter_map(lit).filter(|mass| *mass > AIR_MAX).collect();
+            for difference in masses.windows(2).map(|pair| f64::from((pair[1] - pair[0]).abs())) {
                 pairs += 1.0;
                 equal += f64::from(difference < EQUAL);
                 noisy += f64::from((EQUAL..NOISE).contains(&difference));

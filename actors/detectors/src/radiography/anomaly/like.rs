@@ -4,6 +4,8 @@
 //! object has none and stays in the residual. Stacks of the same goods differ in height, so from the side columns are compared
 //! a second time, stretched to a common height, and each keeps the prediction that fits it clearly better.
 
+use multiversion::multiversion;
+
 use super::field::{Field, quantile};
 use super::scene::Scene;
 use crate::radiography::View;
@@ -46,7 +48,7 @@ pub(super) fn expected(scene: &Scene) -> Field {
     let gains: Vec<f32> = (0..mass.columns)
         .map(|column| {
             let misfit = |expected: &Field| distance(mass.column(column), expected.column(column));
-            STRETCHED_MISFIT_MAX * misfit(&level) - misfit(&by_height)
+            super::search::tune("STR", STRETCHED_MISFIT_MAX) * misfit(&level) - misfit(&by_height)
         })
         .collect();
     let gain = |column: Option<usize>| column.and_then(|at| gains.get(at).copied()).unwrap_or(f32::NAN);
@@ -63,26 +65,14 @@ pub(super) fn expected(scene: &Scene) -> Field {
 
 /// For each column the median of its likes; itself in a load that is too short to have any.
 fn from_likes(mass: &Field, scene: &Scene) -> Field {
-    let (apart, _) = scene.cells((APART_MM, 0.0));
+    let (apart, _) = scene.cells((APART_MM * f64::from(super::search::tune("APART", 1.0)), 0.0));
     let (stretch, _) = scene.cells((STRETCH_MM, 0.0));
     let stretches = mass.columns.div_ceil(stretch);
-    // For each column and stretch, the nearest column there and its distance.
-    let mut nearest = vec![(f32::INFINITY, 0); mass.columns * stretches];
-    for one in 0..mass.columns {
-        for other in one + apart..mass.columns {
-            let distance = distance(mass.column(one), mass.column(other));
-            for (column, like) in [(one, other), (other, one)] {
-                let best = &mut nearest[column * stretches + like / stretch];
-                if distance < best.0 {
-                    *best = (distance, like);
-                }
-            }
-        }
-    }
+    let mut nearest = nearest(mass, apart, stretch);
     let mut expected = mass.clone();
     for (cells, likes) in expected.values.chunks_mut(mass.rows).zip(nearest.chunks_mut(stretches)) {
         likes.sort_by(|a, b| a.0.total_cmp(&b.0));
-        let limit = WORSE_MAX * likes[0].0 + NOISE * mass.rows as f32;
+        let limit = super::search::tune("WORSE", WORSE_MAX) * likes[0].0 + NOISE * mass.rows as f32;
         let found = likes.iter().take(LIKES.1).filter(|(distance, _)| distance.is_finite());
         let good = found.enumerate().filter(|(rank, like)| *rank < LIKES.0 || like.0 <= limit);
         let mut likes: Vec<Vec<f32>> = good.map(|(_, like)| mass.column(like.1).to_vec()).collect();
@@ -98,6 +88,28 @@ fn from_likes(mass: &Field, scene: &Scene) -> Field {
     expected
 }
 
+/// For each column and each stretch, the distance of the nearest column there, and that column.
+#[multiversion(targets("x86_64+avx2"))]
+fn nearest(mass: &Field, apart: usize, stretch: usize) -> Vec<(f32, usize)> {
+    let stretches = mass.columns.div_ceil(stretch);
+    let columns: Vec<(usize, &[f32])> = (0..mass.columns).map(|at| (at / stretch, mass.column(at))).collect();
+    let mut nearest = vec![(f32::INFINITY, 0); mass.columns * stretches];
+    for one in 0..columns.len() {
+        for other in one + apart..columns.len() {
+            let distance = distance(columns[one].1, columns[other].1);
+            let mut offer = |column: usize, like: usize| {
+                let best = &mut nearest[column * stretches + columns[like].0];
+                if distance < best.0 {
+                    *best = (distance, like);
+                }
+            };
+            offer(one, other);
+            offer(other, one);
+        }
+    }
+    nearest
+}
+
 /// Sorts the values of each row across a few columns, all rows at once.
 fn sort_cellwise(columns: &mut [Vec<f32>]) {
     for next in 1..columns.len() {
@@ -111,17 +123,23 @@ fn sort_cellwise(columns: &mut [Vec<f32>]) {
 }
 
 /// Sum of absolute differences, in lanes that the compiler vectorises.
+#[inline(always)]
 fn distance(one: &[f32], other: &[f32]) -> f32 {
     const LANES: usize = 8;
-    let ((ones, one_rest), (others, other_rest)) = (one.as_chunks::<LANES>(), other.as_chunks::<LANES>());
-    let mut sums = [0.0; LANES];
-    for (one, other) in ones.iter().zip(others) {
+    let other = &other[..one.len()];
+    let (mut sums, mut at) = ([0.0; LANES], 0);
+    while at + LANES <= one.len() {
+        let (one, other) = (&one[at..at + LANES], &other[at..at + LANES]);
         for lane in 0..LANES {
             sums[lane] += (one[lane] - other[lane]).abs();
         }
+        at += LANES;
     }
-    let rest = one_rest.iter().zip(other_rest).map(|(one, other)| (one - other).abs());
-    sums.iter().sum::<f32>() + rest.sum::<f32>()
+    let mut sum = ((sums[0] + sums[4]) + (sums[1] + sums[5])) + ((sums[2] + sums[6]) + (sums[3] + sums[7]));
+    for rest in at..one.len() {
+        sum += (one[rest] - other[rest]).abs();
+    }
+    sum
 }
 
 /// The row at which a column first reaches half the mass of its stack; none without a stack, or without room above and below.

@@ -1,13 +1,18 @@
 //! The load as the search sees it: areal mass without the walls, with gaps closed.
 
+use portcullis_domain::manifest::Manifest;
+
 use super::field::{Field, Window};
 use super::greys::Greys;
 use crate::radiography::View;
 use crate::radiography::grid::Grid;
 use crate::radiography::load::Load;
+use crate::radiography::size_type::SizeType;
 
 /// Gaps between pallets, drums and bales are at most twice this wide, millimetres.
 const HALF_GAP_MM: f64 = 60.0;
+/// A reefer unit reaches this far beyond the end frame, millimetres.
+const UNIT_MM: f64 = 450.0;
 
 /// The cargo space in cells.
 pub(in crate::radiography) struct Scene {
@@ -17,6 +22,8 @@ pub(in crate::radiography) struct Scene {
     pub(crate) view: View,
     /// Below this there are no goods, g/cm².
     pub(crate) goods_min: f32,
+    /// For each column, how many lie between it and the nearest end of its container.
+    pub(crate) from_end: Vec<usize>,
     /// The column of the grid at which it begins.
     first: usize,
     cell_mm: (f64, f64),
@@ -24,9 +31,13 @@ pub(in crate::radiography) struct Scene {
 
 impl Scene {
     /// The cargo space; none if it has no cell.
-    pub(crate) fn of(grid: &Grid, load: &Load, view: View) -> Option<Self> {
-        let mut scene = Self::of_columns(grid, load, view, load.columns)?;
-        scene.mass = scene.mass.closed_along(scene.cells((HALF_GAP_MM, 0.0)).0);
+    pub(crate) fn of(grid: &Grid, load: &Load, view: View, manifest: &Manifest) -> Option<Self> {
+        // A reefer unit that was not found stands at one of the ends.
+        let lost = load.machinery.is_none() && SizeType(&manifest.size_type).is_reefer() == Some(true);
+        let unit = if lost { (UNIT_MM / grid.cell_mm().0) as usize } else { 0 };
+        let columns = (load.columns.0 + unit, load.columns.1.saturating_sub(unit));
+        let mut scene = Self::of_columns(grid, load, view, columns)?;
+        scene.mass = scene.mass.closed_along(scene.cells((HALF_GAP_MM * f64::from(super::search::tune("GAP", 1.0)), 0.0)).0);
         Some(scene)
     }
 
@@ -41,7 +52,13 @@ impl Scene {
             let areal = grid.areal(first + column, row, 0);
             areal.map_or(f32::NAN, |areal| (greys.visible(areal) - load.walls) as f32)
         });
+        let from_end = |column: usize| {
+            let interior = grid.body_at(column as f64).map_or(first..end, |body| body.interior.clone());
+            let before = column.saturating_sub(interior.start.max(first));
+            before.min(interior.end.min(end).saturating_sub(column + 1))
+        };
         Some(Self {
+            from_end: (first..end).map(from_end).collect(),
             mass: mass.filled(),
             greys,
             view,

@@ -27,14 +27,19 @@ const SURROUND: usize = 3;
 const CLUTTER_QUANTILE: f32 = 0.8;
 /// Fewer windows on goods do not tell their clutter, and those on air count too.
 const CLUTTER_WINDOWS_MIN: usize = 10;
+/// Their clutter is then at least this share of their thickness.
+const UNREPEATED: f32 = 0.1;
+/// Clutter is at least this many times the local texture.
+const TEXTURE: f32 = 1.2;
 /// Side of a block with one texture, millimetres; the blocks around it count too.
 const BLOCK_MM: f64 = 450.0;
 /// The least that any window must stand out from, g/cm²: patches and dents in the walls.
 const WALLS: f32 = 0.7;
 /// Fittings such as lashing rings and gussets are small: they add this to a window of one cell, and less to larger ones, g/cm².
 const FITTINGS: f32 = 13.0;
-/// The same for castings, posts, rails and cross members, and how far they reach from the ends and from roof and floor, millimetres.
-const FRAME: f32 = 70.0;
+/// What castings, posts, rails and cross members add to a window that lies on them, g/cm², and how far they reach from the ends and
+/// from roof and floor, millimetres.
+const FRAME: f32 = 11.0;
 const FRAME_MM: (f64, f64) = (120.0, 90.0);
 /// Edges of a column and of its likes lie this many cells apart.
 const MISALIGNMENT: f32 = 0.3;
@@ -126,6 +131,8 @@ struct Probe {
     mass: f32,
     /// By [`Sign`], g/cm².
     contrasts: [f32; 2],
+    /// How much denser it is than the windows beside it, whatever lies above and below, g/cm².
+    along: f32,
     /// How far its residual is from that around it, g/cm².
     deviation: f32,
     /// The error that it has even in a load without clutter, g/cm².
@@ -137,22 +144,46 @@ struct Search<'a> {
     mass: Sums,
     residual: Sums,
     texture: Texture,
-    /// Cells at the ends, and at roof and floor, in which the frame may show.
-    frame: (usize, usize),
+    /// The share of columns, and of rows, in which the frame may show.
+    on_ends: Band,
+    on_rails: Band,
     frame_scale: f32,
+    mis: f32,
+    soft: f32,
+    zero: f32,
+    fit: f32,
 }
 
-/// The windows that stand out most at each height, the highest score first.
-pub(super) fn peaks(scene: &Scene, residual: &Field) -> Vec<Peak> {
+/// What the windows show.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(in crate::radiography) struct Windows {
+    /// Those that stand out most at each height, the highest score first.
+    pub(crate) peaks: Vec<Peak>,
+    /// By size, the most that a window on goods stands out from its row alone, over the clutter there. It allows for no edge and
+    /// no fitting, so rules do not use it; a model learns when to trust it, and then finds faint objects in even goods.
+    pub(crate) faint: [f32; SIZES_MM.len()],
+}
+
+/// Slides the windows over a scene and what its likes leave unexplained.
+pub(super) fn windows(scene: &Scene, residual: &Field) -> Windows {
+    let (ends, rails) = scene.cells(FRAME_MM);
+    let flags = |length: usize, flagged: &dyn Fn(usize) -> bool| {
+        Sums::of(&Field::from_fn(length, 1, |at, _| f32::from(flagged(at)))).band(&(0..1))
+    };
     let search = Search {
         scene,
         mass: Sums::of(&scene.mass),
         residual: Sums::of(residual),
         texture: Texture::of(scene, residual),
-        frame: scene.cells(FRAME_MM),
-        frame_scale: tune("FRAME", 0.5),
+        on_ends: flags(residual.columns, &|column| scene.from_end[column] < ends),
+        on_rails: flags(residual.rows, &|row| row < rails || row + rails >= residual.rows),
+        soft: tune("SOFT", 0.0),
+        zero: tune("ZERO", 0.0),
+        mis: tune("MIS", MISALIGNMENT),
+        fit: tune("FIT", FITTINGS),
+        frame_scale: tune("FRAME", FRAME),
     };
-    let mut peaks = Vec::new();
+    let Windows { mut peaks, mut faint } = Windows::default();
     for (size, mm) in SIZES_MM.into_iter().enumerate() {
         let cells = scene.cells(mm);
         let starts = |length: usize, side: usize| {
@@ -168,13 +199,14 @@ pub(super) fn peaks(scene: &Scene, residual: &Field) -> Vec<Peak> {
                 search.probe(&window, &mass.means(&window.columns), &rest.means(&window.columns))
             };
             let probes: Vec<Probe> = starts(residual.columns, cells.0).map(probe).collect();
+            faint[size] = faint[size].max(search.faint(&probes, cells.0));
             for sign in Sign::BOTH {
                 search.score(&probes, (size, row), sign, &mut peaks);
             }
         }
     }
     peaks.sort_by(|a, b| b.score.total_cmp(&a.score));
-    peaks
+    Windows { peaks, faint }
 }
 
 impl Search<'_> {
@@ -182,7 +214,8 @@ impl Search<'_> {
     fn probe(&self, window: &Window, mass: &Means, residual: &Means) -> Probe {
         // An object ends above and below; a whole stack of other goods does not.
         let beside = residual.beside();
-        let denser = residual.centre - beside.max(residual.above).max(residual.below).max(0.0);
+        let hi = residual.above.max(residual.below);
+        let denser = residual.centre - beside.max(hi + self.soft * (mean_of_known(residual.above, residual.below) - hi)).max(self.zero);
         let lighter = beside.min(residual.above).min(residual.below).min(0.0) - residual.centre;
         // It also shows in the image itself: otherwise the likes lack something.
         let (thinner_side, thinner_end) = (mass.left.min(mass.right), mass.above.min(mass.below));
@@ -191,23 +224,38 @@ impl Search<'_> {
         let lighter = lighter.min(thinner_side.min(thinner_end) - mass.centre);
         let lighter = if mass.centre > self.scene.goods_min { lighter } else { 0.0 };
         let (width, height) = (window.columns.len() as f32, window.rows.len() as f32);
-        let edges = MISALIGNMENT
+        let edges = self.mis
             * ((mass.above - residual.above - mass.below + residual.below).abs().max(0.0) / height
                 + (mass.left - residual.left - mass.right + residual.right).abs().max(0.0) / width);
-        let Field { columns, rows, .. } = self.scene.mass;
-        let at_end = window.columns.start < self.frame.0 || window.columns.end + self.frame.0 > columns;
-        let at_rail = window.rows.start < self.frame.1 || window.rows.end + self.frame.1 > rows;
-        // Only the part of a window that lies on the frame is affected by it.
-        let frame = FRAME * (f32::from(at_end) / width + f32::from(at_rail) / height) * self.frame_scale;
-        let steel = WALLS + FITTINGS / (width * height).sqrt();
+        let on_ends = self.on_ends.mean(&window.columns);
+        let on_rails = self.on_rails.mean(&window.rows);
+        let frame = self.frame_scale * (on_ends + on_rails);
+        let steel = WALLS + self.fit / (width * height).sqrt();
         let around = mean_of_known(beside, mean_of_known(residual.above, residual.below));
         Probe {
             column: window.columns.start,
             mass: mass.centre,
             contrasts: [denser, lighter],
+            along: if on_ends > 0.0 { 0.0 } else { residual.centre - beside.max(0.0) },
             deviation: (residual.centre - around).abs().max(0.0),
             floor: (steel * steel + edges * edges + frame * frame).sqrt(),
         }
+    }
+
+    /// See [`Windows::faint`]; of windows of this width at one height.
+    fn faint(&self, probes: &[Probe], width: usize) -> f32 {
+        /// g/cm².
+        const NOISE: f32 = 0.3;
+        let on_goods = || probes.iter().filter(|probe| probe.mass - probe.along > self.scene.goods_min);
+        let Some(best) = on_goods().max_by(|a, b| a.along.total_cmp(&b.along)) else {
+            return 0.0;
+        };
+        let others = on_goods().filter(|probe| probe.column.abs_diff(best.column) > width + GUARD + SURROUND);
+        let mut deviations: Vec<f32> = others.map(|probe| probe.along.abs()).collect();
+        if deviations.len() < CLUTTER_WINDOWS_MIN {
+            return 0.0;
+        }
+        best.along / (NOISE + quantile(&mut deviations, CLUTTER_QUANTILE))
     }
 
     /// Scores the best of the windows of one size at one height.
@@ -223,16 +271,18 @@ impl Search<'_> {
                 return;
             };
             taken.push(best);
+            let window = Window::at((best.column, row), cells);
             let goods = best.mass - sign.factor() * contrast(best);
             let others = || probes.iter().filter(|probe| apart(probe, best));
             let on_goods = others().filter(|probe| probe.mass > 0.4 * goods);
             let mut deviations: Vec<f32> = on_goods.map(|probe| probe.deviation).collect();
+            let mut clutter = tune("TEX", TEXTURE) * self.texture.at(&window);
             if deviations.len() < CLUTTER_WINDOWS_MIN {
+                clutter = clutter.max(tune("ALONE", UNREPEATED) * goods);
                 deviations = others().map(|probe| probe.deviation).collect();
             }
-            let window = Window::at((best.column, row), cells);
-            let clutter = quantile(&mut deviations, CLUTTER_QUANTILE).max(self.texture.at(&window) * tune("TEX", 0.7));
-            let rounding = ROUNDING * self.scene.greys.level_worth(goods);
+            let clutter = clutter.max(quantile(&mut deviations, tune("Q", CLUTTER_QUANTILE)));
+            let rounding = tune("ROUND", ROUNDING) * self.scene.greys.level_worth(goods);
             peaks.push(Peak {
                 window,
                 size,

@@ -41,7 +41,7 @@ impl Contents {
         let (ends, rails) = scene.cells((ENDS_MM, RAILS_MM));
         let excess = |column: usize, row: usize| mass.at(column, row) - bare[row];
         let (thin, thick) = ((GOODS.1, GOODS.1), (2.0 * GOODS.1, GOODS_ON_FRAME.1));
-        let between_ends = |column: usize| column >= ends && column + ends < mass.columns;
+        let between_ends = |column: usize| scene.from_end[column] >= ends;
         let mut parts = mass.solid_regions(scene.cells(thin), |column, row| {
             between_ends(column) && row >= rails && row + rails < mass.rows && excess(column, row) > GOODS.0
         });

@@ -30,7 +30,7 @@ pub(in crate::radiography) struct Study<'a> {
 impl<'a> Study<'a> {
     /// None if the load has no cell.
     pub(crate) fn of(grid: &'a Grid, load: &'a Load, view: View, manifest: &'a Manifest, declared: &Declared) -> Option<Self> {
-        let scene = Scene::of(grid, load, view)?;
+        let scene = Scene::of(grid, load, view, manifest)?;
         let declared_kg = declared_kg(manifest).filter(|_| load.mass_comparable);
         Some(Self {
             grid,
