@@ -215,6 +215,7 @@ impl Beam {
     }
 
     /// Areal mass as if it were cellulose, g/cm², where the transmission has this [`Beam::level`].
+    #[inline]
     pub(super) fn cellulose(&self, level: u16) -> f32 {
         self.by_pixel[usize::from(level)]
     }

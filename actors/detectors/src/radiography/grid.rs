@@ -84,13 +84,10 @@ fn sample(raster: &Raster, frame: Frame, column: usize, row: usize) -> Option<Ce
     let nearest = raster.cell((x + 0.5) as usize, (y + 0.5) as usize)?;
     let (left, top) = (x as usize, y as usize);
     let (right_share, lower_share) = ((x - left as f64) as f32, (y - top as f64) as f32);
-    let mut areal = [0.0; 2];
-    for (column, across) in [(left, 1.0 - right_share), (left + 1, right_share)] {
-        for (row, down) in [(top, 1.0 - lower_share), (top + 1, lower_share)] {
-            let cell = raster.cell(column, row).unwrap_or(nearest);
-            areal = [0, 1].map(|energy| areal[energy] + across * down * cell.areal[energy]);
-        }
-    }
+    let at = |column, row| raster.cell(column, row).unwrap_or(nearest).areal;
+    let mix = |a: [f32; 2], b: [f32; 2], share: f32| [a[0] + share * (b[0] - a[0]), a[1] + share * (b[1] - a[1])];
+    let along = |row| mix(at(left, row), at(left + 1, row), right_share);
+    let areal = mix(along(top), along(top + 1), lower_share);
     Some(Cell { areal, ..nearest })
 }
 
@@ -120,10 +117,12 @@ impl Grid {
         self.finished
     }
 
+    #[inline]
     fn rectified(&self) -> &Rectified {
         self.rectified.get_or_init(|| Rectified::of(&self.raster, self.view))
     }
 
+    #[inline]
     fn cell(&self, column: usize, row: usize) -> Option<&Cell> {
         let Rectified { rows, cells, .. } = self.rectified();
         cells.get(column * rows + row)?.as_ref()
@@ -159,16 +158,19 @@ impl Grid {
     }
 
     /// Mean areal mass of a cell as cellulose, g/cm²; none if too little of it has come.
+    #[inline]
     pub(super) fn areal(&self, column: usize, row: usize, energy: usize) -> Option<f64> {
         self.cell(column, row).map(|cell| f64::from(cell.areal[energy]))
     }
 
     /// Area of a cell that was seen, cm².
+    #[inline]
     pub(super) fn area_cm2(&self, column: usize, row: usize) -> f64 {
         self.cell(column, row).map_or(0.0, |cell| f64::from(cell.area_cm2))
     }
 
     /// Whether the beam failed to get through a cell.
+    #[inline]
     pub(super) fn is_dark(&self, column: usize, row: usize) -> bool {
         self.cell(column, row).is_some_and(|cell| cell.dark)
     }

@@ -47,6 +47,8 @@ pub(super) struct Load {
     pub(super) columns: (usize, usize),
     /// Columns of the reefer unit, outside those of the load.
     pub(super) machinery: Option<(usize, usize)>,
+    /// The size and type code is that of a reefer.
+    pub(super) reefer_declared: bool,
     /// The mass is that of the one declared container.
     pub(super) mass_comparable: bool,
     /// The end of the image that the front of the container points to.
@@ -110,11 +112,10 @@ impl Extent {
         let (bodies, cell_mm) = (&vehicle.bodies, grid.cell_mm().0);
         let (first, last) = (bodies.first()?, bodies.last()?);
         let ends = (first.interior.start, last.interior.end);
-        // In a box that is declared dry, the same sight is a false wall: load, to be weighed as such.
         let unit = vehicle
             .unit
             .clone()
-            .filter(|unit| size_type.is_reefer().unwrap_or(unit.evident));
+            .filter(|unit| unit.evident || size_type.is_reefer() == Some(true));
         let columns = match &unit {
             Some(unit) if unit.side == Side::Left => (unit.columns.end, ends.1),
             Some(unit) => (ends.0, unit.columns.start),
@@ -220,6 +221,7 @@ impl Load {
         Some(Self {
             columns: (from, to),
             machinery: extent.unit.map(|unit| (unit.columns.start, unit.columns.end)),
+            reefer_declared: size_type.is_reefer() == Some(true),
             mass_comparable: one_box && !matches!(extent.length, Length::Misfit { .. }),
             front: front
                 .or(vehicle.and_then(|vehicle| vehicle.front))

@@ -91,6 +91,10 @@ fn describe(vehicle: &Vehicle, grid: &Grid, load: &Load) -> String {
         [body] => format!("{:.1} m box", body.columns.len() as f64 * grid.cell_mm().0 / 1_000.0),
         _ => "two boxes".to_owned(),
     };
-    let unit = load.machinery.map_or("", |_| " with a reefer unit");
+    let unit = match (load.machinery, load.reefer_declared) {
+        (None, _) => "",
+        (Some(_), true) => " with a reefer unit",
+        (Some(_), false) => " with an undeclared reefer unit",
+    };
     format!("{boxes}{unit} (pixels {left},{top} to {right},{bottom})")
 }

@@ -135,7 +135,9 @@ pub(super) struct Raster {
     cell_pixels: (usize, usize),
     row_edges: Vec<usize>,
     /// Column after column, each from top to bottom.
-    cells: Vec<Sums>,
+    sums: Vec<Sums>,
+    /// What the sums come to.
+    cells: Vec<Option<Cell>>,
     /// Which pixel columns have come.
     covered: Vec<bool>,
     next_column: u32,
@@ -165,6 +167,7 @@ impl Raster {
             beams,
             cell_pixels,
             row_edges: geometry.row_edges(cell_pixels.1),
+            sums: Vec::new(),
             cells: Vec::new(),
             covered: Vec::new(),
             next_column: strip.first_column,
@@ -187,8 +190,10 @@ impl Raster {
         if self.covered.len() < end {
             self.covered.resize(end, false);
             let cells = end.div_ceil(self.cell_pixels.0) * self.rows();
-            self.cells.resize(cells, Sums::default());
+            self.sums.resize(cells, Sums::default());
+            self.cells.resize(cells, None);
         }
+        let step_before = self.coarse_step();
         let mut energies: Vec<Vec<u16>> = strip.energies.iter().map(|energy| self.correct(energy)).collect();
         self.find_dead_rows(&energies[0]);
         let mut repeated = false;
@@ -205,6 +210,14 @@ impl Raster {
             }
             self.unfollowed.extend((!followed).then_some(column));
             self.bin(column, &energies, within);
+        }
+        let changed = if self.coarse_step() == step_before {
+            first / self.cell_pixels.0 * self.rows()..end.div_ceil(self.cell_pixels.0) * self.rows()
+        } else {
+            0..self.cells.len()
+        };
+        for at in changed {
+            self.cells[at] = self.resolve(self.sums[at]);
         }
         self.columns_planned = strip.columns_planned.or(self.columns_planned);
         let in_order = strip.first_column == self.next_column && !repeated;
@@ -278,7 +291,7 @@ impl Raster {
     /// Adds a column of pixels, which lies `within` the levels of each energy, to its cells.
     fn bin(&mut self, column: usize, energies: &[Vec<u16>], within: Range<usize>) {
         let rows = self.rows();
-        let cells = &mut self.cells[column / self.cell_pixels.0 * rows..][..rows];
+        let cells = &mut self.sums[column / self.cell_pixels.0 * rows..][..rows];
         let low = &energies[0][within.clone()];
         let high = energies.get(1).map(|levels| &levels[within]).zip(self.beams.get(1));
         let (beam, lost): (&Beam, _) = (&self.beams[0], &self.dead_rows.lost);
@@ -304,38 +317,53 @@ impl Raster {
         }
     }
 
-    /// What was seen in a cell; none if too little of it has come.
+    /// The level of one grey step, if the image is coarsely quantised.
+    fn coarse_step(&self) -> Option<u16> {
+        Some(self.least_signal).filter(|step| COARSE_STEP.contains(step))
+    }
+
+    /// What the sums of a cell come to; none if too little of it has come.
     ///
     /// A cell is dark if most of its pixels are below the penetration limit. In a coarsely quantised image a pixel of 0 says
     /// only that less than half a step came through, which is several times that limit. It is given that transmission, and a
     /// cell is dark only if none of its pixels has a signal.
-    pub(super) fn cell(&self, column: usize, row: usize) -> Option<Cell> {
-        let sums = self
-            .cells
-            .get(column * self.rows() + row)
-            .filter(|_| row < self.rows())?;
+    fn resolve(&self, sums: Sums) -> Option<Cell> {
         // A quarter of a whole cell, since cells at the edges are cut.
         if usize::from(sums.pixels) * 4 < self.cell_pixels.0 * self.cell_pixels.1 {
             return None;
         }
         let (mut areal, mut dark) = (sums.areal, sums.dark * 2 > sums.pixels);
-        if sums.dark > 0 && COARSE_STEP.contains(&self.least_signal) {
+        if sums.dark > 0
+            && let Some(step) = self.coarse_step()
+        {
             for (sum, beam) in areal.iter_mut().zip(&self.beams) {
-                *sum -= f32::from(sums.dark) * (beam.cellulose(0) - beam.cellulose(self.least_signal / 2));
+                *sum -= f32::from(sums.dark) * (beam.cellulose(0) - beam.cellulose(step / 2));
             }
             dark = sums.dark == sums.pixels;
         }
         let pixels = f32::from(sums.pixels);
         Some(Cell {
-            areal: areal.map(|sum| sum / pixels),
+            areal: [areal[0] / pixels, areal[1] / pixels],
             area_cm2: pixels * self.geometry.column_um as f32 * self.geometry.row_um as f32 * 1e-8,
             dark,
         })
     }
 
+    /// What was seen in a cell; none if too little of it has come.
+    #[inline]
+    pub(super) fn cell(&self, column: usize, row: usize) -> Option<Cell> {
+        let rows = self.rows();
+        if row < rows {
+            *self.cells.get(column * rows + row)?
+        } else {
+            None
+        }
+    }
+
     /// Mean areal mass of a cell as cellulose at the first energy, g/cm².
+    #[inline]
     pub(super) fn areal(&self, column: usize, row: usize) -> Option<f32> {
-        self.cell(column, row).map(|cell| cell.areal[0])
+        Some(self.cell(column, row)?.areal[0])
     }
 
     pub(super) fn beam(&self, energy: usize) -> Option<&Beam> {
@@ -348,6 +376,7 @@ impl Raster {
     }
 
     /// Rows of cells.
+    #[inline]
     pub(super) fn rows(&self) -> usize {
         self.row_edges.len() - 1
     }

@@ -13,16 +13,13 @@ use super::{Geometry, Pitch, Scan, ScanError};
 
 /// To find the container, the image is first taken for a vehicle of this length and height, micrometres.
 const VEHICLE_UM: (u32, u32) = (17_000_000, 4_400_000);
-/// A door frame of about 18 cm is 3 % of a 20-foot box and 1.5 % of a 40-foot one. This share lies between them, and an end
+/// A door frame of about 15 cm is 2.5 % of a 20-foot box and 1.25 % of a 40-foot one. This share lies between them, and an end
 /// frame of more than the second is a reefer unit.
-const DOOR_SHARE_SHORT: f64 = 0.021;
+const DOOR_SHARE_SHORT: f64 = 0.018;
 const DOOR_SHARE_MAX: f64 = 0.042;
 /// An end frame is looked for within this share of the length, and between these shares of the height.
 const END_REACH: f64 = 0.06;
 const END_ROWS: (f64, f64) = (0.05, 0.25);
-/// A 20-foot box is 2.5 times as long as it is high inside, and a 40-foot one 4.5 times. Pixels are seldom narrower than high,
-/// so beyond this ratio a box has 40 feet.
-const ASPECT_LONG: f64 = 3.4;
 /// A 40-foot box takes at least this share of the width of an image, which else would be longer than any vehicle.
 const LONG_SHARE_MIN: f64 = 0.45;
 
@@ -93,9 +90,7 @@ impl Scan {
     fn size_type_of(&self, geometry: &Geometry, outline: &Outline) -> &'static str {
         let long = match outline.boxes.as_slice() {
             [corners] => {
-                let (columns, rows) = size(corners);
-                let too_short = columns / f64::from(self.width) < LONG_SHARE_MIN;
-                !too_short && (columns / rows > ASPECT_LONG || self.door_share(corners) < DOOR_SHARE_SHORT)
+                size(corners).0 >= LONG_SHARE_MIN * f64::from(self.width) && self.door_share(corners) < DOOR_SHARE_SHORT
             }
             _ => false,
         };

@@ -2,7 +2,7 @@
 //!
 //! A fan beam spreads the floor into a band, from its far edge to its near one. The load ends at the upper edge of that band.
 
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use super::roof::Skyline;
 use super::{AIR_MAX, Frame, Raster, View, cells, quantile, sampled};
@@ -17,20 +17,26 @@ const DECK_SHARE_MIN: f64 = 0.7;
 const BESIDE_MM: (f64, f64) = (150.0, 600.0);
 /// A rail is heavier than the rows above and below it by this much, g/cm².
 const RAIL_MIN: f32 = 2.0;
-/// The floor lies at least this share of the way from the roof to the deck, and usually at the second: 0.92 by ISO 668 in a
-/// parallel beam, and less in a fan beam.
-const FLOOR_SHARE_MIN: f64 = 0.78;
-const FLOOR_SHARE: f64 = 0.89;
-/// From above, the far wall lies at least this share of the way across, and usually at the second.
-const WALL_SHARE_MIN: f64 = 0.88;
-const WALL_SHARE: f64 = 0.96;
+/// The floor lies between these shares of the way from the roof to the deck: at 0.92 by ISO 668 in a parallel beam, and higher
+/// in a fan beam. Where the view of it is free, it is also believed from the third on.
+const FLOOR_SHARES: (f64, f64) = (0.85, 0.94);
+const FREE_FLOOR_SHARE_MIN: f64 = 0.78;
+/// The same for the far wall, from above.
+const WALL_SHARES: (f64, f64) = (0.88, 0.97);
+/// The view is free behind less than this, g/cm².
+const FREE_MAX: f32 = 12.0;
+/// A load has begun to thin out towards the near edge of the floor where less than this share of it is left.
+const THINNED: f32 = 0.8;
 /// The floor adds at least this much within two rows, g/cm², and this share of what lies above it.
 const STEP_MIN: f32 = 4.0;
 const STEP_SHARE: f32 = 0.1;
 /// Behind more than this, g/cm², no step is trusted.
 const VISIBLE_MAX: f32 = 110.0;
-/// The stated rows may be this far off, millimetres.
-const STATED_OFF_MM: f64 = 200.0;
+/// The stated rows may be this far off, millimetres, and include that much of the band that a fan beam makes of the floor.
+const STATED_OFF_MM: f64 = 90.0;
+const BAND_MM: f64 = 330.0;
+/// That band is lighter than this, g/cm². Anything heavier is a low load.
+const BAND_MAX: f32 = 70.0;
 
 /// How the floor is known.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,11 +50,13 @@ pub(in crate::radiography) enum Floor {
 }
 
 /// The rows from the first of the frame to the floor; none if what is under the roof is too low for a container.
+/// `carried` are the columns of all boxes on the chassis.
 pub(super) fn find(
     raster: &Raster,
     skyline: &Skyline,
     frame: Frame,
     columns: &Range<usize>,
+    carried: &Range<usize>,
     view: View,
 ) -> Option<(usize, Floor)> {
     let profile = Profile::of(raster, frame, columns);
@@ -58,35 +66,37 @@ pub(super) fn find(
     }
     let share = |share: f64, of: usize| (share * of as f64).round() as usize;
     let decks = share(DECK_SHARE_MIN, underside)..underside;
-    let beside = decks_beside(raster, skyline, frame, columns, &decks);
-    if let Some(stated) = stated_floor(raster, frame, columns) {
-        let reach = cells(STATED_OFF_MM, raster.cell_mm().1);
-        if (share(0.5, underside)..=underside + reach).contains(&stated) {
-            let on_deck = view == View::Side && beside.iter().max().is_some_and(|deck| stated + 1 >= *deck);
-            match profile.step_near(stated, reach) {
-                Some(step) if step != stated => return Some((step, Floor::Seen)),
-                None if on_deck => {}
-                _ => return Some((stated.min(underside), Floor::Stated)),
-            }
+    let beside = decks_beside(raster, skyline, frame, carried, &decks);
+    let stated = stated_floor(raster, frame, columns).filter(|stated| (underside / 2..=underside + 3).contains(stated));
+    if let Some(stated) = stated {
+        let on_deck = view == View::Side && beside.iter().max().is_some_and(|deck| stated + 1 >= *deck);
+        match profile.step_near(stated) {
+            Some(step) if step != stated => return Some((step, Floor::Seen)),
+            None if on_deck => {}
+            _ => return Some((stated.min(underside), Floor::Stated)),
         }
     }
-    let (lowest, least, usual) = match view {
-        View::Above => (underside, WALL_SHARE_MIN, WALL_SHARE),
+    let (lowest, shares) = match view {
+        View::Above => (underside, WALL_SHARES),
         View::Side => {
-            // Each of these can mislead: a headboard, the frame of the tractor, a lower flange.
+            // Each of these can mislead: a headboard, the frame of the tractor, a layer of pallets.
             let mut found = beside;
             found.extend(decks.clone().find(|row| profile.has_rail(*row)));
             found.sort_unstable();
-            let middle = |found: &[usize]| Some(found.get(found.len() / 2)?.midpoint(found[(found.len() - 1) / 2]));
-            (middle(&found).unwrap_or(underside), FLOOR_SHARE_MIN, FLOOR_SHARE)
+            (found.get(found.len() / 2).copied().unwrap_or(underside), FLOOR_SHARES)
         }
     };
-    // Where a dense load thins out towards the near edge of the floor, the first step is already the deck.
-    let plausible = |row: &usize| *row <= share(usual.midpoint(1.0), lowest) || profile.is_flat_above(*row);
-    let step = (share(least, lowest)..=lowest)
-        .filter(plausible)
-        .find_map(|row| profile.step_at(row));
-    Some(step.map_or((share(usual, lowest), Floor::Estimated), |row| (row, Floor::Seen)))
+    let usual = share(shares.0, lowest)..=share(shares.1, lowest);
+    let first = match view {
+        View::Side => share(FREE_FLOOR_SHARE_MIN, lowest),
+        View::Above => *usual.start(),
+    };
+    // Behind goods a step may be their next tier, a layer of pallets or the deck.
+    let mut free = (first..=lowest).take_while(|row| profile.is_free_above(*row));
+    Some(match free.find_map(|row| profile.step_at(row)) {
+        Some(row) => (row, Floor::Seen),
+        None => (profile.end_of_load(usual), Floor::Estimated),
+    })
 }
 
 /// The last stated row in the frame, where the box is lowest.
@@ -168,15 +178,53 @@ impl<'a> Profile<'a> {
         Some(row - usize::from(begun) - usize::from(!self.frame.is_level()))
     }
 
-    /// The first step within reach of a row. One further down counts only if nothing else changes on the way to it.
-    fn step_near(&self, stated: usize, reach: usize) -> Option<usize> {
+    /// The edge of the floor, if it is visible near the stated row.
+    ///
+    /// A low, flat load makes the same step as a floor. So the stated row gives way by more than a little only to a band that
+    /// is light enough for a floor, with a chassis under it.
+    fn step_near(&self, stated: usize) -> Option<usize> {
+        let [off, band] = [STATED_OFF_MM, BAND_MM].map(|mm| cells(mm, self.raster.cell_mm().1));
+        let first = if self.lightest.len() > stated + 2 * off {
+            let light = (1..=band).take_while(|up| self.lightest[stated.saturating_sub(*up)] < BAND_MAX);
+            stated.saturating_sub(light.count().max(off))
+        } else if self.has_edge(stated) {
+            return None;
+        } else {
+            stated.saturating_sub(off)
+        };
+        // A step further down counts only if nothing else changes on the way to it.
         let passable = |row: &usize| *row < stated || self.rise(*row).is_some_and(|rise| rise > -1.0);
-        let rows = stated.saturating_sub(reach)..=stated + reach;
-        rows.take_while(passable).find_map(|row| self.step_at(row))
+        let rows = (first..=stated + 2 * off).take_while(passable);
+        rows.filter(|row| row + off >= stated || self.is_free_above(*row))
+            .find_map(|row| self.step_at(row))
     }
 
-    fn is_flat_above(&self, row: usize) -> bool {
-        (2..6).all(|up| self.rise(row.saturating_sub(up)).is_some_and(|rise| rise.abs() < 0.5))
+    /// Whether a row is sharply heavier or lighter than the one above it.
+    fn has_edge(&self, row: usize) -> bool {
+        let pair = self.lightest.get(row - 1).zip(self.lightest.get(row));
+        pair.is_some_and(|(above, here)| (here - above).abs() >= STEP_MIN)
+    }
+
+    fn is_free_above(&self, row: usize) -> bool {
+        self.lightest
+            .get(row.saturating_sub(2))
+            .is_some_and(|above| *above < FREE_MAX)
+    }
+
+    /// The first of these rows at which the load thins out, or the floor adds to it; else the last.
+    fn end_of_load(&self, rows: RangeInclusive<usize>) -> usize {
+        let load = |row| {
+            quantile(
+                sampled(self.columns).filter_map(|column| self.frame.areal(self.raster, column, row)),
+                0.6,
+            )
+        };
+        let (first, last) = rows.into_inner();
+        let Some(above) = load(first - 1) else { return first };
+        let unchanged = THINNED * above..above + STEP_MIN + STEP_SHARE * above;
+        (first..last)
+            .find(|row| load(*row).is_none_or(|here| !unchanged.contains(&here)))
+            .unwrap_or(last)
     }
 
     /// Whether a thin, heavy line runs along most of the box in this row.

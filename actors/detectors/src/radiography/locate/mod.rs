@@ -3,19 +3,21 @@
 //! 1. **Roof** (`roof`). The upper edge of the silhouette is traced. A container is a long, straight run of it, which gives its
 //!    ends and its tilt. A cab is too short, and a chassis too low.
 //! 2. **Floor** (`floor`). It is where even the lightest columns turn dark; under a dense load it is estimated from the chassis.
-//! 3. **Ends** (`ends`). Corner posts and doors are taken off, and a refrigeration unit is looked for behind them.
+//! 3. **Ends** (`ends`, `reefer`). Corner posts and doors are taken off, and a refrigeration unit is looked for behind them.
 //!
 //! The declaration plays no part in this. The rows that a scanner states are a hint for the floor. Sizes in millimetres are
 //! loose limits, so that the pixel size need only be roughly right.
 
 mod ends;
 mod floor;
+mod reefer;
 mod roof;
 
 use std::ops::Range;
 
-pub(super) use ends::{END_MM, Unit};
+pub(super) use ends::END_MM;
 pub(super) use floor::Floor;
+pub(super) use reefer::Unit;
 
 use super::View;
 use super::raster::Raster;
@@ -65,14 +67,19 @@ impl Frame {
     }
 
     /// Column and row in the image of a position in the frame.
+    #[inline]
     pub(super) fn in_image(&self, column: f64, row: f64) -> (f64, f64) {
         (column + self.lean * row, self.top + self.slope * column + row)
     }
 
     /// Areal mass of the cell of the image that is nearest to a cell of the frame.
+    #[inline]
     fn areal(&self, raster: &Raster, column: usize, row: usize) -> Option<f32> {
         let (x, y) = self.in_image(column as f64, row as f64);
-        (x >= -0.5 && y >= -0.5).then(|| raster.areal((x + 0.5) as usize, (y + 0.5) as usize))?
+        if x < -0.5 || y < -0.5 {
+            return None;
+        }
+        raster.areal((x + 0.5) as usize, (y + 0.5) as usize)
     }
 
     /// The same frame, beginning so many rows further down.
@@ -128,32 +135,37 @@ impl Vehicle {
             roofs = twins.to_vec();
         }
         roofs.sort_by_key(|roof| roof.columns.start);
+        let carried = roofs.first()?.columns.start..roofs.last()?.columns.end;
         let bodies = roofs
             .iter()
-            .filter_map(|roof| Body::under(roof, raster, &skyline, view));
+            .filter_map(|roof| Body::under(roof, &carried, raster, &skyline, view));
         let bodies: Vec<Body> = bodies.collect();
         let (first, last) = (bodies.first()?, bodies.last()?);
         let tall = |columns| skyline.tall_columns(columns) as f64 * raster.cell_mm().0;
         let (left, right) = (tall(0..first.columns.start), tall(last.columns.end..raster.columns()));
         let cab = (left.max(right) >= CAB_MIN_MM).then_some(if left >= right { Side::Left } else { Side::Right });
-        let units = [(first, Side::Left), (last, Side::Right)].map(|(body, side)| Unit::at(side, body, raster, view));
+        let front = match view {
+            View::Side => cab.or_else(|| ends::away_from_doors(raster, first)),
+            View::Above => cab,
+        };
         Some(Self {
-            unit: Unit::likelier(units),
-            front: cab.or_else(|| ends::away_from_doors(raster, first)),
+            unit: Unit::find(raster, [first, last], cab, view)
+                .or_else(|| Some(Unit::presumed(raster, [first, last], front?))),
+            front,
             bodies,
         })
     }
 }
 
 impl Body {
-    fn under(roof: &Roof, raster: &Raster, skyline: &Skyline, view: View) -> Option<Self> {
+    fn under(roof: &Roof, carried: &Range<usize>, raster: &Raster, skyline: &Skyline, view: View) -> Option<Self> {
         // Without air anywhere around it, only the scanner can say that this is a container.
         if !roof.has_air_above() && !roof.ends_seen.contains(&true) && raster.stated_rows().is_none() {
             return None;
         }
         let roof_rows = roof.thickness(raster);
         let frame = roof.frame.lowered(roof_rows);
-        let (rows, floor) = floor::find(raster, skyline, frame, &roof.columns, view)?;
+        let (rows, floor) = floor::find(raster, skyline, frame, &roof.columns, carried, view)?;
         let frame = Frame {
             lean: ends::lean(raster, frame, &roof.columns, rows),
             ..frame

@@ -57,16 +57,16 @@ pub(super) struct Roof {
 impl Skyline {
     pub(super) fn trace(raster: &Raster) -> Self {
         let top = |column| {
-            let (mut seen, mut solid) = (false, Vec::with_capacity(SOLID_ROWS));
-            for (row, areal) in (0..raster.rows()).filter_map(|row| Some((row, raster.areal(column, row)?))) {
-                seen = true;
-                if areal < AIR_MAX {
-                    solid.clear();
+            let (mut seen, mut first, mut solid) = (false, 0, 0);
+            for row in 0..raster.rows() {
+                let Some(areal) = raster.areal(column, row) else {
                     continue;
-                }
-                solid.push(row);
-                if solid.len() == SOLID_ROWS {
-                    return Top::Row(solid[0]);
+                };
+                seen = true;
+                first = if solid == 0 { row } else { first };
+                solid = if areal < AIR_MAX { 0 } else { solid + 1 };
+                if solid == SOLID_ROWS {
+                    return Top::Row(first);
                 }
             }
             if seen { Top::Air } else { Top::Missing }

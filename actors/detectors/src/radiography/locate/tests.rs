@@ -1,1 +1,421 @@
+//! Drawn vehicles in a parallel beam, with pixels of 1 cm, so that every right answer is known to the pixel.
 
+use std::ops::Range;
+
+use portcullis_domain::evidence::Ability;
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::reading::{EnergyImage, ImageStrip, References, RowRange, TRANSMISSION_FULL};
+
+use crate::radiography::goods::Declared;
+use crate::radiography::load::Load;
+use crate::radiography::{Outline, RadiographyInterpreter, View};
+
+const COLUMNS: u32 = 1_700;
+const ROWS: u32 = 400;
+/// The first box, of 20 feet: its front and its doors, the rows under its roof, and its floor.
+const FRONT: u32 = 400;
+const DOORS: u32 = FRONT + 606;
+const CEILING: u32 = 60;
+const FLOOR: u32 = CEILING + 239;
+
+/// Rectangles that each let a share of the beam through.
+#[derive(Clone)]
+struct Drawing {
+    parts: Vec<(Range<u32>, Range<u32>, f64)>,
+    /// Rows that everything descends in each column; it is turned about the middle of the first box.
+    tilt: f64,
+    mirrored: bool,
+}
+
+impl Drawing {
+    fn air() -> Self {
+        Self {
+            parts: Vec::new(),
+            tilt: 0.0,
+            mirrored: false,
+        }
+    }
+
+    /// An empty box on a long chassis.
+    fn truck() -> Self {
+        let deck = FLOOR + 16;
+        Self::air()
+            .with(100..1_650, deck..deck + 45, 0.6)
+            .with(100..1_650, deck..deck + 2, 0.05)
+            .with_box(FRONT)
+    }
+
+    fn with(mut self, columns: Range<u32>, rows: Range<u32>, transmission: f64) -> Self {
+        self.parts.push((columns, rows, transmission));
+        self
+    }
+
+    /// Walls, a roof 8 cm thick, floor, front wall and doors.
+    fn with_box(self, front: u32) -> Self {
+        let (doors, rows) = (front + 606, CEILING - 8..FLOOR + 16);
+        self.with(front..doors, rows.clone(), 0.87)
+            .with(front..doors, rows.start..CEILING, 0.7)
+            .with(front..doors, FLOOR..rows.end, 0.3)
+            .with(front..front + 8, rows.clone(), 0.4)
+            .with(doors - 15..doors, rows, 0.15)
+    }
+
+    fn with_goods(self, transmission: f64) -> Self {
+        self.with(FRONT + 20..DOORS - 20, FLOOR - 120..FLOOR, transmission)
+    }
+
+    /// A cab that is higher than the box.
+    fn with_cab(self) -> Self {
+        self.with(110..350, 35..FLOOR + 60, 0.5)
+    }
+
+    /// Fans, compressor and a bulkhead 56 cm behind the front.
+    fn with_reefer_unit(self) -> Self {
+        self.with(FRONT + 10..FRONT + 50, CEILING..FLOOR, 0.55)
+            .with(FRONT + 12..FRONT + 45, FLOOR - 50..FLOOR - 5, 0.1)
+            .with(FRONT + 53..FRONT + 56, CEILING..FLOOR, 0.3)
+    }
+
+    fn strips(&self, container_rows: Option<Range<u32>>) -> Vec<ImageStrip> {
+        let pixel = |column: u32, row: u32| {
+            let column = if self.mirrored { COLUMNS - 1 - column } else { column };
+            let (x, y) = (f64::from(column) + 0.5, f64::from(row) + 0.5);
+            let (x, y) = (
+                (x + self.tilt * (y - f64::from(CEILING.midpoint(FLOOR)))) as u32,
+                (y - self.tilt * (x - f64::from(FRONT.midpoint(DOORS)))) as u32,
+            );
+            let met = self
+                .parts
+                .iter()
+                .filter(|part| part.0.contains(&x) && part.1.contains(&y));
+            (met.map(|part| part.2).product::<f64>() * f64::from(TRANSMISSION_FULL)).round() as u16
+        };
+        let strip = |first_column: u32| ImageStrip {
+            first_column,
+            columns_planned: Some(COLUMNS),
+            width: 100,
+            height: ROWS,
+            column_um: 10_000,
+            row_um: 10_000,
+            container_rows: container_rows.clone().map(|rows| RowRange {
+                first: rows.start,
+                end: rows.end,
+            }),
+            energies: vec![EnergyImage {
+                endpoint_kev: 6_000,
+                references: None,
+                pixels: (0..100 * ROWS)
+                    .map(|at| pixel(first_column + at / ROWS, at % ROWS))
+                    .collect(),
+            }],
+        };
+        (0..COLUMNS).step_by(100).map(strip).collect()
+    }
+
+    fn seen(&self) -> Seen {
+        Seen::of(&self.strips(None), "22G1")
+    }
+}
+
+/// A finished pass.
+struct Seen {
+    interpreter: RadiographyInterpreter,
+    manifest: Manifest,
+}
+
+impl Seen {
+    fn of(strips: &[ImageStrip], size_type: &str) -> Self {
+        let mut interpreter = RadiographyInterpreter::new();
+        strips.iter().for_each(|strip| _ = interpreter.push_strip(strip));
+        interpreter.finish();
+        let manifest = Manifest {
+            size_type: size_type.into(),
+            ..Manifest::default()
+        };
+        Self { interpreter, manifest }
+    }
+
+    fn outline(&self) -> Outline {
+        self.interpreter.outline(&self.manifest).unwrap()
+    }
+
+    fn load(&self) -> Load {
+        let grid = self.interpreter.grid.as_ref().unwrap();
+        Load::find(grid, View::Side, &self.manifest, &Declared::of(&self.manifest)).unwrap()
+    }
+
+    fn ability(&self) -> Ability {
+        self.interpreter.interpret(&self.manifest).ability
+    }
+
+    fn detail(&self, code: FindingCode) -> Option<String> {
+        let findings = self.interpreter.interpret(&self.manifest).findings;
+        let found = findings.iter().find(|finding| finding.code == code);
+        found.map(|finding| finding.detail.to_string())
+    }
+
+    /// The box has these ends, and its rows are inside the true ones by at most so many pixels.
+    #[track_caller]
+    fn assert_box(&self, number: usize, ends: Range<u32>, inside: u32) {
+        let [(left, top), _, (right, bottom), _] = self.outline().boxes[number];
+        let found = format!("{left},{top} to {right},{bottom}");
+        assert!(
+            left.abs_diff(ends.start) <= 3 && right.abs_diff(ends.end) <= 3,
+            "{found}"
+        );
+        assert!((CEILING..=CEILING + inside).contains(&top), "{found}");
+        assert!((FLOOR - inside..=FLOOR).contains(&bottom), "{found}");
+    }
+}
+
+fn each_pixel(strips: &mut [ImageStrip], change: impl Fn(u32, u16) -> u16) {
+    for strip in strips {
+        for (at, pixel) in (0..).zip(&mut strip.energies[0].pixels) {
+            *pixel = change(at % ROWS, *pixel);
+        }
+    }
+}
+
+#[test]
+fn cab_chassis_roof_and_floor_are_no_load() {
+    let seen = Drawing::truck().with_cab().seen();
+    seen.assert_box(0, FRONT..DOORS, 3);
+    assert_eq!((seen.ability(), seen.outline().boxes.len()), (Ability::Clear, 1));
+    assert!(seen.load().goods_kg.abs() < 50.0, "{:?}", seen.load());
+    let located = seen.detail(FindingCode::ContainerLocated);
+    assert_eq!(located.unwrap(), "6.1 m box (pixels 399,60 to 1008,297)");
+}
+
+#[test]
+fn a_cab_alone_is_not_weighed_while_the_container_is_still_to_come() {
+    let mut interpreter = RadiographyInterpreter::new();
+    let strips = Drawing::truck().with_cab().strips(None);
+    strips[..4].iter().for_each(|strip| _ = interpreter.push_strip(strip));
+    let result = interpreter.interpret(&Manifest::default());
+    assert!(result.findings.is_empty() && result.weights.0 == [0; 6], "{result:?}");
+}
+
+#[test]
+fn stated_rows_that_are_a_little_wrong_or_include_the_floor_are_corrected() {
+    for rows in [
+        CEILING..FLOOR,
+        CEILING - 8..FLOOR + 5,
+        CEILING + 10..FLOOR - 10,
+        CEILING - 8..FLOOR + 16,
+        0..ROWS,
+    ] {
+        let seen = Seen::of(&Drawing::truck().strips(Some(rows.clone())), "22G1");
+        seen.assert_box(0, FRONT..DOORS, 3);
+        assert_eq!(seen.ability(), Ability::Clear, "{rows:?}");
+        assert!(seen.load().goods_kg.abs() < 50.0, "{rows:?}: {:?}", seen.load());
+    }
+}
+
+#[test]
+fn a_low_heavy_load_is_not_taken_for_the_stated_floor() {
+    let plates = Drawing::truck().with(FRONT + 10..DOORS - 15, FLOOR - 18..FLOOR, 0.002);
+    let seen = Seen::of(&plates.strips(Some(CEILING..FLOOR)), "22G1");
+    seen.assert_box(0, FRONT..DOORS, 0);
+    assert!(seen.load().goods_kg > 1_500.0, "{:?}", seen.load());
+}
+
+#[test]
+fn under_a_load_that_hides_it_the_floor_is_estimated_from_the_chassis() {
+    let seen = Drawing::truck().with(FRONT..DOORS, FLOOR - 150..FLOOR, 0.002).seen();
+    seen.assert_box(0, FRONT..DOORS, 6);
+}
+
+#[test]
+fn a_tilted_box_is_made_level_and_its_roof_is_no_unsteady_beam() {
+    let level = Drawing::truck().with_goods(0.1);
+    let level_kg = level.seen().load().goods_kg;
+    for tilt in [-0.035, 0.012, 0.035] {
+        for rows in [None, Some(CEILING..FLOOR)] {
+            let seen = Seen::of(&Drawing { tilt, ..level.clone() }.strips(rows), "22G1");
+            assert_eq!(seen.ability(), Ability::Clear, "{tilt}");
+            assert_eq!(seen.detail(FindingCode::BeamUnsteady), None);
+            let [left, right, _, below] = seen.outline().boxes[0].map(|(x, y)| (f64::from(x), f64::from(y)));
+            assert!(
+                (right.1 - left.1 - tilt * 606.0).abs() < 3.0,
+                "{tilt}: {left:?} {right:?}"
+            );
+            assert!(
+                (left.0 - below.0 - tilt * 239.0).abs() < 4.0,
+                "{tilt}: {left:?} {below:?}"
+            );
+            let kg = seen.load().goods_kg;
+            assert!((kg / level_kg - 1.0).abs() < 0.08, "{tilt}: {kg} {level_kg}");
+        }
+    }
+}
+
+#[test]
+fn two_boxes_are_two_loads_whose_mass_is_not_that_of_one_declaration() {
+    for gap in [0, 8, 30] {
+        let second = DOORS + gap;
+        let seen = Drawing::truck().with_cab().with_box(second).seen();
+        let boxes = seen.outline().boxes;
+        assert_eq!(boxes.len(), 2, "{gap}");
+        assert!(
+            boxes[0][1].0.abs_diff(DOORS) <= 6 && boxes[1][0].0.abs_diff(second) <= 6,
+            "{boxes:?}"
+        );
+        let load = seen.load();
+        assert!(!load.mass_comparable && load.goods_kg.abs() < 100.0, "{gap}: {load:?}");
+        assert_eq!(seen.ability(), Ability::Clear, "{gap}");
+    }
+}
+
+#[test]
+fn a_reefer_unit_is_a_region_of_its_own_at_either_end_declared_or_not() {
+    for (size_type, mirrored) in [("22R1", false), ("22R1", true), ("22G1", false), ("", true)] {
+        let reefer = Drawing {
+            mirrored,
+            ..Drawing::truck().with_reefer_unit()
+        };
+        let seen = Seen::of(&reefer.strips(None), size_type);
+        let [(left, _), (right, _), ..] = seen.outline().reefer_unit.unwrap();
+        let bulkhead = if mirrored { COLUMNS - left } else { right };
+        assert!((FRONT + 56..FRONT + 64).contains(&bulkhead), "{size_type}: {bulkhead}");
+        let load = seen.load();
+        let (from, to) = load.machinery.unwrap();
+        assert!(to == load.columns.0 || from == load.columns.1, "{load:?}");
+        assert!(load.goods_kg < 50.0, "{load:?}");
+        let located = seen.detail(FindingCode::ContainerLocated).unwrap();
+        assert_eq!(located.contains("undeclared"), size_type != "22R1", "{located}");
+    }
+}
+
+#[test]
+fn goods_behind_a_false_wall_are_load() {
+    let wall = Drawing::truck().with(FRONT + 53..FRONT + 56, CEILING..FLOOR, 0.3);
+    let seen = wall.with(FRONT + 10..FRONT + 53, CEILING + 70..FLOOR, 0.03).seen();
+    assert_eq!(seen.outline().reefer_unit, None);
+    assert!(seen.load().goods_kg > 500.0, "{:?}", seen.load());
+}
+
+#[test]
+fn places_are_measured_from_the_front_whichever_way_the_truck_points() {
+    // The same region of the vehicle: 0.3 m long, from 1.5 m behind the front of the box.
+    for (cab, mirrored, first_pixel) in [(true, false, 549), (true, true, 1_122), (false, true, 1_122)] {
+        let truck = if cab {
+            Drawing::truck().with_cab()
+        } else {
+            Drawing::truck()
+        };
+        let seen = Drawing { mirrored, ..truck }.seen();
+        let bounds_mm = [f64::from(first_pixel) * 10.0, 600.0, 300.0, 240.0];
+        let place = seen
+            .load()
+            .place(seen.interpreter.grid.as_ref().unwrap(), View::Side, bounds_mm);
+        let pixels = format!("pixels {first_pixel},120 to {},144", first_pixel + 30);
+        assert_eq!(
+            place,
+            format!("0.30 x 0.24 m at 1.50 m from the front, 0.60 m below the roof ({pixels})")
+        );
+    }
+}
+
+#[test]
+fn a_length_that_is_a_little_off_is_corrected_and_one_that_cannot_fit_is_not_clear() {
+    let strips = Drawing::truck().with_goods(0.1).strips(None);
+    let right_kg = Seen::of(&strips, "22G1").load().goods_kg;
+    let with_pitch = |column_um| {
+        let strips = strips.iter().cloned().map(|strip| ImageStrip { column_um, ..strip });
+        Seen::of(&strips.collect::<Vec<_>>(), "22G1")
+    };
+    for seen in [8_500, 11_500].map(with_pitch) {
+        assert_eq!(seen.ability(), Ability::Clear);
+        assert!(
+            (seen.load().goods_kg / right_kg - 1.0).abs() < 0.02,
+            "{:?}",
+            seen.load()
+        );
+    }
+    for seen in [with_pitch(7_000), with_pitch(14_000), Seen::of(&strips, "42G1")] {
+        assert_ne!(seen.ability(), Ability::Clear);
+        assert!(!seen.load().mass_comparable);
+        assert!(
+            seen.detail(FindingCode::OutlineUnknown)
+                .unwrap()
+                .contains("by its size code")
+        );
+    }
+}
+
+#[test]
+fn an_image_without_a_container_is_shielded_and_says_so() {
+    let chassis = Drawing::air().with(100..1_650, FLOOR..FLOOR + 60, 0.4);
+    let grey = Drawing::air().with(0..COLUMNS, 0..ROWS, 0.5);
+    for drawing in [Drawing::air(), chassis.clone(), chassis.with_cab(), grey] {
+        let seen = drawing.seen();
+        assert_eq!(seen.ability(), Ability::Shielded);
+        assert_eq!(seen.interpreter.outline(&seen.manifest), None);
+        assert!(seen.detail(FindingCode::OutlineUnknown).is_some());
+        assert_eq!(seen.detail(FindingCode::ContainerLocated), None);
+    }
+}
+
+#[test]
+fn dead_rows_are_interpolated_whether_dark_stuck_or_reported() {
+    const DEAD: [u32; 5] = [1, 100, 101, 200, 250];
+    let sound = Drawing::truck().with_goods(0.1).strips(None);
+    let sound_kg = Seen::of(&sound, "22G1").load().goods_kg;
+    assert_eq!(Seen::of(&sound, "22G1").detail(FindingCode::RowsDead), None);
+    let reading = |level: u16| {
+        let mut strips = sound.clone();
+        each_pixel(
+            &mut strips,
+            |row, pixel| if DEAD.contains(&row) { level } else { pixel },
+        );
+        strips
+    };
+    let mut reported = reading(7);
+    for strip in &mut reported {
+        let air = (0..ROWS).map(|row| if DEAD.contains(&row) { 0 } else { TRANSMISSION_FULL });
+        strip.energies[0].references = Some(References {
+            dark: vec![0; ROWS as usize],
+            air: air.collect(),
+        });
+    }
+    for strips in [reading(0), reading(20_000), reading(TRANSMISSION_FULL), reported] {
+        let seen = Seen::of(&strips, "22G1");
+        assert_eq!(seen.detail(FindingCode::RowsDead).unwrap(), "4 of 237 rows");
+        assert_eq!(seen.ability(), Ability::Clear);
+        assert!(
+            (seen.load().goods_kg / sound_kg - 1.0).abs() < 0.005,
+            "{:?}",
+            seen.load()
+        );
+    }
+}
+
+#[test]
+fn a_thin_steel_shelf_is_no_dead_row_and_a_dead_module_is_not_clear() {
+    let shelf = Drawing::truck().with(FRONT..DOORS, 200..202, 0.0).seen();
+    assert_eq!(shelf.detail(FindingCode::RowsDead), None);
+    let mut strips = Drawing::truck().strips(None);
+    each_pixel(
+        &mut strips,
+        |row, pixel| if (200..216).contains(&row) { 0 } else { pixel },
+    );
+    assert_ne!(Seen::of(&strips, "22G1").ability(), Ability::Clear);
+}
+
+#[test]
+fn in_eight_bits_a_load_with_a_trace_of_signal_is_penetrated_and_a_black_one_is_not() {
+    let with_grey = |grey: fn(u32) -> u16| {
+        let mut strips = Drawing::truck().with_goods(0.0).strips(Some(CEILING..FLOOR));
+        each_pixel(&mut strips, |row, pixel| {
+            if pixel == 0 { grey(row) * 235 } else { pixel / 235 * 235 }
+        });
+        Seen::of(&strips, "22G1")
+    };
+    let (faint, steady) = (with_grey(|row| u16::from(row % 3 == 0)), with_grey(|_| 1));
+    assert_eq!((faint.ability(), faint.load().dark_share), (Ability::Clear, 0.0));
+    // A pixel of 0 stands for half a step, and not for the limit of a 16-bit image.
+    let more = faint.load().goods_kg / steady.load().goods_kg;
+    assert!((1.05..1.15).contains(&more), "{more}");
+    assert_eq!(with_grey(|_| 0).ability(), Ability::Shielded);
+}

@@ -1,0 +1,177 @@
+//! The refrigeration unit: machinery that fills one end of a box up to its roof, with a bulkhead behind it.
+
+use std::ops::Range;
+
+use super::ends::{END_MM, headroom, inward};
+use super::{Body, Raster, Side, View, cells, quantile};
+
+/// A unit surely fills these distances from the end, its bulkhead stands within these, and those are load, millimetres.
+const CORE_MM: (f64, f64) = (200.0, 400.0);
+const BULKHEAD_MM: (f64, f64) = (400.0, 850.0);
+const BEHIND_MM: (f64, f64) = (900.0, 1_800.0);
+/// The depth of a unit whose bulkhead is not seen, millimetres.
+const USUAL_MM: f64 = 560.0;
+/// Under the roof a bulkhead is heavier than what is behind it by at least this much, g/cm². With the second it is no gusset of a
+/// dry box.
+const BULKHEAD_MIN: f32 = 2.5;
+const BULKHEAD_EVIDENT: f32 = 5.0;
+/// From above the beam runs along all of a bulkhead, which adds at least this much, g/cm².
+const BULKHEAD_ABOVE: f32 = 15.0;
+/// A bulkhead is at most this thick in the image, millimetres.
+const THIN_MM: f64 = 130.0;
+/// Machinery is mostly air: its median areal mass is within these limits, g/cm². Goods behind a false wall are heavier.
+const MACHINERY: std::ops::RangeInclusive<f32> = 12.0..=50.0;
+/// It is uneven from top to bottom: its heavy rows are at least this many times as heavy as its light ones.
+const UNEVEN_MIN: f32 = 1.8;
+/// From above, where a stack of mixed goods looks much the same, it takes this to be evident.
+const UNEVEN_EVIDENT: f32 = 3.5;
+
+/// What could be a refrigeration unit.
+#[derive(Debug, Clone, PartialEq)]
+pub(in crate::radiography) struct Unit {
+    pub(in crate::radiography) side: Side,
+    /// From behind the corner post to behind the bulkhead.
+    pub(in crate::radiography) columns: Range<usize>,
+    /// It is taken for a refrigeration unit even if none is declared.
+    pub(in crate::radiography) evident: bool,
+}
+
+/// What an end of a box shows of a unit.
+struct Sighting {
+    unit: Unit,
+    /// How far it stands out, g/cm².
+    excess: f32,
+}
+
+impl Unit {
+    /// The likeliest unit at the outer ends of these boxes.
+    pub(super) fn find(raster: &Raster, [left, right]: [&Body; 2], cab: Option<Side>, view: View) -> Option<Self> {
+        let ends = [(Side::Left, left), (Side::Right, right)].into_iter();
+        let sightings = ends.filter_map(|(side, body)| {
+            let end = End { raster, body, side };
+            match view {
+                View::Side => end
+                    .seen_from_the_side()
+                    .filter(|seen| seen.unit.evident || cab.is_none_or(|cab| cab == side)),
+                // The front passes the beam first.
+                View::Above => (side == cab.unwrap_or(Side::Left)).then(|| end.seen_from_above())?,
+            }
+        });
+        let best = sightings.max_by(|a, b| a.unit.evident.cmp(&b.unit.evident).then(a.excess.total_cmp(&b.excess)));
+        best.map(|sighting| sighting.unit)
+    }
+
+    /// Where a unit that does not show would be.
+    pub(super) fn presumed(raster: &Raster, [left, right]: [&Body; 2], side: Side) -> Self {
+        let body = if side == Side::Left { left } else { right };
+        End { raster, body, side }.unit(None, false)
+    }
+}
+
+/// One end of a box. Depths are columns in from it.
+struct End<'a> {
+    raster: &'a Raster,
+    body: &'a Body,
+    side: Side,
+}
+
+impl End<'_> {
+    fn seen_from_the_side(&self) -> Option<Sighting> {
+        let top = |depth| headroom(self.raster, self.body, self.side, depth);
+        let behind = |share| quantile(self.depths(BEHIND_MM).filter_map(top), share);
+        // The top rows of a fan beam cross only a corner of the box.
+        let like_machinery = self.is_like_machinery(self.body.rows / 4..self.body.rows, UNEVEN_MIN);
+        let load = behind(0.75)?;
+        let profile: Vec<f32> = self
+            .depths(BULKHEAD_MM)
+            .map_while(|depth| Some(top(depth)? - load))
+            .collect();
+        let excess = profile.iter().copied().reduce(f32::max)?;
+        // What goes on beyond the deepest unit is load.
+        let last = profile
+            .iter()
+            .rposition(|here| *here > excess / 3.0)
+            .filter(|last| last + 1 < profile.len());
+        let Some(last) = last.filter(|_| excess >= BULKHEAD_MIN) else {
+            // A load that reaches the roof hides the bulkhead, and is heavier than the unit.
+            let excess = (quantile(self.depths(CORE_MM).filter_map(top), 0.5)? - behind(0.25)?).abs();
+            return (like_machinery && excess >= BULKHEAD_MIN).then(|| Sighting {
+                unit: self.unit(None, false),
+                excess,
+            });
+        };
+        // A load that is taken for a bulkhead is as thick as a carton, and a bulkhead is not.
+        let thick = profile.iter().filter(|here| **here > excess / 2.0).count();
+        let thin = thick <= cells(THIN_MM, self.raster.cell_mm().0);
+        let bulkhead = self.depths(BULKHEAD_MM).start + last;
+        (thin || like_machinery).then(|| Sighting {
+            unit: self.unit(Some(bulkhead), excess >= BULKHEAD_EVIDENT && thin && like_machinery),
+            excess,
+        })
+    }
+
+    /// From above there is no headroom. The bulkhead is the first thing behind machinery that reaches from wall to wall.
+    fn seen_from_above(&self) -> Option<Sighting> {
+        let rows = self.body.rows;
+        let across = |depth| {
+            quantile(
+                (rows / 10..rows - rows / 10).filter_map(|row| self.areal(depth, row)),
+                0.1,
+            )
+        };
+        let core = quantile(self.depths(CORE_MM).filter_map(across), 0.5)?;
+        let mut excesses = self
+            .depths(BULKHEAD_MM)
+            .filter_map(|depth| Some((depth, across(depth)? - core)));
+        let (bulkhead, excess) = excesses.find(|(_, excess)| *excess >= BULKHEAD_ABOVE)?;
+        self.is_like_machinery(0..rows, UNEVEN_MIN).then(|| Sighting {
+            unit: self.unit(Some(bulkhead), self.is_like_machinery(0..rows, UNEVEN_EVIDENT)),
+            excess,
+        })
+    }
+
+    fn is_like_machinery(&self, rows: Range<usize>, uneven: f32) -> bool {
+        let depths = self.depths(CORE_MM);
+        let of_row = |row| {
+            Some(
+                depths
+                    .clone()
+                    .map(|depth| self.areal(depth, row))
+                    .sum::<Option<f32>>()?
+                    / depths.len() as f32,
+            )
+        };
+        let core: Vec<f32> = rows.filter_map(of_row).collect();
+        match [0.1, 0.5, 0.9].map(|share| quantile(core.iter().copied(), share)) {
+            [Some(light), Some(median), Some(heavy)] => MACHINERY.contains(&median) && heavy >= uneven * light,
+            _ => false,
+        }
+    }
+
+    /// The unit whose bulkhead is at this depth, or at the usual one.
+    fn unit(&self, bulkhead: Option<usize>, evident: bool) -> Unit {
+        let cell_mm = self.raster.cell_mm().0;
+        // One column more, which the bulkhead may be partly in.
+        let depth = bulkhead.unwrap_or(cells(USUAL_MM, cell_mm)) + 2;
+        let (post, Range { start, end }) = ((END_MM / cell_mm).ceil() as usize, self.body.columns.clone());
+        Unit {
+            side: self.side,
+            columns: match self.side {
+                Side::Left => start + post..start + depth,
+                Side::Right => end - depth..end - post,
+            },
+            evident,
+        }
+    }
+
+    fn depths(&self, (from_mm, to_mm): (f64, f64)) -> Range<usize> {
+        let cell_mm = self.raster.cell_mm().0;
+        cells(from_mm, cell_mm)..cells(to_mm, cell_mm)
+    }
+
+    fn areal(&self, depth: usize, row: usize) -> Option<f32> {
+        self.body
+            .frame
+            .areal(self.raster, inward(&self.body.columns, self.side, depth), row)
+    }
+}

@@ -1,0 +1,441 @@
+//! Finding the container: in simulated scans against their truth, in image files, and in real scans.
+
+use std::io::{Cursor, Write};
+use std::ops::RangeInclusive;
+use std::path::PathBuf;
+
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use image::imageops::{self, FilterType};
+use image::{DynamicImage, GrayImage, ImageBuffer, ImageFormat, Luma, Rgb, RgbImage};
+use portcullis_detectors::radiography::{Corners, Outline, RadiographyInterpreter, View};
+use portcullis_domain::evidence::{Ability, Modality};
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::reading::{
+    ImageStrip, ReadingContent, RowRange, STRIP_ROWS_MAX, STRIP_SAMPLES_MAX, TRANSMISSION_FULL,
+};
+use portcullis_learning::scan_file::{Geometry, Scan, ScanError};
+use portcullis_simulator::{Condition, Outfit, PortOptions, PortPlan, ReadingSource, ScanTruth, Visit};
+
+const SEED: u64 = 31;
+
+fn passed(view: View, strips: &[ImageStrip]) -> RadiographyInterpreter {
+    let mut interpreter = RadiographyInterpreter::seen_from(view);
+    strips.iter().for_each(|strip| _ = interpreter.push_strip(strip));
+    interpreter.finish();
+    interpreter
+}
+
+/// Left, top, right and bottom.
+fn bounds([a, b, c, d]: Corners) -> [u32; 4] {
+    [a.0.min(d.0), a.1.min(b.1), b.0.max(c.0), c.1.max(d.1)]
+}
+
+/// What is wrong with the regions that are found in a simulated scan.
+fn faults(source: ReadingSource, view: View, visit: &Visit) -> Vec<String> {
+    let (modality, truth): (_, Option<ScanTruth>) = match view {
+        View::Side => (Modality::Radiography, source.sensors().scan_truth(visit)),
+        View::Above => (Modality::RadiographyAbove, source.sensors().scan_truth_above(visit)),
+    };
+    let strips = source
+        .readings(modality, visit)
+        .filter_map(|(_, content)| match content {
+            ReadingContent::ImageStrip(strip) => Some(strip),
+            _ => None,
+        });
+    let (strips, truth): (Vec<_>, _) = (strips.collect(), truth.expect("realistic cargo"));
+    let (interpreter, manifest) = (passed(view, &strips), &visit.announcement.manifest);
+    let Some(outline) = interpreter.outline(manifest) else {
+        return vec!["no container".to_owned()];
+    };
+    let mut faults = Vec::new();
+    let mut check = |what: &str, found: u32, right: u32, um: u32, allowed_mm: RangeInclusive<i64>| {
+        let off_mm = (i64::from(found) - i64::from(right)) * i64::from(um) / 1_000;
+        faults.extend((!allowed_mm.contains(&off_mm)).then(|| format!("{what} off by {off_mm} mm")));
+    };
+    let (column_um, row_um) = (strips[0].column_um, strips[0].row_um);
+    let [left, top, right, bottom] = bounds(outline.boxes[0]);
+    check("front", left, truth.outline.columns.start, column_um, -60..=60);
+    check("doors", right, truth.outline.columns.end, column_um, -60..=60);
+    // The true space includes the rails under the roof, and the band that the fan beam makes of the floor.
+    check("roof", top, truth.cargo_space.rows.start, row_um, -100..=180);
+    check("floor", bottom, truth.cargo_space.rows.end, row_um, -400..=40);
+    if let Some((found, unit)) = outline.reefer_unit.zip(truth.reefer_unit.as_ref()) {
+        check("bulkhead", bounds(found)[2], unit.columns.end, column_um, -60..=150);
+    }
+    if let Some((found, second)) = outline.boxes.get(1).zip(truth.second_container.as_ref()) {
+        check(
+            "second front",
+            bounds(*found)[0],
+            second.columns.start,
+            column_um,
+            -90..=90,
+        );
+        check(
+            "second doors",
+            bounds(*found)[2],
+            second.columns.end,
+            column_um,
+            -60..=60,
+        );
+    }
+    let findings = interpreter.interpret(manifest).findings;
+    let noted = |code| findings.iter().any(|finding| finding.code == code);
+    let dead_rows = truth.dead_rows.iter().any(|row| (top..bottom).contains(row));
+    for (what, found, right) in [
+        (
+            "reefer unit",
+            outline.reefer_unit.is_some(),
+            truth.reefer_unit.is_some(),
+        ),
+        ("second box", outline.boxes.len() == 2, truth.second_container.is_some()),
+        ("dead rows", noted(FindingCode::RowsDead), dead_rows),
+        ("located", noted(FindingCode::ContainerLocated), true),
+        ("unsteady beam", noted(FindingCode::BeamUnsteady), false),
+        ("unknown outline", noted(FindingCode::OutlineUnknown), false),
+    ] {
+        faults.extend((found != right).then(|| format!("{what}: {found}")));
+    }
+    faults
+}
+
+#[test]
+fn simulated_containers_are_located_under_every_condition_and_in_both_views() {
+    const EACH: usize = 8;
+    let plan = PortPlan::new(SEED, 6 * EACH as u32, PortOptions::for_terminal("T1").unwrap());
+    for view in [View::Side, View::Above] {
+        let mut wrong = Vec::new();
+        for (visits, condition) in plan.visits().chunks(EACH).zip(Condition::ALL) {
+            let source = ReadingSource::new(SEED, Outfit::Full).with_condition(condition);
+            let all = visits
+                .iter()
+                .map(|visit| (condition, visit.index, faults(source, view, visit)));
+            wrong.extend(all.filter(|(_, _, faults)| !faults.is_empty()));
+        }
+        eprintln!("{view:?}: {wrong:?}");
+        assert!(wrong.len() <= 2, "{view:?}: {wrong:?}");
+    }
+}
+
+fn encoded(image: impl Into<DynamicImage>, format: ImageFormat) -> Vec<u8> {
+    let mut bytes = Cursor::new(Vec::new());
+    image.into().write_to(&mut bytes, format).expect("an image in memory");
+    bytes.into_inner()
+}
+
+fn gzipped(bytes: &[u8]) -> Vec<u8> {
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+    encoder
+        .write_all(bytes)
+        .and_then(|()| encoder.finish())
+        .expect("gzip in memory")
+}
+
+/// A half-full box of 300 x 150 pixels inside, on a chassis, with air at this grey value.
+fn drawn(open: u16) -> ImageBuffer<Luma<u16>, Vec<u16>> {
+    ImageBuffer::from_fn(500, 260, |x, y| {
+        let transmission = match (x, y) {
+            (100..104 | 392..400, 25..190) => 0.2,
+            (100..400, 25..30) => 0.6,
+            (120..300, 100..180) => 0.1,
+            (100..400, 30..180) => 0.87,
+            (100..400, 180..190) | (20..480, 190..215) => 0.3,
+            _ => 1.0,
+        };
+        Luma([(transmission * f64::from(open)).round() as u16])
+    })
+}
+
+fn drawn_in_eight_bits() -> GrayImage {
+    DynamicImage::from(drawn(u16::MAX)).into_luma8()
+}
+
+fn sized(size_type: &str) -> Geometry {
+    Geometry {
+        size_type: Some(size_type.to_owned()),
+        ..Geometry::default()
+    }
+}
+
+#[test]
+fn every_format_and_depth_gives_the_same_transmission_and_pixel_size() {
+    let twelve_bits = drawn(4_095)
+        .into_iter()
+        .flat_map(|pixel| pixel.to_be_bytes())
+        .collect::<Vec<u8>>();
+    let pgm = [b"P5 500 260 4095\n".as_slice(), &twelve_bits].concat();
+    let files = [
+        encoded(drawn(60_000), ImageFormat::Tiff),
+        encoded(drawn(4_095), ImageFormat::Png),
+        encoded(drawn_in_eight_bits(), ImageFormat::Tiff),
+        encoded(DynamicImage::from(drawn_in_eight_bits()).into_rgb8(), ImageFormat::Jpeg),
+        gzipped(&pgm),
+        pgm,
+    ];
+    for (number, file) in files.iter().enumerate() {
+        let scan = Scan::read(file).unwrap();
+        assert_eq!((scan.width, scan.height), (500, 260));
+        for (x, y, transmission) in [(50, 50, 1.0), (350, 60, 0.87), (200, 140, 0.1)] {
+            let read = f64::from(scan.pixels[y * 500 + x]) / f64::from(TRANSMISSION_FULL);
+            assert!((read - transmission).abs() < 0.01, "{number}: {read}");
+        }
+        let strip = &scan.strips(&sized("22G1")).unwrap()[0];
+        assert!(
+            strip.column_um.abs_diff(6_058_000 / 300) < 400,
+            "{number}: {}",
+            strip.column_um
+        );
+        assert!(
+            strip.row_um.abs_diff(2_391_000 / 150) < 500,
+            "{number}: {}",
+            strip.row_um
+        );
+        assert_eq!(scan.size_type_assumed(&sized("22G1")), None);
+        assert_eq!(scan.size_type_assumed(&Geometry::default()), Some("22G1"));
+    }
+}
+
+#[test]
+fn strips_hold_every_pixel_within_their_limits_and_a_tall_image_is_binned() {
+    let tall = imageops::resize(&drawn_in_eight_bits(), 500, 5_200, FilterType::Nearest);
+    let stated = Geometry {
+        column_um: Some(20_000),
+        row_um: Some(800),
+        container_rows: Some(RowRange { first: 600, end: 3_600 }),
+        ..Geometry::default()
+    };
+    let scan = Scan::read(&encoded(tall, ImageFormat::Tiff)).unwrap();
+    let strips = scan.strips(&stated).unwrap();
+    assert_eq!((scan.width, scan.height), (250, 2_600));
+    assert!(strips.len() <= 30);
+    let mut next = 0;
+    for strip in &strips {
+        assert_eq!(
+            (strip.first_column, strip.column_um, strip.row_um),
+            (next, 40_000, 1_600)
+        );
+        assert_eq!(strip.container_rows, Some(RowRange { first: 300, end: 1_800 }));
+        let pixels = &strip.energies[0].pixels;
+        assert!(strip.height <= STRIP_ROWS_MAX && pixels.len() <= STRIP_SAMPLES_MAX);
+        let of_scan = |at: u32| scan.pixels[(at % scan.height * scan.width + next + at / scan.height) as usize];
+        assert!((0..).zip(pixels).all(|(at, pixel)| *pixel == of_scan(at)));
+        next += strip.width;
+    }
+    assert_eq!(next, scan.width);
+}
+
+#[test]
+fn files_that_give_no_transmission_are_refused_with_the_cause() {
+    let refused = |bytes: &[u8]| Scan::read(bytes).unwrap_err();
+    let grey = drawn_in_eight_bits();
+    let mut inverted = grey.clone();
+    imageops::invert(&mut inverted);
+    assert_eq!(refused(&encoded(inverted, ImageFormat::Png)), ScanError::Inverted);
+    let orange = RgbImage::from_fn(500, 260, |x, y| Rgb([255, grey[(x, y)][0], grey[(x, y)][0] / 2]));
+    assert_eq!(refused(&encoded(orange, ImageFormat::Png)), ScanError::FalseColour);
+    assert!(refused(b"%PDF-1.7\n").to_string().contains("a PDF document"));
+    assert_eq!(refused(b""), ScanError::OtherType(None));
+    assert_eq!(refused(b"P5 60000 60000 255\n"), ScanError::TooLarge);
+    assert_eq!(refused(b"P5 2 2 255\nabcd"), ScanError::Size(2, 2));
+    let png = encoded(grey, ImageFormat::Png);
+    for cut_short in [&png[..png.len() / 2], &gzipped(&png)[..40]] {
+        assert!(matches!(refused(cut_short), ScanError::Damaged(_)));
+    }
+    assert_eq!(refused(&gzipped(&[0; 1 << 20]).repeat(257)), ScanError::TooLarge);
+}
+
+#[test]
+fn a_geometry_that_cannot_be_used_is_refused_with_its_field() {
+    let scan = Scan::read(&encoded(drawn(60_000), ImageFormat::Png)).unwrap();
+    let spoil: [(&str, fn(&mut Geometry)); 5] = [
+        ("size_type", |geometry| geometry.size_type = Some("big".to_owned())),
+        ("column_um", |geometry| geometry.column_um = Some(u32::MAX)),
+        ("row_um", |geometry| geometry.row_um = Some(0)),
+        ("endpoint_kev", |geometry| geometry.endpoint_kev = Some(6)),
+        ("container_rows", |geometry| {
+            geometry.container_rows = Some(RowRange { first: 9, end: 900 })
+        }),
+    ];
+    for (field, spoil) in spoil {
+        let mut geometry = Geometry::default();
+        spoil(&mut geometry);
+        let error = scan.strips(&geometry).unwrap_err().to_string();
+        assert!(error.starts_with(field), "{error}");
+    }
+    let air = Scan::read(&encoded(GrayImage::from_pixel(300, 200, Luma([250])), ImageFormat::Png)).unwrap();
+    assert_eq!(air.strips(&Geometry::default()), Err(ScanError::NoContainer));
+}
+
+/// A real scan, measured by eye.
+struct Real {
+    size_type: &'static str,
+    /// Columns of its ends, and the row under the roof rail halfway along, in the uncut image.
+    ends: (u32, u32),
+    roof: u32,
+    /// Rows in which the load may end: up to the far edge of the floor, or into the floor where the load hides that edge.
+    floor: RangeInclusive<u32>,
+    /// The same ends and floor in the cut image.
+    cut: ((u32, u32), RangeInclusive<u32>),
+}
+
+const REAL: [Real; 4] = [
+    Real {
+        size_type: "22G1",
+        ends: (8, 348),
+        roof: 18,
+        floor: 232..=272,
+        cut: ((16, 358), 245..=278),
+    },
+    Real {
+        size_type: "22G1",
+        ends: (227, 473),
+        roof: 32,
+        floor: 165..=174,
+        cut: ((24, 516), 162..=170),
+    },
+    Real {
+        size_type: "45G1",
+        ends: (9, 440),
+        roof: 41,
+        floor: 212..=235,
+        cut: ((22, 884), 203..=226),
+    },
+    Real {
+        size_type: "22G1",
+        ends: (119, 326),
+        roof: 32,
+        floor: 160..=169,
+        cut: ((20, 432), 157..=165),
+    },
+];
+
+/// The real scans with their files of this name, in which `#` stands for the number; none without the outside data.
+fn real_files(name: &str) -> Vec<(&'static Real, Vec<u8>)> {
+    let Some(data) = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from) else {
+        eprintln!("SKIPPED: PORTCULLIS_TEST_DATA is not set");
+        return Vec::new();
+    };
+    let read = |number: usize| std::fs::read(data.join("recorded").join(name.replace('#', &number.to_string())));
+    let files = (0..REAL.len()).map(|number| read(number).expect("a real scan"));
+    REAL.iter().zip(files).collect()
+}
+
+fn real_images() -> Vec<(&'static Real, GrayImage)> {
+    let decode = |(real, file): (_, Vec<u8>)| (real, image::load_from_memory(&file).expect("a JPEG").into_luma8());
+    real_files("xray-original/0#.jpg").into_iter().map(decode).collect()
+}
+
+/// The outline in a file of which nothing else is known. Its size must come out right, and its view must be usable.
+#[track_caller]
+fn outline_of(file: &[u8], size_type: &str) -> Outline {
+    let scan = Scan::read(file).expect("a readable scan");
+    assert_eq!(scan.size_type_assumed(&Geometry::default()), Some(size_type));
+    let interpreter = passed(View::Side, &scan.strips(&Geometry::default()).expect("strips"));
+    let manifest = Manifest {
+        size_type: size_type.into(),
+        ..Manifest::default()
+    };
+    let result = interpreter.interpret(&manifest);
+    let wrong = [
+        FindingCode::BeamUnsteady,
+        FindingCode::OutlineUnknown,
+        FindingCode::RowsDead,
+    ];
+    assert!(
+        result.findings.iter().all(|finding| !wrong.contains(&finding.code)),
+        "{result:?}"
+    );
+    assert_ne!(result.ability, Ability::Shielded, "{result:?}");
+    let outline = interpreter.outline(&manifest).expect("a container");
+    assert_eq!(outline.reefer_unit, None);
+    outline
+}
+
+impl Real {
+    /// `original` takes a pixel of the changed image back to the uncut one.
+    #[track_caller]
+    fn assert_box(&self, corners: Corners, original: impl Fn(f64, f64) -> (f64, f64)) {
+        let [a, b, c, d] = corners.map(|(x, y)| original(f64::from(x), f64::from(y)));
+        let (one, other) = (a.0.midpoint(d.0), b.0.midpoint(c.0));
+        let near = |found: f64, right: u32| (found - f64::from(right)).abs() <= 5.0;
+        let ends = near(one.min(other), self.ends.0) && near(one.max(other), self.ends.1);
+        let floor = self.floor.contains(&(c.1.midpoint(d.1).round() as u32));
+        let roof = near(a.1.midpoint(b.1), self.roof);
+        assert!(ends && roof && floor, "{:?}: {:.0?}", self.ends, [a, b, c, d]);
+    }
+}
+
+#[test]
+fn real_scans_are_located_uncut_and_cut() {
+    for (real, file) in real_files("xray-original/0#.jpg") {
+        let outline = outline_of(&file, real.size_type);
+        assert_eq!(outline.boxes.len(), 1);
+        real.assert_box(outline.boxes[0], |x, y| (x, y));
+    }
+    for (real, file) in real_files("xray/0#.pgm.gz") {
+        let [left, _, right, bottom] = bounds(outline_of(&file, real.size_type).boxes[0]);
+        let ((front, doors), floor) = &real.cut;
+        let ends = left.abs_diff(*front) <= 5 && right.abs_diff(*doors) <= 5;
+        assert!(ends && floor.contains(&bottom), "{left} {right} {bottom}");
+    }
+}
+
+#[test]
+fn real_scans_are_located_mirrored_rescaled_and_turned() {
+    for (real, image) in real_images() {
+        let (width, height) = (f64::from(image.width()), f64::from(image.height()));
+        let found = |image: GrayImage| outline_of(&encoded(image, ImageFormat::Tiff), real.size_type).boxes[0];
+        real.assert_box(found(imageops::flip_horizontal(&image)), |x, y| (width - x, y));
+        for (across, down) in [(2.3, 1.6), (0.85, 1.0)] {
+            let scaled = imageops::resize(
+                &image,
+                (width * across) as u32,
+                (height * down) as u32,
+                FilterType::Triangle,
+            );
+            real.assert_box(found(scaled), |x, y| (x / across, y / down));
+        }
+        for degrees in [-2.0_f64, 2.0] {
+            const MARGIN: u32 = 15;
+            let (sin, cos) = degrees.to_radians().sin_cos();
+            let original = |x: f64, y: f64| {
+                let (x, y) = (
+                    x - f64::from(MARGIN) - width / 2.0,
+                    y - f64::from(MARGIN) - height / 2.0,
+                );
+                (cos * x + sin * y + width / 2.0, cos * y - sin * x + height / 2.0)
+            };
+            let turned = GrayImage::from_fn(image.width() + 2 * MARGIN, image.height() + MARGIN, |x, y| {
+                let (x, y) = original(f64::from(x), f64::from(y));
+                imageops::interpolate_bilinear(&image, x as f32, y as f32).unwrap_or(Luma([254]))
+            });
+            real.assert_box(found(turned), original);
+        }
+    }
+}
+
+#[test]
+fn real_scans_are_located_with_a_cab_or_a_second_box_pasted_in() {
+    for (real, image) in real_images() {
+        const CAB: u32 = 90;
+        let (front, doors) = real.ends;
+        let cut = front - 3;
+        let with_cab = GrayImage::from_fn(image.width() - cut + CAB, image.height(), |x, y| match (x, y) {
+            (CAB.., _) => image[(x - CAB + cut, y)],
+            (5..30, 60..) | (30..84, 20..) => Luma([90]),
+            _ => Luma([254]),
+        });
+        let boxes = outline_of(&encoded(with_cab, ImageFormat::Tiff), real.size_type).boxes;
+        assert_eq!(boxes.len(), 1);
+        real.assert_box(boxes[0], |x, y| (x + f64::from(cut) - f64::from(CAB), y));
+
+        let shift = doors - front + 1;
+        let source = |x: u32| if x <= doors { x } else { x - shift };
+        let twins = GrayImage::from_fn(image.width() + shift, image.height(), |x, y| image[(source(x), y)]);
+        let boxes = outline_of(&encoded(twins, ImageFormat::Tiff), "22G1").boxes;
+        assert_eq!(boxes.len(), 2);
+        real.assert_box(boxes[0], |x, y| (x, y));
+        real.assert_box(boxes[1], |x, y| (x - f64::from(shift), y));
+    }
+}
