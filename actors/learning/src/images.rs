@@ -7,6 +7,9 @@
 //! images learns nothing and decides how many trees are worth it and how far their scores can be believed; then all are learned
 //! from.
 //!
+//! Pictures in 8 bits are left out: each exporter has a grey scale of its own, so what trees learn of one does not hold for
+//! the next. The model abstains on them.
+//!
 //! Declarations lack fields. Some training images lose their declared mass or their commodity codes, whatever they hide, so that
 //! a missing field weighs neither for nor against a threat.
 
@@ -66,7 +69,8 @@ pub enum ImagesError {
 /// # Errors
 /// When there are too few images.
 pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result<ImageModel, ImagesError> {
-    let images: &[Image] = &images.iter().enumerate().map(with_fields_missing).collect::<Vec<_>>();
+    let raw = images.iter().filter(|image| !image.side.is_coarse());
+    let images: &[Image] = &raw.enumerate().map(with_fields_missing).collect::<Vec<_>>();
     let mut ways: BTreeMap<Hiding, f64> = BTreeMap::new();
     for (image, hiding) in images.iter().filter_map(|image| Some((image, image.hiding?))) {
         *ways.entry(hiding).or_default() += image.weight;
@@ -168,7 +172,7 @@ fn with_fields_missing((number, image): (usize, &Image)) -> Image {
     };
     Image {
         side: blanked(&image.side),
-        above: image.above.as_ref().map(blanked),
+        above: image.above.as_ref().filter(|look| !look.is_coarse()).map(blanked),
         ..*image
     }
 }

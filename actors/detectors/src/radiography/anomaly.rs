@@ -25,6 +25,8 @@ const SCORE_MIN: f32 = 1.0;
 const KEPT: usize = 12;
 /// An object reaches at most this far beyond its best window, millimetres.
 const REACH_MM: f64 = 450.0;
+/// Least width and height of a hollow, millimetres.
+const HOLLOW_MM: (f64, f64) = (180.0, 180.0);
 /// Parts that are at most this many cells apart are one object.
 const TOUCHING: usize = 2;
 
@@ -60,6 +62,8 @@ pub(super) struct Outliers {
     pub(super) windows: Windows,
     /// Median difference between the goods and their likes, g/cm²: how little the load repeats.
     pub(super) misfit: f64,
+    /// Area in which most of the goods are missing and something as thick as a limb or a body is left, cm².
+    pub(super) hollow_cm2: f64,
 }
 
 /// Everything that stands out.
@@ -84,7 +88,12 @@ pub(super) fn find(grid: &Grid, scene: &Scene, order: Order) -> Outliers {
     let cells = scene.mass.values.iter().zip(&residual.values);
     let goods = cells.filter(|(mass, _)| **mass > scene.goods_min);
     let mut misfits: Vec<f32> = goods.map(|(_, residual)| residual.abs()).collect();
+    let hollow = residual.solid_regions(scene.cells(HOLLOW_MM), |column, row| {
+        let mass = scene.mass.at(column, row);
+        (scene.goods_min..body::AREAL.end).contains(&mass) && 2.0 * mass < expected.at(column, row)
+    });
     Outliers {
+        hollow_cm2: hollow.iter().map(|region| region.cells.len()).sum::<usize>() as f64 * scene.cell_cm2(),
         anomalies,
         silhouettes: body::find(scene, order),
         windows,

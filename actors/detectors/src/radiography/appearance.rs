@@ -12,8 +12,6 @@ const NEIGHBOUR_MM: f64 = 380.0;
 /// How a load looks.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Appearance {
-    /// Median thickness of the goods, g/cm² as cellulose.
-    pub(super) level: f64,
     /// Share of the side that goods take.
     pub(super) filled: f64,
     /// How much neighbouring packages differ, as a share of their thickness.
@@ -28,7 +26,7 @@ impl Appearance {
     pub(super) fn of(scene: &Scene) -> Self {
         let mass = &scene.mass;
         let is_goods = |cell: &&f32| **cell > scene.goods_min;
-        let mut goods: Vec<f32> = mass.values.iter().filter(is_goods).copied().collect();
+        let goods = mass.values.iter().filter(is_goods).count() as f64;
         let mut heights: Vec<f32> = (0..mass.columns)
             .map(|column| mass.column(column).iter().filter(is_goods).count() as f32 / mass.rows as f32)
             .collect();
@@ -42,11 +40,10 @@ impl Appearance {
             .map(|(one, other)| (one - other).abs() / one)
             .collect();
         Self {
-            level: f64::from(quantile(&mut goods, 0.5)),
-            filled: goods.len() as f64 / mass.values.len() as f64,
+            filled: goods / mass.values.len() as f64,
             uneven: f64::from(quantile(&mut differences, 0.5)),
             ragged: f64::from(quantile(&mut heights, 0.5)),
-            area_cm2: goods.len() as f64 * scene.cell_cm2(),
+            area_cm2: goods * scene.cell_cm2(),
         }
     }
 }

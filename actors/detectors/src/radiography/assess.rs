@@ -111,7 +111,7 @@ fn mark_by_rules(study: &Study<'_>, marks: &mut Marks<'_>) {
     let silhouettes = study.outliers.silhouettes.iter();
     silhouettes.for_each(|silhouette| marks.silhouette(silhouette));
     let anomalies = study.outliers.anomalies.iter();
-    let suspect = anomalies.filter(|anomaly| weigh::is_suspect(anomaly, study.order));
+    let suspect = anomalies.filter(|anomaly| weigh::is_suspect(anomaly, study));
     suspect.for_each(|anomaly| marks.anomaly(anomaly));
     if let Some(contents) = study.contents.as_ref().filter(|contents| contents.is_load()) {
         marks.load(contents);

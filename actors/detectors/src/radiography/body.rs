@@ -12,7 +12,7 @@ use super::anomaly::scene::Scene;
 use super::goods::Order;
 
 /// Areal mass of a body, g/cm².
-const AREAL: std::ops::Range<f32> = 8.0..40.0;
+pub(super) const AREAL: std::ops::Range<f32> = 8.0..40.0;
 /// Least width and height of somebody who sits or stands, millimetres.
 const UPRIGHT_MM: (f64, f64) = (250.0, 600.0);
 /// Nobody is taller, millimetres.

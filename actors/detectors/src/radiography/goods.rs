@@ -13,9 +13,9 @@ pub(super) enum Order {
     Empty,
     /// One kind of goods in bulk or in bags: nothing explains a dense spot.
     Homogeneous,
-    /// One kind of goods in cartons, on pallets, or as machines.
+    /// One kind of goods in cartons, bales or drums, or on pallets.
     Packed,
-    /// Groupage.
+    /// Groupage, or machines and their parts, which are dense in places.
     Mixed,
     /// Goods without a code: they may be any of these.
     Unknown,
@@ -55,10 +55,10 @@ impl Declared {
                 (share > 0.0).then_some((material, share))
             })
             .collect();
-        let order = match (chapters.len() == 1, is_bulk(chapters[0].0)) {
-            (true, true) => Order::Homogeneous,
-            (true, false) => Order::Packed,
-            (false, _) => Order::Mixed,
+        let order = match chapters[..] {
+            [(chapter, _)] if is_bulk(chapter) => Order::Homogeneous,
+            [(chapter, _)] if !is_machinery(chapter) => Order::Packed,
+            _ => Order::Mixed,
         };
         Self { order, materials }
     }
@@ -97,6 +97,11 @@ pub(super) fn chapters(manifest: &Manifest) -> Vec<(u8, f64)> {
 /// feed, salt and stone, ores, mineral fuels, fertilisers, wood pulp.
 fn is_bulk(chapter: u8) -> bool {
     matches!(chapter, 9..=12 | 17 | 18 | 23 | 25..=27 | 31 | 47)
+}
+
+/// Articles of iron and steel, tools, machines, electrical goods, vehicles and instruments.
+fn is_machinery(chapter: u8) -> bool {
+    matches!(chapter, 73 | 82..=90)
 }
 
 /// What most goods of a chapter of the Harmonised System are made of.

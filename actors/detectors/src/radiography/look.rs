@@ -17,8 +17,8 @@ const STANDING_OUT: usize = 3 * SIZES_MM.len() + 12;
 /// Where the figures about each subject end.
 const THICKER: usize = STANDING_OUT + SIZES_MM.len();
 const THINNER: usize = THICKER + STANDING_OUT;
-const BODIES: usize = THINNER + 3;
-const LOAD: usize = BODIES + 8;
+const BODIES: usize = THINNER + 4;
+const LOAD: usize = BODIES + 7;
 const DARK: usize = LOAD + 1;
 const MACHINERY: usize = DARK + 2;
 const MASS: usize = MACHINERY + 2;
@@ -116,12 +116,12 @@ impl Condition {
         }
     }
 
-    fn of(self, study: &Study<'_>, seen: &Appearance) -> f64 {
+    fn of(self, study: &Study<'_>) -> f64 {
         match self {
             Self::Depth if study.scene.greys == Greys::Coarse => 8.0,
             Self::Depth => 16.0,
             Self::Pitch => study.grid.raster().column_mm(),
-            Self::Thickness => seen.level,
+            Self::Thickness => study.load.typical,
             Self::Dark => 100.0 * study.load.dark_share,
             Self::Misfit => study.outliers.misfit,
         }
@@ -153,13 +153,13 @@ impl Look {
             outliers.silhouettes.len() as f64,
             largest.map_or(0.0, |one| one.kg),
             largest.map_or(0.0, |one| f64::from(one.areal)),
-            seen.level,
+            outliers.hollow_cm2 / 10_000.0,
+            study.load.typical,
             seen.filled,
             seen.uneven,
             seen.ragged,
             seen.area_cm2 / 10_000.0,
             outliers.misfit,
-            Condition::Depth.of(study, &seen),
             f64::from(study.load.machinery.is_some()),
             study.load.dark_share,
         ]);
@@ -177,7 +177,7 @@ impl Look {
         }
         Self {
             own,
-            conditions: Condition::ALL.map(|condition| thousandths(condition.of(study, &seen))),
+            conditions: Condition::ALL.map(|condition| thousandths(condition.of(study))),
             traits: mass.as_ref().filter(|_| seen.area_cm2 > 0.0).map(|mass| {
                 let density = mass.declared_kg * 1_000.0 / (seen.area_cm2 * WIDTH_CM);
                 [

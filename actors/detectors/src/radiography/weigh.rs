@@ -6,6 +6,10 @@
 //! goods change little. Part of all threats never shows, and neither does what lies where the beam has not been, so seeing
 //! nothing weighs little.
 //!
+//! For raw images the distributions follow the simulated port. Pictures in 8 bits hide most of a dense load and show the rest
+//! faintly, so for them the rules are set to hold more: about one honest load in eight. Their weights overstate the likelihood ratio
+//! that the simulated port would give, and are capped lower.
+//!
 //! # Mass
 //! The hypotheses are those of the weighbridge, which measures the same thing in another way; only the error differs.
 
@@ -28,22 +32,6 @@ struct Scores {
 }
 
 impl Scores {
-    /// Scores of threats that show.
-    const THREATS: Self = Self {
-        median: 4.5,
-        shape: 3.0,
-    };
-
-    /// The highest score of an honest load.
-    fn honest(order: Order) -> Self {
-        let median = match order {
-            Order::Empty | Order::Homogeneous => 1.4,
-            Order::Packed | Order::Unknown => 1.5,
-            Order::Mixed => 1.8,
-        };
-        Self { median: median * f64::from(super::anomaly::search::tune("MED", 1.0)), shape: 7.0 }
-    }
-
     /// Density over the logarithm of the score.
     fn density(self, score: f64) -> f64 {
         let odds = (score / self.median).powf(self.shape);
@@ -51,10 +39,53 @@ impl Scores {
     }
 }
 
-/// No model of tails is to be trusted beyond this likelihood ratio.
-const RATIO_MAX: f64 = 300.0;
+/// What scores are expected in one image.
+#[derive(Clone, Copy)]
+struct Expectation {
+    /// The highest of an honest load.
+    honest: Scores,
+    /// That of a threat that shows.
+    threat: Scores,
+    /// No model of tails is to be trusted beyond this likelihood ratio.
+    ratio_max: f64,
+}
+
+impl Expectation {
+    fn of(order: Order, greys: Greys) -> Self {
+        let (median, shape) = match (greys, order) {
+            (_, Order::Empty) | (Greys::Fine, Order::Homogeneous) => (1.3, 6.0),
+            (Greys::Fine, Order::Packed | Order::Unknown) => (1.7, 4.5),
+            (Greys::Fine, Order::Mixed) => (2.3, 3.5),
+            (Greys::Coarse, Order::Mixed) => (1.9, 8.0),
+            (Greys::Coarse, _) => (1.4 * f64::from(super::anomaly::search::tune("MED", 1.0)), 10.0),
+        };
+        let (threat, ratio_max) = match greys {
+            Greys::Fine => (5.0, 100.0),
+            Greys::Coarse => (3.5, 50.0),
+        };
+        Self {
+            honest: Scores { median, shape },
+            threat: Scores {
+                median: threat,
+                shape: 2.5,
+            },
+            ratio_max,
+        }
+    }
+
+    /// How much more common a score is among threats that show than in honest loads.
+    fn ratio(self, score: f64) -> f64 {
+        // Below the median the ratio would rise again, which only says that the tails are assumed.
+        let score = score.clamp(self.honest.median, 100.0);
+        (self.threat.density(score) / self.honest.density(score)).min(self.ratio_max)
+    }
+}
+
+/// Where the anomaly of this rank has a score within this range, such places are the texture of the load, as in tyres, and all scores
+/// are reduced in proportion. Beyond the range they are many objects.
+const CROWD: (usize, std::ops::RangeInclusive<f64>) = (5, 1.7..=2.6);
 /// An anomaly is marked if it is this many times as common with a threat.
-const RATIO_MARKED: f64 = 3.0;
+const RATIO_MARKED: f64 = 4.0;
 /// How much more common a thick block in the evaporator section of a reefer unit is with narcotics. Units differ by maker.
 const RATIO_PACKETS: f64 = 15.0;
 /// Goods are lighter in places for many reasons, so such a score counts for this share.
@@ -99,25 +130,24 @@ impl Anomaly {
         }
     }
 
-    /// How much more common its score is among threats that show than in honest loads.
-    fn ratio(&self, order: Order) -> f64 {
-        let honest = Scores::honest(order);
-        let goods = order != Order::Empty;
+    /// How much more common such an anomaly is among threats that show than in honest loads.
+    fn ratio(&self, study: &Study<'_>) -> f64 {
+        let goods = study.order != Order::Empty;
         let score = match () {
             () if goods && self.share > SHARE_MAX => 0.0,
             () if self.excess_kg < 0.0 => LIGHTER * self.score,
             () if goods && self.clearance_mm < PALLET_MM && self.around < FREE * self.contrast => STANDING * self.score,
             () => self.score,
         };
-        // Below the median the ratio would rise again, which only says that the tails are assumed.
-        let score = score.clamp(honest.median, 100.0);
-        (Scores::THREATS.density(score) / honest.density(score)).min(RATIO_MAX)
+        let crowd = study.outliers.anomalies.get(CROWD.0).map_or(0.0, |other| other.score);
+        let crowd = crowd.clamp(*CROWD.1.start(), *CROWD.1.end()) / CROWD.1.start();
+        Expectation::of(study.order, study.scene.greys).ratio(score / crowd)
     }
 }
 
 /// Whether an anomaly stands out far enough to be shown to an officer.
-pub(super) fn is_suspect(anomaly: &Anomaly, order: Order) -> bool {
-    anomaly.ratio(order) >= RATIO_MARKED
+pub(super) fn is_suspect(anomaly: &Anomaly, study: &Study<'_>) -> bool {
+    anomaly.ratio(study) >= RATIO_MARKED
 }
 
 /// Share of the threats of a family that show in an image of the whole load.
@@ -156,7 +186,7 @@ pub(super) fn by_rules(family: ThreatFamily, study: &Study<'_>) -> Option<f64> {
 fn by_anomalies(family: ThreatFamily, study: &Study<'_>) -> f64 {
     let anomalies = study.outliers.anomalies.iter();
     let fitting = anomalies.filter(|anomaly| anomaly.could_be(family, study.order));
-    let ratio = fitting.map(|anomaly| anomaly.ratio(study.order)).fold(0.0, f64::max);
+    let ratio = fitting.map(|anomaly| anomaly.ratio(study)).fold(0.0, f64::max);
     // What stands out stands out however little was seen; what does not may lie elsewhere.
     let shown = shown(family, study.order) * if ratio < 1.0 { study.seen() } else { 1.0 };
     (1.0 - shown + shown * ratio).ln()

@@ -24,7 +24,7 @@ const NOISE: f32 = 0.5;
 /// A column with less has no stack whose height could be told, g/cm².
 const STACK_MIN: f32 = 15.0;
 /// Stretching also explains part of an object on top of the goods, so it must leave less than this share of the misfit.
-const STRETCHED_MISFIT_MAX: f32 = 0.7;
+const STRETCHED_MISFIT_MAX: f32 = 0.5;
 /// Columns on each side that take part in that choice.
 const VOTERS: usize = 2;
 

@@ -10,7 +10,7 @@ use super::scene::Scene;
 use crate::radiography::sorted_blocks::{self, SortedBlock};
 
 /// Widths and heights of the windows, millimetres: from a lead pot through bags and rifles to a person and a pallet.
-pub(in crate::radiography) const SIZES_MM: [(f64, f64); 8] = [
+pub(in crate::radiography) const SIZES_MM: [(f64, f64); 9] = [
     (90.0, 90.0),
     (150.0, 150.0),
     (240.0, 210.0),
@@ -19,7 +19,12 @@ pub(in crate::radiography) const SIZES_MM: [(f64, f64); 8] = [
     (900.0, 540.0),
     (600.0, 90.0),
     (420.0, 780.0),
+    (780.0, 900.0),
 ];
+/// So many of them are small. There are far more small windows than large ones, so the best of them is higher by chance, and the
+/// score of a large one is raised by this factor.
+const SMALL: usize = 3;
+const LARGE: f32 = 1.2;
 /// Cells between a window and the strips around it, which leave room for soft edges, and the depth of those strips.
 const GUARD: usize = 2;
 const SURROUND: usize = 3;
@@ -30,7 +35,7 @@ const CLUTTER_WINDOWS_MIN: usize = 10;
 /// Their clutter is then at least this share of their thickness.
 const UNREPEATED: f32 = 0.1;
 /// Clutter is at least this many times the local texture.
-const TEXTURE: f32 = 1.2;
+const TEXTURE: f32 = 1.4;
 /// Side of a block with one texture, millimetres; the blocks around it count too.
 const BLOCK_MM: f64 = 450.0;
 /// The least that any window must stand out from, g/cm²: patches and dents in the walls.
@@ -42,7 +47,7 @@ const FITTINGS: f32 = 13.0;
 const FRAME: f32 = 11.0;
 const FRAME_MM: (f64, f64) = (120.0, 90.0);
 /// Edges of a column and of its likes lie this many cells apart.
-const MISALIGNMENT: f32 = 0.3;
+const MISALIGNMENT: f32 = 0.2;
 /// Share of a grey level that rounding leaves in the mean of a window.
 const ROUNDING: f32 = 0.3;
 /// Windows that are scored at each height.
@@ -149,8 +154,6 @@ struct Search<'a> {
     on_rails: Band,
     frame_scale: f32,
     mis: f32,
-    soft: f32,
-    zero: f32,
     fit: f32,
 }
 
@@ -177,8 +180,6 @@ pub(super) fn windows(scene: &Scene, residual: &Field) -> Windows {
         texture: Texture::of(scene, residual),
         on_ends: flags(residual.columns, &|column| scene.from_end[column] < ends),
         on_rails: flags(residual.rows, &|row| row < rails || row + rails >= residual.rows),
-        soft: tune("SOFT", 0.0),
-        zero: tune("ZERO", 0.0),
         mis: tune("MIS", MISALIGNMENT),
         fit: tune("FIT", FITTINGS),
         frame_scale: tune("FRAME", FRAME),
@@ -196,7 +197,7 @@ pub(super) fn windows(scene: &Scene, residual: &Field) -> Windows {
             let (mass, rest) = (Bands::of(&search.mass, &rows), Bands::of(&search.residual, &rows));
             let probe = |column: usize| {
                 let window = Window::at((column, row), cells);
-                search.probe(&window, &mass.means(&window.columns), &rest.means(&window.columns))
+                search.probe(&window, size < SMALL, &mass.means(&window.columns), &rest.means(&window.columns))
             };
             let probes: Vec<Probe> = starts(residual.columns, cells.0).map(probe).collect();
             faint[size] = faint[size].max(search.faint(&probes, cells.0));
@@ -211,15 +212,20 @@ pub(super) fn windows(scene: &Scene, residual: &Field) -> Windows {
 
 impl Search<'_> {
     #[inline(always)]
-    fn probe(&self, window: &Window, mass: &Means, residual: &Means) -> Probe {
+    fn probe(&self, window: &Window, small: bool, mass: &Means, residual: &Means) -> Probe {
         // An object ends above and below; a whole stack of other goods does not.
         let beside = residual.beside();
-        let hi = residual.above.max(residual.below);
-        let denser = residual.centre - beside.max(hi + self.soft * (mean_of_known(residual.above, residual.below) - hi)).max(self.zero);
+        let denser = residual.centre - beside.max(residual.above).max(residual.below).max(0.0);
         let lighter = beside.min(residual.above).min(residual.below).min(0.0) - residual.centre;
         // It also shows in the image itself: otherwise the likes lack something.
         let (thinner_side, thinner_end) = (mass.left.min(mass.right), mass.above.min(mass.below));
-        let denser = denser.min(mass.centre - thinner_side.max(thinner_end));
+        let surround = if small {
+            // The tip of a sack or the corner of a stack is small too, but has thicker goods on one side.
+            mass.beside().max(mean_of_known(mass.above, mass.below))
+        } else {
+            thinner_side.max(thinner_end)
+        };
+        let denser = denser.min(mass.centre - surround);
         // A lighter place that is empty, or open to one side, is a space between the goods.
         let lighter = lighter.min(thinner_side.min(thinner_end) - mass.centre);
         let lighter = if mass.centre > self.scene.goods_min { lighter } else { 0.0 };
@@ -274,7 +280,7 @@ impl Search<'_> {
             let window = Window::at((best.column, row), cells);
             let goods = best.mass - sign.factor() * contrast(best);
             let others = || probes.iter().filter(|probe| apart(probe, best));
-            let on_goods = others().filter(|probe| probe.mass > 0.4 * goods);
+            let on_goods = others().filter(|probe| (0.4 * goods - self.scene.goods_min..tune("UP", 2.0) * goods + 3.0 * self.scene.goods_min).contains(&probe.mass));
             let mut deviations: Vec<f32> = on_goods.map(|probe| probe.deviation).collect();
             let mut clutter = tune("TEX", TEXTURE) * self.texture.at(&window);
             if deviations.len() < CLUTTER_WINDOWS_MIN {
@@ -289,7 +295,7 @@ impl Search<'_> {
                 sign,
                 contrast: contrast(best),
                 clutter,
-                score: contrast(best) / norm([clutter, best.floor, rounding]),
+                score: if size < SMALL { 1.0 } else { tune("BIG", LARGE) } * contrast(best) / norm([clutter, best.floor, rounding]),
             });
         }
     }
