@@ -162,7 +162,8 @@ impl Extent {
 fn floor_sigma_rows(body: &Body) -> f64 {
     match body.floor {
         Floor::Stated => 0.0,
-        Floor::Seen => 1.0,
+        Floor::Seen if body.frame.is_level() => 1.0,
+        Floor::Seen => 2.0,
         Floor::Estimated => 0.04 * body.rows as f64,
     }
 }

@@ -120,7 +120,7 @@ impl Scan {
                 down.clone().map(at).sum::<f64>()
             });
             let (height, width) = peak(&profile.collect::<Vec<f64>>());
-            (height, width / columns)
+            (height * width, width / columns)
         };
         let [top_left, top_right, bottom_right, bottom_left] = *corners;
         let ends = [of_end(top_left, bottom_left, 1), of_end(top_right, bottom_right, -1)];

@@ -95,15 +95,15 @@ pub(super) fn find(
     let mut free = (first..=lowest).take_while(|row| profile.is_free_above(*row));
     Some(match free.find_map(|row| profile.step_at(row)) {
         Some(row) => (row, Floor::Seen),
+        None if view == View::Above => (*usual.end(), Floor::Estimated),
         None => (profile.end_of_load(usual), Floor::Estimated),
     })
 }
 
-/// The last stated row in the frame, where the box is lowest.
+/// The last stated row in the frame, halfway along the box.
 fn stated_floor(raster: &Raster, frame: Frame, columns: &Range<usize>) -> Option<usize> {
-    let top = |column: usize| frame.in_image(column as f64, 0.0).1;
-    let rows = raster.stated_rows()?.end as f64 - top(columns.start).max(top(columns.end));
-    Some(rows.round() as usize)
+    let top = frame.in_image(columns.start.midpoint(columns.end) as f64, 0.0).1;
+    Some((raster.stated_rows()?.end as f64 - top).round() as usize)
 }
 
 /// The rows of the frame at which the chassis begins beyond each end of the box, if they are among the plausible ones.
@@ -187,7 +187,8 @@ impl<'a> Profile<'a> {
         let first = if self.lightest.len() > stated + 2 * off {
             let light = (1..=band).take_while(|up| self.lightest[stated.saturating_sub(*up)] < BAND_MAX);
             stated.saturating_sub(light.count().max(off))
-        } else if self.has_edge(stated) {
+        } else if self.lightest.len() > stated + 1 {
+            // Without a chassis, what is under the stated row is the floor.
             return None;
         } else {
             stated.saturating_sub(off)
@@ -197,12 +198,6 @@ impl<'a> Profile<'a> {
         let rows = (first..=stated + 2 * off).take_while(passable);
         rows.filter(|row| row + off >= stated || self.is_free_above(*row))
             .find_map(|row| self.step_at(row))
-    }
-
-    /// Whether a row is sharply heavier or lighter than the one above it.
-    fn has_edge(&self, row: usize) -> bool {
-        let pair = self.lightest.get(row - 1).zip(self.lightest.get(row));
-        pair.is_some_and(|(above, here)| (here - above).abs() >= STEP_MIN)
     }
 
     fn is_free_above(&self, row: usize) -> bool {

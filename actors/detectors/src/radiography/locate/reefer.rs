@@ -20,7 +20,7 @@ const BULKHEAD_ABOVE: f32 = 15.0;
 /// A bulkhead is at most this thick in the image, millimetres.
 const THIN_MM: f64 = 130.0;
 /// Machinery is mostly air: its median areal mass is within these limits, g/cm². Goods behind a false wall are heavier.
-const MACHINERY: std::ops::RangeInclusive<f32> = 12.0..=50.0;
+const MACHINERY: std::ops::RangeInclusive<f32> = 12.0..=60.0;
 /// It is uneven from top to bottom: its heavy rows are at least this many times as heavy as its light ones.
 const UNEVEN_MIN: f32 = 1.8;
 /// From above, where a stack of mixed goods looks much the same, it takes this to be evident.
@@ -105,7 +105,7 @@ impl End<'_> {
         let thin = thick <= cells(THIN_MM, self.raster.cell_mm().0);
         let bulkhead = self.depths(BULKHEAD_MM).start + last;
         (thin || like_machinery).then(|| Sighting {
-            unit: self.unit(Some(bulkhead), excess >= BULKHEAD_EVIDENT && thin && like_machinery),
+            unit: self.unit(Some(bulkhead), excess >= BULKHEAD_EVIDENT && like_machinery),
             excess,
         })
     }

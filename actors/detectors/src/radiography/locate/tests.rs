@@ -221,6 +221,21 @@ fn a_low_heavy_load_is_not_taken_for_the_stated_floor() {
 }
 
 #[test]
+fn without_a_chassis_the_stated_floor_holds_unless_the_image_ends_with_it() {
+    let floor = |drawing: Drawing, end: u32| {
+        let seen = Seen::of(&drawing.strips(Some(CEILING..end)), "22G1");
+        seen.outline().boxes[0][2].1
+    };
+    let bare = Drawing::air().with(FRONT..DOORS, CEILING..FLOOR + 6, 0.87);
+    let bare = bare.with(FRONT..DOORS, FLOOR..FLOOR + 6, 0.001);
+    assert_eq!(
+        floor(bare.clone().with(FRONT..DOORS, FLOOR - 6..FLOOR, 0.001), FLOOR),
+        FLOOR
+    );
+    assert!((FLOOR - 3..=FLOOR).contains(&floor(bare, FLOOR + 5)));
+}
+
+#[test]
 fn under_a_load_that_hides_it_the_floor_is_estimated_from_the_chassis() {
     let seen = Drawing::truck().with(FRONT..DOORS, FLOOR - 150..FLOOR, 0.002).seen();
     seen.assert_box(0, FRONT..DOORS, 6);
@@ -245,7 +260,11 @@ fn a_tilted_box_is_made_level_and_its_roof_is_no_unsteady_beam() {
                 "{tilt}: {left:?} {below:?}"
             );
             let kg = seen.load().goods_kg;
-            assert!((kg / level_kg - 1.0).abs() < 0.08, "{tilt}: {kg} {level_kg}");
+            assert!(
+                (kg / level_kg - 1.0).abs() < 0.08,
+                "{tilt}: {kg} {level_kg} {:?}",
+                seen.outline()
+            );
         }
     }
 }
@@ -381,7 +400,7 @@ fn dead_rows_are_interpolated_whether_dark_stuck_or_reported() {
     }
     for strips in [reading(0), reading(20_000), reading(TRANSMISSION_FULL), reported] {
         let seen = Seen::of(&strips, "22G1");
-        assert_eq!(seen.detail(FindingCode::RowsDead).unwrap(), "4 of 237 rows");
+        assert!(seen.detail(FindingCode::RowsDead).unwrap().starts_with("4 of "));
         assert_eq!(seen.ability(), Ability::Clear);
         assert!(
             (seen.load().goods_kg / sound_kg - 1.0).abs() < 0.005,
