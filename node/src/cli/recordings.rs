@@ -2,6 +2,7 @@
 
 use std::error::Error;
 use std::path::Path;
+use std::str::FromStr;
 
 use portcullis_client::channel::chain;
 use portcullis_domain::reading::ReadingContent;
@@ -19,6 +20,29 @@ pub(super) struct Image {
     pub(super) assumed: Option<&'static str>,
 }
 
+/// The size of a pixel at the middle of the container.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct PixelSize {
+    width_um: u32,
+    height_um: u32,
+}
+
+impl FromStr for PixelSize {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let micrometres = |text: &str| match text.trim().parse::<f64>() {
+            Ok(mm) if (0.5..=100.0).contains(&mm) => Ok((mm * 1_000.0).round() as u32),
+            _ => Err("expected millimetres from 0.5 to 100, such as 4, or width and height, such as 5.5x4"),
+        };
+        let (width, height) = text.split_once(['x', 'X']).unwrap_or((text, text));
+        Ok(Self {
+            width_um: micrometres(width)?,
+            height_um: micrometres(height)?,
+        })
+    }
+}
+
 /// Reads a recorded pass, against the background of another file if one is named.
 pub(super) fn portal(pass: &Path, background: Option<&Path>) -> Result<Recording, Failure> {
     let recording = parse(pass, Recording::read)?;
@@ -29,10 +53,12 @@ pub(super) fn portal(pass: &Path, background: Option<&Path>) -> Result<Recording
 }
 
 /// Reads an image of a container of this size and type, which is empty if unknown.
-pub(super) fn image(file: &Path, size_type: &str) -> Result<Image, Failure> {
+pub(super) fn image(file: &Path, size_type: &str, pixel: Option<PixelSize>) -> Result<Image, Failure> {
     let scan = parse(file, Scan::read)?;
     let geometry = Geometry {
         size_type: (!size_type.is_empty()).then(|| size_type.to_owned()),
+        column_um: pixel.map(|pixel| pixel.width_um),
+        row_um: pixel.map(|pixel| pixel.height_um),
         ..Geometry::default()
     };
     let strips = scan
@@ -61,4 +87,18 @@ fn parse<T, E: Error + 'static>(file: &Path, parse: impl FnOnce(&[u8]) -> Result
     let bytes =
         input_file::read(file).map_err(|error| files::failure(file, format!("cannot read the file: {error}")))?;
     parse(&bytes).map_err(|error| files::failure(file, chain(&error)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pixel_size_is_one_length_or_two() {
+        let size = |width_um, height_um| Ok(PixelSize { width_um, height_um });
+        assert_eq!(("4".parse(), "5.5x4".parse()), (size(4_000, 4_000), size(5_500, 4_000)));
+        for wrong in ["", "0", "NaN", "4x", "4000", "4x4x4"] {
+            assert!(wrong.parse::<PixelSize>().is_err(), "{wrong}");
+        }
+    }
 }

@@ -47,6 +47,9 @@ pub struct ScreenArgs {
     /// ISO 6346 size and type, such as 45G1, which gives the image its scale; by default that of the declaration.
     #[arg(long, value_name = "CODE", value_parser = recordings::parse_size_type)]
     pub size_type: Option<String>,
+    /// Pixel size in millimetres, such as 4 or 5.5x4 (width x height); by default derived from the container's size.
+    #[arg(long, value_name = "MM", requires = "image")]
+    pub pixel_size: Option<recordings::PixelSize>,
     /// The policy to judge by.
     #[command(flatten)]
     pub policy: PolicyArgs,
@@ -149,7 +152,7 @@ impl Inputs {
             inputs.facts.push(("size and type", format!("{code}{instead}")));
         }
         if let Some(file) = &args.image {
-            let image = recordings::image(file, &inputs.given.manifest.size_type)?;
+            let image = recordings::image(file, &inputs.given.manifest.size_type, args.pixel_size)?;
             inputs.given.sensors.push((Modality::Radiography, image.strips));
             inputs.facts.push(("image", file.display().to_string()));
             inputs.size_type_assumed = image.assumed;

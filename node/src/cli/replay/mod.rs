@@ -52,6 +52,9 @@ pub struct ReplayArgs {
     /// ISO 6346 size and type, such as 45G1, which gives the image its scale; by default the announced one.
     #[arg(long, value_name = "CODE", requires = "image", value_parser = recordings::parse_size_type)]
     pub size_type: Option<String>,
+    /// Pixel size in millimetres, such as 4 or 5.5x4 (width x height); by default derived from the container's size.
+    #[arg(long, value_name = "MM", requires = "image")]
+    pub pixel_size: Option<recordings::PixelSize>,
     /// Send samples as fast as the lane takes them instead of at their recorded pace.
     #[arg(long)]
     pub fast: bool,
@@ -161,7 +164,7 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
     }
     if let Some((file, device)) = scanner {
         let announced = case.manifest.as_ref().map_or("", |manifest| &manifest.size_type);
-        let image = recordings::image(file, args.size_type.as_deref().unwrap_or(announced))?;
+        let image = recordings::image(file, args.size_type.as_deref().unwrap_or(announced), args.pixel_size)?;
         let assumed = image
             .assumed
             .map(|code| format!("; size {code} assumed, give the real one with --size-type"));

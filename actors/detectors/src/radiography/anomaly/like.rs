@@ -74,7 +74,9 @@ fn from_likes(mass: &Field, scene: &Scene) -> Field {
         likes.sort_by(|a, b| a.0.total_cmp(&b.0));
         let limit = super::search::tune("WORSE", WORSE_MAX) * likes[0].0 + NOISE * mass.rows as f32;
         let found = likes.iter().take(LIKES.1).filter(|(distance, _)| distance.is_finite());
-        let good = found.enumerate().filter(|(rank, like)| *rank < LIKES.0 || like.0 <= limit);
+        let good = found
+            .enumerate()
+            .filter(|(rank, like)| *rank < LIKES.0 || like.0 <= limit);
         let mut likes: Vec<Vec<f32>> = good.map(|(_, like)| mass.column(like.1).to_vec()).collect();
         if likes.is_empty() {
             continue;

@@ -190,14 +190,20 @@ pub(super) fn windows(scene: &Scene, residual: &Field) -> Windows {
         let starts = |length: usize, side: usize| {
             let last = length.checked_sub(side);
             let step = side.div_ceil(4);
-            last.into_iter().flat_map(move |last| (0..last).step_by(step).chain([last]))
+            last.into_iter()
+                .flat_map(move |last| (0..last).step_by(step).chain([last]))
         };
         for row in starts(residual.rows, cells.1) {
             let rows = row..row + cells.1;
             let (mass, rest) = (Bands::of(&search.mass, &rows), Bands::of(&search.residual, &rows));
             let probe = |column: usize| {
                 let window = Window::at((column, row), cells);
-                search.probe(&window, size < SMALL, &mass.means(&window.columns), &rest.means(&window.columns))
+                search.probe(
+                    &window,
+                    size < SMALL,
+                    &mass.means(&window.columns),
+                    &rest.means(&window.columns),
+                )
             };
             let probes: Vec<Probe> = starts(residual.columns, cells.0).map(probe).collect();
             faint[size] = faint[size].max(search.faint(&probes, cells.0));
@@ -228,10 +234,17 @@ impl Search<'_> {
         let denser = denser.min(mass.centre - surround);
         // A lighter place that is empty, or open to one side, is a space between the goods.
         let lighter = lighter.min(thinner_side.min(thinner_end) - mass.centre);
-        let lighter = if mass.centre > self.scene.goods_min { lighter } else { 0.0 };
+        let lighter = if mass.centre > self.scene.goods_min {
+            lighter
+        } else {
+            0.0
+        };
         let (width, height) = (window.columns.len() as f32, window.rows.len() as f32);
         let edges = self.mis
-            * ((mass.above - residual.above - mass.below + residual.below).abs().max(0.0) / height
+            * ((mass.above - residual.above - mass.below + residual.below)
+                .abs()
+                .max(0.0)
+                / height
                 + (mass.left - residual.left - mass.right + residual.right).abs().max(0.0) / width);
         let on_ends = self.on_ends.mean(&window.columns);
         let on_rails = self.on_rails.mean(&window.rows);
@@ -242,7 +255,11 @@ impl Search<'_> {
             column: window.columns.start,
             mass: mass.centre,
             contrasts: [denser, lighter],
-            along: if on_ends > 0.0 { 0.0 } else { residual.centre - beside.max(0.0) },
+            along: if on_ends > 0.0 {
+                0.0
+            } else {
+                residual.centre - beside.max(0.0)
+            },
             deviation: (residual.centre - around).abs().max(0.0),
             floor: (steel * steel + edges * edges + frame * frame).sqrt(),
         }
@@ -252,7 +269,11 @@ impl Search<'_> {
     fn faint(&self, probes: &[Probe], width: usize) -> f32 {
         /// g/cm².
         const NOISE: f32 = 0.3;
-        let on_goods = || probes.iter().filter(|probe| probe.mass - probe.along > self.scene.goods_min);
+        let on_goods = || {
+            probes
+                .iter()
+                .filter(|probe| probe.mass - probe.along > self.scene.goods_min)
+        };
         let Some(best) = on_goods().max_by(|a, b| a.along.total_cmp(&b.along)) else {
             return 0.0;
         };
@@ -280,7 +301,10 @@ impl Search<'_> {
             let window = Window::at((best.column, row), cells);
             let goods = best.mass - sign.factor() * contrast(best);
             let others = || probes.iter().filter(|probe| apart(probe, best));
-            let on_goods = others().filter(|probe| (0.4 * goods - self.scene.goods_min..tune("UP", 2.0) * goods + 3.0 * self.scene.goods_min).contains(&probe.mass));
+            let on_goods = others().filter(|probe| {
+                (0.4 * goods - self.scene.goods_min..tune("UP", 2.0) * goods + 3.0 * self.scene.goods_min)
+                    .contains(&probe.mass)
+            });
             let mut deviations: Vec<f32> = on_goods.map(|probe| probe.deviation).collect();
             let mut clutter = tune("TEX", TEXTURE) * self.texture.at(&window);
             if deviations.len() < CLUTTER_WINDOWS_MIN {
@@ -295,7 +319,8 @@ impl Search<'_> {
                 sign,
                 contrast: contrast(best),
                 clutter,
-                score: if size < SMALL { 1.0 } else { tune("BIG", LARGE) } * contrast(best) / norm([clutter, best.floor, rounding]),
+                score: if size < SMALL { 1.0 } else { tune("BIG", LARGE) } * contrast(best)
+                    / norm([clutter, best.floor, rounding]),
             });
         }
     }
@@ -303,7 +328,11 @@ impl Search<'_> {
 
 pub(in crate::radiography) fn tune(name: &str, default: f32) -> f32 {
     static ALL: std::sync::OnceLock<Vec<(String, f32)>> = std::sync::OnceLock::new();
-    let all = ALL.get_or_init(|| std::env::vars().filter_map(|(k, v)| Some((k.strip_prefix("T_")?.to_owned(), v.parse().ok()?))).collect());
+    let all = ALL.get_or_init(|| {
+        std::env::vars()
+            .filter_map(|(k, v)| Some((k.strip_prefix("T_")?.to_owned(), v.parse().ok()?)))
+            .collect()
+    });
     all.iter().find(|one| one.0 == name).map_or(default, |one| one.1)
 }
 
@@ -344,6 +373,9 @@ impl Texture {
 
     fn at(&self, window: &Window) -> f32 {
         let middle = |range: &Range<usize>| usize::midpoint(range.start, range.end - 1);
-        self.medians.at(middle(&window.columns) / self.block.0, middle(&window.rows) / self.block.1)
+        self.medians.at(
+            middle(&window.columns) / self.block.0,
+            middle(&window.rows) / self.block.1,
+        )
     }
 }
