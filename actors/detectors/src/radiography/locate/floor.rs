@@ -22,7 +22,7 @@ const RAIL_MIN: f32 = 2.0;
 const FLOOR_SHARES: (f64, f64) = (0.85, 0.94);
 const FREE_FLOOR_SHARE_MIN: f64 = 0.78;
 /// The same for the far wall, from above.
-const WALL_SHARES: (f64, f64) = (0.88, 0.97);
+const WALL_SHARES: (f64, f64) = (0.88, 0.95);
 /// The view is free behind less than this, g/cm².
 const FREE_MAX: f32 = 12.0;
 /// A load has begun to thin out towards the near edge of the floor where less than this share of it is left.

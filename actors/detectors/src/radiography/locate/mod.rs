@@ -129,7 +129,9 @@ impl Vehicle {
         let longest = roofs.first()?.columns.len();
         roofs.retain(|roof| roof.columns.len() as f64 >= TWIN_SHARE_MIN * longest as f64);
         roofs.truncate(2);
-        if let [roof] = roofs.as_slice()
+        // From above, goods against the wall look like castings, so only air parts two boxes.
+        if view == View::Side
+            && let [roof] = roofs.as_slice()
             && let Some(twins) = roof.split_at_joint(raster)
         {
             roofs = twins.to_vec();
