@@ -161,7 +161,7 @@ fn sized(size_type: &str) -> Geometry {
 #[test]
 fn every_format_and_depth_gives_the_same_transmission_and_pixel_size() {
     let twelve_bits = drawn(4_095)
-        .into_iter()
+        .iter()
         .flat_map(|pixel| pixel.to_be_bytes())
         .collect::<Vec<u8>>();
     let pgm = [b"P5 500 260 4095\n".as_slice(), &twelve_bits].concat();
@@ -248,7 +248,8 @@ fn files_that_give_no_transmission_are_refused_with_the_cause() {
 #[test]
 fn a_geometry_that_cannot_be_used_is_refused_with_its_field() {
     let scan = Scan::read(&encoded(drawn(60_000), ImageFormat::Png)).unwrap();
-    let spoil: [(&str, fn(&mut Geometry)); 5] = [
+    type Spoil = fn(&mut Geometry);
+    let spoil: [(&str, Spoil); 5] = [
         ("size_type", |geometry| geometry.size_type = Some("big".to_owned())),
         ("column_um", |geometry| geometry.column_um = Some(u32::MAX)),
         ("row_um", |geometry| geometry.row_um = Some(0)),
