@@ -5,6 +5,7 @@ use std::sync::Arc;
 use portcullis_domain::codec::{CodecError, from_bytes, to_bytes};
 use portcullis_domain::id::Digest;
 use portcullis_domain::policy::Policy;
+use portcullis_domain::version::Version;
 
 use crate::manifest::ManifestModels;
 use crate::radiography::{ImageModel, ImageWeighing};
@@ -37,6 +38,15 @@ impl LearnedModel {
             Self::Manifest(model) => &model.parts().name,
             Self::Image(model) => &model.parts().name,
         }
+    }
+
+    /// The first cluster version whose nodes can all read it.
+    pub fn since(&self) -> Version {
+        let records_training = match self {
+            Self::Manifest(model) => model.records_training(),
+            Self::Image(model) => model.records_training(),
+        };
+        if records_training { Version::V3 } else { Version::V1 }
     }
 
     /// Its bytes.

@@ -80,7 +80,18 @@ impl CommandBody {
             }) => spec.modalities().into_iter().map(Modality::since).max(),
             _ => None,
         };
-        let newest = by_findings.max(by_policy).max(by_lane);
+        let declaration = match self {
+            Self::External(command) => match &command.body {
+                ExternalBody::Announce(announcement) => Some(&announcement.manifest),
+                ExternalBody::Amend { declaration, .. } => declaration.as_ref(),
+                _ => None,
+            },
+            _ => None,
+        };
+        let by_text = declaration
+            .filter(|one| one.has_long_description())
+            .map(|_| Version::V3);
+        let newest = by_findings.max(by_policy).max(by_lane).max(by_text);
         by_kind.max(newest.unwrap_or(Version::V1))
     }
 
@@ -233,8 +244,12 @@ impl CommandBody {
             }) => evidence.as_mut_slice(),
             _ => return,
         };
-        let noted = sources.iter_mut().flat_map(|evidence| &mut evidence.findings);
-        noted.map(|noted| &mut noted.finding).for_each(word);
+        for evidence in sources {
+            evidence
+                .findings
+                .retain(|noted| !noted.finding.code.is_left_out_of(version));
+            evidence.findings.iter_mut().for_each(|noted| word(&mut noted.finding));
+        }
     }
 }
 
@@ -921,6 +936,11 @@ mod tests {
                 },
             })
         };
+        assert_eq!(
+            amend(336, Vec::new()).needs(),
+            Version::V3,
+            "or admission would not look at it"
+        );
         let sent = amend(336, vec![Finding::new(FindingCode::ElementUnused, "", "")]);
         let mut command = sent.clone();
         command.word_findings_for(Version::V3);

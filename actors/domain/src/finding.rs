@@ -201,6 +201,15 @@ impl FindingCode {
         }
     }
 
+    /// Whether it reports that all is well, for which programs of `version` have only codes that report a fault.
+    pub fn is_left_out_of(self, version: Version) -> bool {
+        version < self.since()
+            && matches!(
+                self,
+                Self::ContainerLocated | Self::EmptyVerified | Self::CurrencyConverted
+            )
+    }
+
     /// The code that says it to programs that know no more than `version`. What exactly was found stands in the detail. One that
     /// changes what follows has no other words: a command with it has to wait.
     pub fn in_words_of(self, version: Version) -> Self {

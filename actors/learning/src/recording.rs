@@ -1,10 +1,12 @@
 //! An N42 file as the readings that a portal would send: the samples of a pass, and a background.
 
+use std::collections::BTreeSet;
+
 use portcullis_detectors::n42::{self, Form, RadiationRecord, SampleClass};
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::FINDINGS_MAX;
 use portcullis_domain::reading::{
-    DETECTORS_MAX, DetectorCounts, RadiationSample, ReadingContent, SourceDocument, Spectrum,
+    DETECTORS_MAX, DetectorCounts, RadiationKind, RadiationSample, ReadingContent, SourceDocument, Spectrum,
 };
 use thiserror::Error;
 
@@ -25,6 +27,16 @@ pub enum RecordingError {
     /// It has no background.
     #[error("the record has no counts that could be a background")]
     NoBackground,
+    /// Pass and background do not belong together.
+    #[error(
+        "the pass has {pass} gamma detectors and the background has {background}, with other names; give a background of the same instrument"
+    )]
+    OtherInstrument {
+        /// Gamma detectors of the pass.
+        pass: usize,
+        /// Those of the background.
+        background: usize,
+    },
     /// It has more detectors than a reading can carry.
     #[error("a sample has {0} detectors and the limit is {DETECTORS_MAX}; split the record by detectors")]
     Detectors(usize),
@@ -70,11 +82,27 @@ impl Recording {
     }
 
     /// The same pass against this background, instead of its own.
-    #[must_use]
-    pub fn against(mut self, background: Background) -> Self {
+    ///
+    /// # Errors
+    /// When the background is of another instrument: its gamma detectors differ in name and number.
+    pub fn against(mut self, background: Background) -> Result<Self, RecordingError> {
+        let names = |samples: &[RadiationSample]| -> BTreeSet<String> {
+            let detectors = samples.iter().flat_map(|sample| &sample.detectors);
+            detectors
+                .filter(|one| one.kind == RadiationKind::Gamma)
+                .map(|one| one.name.clone())
+                .collect()
+        };
+        let (pass, empty) = (names(&self.samples), names(std::slice::from_ref(&background.sample)));
+        if pass.len() != empty.len() && pass.is_disjoint(&empty) {
+            return Err(RecordingError::OtherInstrument {
+                pass: pass.len(),
+                background: empty.len(),
+            });
+        }
         self.documents.insert(0, background.document);
         self.background = Some(background.sample);
-        self
+        Ok(self)
     }
 
     /// The readings that precede the pass.
@@ -209,7 +237,7 @@ mod tests {
     use portcullis_domain::evidence::ThreatFamily;
     use portcullis_domain::finding::FindingCode;
     use portcullis_domain::manifest::Manifest;
-    use portcullis_domain::reading::{EnergyWindow, RadiationKind};
+    use portcullis_domain::reading::EnergyWindow;
 
     use super::*;
 
@@ -339,7 +367,21 @@ mod tests {
         let scan = measurement("Foreground", 60, 400.0, 20);
         let together = Recording::read(&record(&[background.clone(), scan.clone()])).unwrap();
         let other = Background::read(&record(&[background])).unwrap();
-        let apart = Recording::read(&record(&[scan])).unwrap().against(other);
+        let apart = Recording::read(&record(&[scan]))
+            .unwrap()
+            .against(other.clone())
+            .unwrap();
+        let mut of_two = other;
+        of_two.sample.detectors = ["x", "y"]
+            .map(|name| DetectorCounts {
+                name: name.into(),
+                ..of_two.sample.detectors[0].clone()
+            })
+            .into();
+        assert!(matches!(
+            apart.clone().against(of_two),
+            Err(RecordingError::OtherInstrument { .. })
+        ));
         for recording in [together, apart] {
             let backgrounds = Vec::from_iter(recording.background);
             let mut portal = PortalInterpreter::new(&recording.samples[0], &backgrounds, &Manifest::default());

@@ -296,6 +296,7 @@ impl LaneActor {
         for (id, source) in &pass.sources {
             let mut report = source.report(pass.inspection, pass.pass, broke_off);
             let version = Version::of(self.context.ledger().version()).unwrap_or(Version::NEWEST);
+            report.findings.retain(|finding| !finding.code.is_left_out_of(version));
             for finding in &mut report.findings {
                 finding.code = finding.code.in_words_of(version);
             }

@@ -8,7 +8,7 @@ use portcullis_wire::announcement::encode_declaration;
 use portcullis_wire::vocabulary::encode_finding;
 use serde_json::json;
 
-use super::announce::{amended, port_time};
+use super::announce::{amended, port_time, untag_for_older_clusters};
 use super::args::RequestOptions;
 use super::client::Cluster;
 use super::failure::{Exit, Failure};
@@ -48,10 +48,11 @@ pub struct AmendArgs {
 pub(super) async fn amend(cluster: &Cluster, output: &mut Output, args: AmendArgs) -> Result<Exit, Failure> {
     let context = context(&args.options, None)?;
     let container = equipment(&args.container)?;
-    let declaration = match &args.declaration {
+    let mut declaration = match &args.declaration {
         Some(path) => amended(path, container.clone())?,
         None => None,
     };
+    untag_for_older_clusters(cluster, declaration.as_mut_slice()).await;
     let findings = declaration.iter().flat_map(|declared| &declared.findings);
     let findings = findings.filter(|finding| !container.findings().contains(finding));
     let request = v1::AmendAnnouncementRequest {

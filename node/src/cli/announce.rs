@@ -9,6 +9,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{Digest, RequestId, TerminalId, Timestamp};
 use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest, TEXT_MAX};
+use portcullis_domain::version::Rule;
 use portcullis_proto::v1;
 use portcullis_wire::announcement::encode_announcement;
 use portcullis_wire::context::Context;
@@ -30,7 +31,7 @@ use super::words;
 
 pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: AnnounceArgs) -> Result<Exit, Failure> {
     let named = args.equipment.as_deref().map(equipment).transpose()?;
-    let containers = match (&args.declaration, named) {
+    let mut containers = match (&args.declaration, named) {
         (Some(path), named) => declared(path, named)?,
         (None, Some(named)) => vec![by_hand(named, &args.goods)?],
         (None, None) => return Err(Failure::usage("--equipment", "no container is given")),
@@ -43,6 +44,8 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
     }
     let terminal = TerminalId::new(&args.terminal).map_err(|error| Failure::usage("--terminal", error.to_string()))?;
     let due_at = port_time(cluster, "--due", args.due.as_deref()).await?;
+
+    untag_for_older_clusters(cluster, &mut containers).await;
 
     let mut announced = Vec::new();
     for container in containers {
@@ -275,6 +278,19 @@ pub(super) fn containers(
         }
     }
     Ok(containers)
+}
+
+/// Before cluster version 3 the ledger takes `R-1@3f` and `R-1` for two declarations, so references go without their tag.
+pub(super) async fn untag_for_older_clusters(cluster: &Cluster, containers: &mut [DeclaredContainer]) {
+    let documents = containers.iter_mut().filter_map(|one| one.manifest.document.as_mut());
+    let references: Vec<_> = documents.filter_map(|document| document.reference.as_mut()).collect();
+    let is_older = |status: v1::GetStatusResponse| status.cluster_version < Rule::ReferencesHaveTags.since().number();
+    // A cluster that gives no status will also fail the write, with the better message.
+    if !references.is_empty() && status::get(cluster).await.is_ok_and(is_older) {
+        for reference in references {
+            *reference = declaration::untagged(reference).into();
+        }
+    }
 }
 
 /// A container without a declaration.

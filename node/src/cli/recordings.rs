@@ -46,10 +46,10 @@ impl FromStr for PixelSize {
 /// Reads a recorded pass, against the background of another file if one is named.
 pub(super) fn portal(pass: &Path, background: Option<&Path>) -> Result<Recording, Failure> {
     let recording = parse(pass, Recording::read)?;
-    Ok(match background {
-        Some(file) => recording.against(parse(file, Background::read)?),
-        None => recording,
-    })
+    match background {
+        Some(file) => parse(file, |bytes| recording.against(Background::read(bytes)?)),
+        None => Ok(recording),
+    }
 }
 
 /// Reads an image of a container of this size and type, which is empty if unknown.
@@ -63,7 +63,7 @@ pub(super) fn image(file: &Path, size_type: &str, pixel: Option<PixelSize>) -> R
     };
     let strips = scan
         .strips(&geometry)
-        .map_err(|error| files::failure(file, chain(&error)))?;
+        .map_err(|error| files::failure(file, chain(&error)).next("check --size-type, or give --pixel-size"))?;
     Ok(Image {
         strips: strips.into_iter().map(ReadingContent::ImageStrip).collect(),
         assumed: scan.size_type_assumed(&geometry),

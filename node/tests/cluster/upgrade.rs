@@ -233,4 +233,9 @@ async fn a_new_cluster_begins_with_the_newest_version_and_an_old_one_does_not_go
     old.announce(&announce("r-2", "MSKU1234570", "T9")).await;
     assert_eq!(version(&old, 1).await, 1);
     assert_eq!(activations(&old, 1).await, []);
+
+    // A node that goes back to the old release could not read the shipped models.
+    let model = concat!(env!("CARGO_MANIFEST_DIR"), "/../cluster-config/models/narcotics.model");
+    let early = portcullis(&["risk", "add", model, "--endpoint", &old.endpoint(1)], RUN).await;
+    assert!(early.stderr.contains("needs cluster version 3"), "{early:?}");
 }

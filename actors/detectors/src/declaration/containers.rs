@@ -9,7 +9,7 @@ use super::{Declaration, DeclaredContainer, Equipment};
 
 /// Hexadecimal digits of the tag that tells declarants apart: enough for those who share a container, and too few to single one out
 /// among all traders.
-const TAG_DIGITS: usize = 4;
+const TAG_DIGITS: usize = 2;
 /// Who gave a declaration its reference: the first of these that it names.
 const ISSUERS: [PartyRole; 4] = [
     PartyRole::Declarant,
@@ -76,7 +76,7 @@ impl Declaration {
     }
 
     /// What tells this declaration from others about the same container. A trader's reference is unique for that trader alone, so
-    /// it gets a tag: `2026-0001@3fa9`. The tag is a short hash of the reference and the declarant, and so differs between the
+    /// it gets a tag: `2026-0001@3f`. The tag is a short hash of the reference and the declarant, and so differs between the
     /// declarations of one declarant. Customs' reference is unique as it is.
     fn reference(&self) -> Option<String> {
         let Some(local) = &self.local_reference else {
@@ -131,4 +131,13 @@ impl Declaration {
             parties: parties.to_vec(),
         }
     }
+}
+
+/// A reference without the tag for its declarant, as release 0.2.0 read it.
+pub fn untagged(reference: &str) -> &str {
+    let is_tag = |tag: &str| tag.len() == TAG_DIGITS && tag.bytes().all(|byte| byte.is_ascii_hexdigit());
+    reference
+        .rsplit_once('@')
+        .filter(|(_, tag)| is_tag(tag))
+        .map_or(reference, |(stem, _)| stem)
 }

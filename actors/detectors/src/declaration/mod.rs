@@ -25,6 +25,7 @@ use thiserror::Error;
 
 use crate::file_type;
 use crate::xml::{Element, Limits, Place, Source, XmlError};
+pub use containers::untagged;
 use function::Function;
 use reader::Reader;
 

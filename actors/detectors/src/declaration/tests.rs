@@ -348,7 +348,7 @@ fn a_sound_declaration_has_no_findings_and_exact_numbers() {
     assert_eq!(document.digest, Digest::of(SOUND.as_bytes()));
     assert_eq!(
         (document.format.as_str(), document.reference.as_deref()),
-        ("wco-dm/3.6", Some("L1@36ef"))
+        ("wco-dm/3.6", Some("L1@36"))
     );
 }
 

@@ -139,6 +139,11 @@ impl RiskModel {
         })
     }
 
+    /// Whether it records what it was trained on, which models of 0.2.0 do not.
+    pub(crate) fn records_training(&self) -> bool {
+        self.training_data.is_some()
+    }
+
     /// What it is made of.
     pub fn parts(&self) -> &ModelParts {
         &self.parts

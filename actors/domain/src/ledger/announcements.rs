@@ -409,7 +409,7 @@ fn reference(manifest: &PackedManifest) -> Option<&str> {
     Some(reference).filter(|reference| !reference.is_empty())
 }
 
-/// Whether two references may name one declaration. With `tags`, `R-1@3fa9` is `R-1` of one declarant, and 0.2.0 stored it as `R-1`.
+/// Whether two references may name one declaration. With `tags`, `R-1@3f` is `R-1` of one declarant, and 0.2.0 stored it as `R-1`.
 fn may_be_same(one: &str, other: &str, tags: bool) -> bool {
     let is_tagged = |long: &str, short: &str| long.rsplit_once('@').is_some_and(|(stem, _)| stem == short);
     one == other || (tags && (is_tagged(one, other) || is_tagged(other, one)))

@@ -102,6 +102,14 @@ impl Ledger {
         self.admits_what_needs(command.needs(), finishes)
     }
 
+    /// The same for content that the ledger does not read, such as a model.
+    ///
+    /// # Errors
+    /// The refusal, when the upgrade to this version has to be finished first.
+    pub fn admits_version(&self, version: Version) -> Result<(), Refusal> {
+        self.admits_what_needs(version, false)
+    }
+
     fn admits_what_needs(&self, version: Version, finishes: bool) -> Result<(), Refusal> {
         // Before it is founded, the ledger says so itself.
         if version.number() <= self.version.max(1) {

@@ -117,7 +117,7 @@ impl<'t> Cells<'t> {
         Ok(Label {
             file: path("file").ok_or_else(|| self.wrong("file", "a path"))?,
             kind,
-            set: self.text("set").unwrap_or_default().to_owned(),
+            set: self.text("set").unwrap_or_default().replace(char::is_whitespace, " "),
             background: path("background"),
             seconds: self.whole("seconds")?,
             class: self

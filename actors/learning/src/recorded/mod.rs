@@ -99,11 +99,13 @@ fn readings(folder: &Path, label: &Label) -> Result<(Modality, Vec<ReadingConten
     }
     let mut recording = parse(folder, &label.file, Recording::read)?;
     if let Some(background) = &label.background {
-        let background = parse(folder, background, Background::read).map_err(|failed| Unreadable {
-            file: label.file.clone(),
-            error: format!("its background {}: {}", failed.file, failed.error),
-        })?;
-        recording = recording.against(background);
+        recording =
+            parse(folder, background, |bytes| recording.against(Background::read(bytes)?)).map_err(|failed| {
+                Unreadable {
+                    file: label.file.clone(),
+                    error: format!("its background {}: {}", failed.file, failed.error),
+                }
+            })?;
     }
     Ok((Modality::Radiation, recording.into_readings()))
 }

@@ -114,7 +114,13 @@ impl PolicyService for Gateway {
         let sha256 = match &command.body {
             // A policy must not come to rest on bytes that no fusion engine can weigh with.
             ExternalBody::AddModel(model) => match block_in_place(|| LearnedModel::read(model.bytes())) {
-                Ok(_) => model.digest().0.to_vec(),
+                Ok(read) => {
+                    // A replica that lags may not know yet that the upgrade is finished.
+                    let Viewed { view, .. } = self.view(pb::Consistency::Quorum.into(), &asked).await?;
+                    let admitted = view.ledger.admits_version(read.since());
+                    admitted.map_err(|refusal| portcullis_wire::status::refused(&refusal))?;
+                    model.digest().0.to_vec()
+                }
                 Err(error) => {
                     let invalid = InvalidField::new("model", error.to_string());
                     return Err(portcullis_wire::status::invalid(&invalid));

@@ -130,7 +130,8 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
         .map(|file| recordings::portal(file, args.background.as_deref()))
         .transpose()?;
     let equipment = equipment(&args.container)?;
-    let definition = definition(cluster, args.lane).await?;
+    let lane = open_lane(cluster, args.lane).await?;
+    let definition = lane.definition.unwrap_or_default();
     let author = |modality| device(&definition, args.choice(modality));
     let portal = portal
         .map(|recording| author(Modality::Radiation).map(|device| (recording, device)))
@@ -180,6 +181,9 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
         });
     }
 
+    let files = parts.len();
+    parts.extend(idle_sensor(&definition, &lane.absent, &args));
+
     let status = status::get(cluster).await?;
     let clock = PortClock::new(status.port_time_ms, status.port_speed_permille);
     let crew = Crew::of(parts.len());
@@ -214,13 +218,36 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
             ))
         }
     });
-    let (played, cases): (Vec<_>, Vec<_>) = futures::future::try_join_all(plays).await?.into_iter().unzip();
+    let (mut played, cases): (Vec<_>, Vec<_>) = futures::future::try_join_all(plays).await?.into_iter().unzip();
+    played.truncate(files);
     let case = cases.into_iter().flatten().next().unwrap_or_default();
     output.document(
         || json(args.lane, &played, &case),
         |screen| text(&played, &case, screen),
     )?;
     Ok(Exit::Ok)
+}
+
+/// A lane waits minutes for an absent sensor before it scans without it. So the one that has no file attaches and sends nothing,
+/// on a lane that serves replays only and if its key is beside the other one.
+fn idle_sensor(definition: &v1::LaneDefinition, absent: &[String], args: &ReplayArgs) -> Option<Part> {
+    let modality = match (&args.n42, &args.image) {
+        (Some(_), None) => Modality::Radiography,
+        (None, Some(_)) => Modality::Radiation,
+        _ => return None,
+    };
+    let choice = Choice {
+        device: None,
+        key: args.key.as_deref().map(key::directory_of),
+        ..args.choice(modality)
+    };
+    let device = device(definition, choice).ok()?;
+    let is_free = !definition.scheduled && absent.iter().any(|id| id == device.id().as_str());
+    is_free.then(|| Part {
+        device,
+        prelude: Vec::new(),
+        samples: Vec::new(),
+    })
 }
 
 /// The inspection of a container that has no conclusion yet.
@@ -251,8 +278,8 @@ async fn open_case(cluster: &Cluster, equipment: &EquipmentId) -> Result<v1::Ins
         )))
 }
 
-/// The lane's definition, from the cluster.
-async fn definition(cluster: &Cluster, lane: LaneId) -> Result<v1::LaneDefinition, Failure> {
+/// The lane as the cluster has it, if it is open.
+async fn open_lane(cluster: &Cluster, lane: LaneId) -> Result<v1::Lane, Failure> {
     let lanes = lane::get(cluster, String::new()).await?.lanes;
     let known: Vec<String> = lanes
         .iter()
@@ -272,7 +299,7 @@ async fn definition(cluster: &Cluster, lane: LaneId) -> Result<v1::LaneDefinitio
         failure.reason = Some("LANE_CLOSED".to_owned());
         return Err(failure.next(format!("open it: portcullis lane open {lane}")));
     }
-    Ok(found.definition.unwrap_or_default())
+    Ok(found)
 }
 
 /// The device to act as, with its key, checked against the lane's definition.

@@ -141,7 +141,11 @@ fn reference(read: &Declaration) -> String {
 fn a_reference_tells_declarants_apart_without_naming_them() {
     let of = |from, to| reference(&changed(from, to).unwrap());
     let first = of("D1", "D1");
-    assert!(first.starts_with("L1@") && first.len() == 7, "{first}");
+    assert!(first.starts_with("L1@") && first.len() == 5, "{first}");
+    assert_eq!(
+        [first.as_str(), "L1", "sales@port"].map(crate::declaration::untagged),
+        ["L1", "L1", "sales@port"]
+    );
     assert_ne!(of("D1", "D2"), first);
     assert_eq!(of("D1", "d 1"), first);
     assert_eq!(of("<TypeCode>IMA", "<ID>26GB1</ID><TypeCode>IMA"), first);
