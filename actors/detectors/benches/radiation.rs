@@ -1,4 +1,5 @@
-//! A second of a germanium portal: 8 detectors, 4 samples, 16,384 channels, rebinned and explained.
+//! A second of a germanium portal: 8 detectors, 4 samples, 16,384 channels, rebinned; and the identification
+//! when the pass ends.
 //!
 //! `cargo bench -p portcullis-detectors --bench radiation`. The pass before it is 8 s long; a potash load stands in it.
 #![allow(clippy::unwrap_used, missing_docs, reason = "a bench that cannot go on fails")]
@@ -66,6 +67,13 @@ fn second(criterion: &mut Criterion) {
                 }
                 interpreter
             },
+            criterion::BatchSize::SmallInput,
+        );
+    });
+    criterion.bench_function("identification at the end of a pass", |bench| {
+        bench.iter_batched(
+            || before.clone(),
+            |mut interpreter| interpreter.finish(),
             criterion::BatchSize::SmallInput,
         );
     });

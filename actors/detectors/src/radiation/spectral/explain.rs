@@ -334,7 +334,7 @@ fn highest_peak(observation: &Observation<'_>, expected: &[f64]) -> f64 {
 
 fn named(observation: &Observation<'_>, fit: &Fit) -> Vec<Named> {
     let mut nuclides: Vec<Named> = Vec::new();
-    for (template, counts) in &fit.sources {
+    for ((template, _), counts) in fit.sources.iter().zip(&fit.seen) {
         let Some(template) = observation.templates().templates.get(*template) else {
             continue;
         };

@@ -10,8 +10,6 @@ use super::nuclides::NuclideClass;
 use super::slices::{Slice, SpectralBackground};
 use super::spectrometer::Spectrometer;
 
-/// Evidence of neutrons, as a natural log, at which an alarm is noted: 1,000 to 1.
-const NEUTRON_ALARM: f64 = 6.9;
 /// A gain that is off by less than this share is not worth a finding.
 const GAIN_NOTED: f64 = 0.005;
 
@@ -48,8 +46,8 @@ impl SpectralInterpreter {
                 "no neutron counts came".to_owned(),
             );
         }
-        if let Some(scan) = neutrons.neutron.as_ref().filter(|scan| scan.evidence() > NEUTRON_ALARM) {
-            note(FindingCode::NeutronAlarm, "neutron", scan.highest());
+        if let Some(highest) = self.neutron_alarm() {
+            note(FindingCode::NeutronAlarm, "neutron", highest);
         }
         if self.spectrometer.as_ref().is_none_or(|known| known.reader.used == 0) {
             note(

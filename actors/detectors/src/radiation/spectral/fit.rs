@@ -58,6 +58,8 @@ pub struct Fit {
     /// Natural log of the marginal likelihood, up to a constant of the observation.
     pub log_likelihood: f64,
     parameters: Vec<f64>,
+    /// Counts of each source with the smooth corrections, which `sources` states without.
+    pub(super) seen: Vec<f64>,
     /// Counts that it expects, by bin.
     pub(super) expected: Vec<f64>,
 }
@@ -204,6 +206,7 @@ impl<'t> Observation<'t> {
             scale: model::scale_of(&point.parameters),
             log_likelihood: point.log_posterior - 0.5 * (log_determinant - prior_log_determinant(&point.parameters)),
             sources,
+            seen: point.prediction.of_sources(),
             parameters: point.parameters,
             expected: point.prediction.counts,
         }

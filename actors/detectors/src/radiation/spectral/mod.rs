@@ -72,6 +72,8 @@ const SECONDS_MAX: usize = 240;
 const LIVE_SHARE_CLEAR: f64 = 0.5;
 /// A second belongs to the vehicle if its counts leave the background by this share and by three deviations.
 const OCCUPIED_SHARE: f64 = 0.05;
+/// Evidence of neutrons, as a natural log, at which an alarm is noted: 1,000 to 1.
+const NEUTRON_ALARM: f64 = 6.9;
 /// While the vehicle passes, the spectrum is explained anew whenever the count rate has grown by this factor.
 const GROWN: f64 = 1.5;
 
@@ -260,6 +262,12 @@ impl SpectralInterpreter {
             .reduce(|best, next| if rank(&next) > rank(&best) { next } else { best })
     }
 
+    /// The highest neutron counts in words, if they are an alarm.
+    fn neutron_alarm(&self) -> Option<String> {
+        let scan = self.neutrons.view.neutron.as_ref()?;
+        (scan.evidence() > NEUTRON_ALARM).then(|| scan.highest())
+    }
+
     /// Whether there is a gamma alarm that nothing harmless explains.
     fn unexplained(&self) -> bool {
         self.point || self.explanation().is_some_and(|best| !best.class.is_harmless())
@@ -273,15 +281,18 @@ impl SpectralInterpreter {
             .as_ref()
             .map_or(0, |scan| milli_decibans(scan.log_ratio(), -WEIGHT_CAP, WEIGHT_CAP));
         let gamma = self.explanation().map_or(0, Explanation::weight);
-        // Quiet neutron detectors take nothing from an alarm, and a guessed background speaks for nobody.
-        let least = if self.unexplained() {
-            gamma.max(milli_decibans(UNEXPLAINED, 0, WEIGHT_CAP))
+        let both = gamma.saturating_add(neutron).clamp(-WEIGHT_CAP, WEIGHT_CAP);
+        let weight = if self.unexplained() {
+            // Quiet neutron detectors take nothing from a gamma alarm.
+            both.max(gamma).max(milli_decibans(UNEXPLAINED, 0, WEIGHT_CAP))
         } else if self.background_measured() {
-            -WEIGHT_CAP
+            both
+        } else if self.explanation().is_some_and(Explanation::alarms) || self.neutron_alarm().is_some() {
+            both.max(0)
         } else {
+            // Against a guessed background only an alarm weighs.
             0
         };
-        let weight = gamma.saturating_add(neutron).clamp(least, WEIGHT_CAP);
         let reader = self.spectrometer.as_ref().map(|spectrometer| &spectrometer.reader);
         let used = reader.is_some_and(|reader| reader.used > 0);
         let clear = self.best.is_some()

@@ -58,8 +58,8 @@ const WIDTH_SLOPE_DEVIATION: f64 = 0.1;
 /// The least standard deviation of a peak, in bins.
 const NARROWEST: f64 = 0.15;
 /// Standard deviation of the log of each smooth factor, and the correlation of neighbouring knots.
-const EFFICIENCY_PRIOR: (f64, f64) = (0.25, 0.85);
-const SCATTER_PRIOR: (f64, f64) = (0.45, 0.75);
+const EFFICIENCY_PRIOR: (f64, f64) = (0.25, 0.95);
+const SCATTER_PRIOR: (f64, f64) = (0.45, 0.92);
 /// Log of an amount: anything from a hint to nearly all counts.
 pub(super) const AMOUNT_DEVIATION: f64 = 2.5;
 /// No bin is expected to be emptier than this.
@@ -132,6 +132,16 @@ struct Line {
 pub(super) struct Prediction {
     pub(super) counts: Vec<f64>,
     pub(super) derivatives: Vec<f64>,
+}
+
+impl Prediction {
+    /// The counts of each source.
+    pub(super) fn of_sources(&self) -> Vec<f64> {
+        let columns = self.derivatives.chunks_exact(self.counts.len()).skip(AMOUNTS);
+        columns
+            .map(|column| column.iter().sum::<f64>() / AMOUNT_DEVIATION)
+            .collect()
+    }
 }
 
 impl<'t> Model<'t> {

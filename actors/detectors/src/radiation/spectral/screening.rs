@@ -7,8 +7,6 @@ use super::model::{SCALE_DEVIATION, SCALE_MIN};
 use super::nuclides::Nuclide;
 use super::templates::Peaks;
 
-/// Relative uncertainty of a bin of a template whose nuisance parameters have not been fitted.
-const UNFITTED: f64 = 0.3;
 /// How far above 1 the scale of the background may be while templates are screened.
 const RISE_DEVIATION: f64 = 0.03;
 /// Steps of a fit without nuisance parameters.
@@ -44,10 +42,9 @@ impl<'o> Residuals<'o> {
         let expected = model.map(|(expected, background)| (expected - (fit.scale - scale) * background).max(1e-3));
         let residual = |((counts, worth), expected): ((&f64, &f64), f64)| {
             let off = counts - expected;
-            // Weights that follow the noise would bias a sparse spectrum: only what is beyond it is uncertain.
-            let beyond_noise = (off.abs() - 2.0 * libm::sqrt(expected) - 1.0).max(0.0);
-            let variance = (expected + 0.25 * beyond_noise) / worth + UNFITTED * UNFITTED * beyond_noise * beyond_noise;
-            (off, 1.0 / variance)
+            // Weights that follow the noise would bias a sparse spectrum, so only an excess beyond it adds variance.
+            let beyond_noise = (off - 2.0 * libm::sqrt(expected) - 1.0).max(0.0);
+            (off, worth / (expected + beyond_noise / 3.0))
         };
         let bins = observation.counts.iter().zip(&observation.worth).zip(expected);
         let (counts, weights): (Vec<f64>, Vec<f64>) = bins.map(residual).unzip();

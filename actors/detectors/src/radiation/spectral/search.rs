@@ -8,7 +8,7 @@ use super::screening::{Candidate, Residuals, best_by};
 const TRIED_FIRST: usize = 8;
 /// The same for each further nuclide.
 const TRIED_FURTHER: usize = 3;
-/// A template that promises less log-likelihood is not fitted.
+/// A first template that promises less log-likelihood is not fitted.
 const PROMISING: f64 = 3.0;
 /// From this log-likelihood on a source is evident, and worth a closer screening.
 const EVIDENT: f64 = 8.0;
@@ -40,13 +40,18 @@ impl Observation<'_> {
         if known.is_empty() && candidates.iter().any(|one| one.by_shape > EVIDENT) {
             residuals.rescore(&mut candidates);
         }
-        let tried = if known.is_empty() { TRIED_FIRST } else { TRIED_FURTHER };
+        // The nuisance parameters of a source have taken up part of any other, so that its score understates it.
+        let (tried, promising) = if known.is_empty() {
+            (TRIED_FIRST, PROMISING)
+        } else {
+            (TRIED_FURTHER, 0.0)
+        };
         let mut chosen: Vec<Candidate> = Vec::new();
         let scores: [fn(&Candidate) -> f64; 2] = [|one| one.by_shape, |one| one.by_peaks];
         for score in scores {
             let net = |one: &Candidate| score(one) - self.templates().rarity(one.template);
             for candidate in best_by(self, &candidates, net).into_iter().take(tried) {
-                if net(&candidate) > PROMISING && chosen.iter().all(|other| other.template != candidate.template) {
+                if net(&candidate) > promising && chosen.iter().all(|other| other.template != candidate.template) {
                     chosen.push(candidate);
                 }
             }

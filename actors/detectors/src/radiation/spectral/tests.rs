@@ -16,18 +16,19 @@ const CHANNELS: usize = 1_024;
 const KEV: f64 = 3.0;
 const BACKGROUND_CPS: f64 = 1_700.0;
 
-/// Expected counts by channel: a peak of Gaussian shape for each line and a flat continuum of the same size below it. This
+/// Expected counts by channel: a peak of Gaussian shape for each line and a flat continuum up to its Compton edge. This
 /// is cruder than the templates and made without them.
 pub(in crate::radiation) fn source(lines: &[(f64, f64)], counts: f64) -> Vec<f64> {
     let sum: f64 = lines.iter().map(|(_, share)| share).sum();
     let mut spectrum = vec![0.0; CHANNELS];
     for (kev, share) in lines {
         let sigma = 0.07 * (662.0 * kev).sqrt() / 2.355;
+        let edge = kev * kev / (kev + 255.5);
         for (channel, bin) in spectrum.iter_mut().enumerate() {
             let middle = (channel as f64 + 0.5) * KEV;
             let peak = (-0.5 * ((middle - kev) / sigma).powi(2)).exp() * KEV / (sigma * 2.5066);
-            let below = if middle > 45.0 && middle < 0.75 * kev {
-                KEV / (0.75 * kev - 45.0)
+            let below = if middle > 45.0 && middle < edge {
+                KEV / (edge - 45.0)
             } else {
                 0.0
             };
@@ -245,9 +246,12 @@ fn a_point_source_inside_declared_fertiliser_is_held_whatever_its_nuclide() {
 
 #[test]
 fn uranium_is_found_under_a_medical_source_ten_times_as_strong() {
-    let found = moving(56, None, |_| [source(&[(511.0, 1.0)], 5_000.0), source(URANIUM, 500.0)]);
+    let found = moving(56, None, |_| [source(&[(140.5, 1.0)], 5_000.0), source(URANIUM, 500.0)]);
     let explanation = found.explanation().unwrap();
-    assert!(explanation.names("F18") && explanation.names("U235"), "{explanation:?}");
+    assert!(
+        explanation.names("Tc99m") && explanation.names("U235"),
+        "{explanation:?}"
+    );
     assert_eq!(explanation.class, NuclideClass::SpecialNuclear);
 }
 
