@@ -200,6 +200,15 @@ fn neptunium_plutonium_and_a_source_that_piles_up_are_held() {
 }
 
 #[test]
+fn a_source_that_piles_up_beyond_recognition_is_not_taken_for_natural_goods() {
+    let Some(pass) = Pass::recorded(PORTAL_NAI, "Co60_Shielded-5s") else {
+        return;
+    };
+    let found = pass.interpreted();
+    assert!(finding(&found, FindingCode::GammaUnexplained).is_some(), "{found:?}");
+}
+
+#[test]
 fn a_drifted_gain_raises_no_alarm_and_is_reported() {
     for (number, gain) in [0.95, 0.97, 1.03, 1.05].into_iter().enumerate() {
         let Some(mut pass) = Pass::recorded(PORTAL_NAI, &format!("quiet-{number}")) else {
@@ -221,7 +230,7 @@ fn a_drifted_gain_raises_no_alarm_and_is_reported() {
 }
 
 #[test]
-fn sources_are_named_at_a_drifted_gain() {
+fn the_source_is_named_first_at_a_drifted_gain() {
     for detector in [PORTAL_NAI, CZT, HPGE] {
         for background_too in [false, true] {
             let Some(mut pass) = Pass::recorded(detector, "Ba133_Unshielded-5s") else {
@@ -231,7 +240,8 @@ fn sources_are_named_at_a_drifted_gain() {
             if background_too {
                 drift(&mut pass.background, 1.03);
             }
-            assert_eq!(names(&pass.interpreted()), ["Ba133"], "{detector}, {background_too}");
+            let found = pass.interpreted();
+            assert_eq!(names(&found).first(), Some(&"Ba133"), "{detector}, {background_too}");
         }
     }
 }

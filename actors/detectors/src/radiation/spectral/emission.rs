@@ -53,8 +53,9 @@ const BULK: Form = Form { bulk: true, ..PURE };
 #[rustfmt::skip]
 fn forms(nuclide: &Nuclide) -> &'static [Form] {
     match nuclide.name {
-        // Enriched to 93, 20 and 4 %.
+        // A thin sample, and metal enriched to 93, 20 and 4 %.
         "U235" => &[
+            PURE,
             Form { with: &[(URANIUM_X_RAYS, 0.35), (TH228, 0.0005)], uranium_238: 0.01, ..BULK },
             Form { with: &[(URANIUM_X_RAYS, 0.35)], uranium_238: 0.62, ..BULK },
             Form { with: &[(URANIUM_X_RAYS, 0.6)], uranium_238: 3.7, ..BULK },

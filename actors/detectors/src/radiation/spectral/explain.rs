@@ -36,8 +36,10 @@ const PRICE_BY_PEAKS: f64 = 25.0;
 const NORM_DECLARED: f64 = 4.0;
 /// The same if they are not.
 const NORM_UNDECLARED: f64 = 1.0;
-/// What special nuclear material is given in a close call, as to miss it costs more than to name it wrongly.
-const SPECIAL_FAVOUR: f64 = 1.5;
+/// What uranium is given in a close call: it shows little but a continuum, and to miss it costs more than to name it wrongly.
+const URANIUM_FAVOUR: f64 = 1.5;
+/// Natural log of how much rarer other special nuclides are than the industrial sources that they resemble.
+const TRANSURANIC_RARITY: f64 = 1.0;
 /// How much more often natural radioactivity that the goods do not explain covers nuclear material than harmless cargo.
 const NORM_UNDECLARED_RATIO: f64 = 3.0;
 /// Share of material out of control that no portal sees.
@@ -207,7 +209,8 @@ impl<'o> Search<'o> {
         let favour = match (natural, self.norm_declared) {
             (true, true) => NORM_DECLARED,
             (true, false) => NORM_UNDECLARED,
-            _ if self.has(fit, NuclideClass::SpecialNuclear) => SPECIAL_FAVOUR,
+            _ if self.observation.nuclides(fit).iter().any(|name| name.starts_with('U')) => URANIUM_FAVOUR,
+            _ if self.has(fit, NuclideClass::SpecialNuclear) => -TRANSURANIC_RARITY,
             _ => 0.0,
         };
         self.observation.net(fit, PRICE) + favour
@@ -271,7 +274,9 @@ impl<'o> Search<'o> {
         };
         // Th-228 without its parent Th-232 is also all that shows of the U-232 in shielded U-233.
         let uranium_232 = !self.norm_declared && nuclides.first().is_some_and(|named| named.nuclide == "Th228");
-        fits && !uranium_232 && odds(true) - odds(false) > CONVINCING
+        // No load of natural goods is so intense; pile-up makes other sources look like one.
+        let too_intense = self.observation.outshines && nuclides.iter().any(|named| named.class == NuclideClass::Norm);
+        fits && !uranium_232 && !too_intense && odds(true) - odds(false) > CONVINCING
     }
 
     /// The weight of harmless nuclides. The more they outshine the background, the more they could mask.

@@ -44,6 +44,8 @@ pub struct Observation<'t> {
     pub(super) worth: Vec<f64>,
     /// Factor on the price of a nuclide. The stronger a source, the more likelihood the errors of its template are worth.
     pub(super) doubt: f64,
+    /// The source is hundreds of times the background.
+    pub(super) outshines: bool,
     /// Counts of photons that came too close together to be told apart.
     pile_up: Vec<f64>,
 }
@@ -88,6 +90,7 @@ impl<'t> Observation<'t> {
         let (counts, expected, variance) = (on_grid(counts, 0.0), on_grid(expected, 1e-3), on_grid(variance, 0.0));
         let end = bins.end.min(counts.len());
         let bins = bins.start.min(end)..end;
+        let outshines = pile_up::outshines(&counts, &expected, &bins);
         let pile_up = pile_up::estimate(&templates.grid, &counts, &expected, &bins);
         let expected: Vec<f64> = expected
             .iter()
@@ -118,6 +121,7 @@ impl<'t> Observation<'t> {
             counts,
             worth,
             doubt: libm::sqrt(1.0 + strength / STRONG),
+            outshines,
             pile_up,
         }
     }
@@ -135,6 +139,7 @@ impl<'t> Observation<'t> {
             counts: self.counts.clone(),
             worth: self.worth.clone(),
             doubt: self.doubt,
+            outshines: self.outshines,
             pile_up: self.pile_up.clone(),
         }
     }

@@ -10,11 +10,16 @@ const OUTSHINING: f64 = 200.0;
 /// Bins with less than this share of an even spread of all sums say nothing about their amount.
 const TELLING: f64 = 0.05;
 
+/// Whether a spectrum has so many times the counts of its background that pile-up may distort it.
+pub(super) fn outshines(counts: &[f64], background: &[f64], bins: &Range<usize>) -> bool {
+    counts[bins.clone()].iter().sum::<f64>() > OUTSHINING * background[bins.clone()].iter().sum::<f64>()
+}
+
 /// Counts of pile-up by bin: the spectrum convolved with itself, as much of it as every bin has room for.
 pub(super) fn estimate(grid: &Grid, counts: &[f64], background: &[f64], bins: &Range<usize>) -> Vec<f64> {
     let mut sums = vec![0.0; counts.len()];
     let gross: f64 = counts[bins.clone()].iter().sum();
-    if gross <= OUTSHINING * background[bins.clone()].iter().sum::<f64>() {
+    if !outshines(counts, background, bins) {
         return sums;
     }
     let shares: Vec<(f64, f64)> = grid
