@@ -44,6 +44,8 @@ pub struct Observation<'t> {
     pub(super) worth: Vec<f64>,
     /// Factor on the price of a nuclide. The stronger a source, the more likelihood the errors of its template are worth.
     pub(super) doubt: f64,
+    /// The source is hundreds of times the background.
+    pub(super) outshines: bool,
     /// Counts of photons that came too close together to be told apart.
     pile_up: Vec<f64>,
 }
@@ -58,6 +60,8 @@ pub struct Fit {
     /// Natural log of the marginal likelihood, up to a constant of the observation.
     pub log_likelihood: f64,
     parameters: Vec<f64>,
+    /// Counts of each source with the smooth corrections, which `sources` states without.
+    pub(super) seen: Vec<f64>,
     /// Counts that it expects, by bin.
     pub(super) expected: Vec<f64>,
 }
@@ -86,6 +90,7 @@ impl<'t> Observation<'t> {
         let (counts, expected, variance) = (on_grid(counts, 0.0), on_grid(expected, 1e-3), on_grid(variance, 0.0));
         let end = bins.end.min(counts.len());
         let bins = bins.start.min(end)..end;
+        let outshines = pile_up::outshines(&counts, &expected, &bins);
         let pile_up = pile_up::estimate(&templates.grid, &counts, &expected, &bins);
         let expected: Vec<f64> = expected
             .iter()
@@ -116,6 +121,7 @@ impl<'t> Observation<'t> {
             counts,
             worth,
             doubt: libm::sqrt(1.0 + strength / STRONG),
+            outshines,
             pile_up,
         }
     }
@@ -133,6 +139,7 @@ impl<'t> Observation<'t> {
             counts: self.counts.clone(),
             worth: self.worth.clone(),
             doubt: self.doubt,
+            outshines: self.outshines,
             pile_up: self.pile_up.clone(),
         }
     }
@@ -204,6 +211,7 @@ impl<'t> Observation<'t> {
             scale: model::scale_of(&point.parameters),
             log_likelihood: point.log_posterior - 0.5 * (log_determinant - prior_log_determinant(&point.parameters)),
             sources,
+            seen: point.prediction.of_sources(),
             parameters: point.parameters,
             expected: point.prediction.counts,
         }
