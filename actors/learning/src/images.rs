@@ -201,7 +201,8 @@ impl<'a> Seen<'a> {
     fn shows(&self, hiding: Hiding) -> bool {
         // An image cannot tell one organic block from another, so each kind learns from both.
         let organic = |way| matches!(way, Hiding::Narcotics | Hiding::Explosives);
-        self.hiding.is_none_or(|way| way == hiding || (organic(way) && organic(hiding)))
+        self.hiding
+            .is_none_or(|way| way == hiding || (organic(way) && organic(hiding)))
     }
 }
 

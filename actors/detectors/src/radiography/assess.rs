@@ -124,8 +124,8 @@ fn ask(model: &ImageModel, study: &Study<'_>, own: &mut Own, marks: &mut Marks<'
         Ok(weighed) => weighed,
         Err(why) => return findings.push(Finding::new(FindingCode::ModelAbstained, "image", why)),
     };
-    // Whether an empty container is empty is measured, not learned.
-    let learned = |family| family != ThreatFamily::Undeclared || !study.manifest.empty;
+    // Undeclared goods are told by the mass. Without one the rules stand, which weigh empty containers and nothing else.
+    let learned = |family| family != ThreatFamily::Undeclared || study.mass.is_some();
     for one in weighed.into_iter().filter(|one| learned(one.family)) {
         own[one.family.index()] = Some(one.weight);
         let Some((finding, subject)) = one.reason else { continue };

@@ -219,15 +219,31 @@ impl Look {
 fn standing_out(outliers: &Outliers, sign: Sign) -> Vec<f64> {
     let mut figures = Vec::new();
     for size in 0..SIZES_MM.len() {
-        let best = outliers.windows.peaks.iter().find(|peak| (peak.size, peak.sign) == (size, sign));
-        let of_best = best.map_or([0.0; 3], |peak| [peak.score, peak.contrast, peak.contrast / (0.2 + peak.clutter)]);
+        let best = outliers
+            .windows
+            .peaks
+            .iter()
+            .find(|peak| (peak.size, peak.sign) == (size, sign));
+        let of_best = best.map_or([0.0; 3], |peak| {
+            [peak.score, peak.contrast, peak.contrast / (0.2 + peak.clutter)]
+        });
         figures.extend(of_best.map(f64::from));
     }
     let of_sign = |anomaly: &&Anomaly| (anomaly.excess_kg > 0.0) == (sign == Sign::Denser);
     let anomalies: Vec<&Anomaly> = outliers.anomalies.iter().filter(of_sign).collect();
     figures.extend(anomalies.first().map_or([0.0; 9], |best| {
         let shape = best.window.columns.len() as f64 / best.window.rows.len() as f64;
-        [best.score, best.contrast.abs(), best.excess_kg.abs(), best.around, shape, f64::from(best.opaque), best.clearance_mm / 1_000.0, best.share, best.score / (1.0 + outliers.misfit / 4.0)]
+        [
+            best.score,
+            best.contrast.abs(),
+            best.excess_kg.abs(),
+            best.around,
+            shape,
+            f64::from(best.opaque),
+            best.clearance_mm / 1_000.0,
+            best.share,
+            best.score / (1.0 + outliers.misfit / 4.0),
+        ]
     }));
     let counted = || anomalies.iter().filter(|anomaly| anomaly.score >= COUNTED);
     figures.extend([

@@ -1,4 +1,5 @@
-use portcullis_domain::evidence::{ThreatFamily, Weights};
+use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
+use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::GoodsItem;
 use portcullis_domain::reading::{
     AbilityAssessment, AlarmDecision, EnergyImage, References, RowRange, TRANSMISSION_FULL, ThreatCategory, ThreatFlag,
@@ -7,7 +8,7 @@ use portcullis_domain::reading::{
 use proptest::prelude::*;
 
 use super::*;
-use crate::Interpretation;
+use crate::{Interpretation, WEIGHT_CAP};
 
 mod learned;
 mod marks;
@@ -116,7 +117,10 @@ fn a_block_in_even_goods_stands_out_with_its_place_and_even_goods_do_not() {
     assert_eq!(codes(&result), [FindingCode::DensityAnomaly]);
     // The block is 0.4 m square and begins 2.8 m behind the front wall; cells are 3 cm.
     let mark = &result.findings[0].detail;
-    assert!(mark.contains("0.39 x 0.39 m") && (from_front(mark) - 2.8).abs() < 0.06, "{mark}");
+    assert!(
+        mark.contains("0.39 x 0.39 m") && (from_front(mark) - 2.8).abs() < 0.06,
+        "{mark}"
+    );
     assert!(narcotics(&result) > 10_000, "{result:?}");
     assert_eq!(narcotics(&result), result.weights.of(ThreatFamily::Explosives));
 }

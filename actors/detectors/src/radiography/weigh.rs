@@ -7,7 +7,7 @@
 //! nothing weighs little.
 //!
 //! For raw images the distributions follow the simulated port. Pictures in 8 bits hide most of a dense load and show the rest
-//! faintly, so for them the rules are set to hold more: about one honest load in eight. Their weights overstate the likelihood ratio
+//! faintly, so for them the rules are set to hold more: about one honest load in seven. Their weights overstate the likelihood ratio
 //! that the simulated port would give, and are capped lower.
 //!
 //! # Mass
@@ -57,7 +57,7 @@ impl Expectation {
             (Greys::Fine, Order::Packed | Order::Unknown) => (1.7, 4.5),
             (Greys::Fine, Order::Mixed) => (2.3, 3.5),
             (Greys::Coarse, Order::Mixed) => (1.9, 8.0),
-            (Greys::Coarse, _) => (1.4 * f64::from(super::anomaly::search::tune("MED", 1.0)), 10.0),
+            (Greys::Coarse, _) => (1.33, 10.0),
         };
         let (threat, ratio_max) = match greys {
             Greys::Fine => (5.0, 100.0),

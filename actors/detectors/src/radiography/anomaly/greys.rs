@@ -34,7 +34,10 @@ impl Greys {
         let raster = grid.raster();
         for column in (load.columns.0..load.columns.1).step_by(5) {
             let lit = |row: usize| Some(raster.cell(column, row).filter(|cell| !cell.dark)?.areal[0]);
-            let masses: Vec<f32> = (0..raster.rows()).filter_map(lit).filter(|mass| *mass > AIR_MAX).collect();
+            let masses: Vec<f32> = (0..raster.rows())
+                .filter_map(lit)
+                .filter(|mass| *mass > AIR_MAX)
+                .collect();
             for difference in masses.windows(2).map(|pair| f64::from((pair[1] - pair[0]).abs())) {
                 pairs += 1.0;
                 equal += f64::from(difference < EQUAL);
@@ -52,7 +55,7 @@ impl Greys {
     pub(crate) fn visible(self, areal: f64) -> f64 {
         match self {
             Self::Fine => areal,
-            Self::Coarse => -libm::log(libm::exp(-ATTENUATION * areal) + f64::from(super::search::tune("BLACK", BLACK_LEVELS as f32)) * STEP) / ATTENUATION,
+            Self::Coarse => -libm::log(libm::exp(-ATTENUATION * areal) + BLACK_LEVELS * STEP) / ATTENUATION,
         }
     }
 

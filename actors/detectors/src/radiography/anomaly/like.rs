@@ -48,7 +48,7 @@ pub(super) fn expected(scene: &Scene) -> Field {
     let gains: Vec<f32> = (0..mass.columns)
         .map(|column| {
             let misfit = |expected: &Field| distance(mass.column(column), expected.column(column));
-            super::search::tune("STR", STRETCHED_MISFIT_MAX) * misfit(&level) - misfit(&by_height)
+            STRETCHED_MISFIT_MAX * misfit(&level) - misfit(&by_height)
         })
         .collect();
     let gain = |column: Option<usize>| column.and_then(|at| gains.get(at).copied()).unwrap_or(f32::NAN);
@@ -65,16 +65,18 @@ pub(super) fn expected(scene: &Scene) -> Field {
 
 /// For each column the median of its likes; itself in a load that is too short to have any.
 fn from_likes(mass: &Field, scene: &Scene) -> Field {
-    let (apart, _) = scene.cells((APART_MM * f64::from(super::search::tune("APART", 1.0)), 0.0));
+    let (apart, _) = scene.cells((APART_MM, 0.0));
     let (stretch, _) = scene.cells((STRETCH_MM, 0.0));
     let stretches = mass.columns.div_ceil(stretch);
     let mut nearest = nearest(mass, apart, stretch);
     let mut expected = mass.clone();
     for (cells, likes) in expected.values.chunks_mut(mass.rows).zip(nearest.chunks_mut(stretches)) {
         likes.sort_by(|a, b| a.0.total_cmp(&b.0));
-        let limit = super::search::tune("WORSE", WORSE_MAX) * likes[0].0 + NOISE * mass.rows as f32;
+        let limit = WORSE_MAX * likes[0].0 + NOISE * mass.rows as f32;
         let found = likes.iter().take(LIKES.1).filter(|(distance, _)| distance.is_finite());
-        let good = found.enumerate().filter(|(rank, like)| *rank < LIKES.0 || like.0 <= limit);
+        let good = found
+            .enumerate()
+            .filter(|(rank, like)| *rank < LIKES.0 || like.0 <= limit);
         let mut likes: Vec<Vec<f32>> = good.map(|(_, like)| mass.column(like.1).to_vec()).collect();
         if likes.is_empty() {
             continue;

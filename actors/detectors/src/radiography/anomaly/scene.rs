@@ -37,7 +37,7 @@ impl Scene {
         let unit = if lost { (UNIT_MM / grid.cell_mm().0) as usize } else { 0 };
         let columns = (load.columns.0 + unit, load.columns.1.saturating_sub(unit));
         let mut scene = Self::of_columns(grid, load, view, columns)?;
-        scene.mass = scene.mass.closed_along(scene.cells((HALF_GAP_MM * f64::from(super::search::tune("GAP", 1.0)), 0.0)).0);
+        scene.mass = scene.mass.closed_along(scene.cells((HALF_GAP_MM, 0.0)).0);
         Some(scene)
     }
 
@@ -53,7 +53,9 @@ impl Scene {
             areal.map_or(f32::NAN, |areal| (greys.visible(areal) - load.walls) as f32)
         });
         let from_end = |column: usize| {
-            let interior = grid.body_at(column as f64).map_or(first..end, |body| body.interior.clone());
+            let interior = grid
+                .body_at(column as f64)
+                .map_or(first..end, |body| body.interior.clone());
             let before = column.saturating_sub(interior.start.max(first));
             before.min(interior.end.min(end).saturating_sub(column + 1))
         };

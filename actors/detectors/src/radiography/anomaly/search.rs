@@ -30,7 +30,9 @@ const GUARD: usize = 2;
 const SURROUND: usize = 3;
 /// Clutter is what this share of the other windows at the same height stays below.
 const CLUTTER_QUANTILE: f32 = 0.8;
-/// Fewer windows on goods do not tell their clutter, and those on air count too.
+/// Windows count for that if their mass is within these multiples of that of the goods in question.
+const ALIKE: (f32, f32) = (0.4, 2.0);
+/// Fewer such windows do not tell the clutter, and all others count too.
 const CLUTTER_WINDOWS_MIN: usize = 10;
 /// Their clutter is then at least this share of their thickness.
 const UNREPEATED: f32 = 0.1;
@@ -152,9 +154,6 @@ struct Search<'a> {
     /// The share of columns, and of rows, in which the frame may show.
     on_ends: Band,
     on_rails: Band,
-    frame_scale: f32,
-    mis: f32,
-    fit: f32,
 }
 
 /// What the windows show.
@@ -180,9 +179,6 @@ pub(super) fn windows(scene: &Scene, residual: &Field) -> Windows {
         texture: Texture::of(scene, residual),
         on_ends: flags(residual.columns, &|column| scene.from_end[column] < ends),
         on_rails: flags(residual.rows, &|row| row < rails || row + rails >= residual.rows),
-        mis: tune("MIS", MISALIGNMENT),
-        fit: tune("FIT", FITTINGS),
-        frame_scale: tune("FRAME", FRAME),
     };
     let Windows { mut peaks, mut faint } = Windows::default();
     for (size, mm) in SIZES_MM.into_iter().enumerate() {
@@ -190,14 +186,20 @@ pub(super) fn windows(scene: &Scene, residual: &Field) -> Windows {
         let starts = |length: usize, side: usize| {
             let last = length.checked_sub(side);
             let step = side.div_ceil(4);
-            last.into_iter().flat_map(move |last| (0..last).step_by(step).chain([last]))
+            last.into_iter()
+                .flat_map(move |last| (0..last).step_by(step).chain([last]))
         };
         for row in starts(residual.rows, cells.1) {
             let rows = row..row + cells.1;
             let (mass, rest) = (Bands::of(&search.mass, &rows), Bands::of(&search.residual, &rows));
             let probe = |column: usize| {
                 let window = Window::at((column, row), cells);
-                search.probe(&window, size < SMALL, &mass.means(&window.columns), &rest.means(&window.columns))
+                search.probe(
+                    &window,
+                    size < SMALL,
+                    &mass.means(&window.columns),
+                    &rest.means(&window.columns),
+                )
             };
             let probes: Vec<Probe> = starts(residual.columns, cells.0).map(probe).collect();
             faint[size] = faint[size].max(search.faint(&probes, cells.0));
@@ -228,23 +230,34 @@ impl Search<'_> {
         let denser = denser.min(mass.centre - surround);
         // A lighter place that is empty, or open to one side, is a space between the goods.
         let lighter = lighter.min(thinner_side.min(thinner_end) - mass.centre);
-        let lighter = if mass.centre > self.scene.goods_min { lighter } else { 0.0 };
+        let lighter = if mass.centre > self.scene.goods_min {
+            lighter
+        } else {
+            0.0
+        };
         let (width, height) = (window.columns.len() as f32, window.rows.len() as f32);
-        let edges = self.mis
-            * ((mass.above - residual.above - mass.below + residual.below).abs().max(0.0) / height
+        let edges = MISALIGNMENT
+            * ((mass.above - residual.above - mass.below + residual.below)
+                .abs()
+                .max(0.0)
+                / height
                 + (mass.left - residual.left - mass.right + residual.right).abs().max(0.0) / width);
         let on_ends = self.on_ends.mean(&window.columns);
         let on_rails = self.on_rails.mean(&window.rows);
-        let frame = self.frame_scale * (on_ends + on_rails);
-        let steel = WALLS + self.fit / (width * height).sqrt();
+        let frame = FRAME * (on_ends + on_rails);
+        let steel = WALLS + FITTINGS / (width * height).sqrt();
         let around = mean_of_known(beside, mean_of_known(residual.above, residual.below));
         Probe {
             column: window.columns.start,
             mass: mass.centre,
             contrasts: [denser, lighter],
-            along: if on_ends > 0.0 { 0.0 } else { residual.centre - beside.max(0.0) },
+            along: if on_ends > 0.0 {
+                0.0
+            } else {
+                residual.centre - beside.max(0.0)
+            },
             deviation: (residual.centre - around).abs().max(0.0),
-            floor: (steel * steel + edges * edges + frame * frame).sqrt(),
+            floor: norm(steel, edges, frame),
         }
     }
 
@@ -252,7 +265,11 @@ impl Search<'_> {
     fn faint(&self, probes: &[Probe], width: usize) -> f32 {
         /// g/cm².
         const NOISE: f32 = 0.3;
-        let on_goods = || probes.iter().filter(|probe| probe.mass - probe.along > self.scene.goods_min);
+        let on_goods = || {
+            probes
+                .iter()
+                .filter(|probe| probe.mass - probe.along > self.scene.goods_min)
+        };
         let Some(best) = on_goods().max_by(|a, b| a.along.total_cmp(&b.along)) else {
             return 0.0;
         };
@@ -280,36 +297,32 @@ impl Search<'_> {
             let window = Window::at((best.column, row), cells);
             let goods = best.mass - sign.factor() * contrast(best);
             let others = || probes.iter().filter(|probe| apart(probe, best));
-            let on_goods = others().filter(|probe| (0.4 * goods - self.scene.goods_min..tune("UP", 2.0) * goods + 3.0 * self.scene.goods_min).contains(&probe.mass));
+            let alike = ALIKE.0 * goods - self.scene.goods_min..ALIKE.1 * goods + 3.0 * self.scene.goods_min;
+            let on_goods = others().filter(|probe| alike.contains(&probe.mass));
             let mut deviations: Vec<f32> = on_goods.map(|probe| probe.deviation).collect();
-            let mut clutter = tune("TEX", TEXTURE) * self.texture.at(&window);
+            let mut clutter = TEXTURE * self.texture.at(&window);
             if deviations.len() < CLUTTER_WINDOWS_MIN {
-                clutter = clutter.max(tune("ALONE", UNREPEATED) * goods);
+                clutter = clutter.max(UNREPEATED * goods);
                 deviations = others().map(|probe| probe.deviation).collect();
             }
-            let clutter = clutter.max(quantile(&mut deviations, tune("Q", CLUTTER_QUANTILE)));
-            let rounding = tune("ROUND", ROUNDING) * self.scene.greys.level_worth(goods);
+            let clutter = clutter.max(quantile(&mut deviations, CLUTTER_QUANTILE));
+            let rounding = ROUNDING * self.scene.greys.level_worth(goods);
             peaks.push(Peak {
                 window,
                 size,
                 sign,
                 contrast: contrast(best),
                 clutter,
-                score: if size < SMALL { 1.0 } else { tune("BIG", LARGE) } * contrast(best) / norm([clutter, best.floor, rounding]),
+                score: if size < SMALL { 1.0 } else { LARGE } * contrast(best) / norm(clutter, best.floor, rounding),
             });
         }
     }
 }
 
-pub(in crate::radiography) fn tune(name: &str, default: f32) -> f32 {
-    static ALL: std::sync::OnceLock<Vec<(String, f32)>> = std::sync::OnceLock::new();
-    let all = ALL.get_or_init(|| std::env::vars().filter_map(|(k, v)| Some((k.strip_prefix("T_")?.to_owned(), v.parse().ok()?))).collect());
-    all.iter().find(|one| one.0 == name).map_or(default, |one| one.1)
-}
-
 /// Independent errors together.
-fn norm<const N: usize>(errors: [f32; N]) -> f32 {
-    errors.iter().map(|error| error * error).sum::<f32>().sqrt()
+#[inline(always)]
+fn norm(a: f32, b: f32, c: f32) -> f32 {
+    (a * a + b * b + c * c).sqrt()
 }
 
 /// The median residual of the goods around each block: one machine among cartons is cluttered although its rows are not.
@@ -320,8 +333,6 @@ struct Texture {
 
 impl Texture {
     fn of(scene: &Scene, residual: &Field) -> Self {
-        /// A block has at least this share of goods, or its median would be that of the object itself.
-        const GOODS_MIN: usize = 2;
         let block = scene.cells((BLOCK_MM, BLOCK_MM));
         let (columns, rows) = (residual.columns.div_ceil(block.0), residual.rows.div_ceil(block.1));
         let sorted = |at: usize| {
@@ -329,7 +340,8 @@ impl Texture {
             let goods = |(column, row): &(usize, usize)| {
                 scene.mass.at(*column, *row) - residual.at(*column, *row).max(0.0) > scene.goods_min
             };
-            let laden = window.cells().filter(goods).count() * GOODS_MIN >= window.cells().count();
+            // In a block that is mostly air, the median would be that of an edge or of the object itself.
+            let laden = window.cells().filter(goods).count() * 2 >= window.cells().count();
             let cells = window.cells().filter(|cell| laden && goods(cell));
             SortedBlock::of_magnitudes(cells.map(|(column, row)| residual.at(column, row)))
         };
@@ -344,6 +356,9 @@ impl Texture {
 
     fn at(&self, window: &Window) -> f32 {
         let middle = |range: &Range<usize>| usize::midpoint(range.start, range.end - 1);
-        self.medians.at(middle(&window.columns) / self.block.0, middle(&window.rows) / self.block.1)
+        self.medians.at(
+            middle(&window.columns) / self.block.0,
+            middle(&window.rows) / self.block.1,
+        )
     }
 }

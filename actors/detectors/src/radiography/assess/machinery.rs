@@ -17,8 +17,8 @@ const BLOCK_MM: (f64, f64) = (210.0, 150.0);
 const THINNER: f32 = 0.15;
 /// The frame of the container reaches this far from the upper and lower edges, millimetres.
 const FRAME_MM: f64 = 150.0;
-/// The evaporator section is thinner than this, g/cm²: twice an aluminium coil of the container's width.
-const EVAPORATOR_MAX: f32 = 75.0;
+/// The evaporator section is thinner than this, g/cm²: its coil, seen along its length, is some 50.
+const EVAPORATOR_MAX: f32 = 65.0;
 
 /// A solid block in the unit.
 #[derive(Debug, Clone, PartialEq)]
@@ -41,7 +41,9 @@ pub(in crate::radiography) struct Machinery {
 impl Machinery {
     /// None without a unit, or if the image cannot tell what is in it.
     pub(crate) fn of(grid: &Grid, load: &Load, cargo: &Scene) -> Option<Self> {
-        let columns = load.machinery.filter(|_| cargo.view == View::Side && cargo.greys == Greys::Fine)?;
+        let columns = load
+            .machinery
+            .filter(|_| cargo.view == View::Side && cargo.greys == Greys::Fine)?;
         let unit = Scene::of_columns(grid, load, cargo.view, columns)?;
         let (size, (_, frame)) = (unit.cells(BLOCK_MM), unit.cells((0.0, FRAME_MM)));
         let thickest = |top: usize, bottom: usize| {

@@ -33,7 +33,12 @@ impl Training {
             let [value, least, most] = [look.conditions, self.least, self.most].map(|all| f64::from(all[at]) / 1_000.0);
             let (name, unit, margin) = condition.describe();
             let covered = (least - margin..=most + margin).contains(&value);
-            (!covered).then(|| format!("{name} {value:.0} {unit}; the model was trained on {least:.0} to {most:.0}"))
+            let range = if most - least < 0.5 {
+                format!("{most:.0}")
+            } else {
+                format!("{least:.0} to {most:.0}")
+            };
+            (!covered).then(|| format!("{name} {value:.0} {unit}; the model was trained on {range} {unit}"))
         })
     }
 }
