@@ -12,6 +12,7 @@ pub(super) mod scene;
 pub(super) mod search;
 
 use field::{Field, Window, quantile, regions};
+use greys::Greys;
 use scene::Scene;
 use search::{Peak, Sign, Windows};
 
@@ -25,6 +26,11 @@ const SCORE_MIN: f32 = 1.0;
 const KEPT: usize = 12;
 /// An object reaches at most this far beyond its best window, millimetres.
 const REACH_MM: f64 = 450.0;
+/// In a load that differs from its likes by less than this, g/cm², edges are allowed for in proportion, down to this share. It takes
+/// goods in one of so many cells to tell.
+const MISFIT_USUAL: f32 = 3.0;
+const IRREGULARITY_MIN: f32 = 0.25;
+const GOODS_ONE_IN: usize = 10;
 /// Least width and height of a hollow, millimetres.
 const HOLLOW_MM: (f64, f64) = (180.0, 180.0);
 /// Parts that are at most this many cells apart are one object.
@@ -43,6 +49,8 @@ pub(super) struct Anomaly {
     pub(super) around: f64,
     /// Signal-to-clutter ratio of its best window.
     pub(super) score: f64,
+    /// The same against clutter alone, without the allowance for fittings and edges.
+    pub(super) bare_score: f64,
     /// Height of its lower edge above the floor, millimetres; from above, its distance from the right wall.
     pub(super) clearance_mm: f64,
     /// Its share of all mass in the container.
@@ -70,7 +78,18 @@ pub(super) struct Outliers {
 pub(super) fn find(grid: &Grid, scene: &Scene, order: Order) -> Outliers {
     let expected = like::expected(scene);
     let residual = expected.with(|column, row| scene.mass.at(column, row) - expected.at(column, row));
-    let windows = search::windows(scene, &residual);
+    let cells = scene.mass.values.iter().zip(&residual.values);
+    let goods = cells.filter(|(mass, _)| **mass > scene.goods_min);
+    let mut misfits: Vec<f32> = goods.map(|(_, residual)| residual.abs()).collect();
+    let misfit = quantile(&mut misfits, 0.5);
+    // Few goods prove no regularity, and neither do goods that are evenly black.
+    let telling = scene.greys == Greys::Fine && misfits.len() * GOODS_ONE_IN >= residual.values.len();
+    let irregularity = if telling {
+        (misfit / MISFIT_USUAL).clamp(IRREGULARITY_MIN, 1.0)
+    } else {
+        1.0
+    };
+    let windows = search::windows(scene, &residual, irregularity);
     let mut anomalies: Vec<Anomaly> = Vec::new();
     for peak in windows.peaks.iter().take_while(|peak| peak.score >= SCORE_MIN) {
         let touching = |window: &Window| {
@@ -85,9 +104,6 @@ pub(super) fn find(grid: &Grid, scene: &Scene, order: Order) -> Outliers {
             anomalies.extend(anomaly);
         }
     }
-    let cells = scene.mass.values.iter().zip(&residual.values);
-    let goods = cells.filter(|(mass, _)| **mass > scene.goods_min);
-    let mut misfits: Vec<f32> = goods.map(|(_, residual)| residual.abs()).collect();
     let hollow = residual.solid_regions(scene.cells(HOLLOW_MM), |column, row| {
         let mass = scene.mass.at(column, row);
         (scene.goods_min..body::AREAL.end).contains(&mass) && 2.0 * mass < expected.at(column, row)
@@ -97,7 +113,7 @@ pub(super) fn find(grid: &Grid, scene: &Scene, order: Order) -> Outliers {
         anomalies,
         silhouettes: body::find(scene, order),
         windows,
-        misfit: f64::from(quantile(&mut misfits, 0.5)),
+        misfit: f64::from(misfit),
     }
 }
 
@@ -132,6 +148,7 @@ fn outlined(peak: &Peak, grid: &Grid, scene: &Scene, residual: &Field) -> Option
         contrast: factor * f64::from(quantile(&mut excesses, 0.7)),
         around: f64::from(quantile(&mut likes.collect::<Vec<_>>(), 0.5)),
         score: f64::from(peak.score),
+        bare_score: f64::from(search::size_factor(peak.size) * peak.bare_score()),
         opaque: peak.sign == Sign::Denser && dark * 4 >= region.cells.len(),
         window: region.bounds,
     })

@@ -224,9 +224,7 @@ fn standing_out(outliers: &Outliers, sign: Sign) -> Vec<f64> {
             .peaks
             .iter()
             .find(|peak| (peak.size, peak.sign) == (size, sign));
-        let of_best = best.map_or([0.0; 3], |peak| {
-            [peak.score, peak.contrast, peak.contrast / (0.2 + peak.clutter)]
-        });
+        let of_best = best.map_or([0.0; 3], |peak| [peak.score, peak.contrast, peak.bare_score()]);
         figures.extend(of_best.map(f64::from));
     }
     let of_sign = |anomaly: &&Anomaly| (anomaly.excess_kg > 0.0) == (sign == Sign::Denser);

@@ -94,8 +94,10 @@ fn interpret(strips: &[ImageStrip]) -> Interpretation {
     interpreter.interpret(&rice())
 }
 
+/// The codes of the findings, but for the one that every located container has.
 fn codes(result: &Interpretation) -> Vec<FindingCode> {
-    result.findings.iter().map(|finding| finding.code).collect()
+    let codes = result.findings.iter().map(|finding| finding.code);
+    codes.filter(|code| *code != FindingCode::ContainerLocated).collect()
 }
 
 /// Metres from the front that a mark names.
@@ -116,7 +118,7 @@ fn a_block_in_even_goods_stands_out_with_its_place_and_even_goods_do_not() {
     let result = interpret(&strips(with_block));
     assert_eq!(codes(&result), [FindingCode::DensityAnomaly]);
     // The block is 0.4 m square and begins 2.8 m behind the front wall; cells are 3 cm.
-    let mark = &result.findings[0].detail;
+    let mark = &result.findings.last().unwrap().detail;
     assert!(
         mark.contains("0.39 x 0.39 m") && (from_front(mark) - 2.8).abs() < 0.06,
         "{mark}"
@@ -325,16 +327,15 @@ fn strips_of_no_use_are_left_out_with_a_reason() {
 }
 
 #[test]
-fn without_an_outline_no_mass_is_compared() {
-    let mut strips = strips(with_block);
-    for strip in &mut strips {
+fn without_stated_rows_the_container_is_located_and_weighed_alike() {
+    let mut unstated = strips(with_block);
+    for strip in &mut unstated {
         strip.container_rows = None;
     }
-    let result = interpret(&strips);
-    assert_eq!(result.ability, Ability::Degraded);
-    assert!(codes(&result).contains(&FindingCode::OutlineUnknown));
-    assert_eq!(result.weights.of(ThreatFamily::Undeclared), 0);
-    assert!(narcotics(&result) > 0, "{result:?}");
+    let (result, stated) = (interpret(&unstated), interpret(&strips(with_block)));
+    assert_eq!((result.ability, codes(&result)), (stated.ability, codes(&stated)));
+    assert!(result.weights.of(ThreatFamily::Undeclared) < 0, "{result:?}");
+    assert!(narcotics(&result) > 10_000, "{result:?}");
 }
 
 #[test]
@@ -457,6 +458,7 @@ fn reports_beyond_the_limit_are_left_out() {
     unknown.decision = AlarmDecision::Unknown;
     (0..REPORTS_MAX).for_each(|_| interpreter.push_report(&unknown));
     interpreter.push_report(&report(vec![object(ThreatCategory::Contraband, None)]));
+    interpreter.finish();
     assert!(narcotics(&interpreter.interpret(&rice())) < 0);
 }
 

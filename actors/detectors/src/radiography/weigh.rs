@@ -8,7 +8,7 @@
 //!
 //! For raw images the distributions follow the simulated port. Pictures in 8 bits hide most of a dense load and show the rest
 //! faintly, so for them the rules are set to hold more: about one honest load in seven. Their weights overstate the likelihood ratio
-//! that the simulated port would give, and are capped lower.
+//! that the simulated port would give.
 //!
 //! # Mass
 //! The hypotheses are those of the weighbridge, which measures the same thing in another way; only the error differs.
@@ -55,13 +55,16 @@ impl Expectation {
         let (median, shape) = match (greys, order) {
             (_, Order::Empty) | (Greys::Fine, Order::Homogeneous) => (1.3, 6.0),
             (Greys::Fine, Order::Packed | Order::Unknown) => (1.7, 4.5),
-            (Greys::Fine, Order::Mixed) => (2.3, 3.5),
+            (Greys::Fine, Order::Mixed) => (2.6, 3.5),
             (Greys::Coarse, Order::Mixed) => (1.9, 8.0),
             (Greys::Coarse, _) => (1.33, 10.0),
         };
-        let (threat, ratio_max) = match greys {
-            Greys::Fine => (5.0, 100.0),
-            Greys::Coarse => (3.5, 50.0),
+        let (threat, ratio_max) = match (greys, order) {
+            (Greys::Fine, Order::Empty | Order::Homogeneous) => (5.0, 100.0),
+            // Now and then an honest package is much heavier than the others.
+            (Greys::Fine, Order::Packed | Order::Unknown) => (5.0, 25.0),
+            (Greys::Fine, Order::Mixed) => (5.0, 10.0),
+            (Greys::Coarse, _) => (3.5, 50.0),
         };
         Self {
             honest: Scores { median, shape },
@@ -95,6 +98,10 @@ const LIGHTER: f64 = 0.5;
 const STANDING: f64 = 0.5;
 const PALLET_MM: f64 = 200.0;
 const FREE: f64 = 0.3;
+/// What is at most so many cells high and at least so many long is mostly a step in the surface of the goods, and counts for this share.
+const SLIVER: (usize, usize, f64) = (2, 8, 0.5);
+/// An object of so many kilograms, in even goods that are so many times as thick, is no fitting and no edge.
+const BURIED: (f64, f64) = (4.0, 10.0);
 /// What holds more than this share of all mass is the declared load.
 const SHARE_MAX: f64 = 0.25;
 /// No hidden block of organic matter is thicker than this, g/cm²: a metre of powder.
@@ -118,6 +125,10 @@ impl Anomaly {
         self.contrast >= DENSE_MIN
     }
 
+    fn is_sliver(&self) -> bool {
+        self.window.rows.len() <= SLIVER.0 && self.window.columns.len() >= SLIVER.1
+    }
+
     fn could_be(&self, family: ThreatFamily, order: Order) -> bool {
         match family {
             // Also goods that were taken out to make room for something lighter.
@@ -133,10 +144,15 @@ impl Anomaly {
     /// How much more common such an anomaly is among threats that show than in honest loads.
     fn ratio(&self, study: &Study<'_>) -> f64 {
         let goods = study.order != Order::Empty;
+        let even = (study.order, study.scene.greys) == (Order::Homogeneous, Greys::Fine);
         let score = match () {
             () if goods && self.share > SHARE_MAX => 0.0,
             () if self.excess_kg < 0.0 => LIGHTER * self.score,
             () if goods && self.clearance_mm < PALLET_MM && self.around < FREE * self.contrast => STANDING * self.score,
+            () if goods && self.is_sliver() => SLIVER.2 * self.score,
+            () if even && self.excess_kg >= BURIED.0 && self.around >= BURIED.1 * self.contrast => {
+                self.score.max(self.bare_score)
+            }
             () => self.score,
         };
         let crowd = study.outliers.anomalies.get(CROWD.0).map_or(0.0, |other| other.score);
@@ -154,7 +170,7 @@ pub(super) fn is_suspect(anomaly: &Anomaly, study: &Study<'_>) -> bool {
 fn shown(family: ThreatFamily, order: Order) -> f64 {
     match (family, order) {
         // Only a shield shows.
-        (ThreatFamily::Nuclear, _) => 0.3,
+        (ThreatFamily::Nuclear, _) => 0.4,
         (_, Order::Empty | Order::Homogeneous) => 0.8,
         (_, Order::Packed | Order::Unknown) => 0.7,
         (_, Order::Mixed) => 0.5,

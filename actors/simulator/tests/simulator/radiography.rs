@@ -158,7 +158,8 @@ fn an_empty_container_is_seen_to_be_empty_or_not() {
     for visit in &dry(4) {
         let empty = declared_empty(visit);
         let result = interpret(SEED, &empty);
-        assert_eq!((result.ability, codes(&result)), (Ability::Clear, vec![]), "{result:?}");
+        let verified = vec![FindingCode::ContainerLocated, FindingCode::EmptyVerified];
+        assert_eq!((result.ability, codes(&result)), (Ability::Clear, verified), "{result:?}");
         assert!(result.weights.of(ThreatFamily::Undeclared) < 0, "{result:?}");
 
         let loaded = hiding(&empty, ThreatFamily::Undeclared, 1_500);
@@ -214,7 +215,8 @@ fn arms_in_light_goods_are_dense() {
 #[test]
 fn half_a_pass_speaks_from_the_columns_that_came() {
     for visit in &dry(4) {
-        let visit = loaded_with(visit, "610910", 9_000);
+        // Even goods, so that nothing stands out in either part.
+        let visit = loaded_with(visit, "090111", 9_000);
         let whole = look(SEED, &visit, 1.0).interpret(&visit.announcement.manifest);
         let part = look(SEED, &visit, 0.6);
         let result = part.interpret(&visit.announcement.manifest);

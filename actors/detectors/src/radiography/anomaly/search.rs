@@ -88,6 +88,15 @@ pub(in crate::radiography) struct Peak {
     pub(crate) score: f32,
 }
 
+impl Peak {
+    /// Contrast over clutter alone.
+    pub(crate) fn bare_score(&self) -> f32 {
+        /// g/cm².
+        const NOISE: f32 = 0.2;
+        self.contrast / (NOISE + self.clutter)
+    }
+}
+
 /// Means of a window and of the strips around it; not a number for a strip beyond the field.
 struct Means {
     centre: f32,
@@ -151,6 +160,7 @@ struct Search<'a> {
     mass: Sums,
     residual: Sums,
     texture: Texture,
+    irregularity: f32,
     /// The share of columns, and of rows, in which the frame may show.
     on_ends: Band,
     on_rails: Band,
@@ -166,8 +176,9 @@ pub(in crate::radiography) struct Windows {
     pub(crate) faint: [f32; SIZES_MM.len()],
 }
 
-/// Slides the windows over a scene and what its likes leave unexplained.
-pub(super) fn windows(scene: &Scene, residual: &Field) -> Windows {
+/// Slides the windows over a scene and what its likes leave unexplained. `irregularity`, up to 1, scales the allowance for edges and
+/// rails.
+pub(super) fn windows(scene: &Scene, residual: &Field, irregularity: f32) -> Windows {
     let (ends, rails) = scene.cells(FRAME_MM);
     let flags = |length: usize, flagged: &dyn Fn(usize) -> bool| {
         Sums::of(&Field::from_fn(length, 1, |at, _| f32::from(flagged(at)))).band(&(0..1))
@@ -177,6 +188,7 @@ pub(super) fn windows(scene: &Scene, residual: &Field) -> Windows {
         mass: Sums::of(&scene.mass),
         residual: Sums::of(residual),
         texture: Texture::of(scene, residual),
+        irregularity,
         on_ends: flags(residual.columns, &|column| scene.from_end[column] < ends),
         on_rails: flags(residual.rows, &|row| row < rails || row + rails >= residual.rows),
     };
@@ -237,6 +249,7 @@ impl Search<'_> {
         };
         let (width, height) = (window.columns.len() as f32, window.rows.len() as f32);
         let edges = MISALIGNMENT
+            * self.irregularity
             * ((mass.above - residual.above - mass.below + residual.below)
                 .abs()
                 .max(0.0)
@@ -244,7 +257,7 @@ impl Search<'_> {
                 + (mass.left - residual.left - mass.right + residual.right).abs().max(0.0) / width);
         let on_ends = self.on_ends.mean(&window.columns);
         let on_rails = self.on_rails.mean(&window.rows);
-        let frame = FRAME * (on_ends + on_rails);
+        let frame = FRAME * (on_ends + self.irregularity * on_rails);
         let steel = WALLS + FITTINGS / (width * height).sqrt();
         let around = mean_of_known(beside, mean_of_known(residual.above, residual.below));
         Probe {
@@ -313,10 +326,15 @@ impl Search<'_> {
                 sign,
                 contrast: contrast(best),
                 clutter,
-                score: if size < SMALL { 1.0 } else { LARGE } * contrast(best) / norm(clutter, best.floor, rounding),
+                score: size_factor(size) * contrast(best) / norm(clutter, best.floor, rounding),
             });
         }
     }
+}
+
+/// What the score of a window of this size is multiplied by.
+pub(super) fn size_factor(size: usize) -> f32 {
+    if size < SMALL { 1.0 } else { LARGE }
 }
 
 /// Independent errors together.

@@ -1,12 +1,14 @@
 //! What is in a container that is declared empty.
 //!
-//! The mass of the whole image cannot tell: walls differ, the fan beam shows roof and floor as bands, and the grey scale may be
+//! The mass of the whole image tells little: walls differ, the fan beam shows roof and floor as bands, and the grey scale may be
 //! unknown. But all of that is the same along the container. So a load is what stands out from its own row, or a band of rows
 //! that is thicker than any roof or floor.
 
 use crate::radiography::View;
 use crate::radiography::anomaly::field::{Window, quantile};
+use crate::radiography::anomaly::greys::Greys;
 use crate::radiography::anomaly::scene::Scene;
+use crate::radiography::load::Load;
 
 /// Share of a row that is taken to be free of goods.
 const FREE: f32 = 0.15;
@@ -22,6 +24,8 @@ const GOODS: (f32, f64) = (8.0, 150.0);
 const GOODS_ON_FRAME: (f32, f64) = (50.0, 90.0);
 /// Walls exceed their nominal mass by less, whatever the grey scale, g/cm².
 const WALLS_EXCESS_MAX: f32 = 12.0;
+/// The floor and the frame that are in view weigh less, kilograms.
+const FLOOR_KG: f64 = 700.0;
 /// Less is dunnage, or an object for the anomaly search, kilograms.
 const LOAD_MIN_KG: f64 = 100.0;
 
@@ -35,7 +39,7 @@ pub(in crate::radiography) struct Contents {
 }
 
 impl Contents {
-    pub(crate) fn of(scene: &Scene) -> Self {
+    pub(crate) fn of(scene: &Scene, load: &Load) -> Self {
         let mass = &scene.mass;
         let bare = bare_rows(scene);
         let (ends, rails) = scene.cells((ENDS_MM, RAILS_MM));
@@ -50,8 +54,11 @@ impl Contents {
         }));
         let cells = parts.iter().flat_map(|part| &part.cells);
         let sum: f32 = cells.map(|&(column, row)| excess(column, row)).sum();
+        // A thin layer over all of the floor has no shape of its own, but a raw image gives its mass.
+        let certain = scene.greys == Greys::Fine && load.goods_kg > FLOOR_KG + 4.0 * load.sigma_kg;
+        let by_mass = if certain { load.goods_kg } else { 0.0 };
         Self {
-            kg: f64::from(sum) * scene.cell_cm2() / 1_000.0,
+            kg: (f64::from(sum) * scene.cell_cm2() / 1_000.0).max(by_mass),
             largest: parts
                 .into_iter()
                 .max_by_key(|part| part.cells.len())

@@ -149,7 +149,7 @@ fn a_missing_mass_weighs_nothing() {
 #[test]
 fn the_mass_in_an_image_of_eight_bits_has_a_wide_error() {
     let noisy = |column: u32, row: u32| {
-        let noise = f64::from((column * 7_919 + row * row * 104_729 + column * row * 31) % 1_009) / 1_009.0 - 0.5;
+        let noise = f64::from((column * 7_919 + row * row * 1_047 + column * row * 31) % 1_009) / 1_009.0 - 0.5;
         half_full(column, row) + 0.004 * noise
     };
     let rounded = |column, row| (noisy(column, row) * 0.87 * 255.0).round() / 255.0 / 0.87;
