@@ -87,8 +87,8 @@ impl Expectation {
 /// Where the anomaly of this rank has a score within this range, such places are the texture of the load, as in tyres, and all scores
 /// are reduced in proportion. Beyond the range they are many objects.
 const CROWD: (usize, std::ops::RangeInclusive<f64>) = (5, 1.7..=2.6);
-/// An anomaly is marked if it is this many times as common with a threat.
-const RATIO_MARKED: f64 = 4.0;
+/// An anomaly is marked if it is this many times as common with a threat: in raw images, and in 8 bits, where ratios are overstated.
+const RATIO_MARKED: (f64, f64) = (2.2, 5.0);
 /// How much more common a thick block in the evaporator section of a reefer unit is with narcotics. Units differ by maker.
 const RATIO_PACKETS: f64 = 15.0;
 /// Goods are lighter in places for many reasons, so such a score counts for this share.
@@ -163,7 +163,11 @@ impl Anomaly {
 
 /// Whether an anomaly stands out far enough to be shown to an officer.
 pub(super) fn is_suspect(anomaly: &Anomaly, study: &Study<'_>) -> bool {
-    anomaly.ratio(study) >= RATIO_MARKED
+    let least = match study.scene.greys {
+        Greys::Fine => RATIO_MARKED.0,
+        Greys::Coarse => RATIO_MARKED.1,
+    };
+    anomaly.ratio(study) >= least
 }
 
 /// Share of the threats of a family that show in an image of the whole load.
