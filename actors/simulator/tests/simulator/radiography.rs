@@ -159,7 +159,11 @@ fn an_empty_container_is_seen_to_be_empty_or_not() {
         let empty = declared_empty(visit);
         let result = interpret(SEED, &empty);
         let verified = vec![FindingCode::ContainerLocated, FindingCode::EmptyVerified];
-        assert_eq!((result.ability, codes(&result)), (Ability::Clear, verified), "{result:?}");
+        assert_eq!(
+            (result.ability, codes(&result)),
+            (Ability::Clear, verified),
+            "{result:?}"
+        );
         assert!(result.weights.of(ThreatFamily::Undeclared) < 0, "{result:?}");
 
         let loaded = hiding(&empty, ThreatFamily::Undeclared, 1_500);

@@ -1,0 +1,286 @@
+//! The shipped image model and the rules on realistic simulated cargo, and on real scans with projected threats.
+//! The tests on real scans skip, and say so, when the files are absent.
+#![allow(clippy::unwrap_used, reason = "a test that cannot read its input fails")]
+
+use std::path::PathBuf;
+
+use portcullis_detectors::Interpretation;
+use portcullis_detectors::radiography::{ImageModel, ImageWeighing, RadiographyInterpreter};
+use portcullis_domain::codec::from_bytes;
+use portcullis_domain::evidence::{Ability, Modality, ThreatFamily};
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::manifest::{GoodsItem, Manifest};
+use portcullis_domain::reading::{ImageStrip, ReadingContent, RowRange, TRANSMISSION_FULL};
+use portcullis_learning::scan_file::{Geometry, Scan};
+use portcullis_simulator::{Condition, Outfit, PixelBox, PortOptions, PortPlan, ReadingSource, Sensors, Visit};
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
+
+const SEED: u64 = 23;
+
+fn shipped() -> ImageWeighing {
+    let bytes = include_bytes!("../../../cluster-config/models/images.model");
+    ImageWeighing::Learned(from_bytes::<ImageModel>(bytes).unwrap().into())
+}
+
+fn interpret(strips: &[ImageStrip], manifest: &Manifest, weighing: &ImageWeighing) -> Interpretation {
+    let mut interpreter = RadiographyInterpreter::new().weighed_by(weighing.clone());
+    for strip in strips {
+        interpreter.push_strip(strip);
+    }
+    interpreter.finish();
+    interpreter.interpret(manifest)
+}
+
+fn has(result: &Interpretation, code: FindingCode) -> bool {
+    result.findings.iter().any(|finding| finding.code == code)
+}
+
+/// Whether the image alone would send a container to review, at the usual odds of each family.
+fn is_held(result: &Interpretation) -> bool {
+    let review = |family| match family {
+        ThreatFamily::Undeclared => 2_000,
+        ThreatFamily::Nuclear => 7_000,
+        ThreatFamily::Narcotics => 10_000,
+        ThreatFamily::Explosives | ThreatFamily::Weapons | ThreatFamily::People => 14_000,
+    };
+    let suspected = |family: &ThreatFamily| result.weights.of(*family) >= review(*family);
+    result.ability == Ability::Shielded
+        || has(result, FindingCode::LoadInEmpty)
+        || ThreatFamily::ALL.iter().any(suspected)
+}
+
+fn marks(result: &Interpretation) -> Vec<PixelBox> {
+    let mark = |detail: &str| {
+        let (_, pixels) = detail.split_once("(pixels ")?;
+        let numbers = pixels.split(|sign: char| !sign.is_ascii_digit());
+        let numbers: Vec<u32> = numbers.filter_map(|number| number.parse().ok()).collect();
+        let [left, top, right, bottom] = numbers[..] else {
+            return None;
+        };
+        Some(PixelBox {
+            columns: left..right,
+            rows: top..bottom,
+        })
+    };
+    let anomalies = result
+        .findings
+        .iter()
+        .filter(|one| one.code == FindingCode::DensityAnomaly);
+    anomalies.map(|finding| mark(&finding.detail).unwrap()).collect()
+}
+
+/// Containers that all hide this family, or nothing.
+fn visits(count: u32, hidden: Option<ThreatFamily>) -> Vec<Visit> {
+    let mut options = PortOptions::for_terminal("T1").unwrap();
+    options.threat_permille = ThreatFamily::ALL.map(|family| if hidden == Some(family) { 1_000 } else { 0 });
+    options.swapped_permille = 0;
+    PortPlan::new(SEED, count, options).visits().to_vec()
+}
+
+fn scanned(visit: &Visit, condition: Condition) -> Vec<ImageStrip> {
+    let source = ReadingSource::new(SEED, Outfit::Full).with_condition(condition);
+    let readings = source.readings(Modality::Radiography, visit).into_iter();
+    let strips = readings.filter_map(|(_, content)| match content {
+        ReadingContent::ImageStrip(strip) => Some(strip),
+        _ => None,
+    });
+    strips.collect()
+}
+
+#[test]
+fn few_honest_containers_are_held_under_any_condition() {
+    let (visits, model) = (visits(60, None), shipped());
+    let conditions = Condition::ALL
+        .into_iter()
+        .filter(|one| *one != Condition::Reefer)
+        .cycle();
+    let is_held = |(visit, condition): &(&Visit, Condition)| {
+        is_held(&interpret(
+            &scanned(visit, *condition),
+            &visit.announcement.manifest,
+            &model,
+        ))
+    };
+    let held = visits.iter().zip(conditions).filter(is_held).count();
+    assert!(held * 100 <= 15 * visits.len(), "{held} of {}", visits.len());
+}
+
+#[test]
+fn empty_containers_and_reefers_are_verified() {
+    let visits = visits(120, None);
+    let empties = visits.iter().filter(|visit| visit.announcement.manifest.empty);
+    let conditions = [Condition::Reefer, Condition::EightBit, Condition::Cab]
+        .into_iter()
+        .cycle();
+    let (mut count, model) = (0, shipped());
+    for (visit, condition) in empties.zip(conditions).take(9) {
+        let mut visit = visit.clone();
+        if condition == Condition::Reefer {
+            let size_type = &mut visit.announcement.manifest.size_type;
+            *size_type = format!("{}R1", &size_type[..2]).into();
+        }
+        let result = interpret(&scanned(&visit, condition), &visit.announcement.manifest, &model);
+        assert!(
+            has(&result, FindingCode::EmptyVerified) && !is_held(&result),
+            "{condition:?}: {result:?}"
+        );
+        count += 1;
+    }
+    assert_eq!(count, 9);
+}
+
+#[test]
+fn a_quarter_of_narcotics_is_held_by_the_image_alone_with_the_mark_on_them() {
+    let (visits, model) = (visits(30, Some(ThreatFamily::Narcotics)), shipped());
+    let sensors = Sensors::new(SEED).with_condition(Condition::Plain);
+    let (mut hiding, mut found) = (0, 0);
+    for visit in visits.iter().filter(|visit| !visit.truth.is_honest()) {
+        let result = interpret(&scanned(visit, Condition::Plain), &visit.announcement.manifest, &model);
+        let hidden = sensors.scan_truth(visit).unwrap().hidden;
+        let on_object = |mark: &PixelBox| hidden.iter().any(|object| object.bounds.overlaps(mark));
+        hiding += 1;
+        found += usize::from(is_held(&result) && marks(&result).iter().any(on_object));
+    }
+    // Much of the rest takes the place of goods that are nearly as dense.
+    assert!(hiding >= 15 && found * 4 >= hiding, "{found} of {hiding}");
+}
+
+#[test]
+fn a_missing_mass_or_code_weighs_neither_for_nor_against_undeclared_goods() {
+    let (visits, model) = (visits(16, None), shipped());
+    let mut weights = Vec::new();
+    for visit in visits.iter().filter(|visit| !visit.announcement.manifest.empty) {
+        let vague = Manifest {
+            size_type: visit.announcement.manifest.size_type.clone(),
+            goods: vec![GoodsItem::default()],
+            ..Manifest::default()
+        };
+        let result = interpret(&scanned(visit, Condition::Plain), &vague, &model);
+        assert!(has(&result, FindingCode::MassUnknown), "{result:?}");
+        weights.push(result.weights.of(ThreatFamily::Undeclared));
+    }
+    assert!(
+        weights.len() >= 10 && weights.iter().all(|weight| weight.abs() < 2_000),
+        "{weights:?}"
+    );
+}
+
+/// A real scan that is presumed honest.
+struct Real {
+    scan: Scan,
+    geometry: Geometry,
+    manifest: Manifest,
+}
+
+fn real_scans() -> Vec<Real> {
+    let folder = std::env::var_os("PORTCULLIS_TEST_DATA").map(|root| PathBuf::from(root).join("recorded"));
+    let Some(folder) = folder.filter(|folder| folder.join("labels.csv").exists()) else {
+        eprintln!("skipped: test data file recorded/labels.csv is not below PORTCULLIS_TEST_DATA");
+        return Vec::new();
+    };
+    let mut labels = csv::Reader::from_path(folder.join("labels.csv")).unwrap();
+    let rows = labels.deserialize::<std::collections::BTreeMap<String, String>>();
+    let images = rows
+        .map(Result::unwrap)
+        .filter(|row| row["kind"] == "image" && row["class"] == "none");
+    let read = |row: std::collections::BTreeMap<String, String>| {
+        let number = |column: &str| row[column].parse::<u32>().unwrap();
+        Real {
+            scan: Scan::read(&std::fs::read(folder.join(&row["file"])).unwrap()).unwrap(),
+            geometry: Geometry {
+                column_um: Some(number("column_um")),
+                row_um: Some(number("row_um")),
+                container_rows: Some(RowRange {
+                    first: number("row_first"),
+                    end: number("row_end"),
+                }),
+                ..Geometry::default()
+            },
+            manifest: Manifest {
+                size_type: row["size_type"].as_str().into(),
+                gross_mass_g: Some(u64::from(number("mass_kg")) * 1_000),
+                goods: vec![GoodsItem::default()],
+                ..Manifest::default()
+            },
+        }
+    };
+    images.map(read).collect()
+}
+
+impl Real {
+    fn interpret(&self, scan: &Scan, weighing: &ImageWeighing) -> Interpretation {
+        interpret(&scan.strips(&self.geometry).unwrap(), &self.manifest, weighing)
+    }
+
+    /// Threat image projection: multiplies the scan by the transmission of rounded pieces of this width and height (metres) and
+    /// areal mass (g/cm²), around a random point of the load, and rounds to 8 bits again.
+    fn with(&self, pieces: usize, [width, height, areal]: [f64; 3], random: &mut ChaCha8Rng) -> (Scan, Vec<PixelBox>) {
+        const ATTENUATION: f64 = 0.035;
+        let mut between = |low: f64, high: f64| low + (high - low) * f64::from(random.next_u32()) / f64::from(u32::MAX);
+        let pitch = [self.geometry.column_um, self.geometry.row_um].map(|um| f64::from(um.unwrap()) / 1e6);
+        let rows = self.geometry.container_rows.unwrap();
+        let mut scan = self.scan.clone();
+        let (columns, level) = (scan.width, f64::from(TRANSMISSION_FULL) / 255.0);
+        let at = |column: u32, row: u32| (row * columns + column) as usize;
+        let centre = loop {
+            let column = between(0.9 / pitch[0], f64::from(columns) - 0.9 / pitch[0]);
+            let row = between(
+                f64::from(rows.first) + 0.3 / pitch[1],
+                f64::from(rows.end) - 0.3 / pitch[1],
+            );
+            if f64::from(scan.pixels[at(column as u32, row as u32)]) < 150.0 * level {
+                break [column, row];
+            }
+        };
+        let radii = [width / pitch[0] / 2.0, height / pitch[1] / 2.0];
+        let mut objects = Vec::new();
+        for piece in 0..pieces {
+            let scatter = if piece == 0 { 0.0 } else { 2.0 };
+            let [x, y] = [0, 1].map(|axis| centre[axis] + scatter * radii[axis] * between(-1.0, 1.0));
+            let bounds = PixelBox {
+                columns: (x - radii[0]) as u32..((x + radii[0]) as u32 + 1).min(columns),
+                rows: (y - radii[1]) as u32..((y + radii[1]) as u32 + 1).min(rows.end),
+            };
+            for (column, row) in bounds
+                .columns
+                .clone()
+                .flat_map(|x| bounds.rows.clone().map(move |y| (x, y)))
+            {
+                let (u, v) = ((f64::from(column) - x) / radii[0], (f64::from(row) - y) / radii[1]);
+                let added = areal * (1.0 - u.abs().powi(3) - v.abs().powi(3)).max(0.0).cbrt();
+                let pixel = &mut scan.pixels[at(column, row)];
+                *pixel = ((f64::from(*pixel) * (-ATTENUATION * added).exp() / level).round() * level) as u16;
+            }
+            objects.push(bounds);
+        }
+        (scan, objects)
+    }
+}
+
+#[test]
+fn real_honest_scans_are_released_and_do_not_weigh_for_undeclared_goods() {
+    let (scans, model) = (real_scans(), shipped());
+    let results: Vec<_> = scans.iter().map(|real| real.interpret(&real.scan, &model)).collect();
+    let held = results.iter().filter(|result| is_held(result)).count();
+    assert!(held * 4 <= results.len(), "{results:?}");
+    for result in &results {
+        assert!(result.weights.of(ThreatFamily::Undeclared) < 0, "{result:?}");
+    }
+}
+
+#[test]
+fn half_of_the_bags_and_dense_blocks_projected_into_real_scans_are_held_with_the_mark_on_them() {
+    let (mut random, model) = (ChaCha8Rng::seed_from_u64(SEED), shipped());
+    let (mut projected, mut found) = (0, 0);
+    for real in real_scans() {
+        for (pieces, size) in [(3, [0.6, 0.35, 25.0]), (1, [0.14, 0.14, 120.0])].repeat(12) {
+            let (scan, objects) = real.with(pieces, size, &mut random);
+            let result = real.interpret(&scan, &model);
+            let on_object = |mark: &PixelBox| objects.iter().any(|object| object.overlaps(mark));
+            projected += 1;
+            found += usize::from(is_held(&result) && marks(&result).iter().any(on_object));
+        }
+    }
+    assert!(found * 2 >= projected, "{found} of {projected}");
+}
