@@ -236,6 +236,11 @@ impl ImageModel {
         }
     }
 
+    /// Whether it records what it was trained on, which models of 0.2.0 do not.
+    pub(crate) fn records_training(&self) -> bool {
+        self.training.is_some()
+    }
+
     /// Whether bytes begin as those of an image model.
     pub(crate) fn begins(bytes: &[u8]) -> bool {
         bytes.starts_with(&MAGIC)

@@ -37,11 +37,7 @@ impl Scene {
         let unit = if lost { (UNIT_MM / grid.cell_mm().0) as usize } else { 0 };
         let columns = (load.columns.0 + unit, load.columns.1.saturating_sub(unit));
         let mut scene = Self::of_columns(grid, load, view, columns)?;
-        scene.mass = scene.mass.closed_along(
-            scene
-                .cells((HALF_GAP_MM * f64::from(super::search::tune("GAP", 1.0)), 0.0))
-                .0,
-        );
+        scene.mass = scene.mass.closed_along(scene.cells((HALF_GAP_MM, 0.0)).0);
         Some(scene)
     }
 

@@ -17,8 +17,8 @@ const BLOCK_MM: (f64, f64) = (210.0, 150.0);
 const THINNER: f32 = 0.15;
 /// The frame of the container reaches this far from the upper and lower edges, millimetres.
 const FRAME_MM: f64 = 150.0;
-/// The evaporator section is thinner than this, g/cm²: twice an aluminium coil of the container's width.
-const EVAPORATOR_MAX: f32 = 75.0;
+/// The evaporator section is thinner than this, g/cm²: its coil, seen along its length, is some 50.
+const EVAPORATOR_MAX: f32 = 65.0;
 
 /// A solid block in the unit.
 #[derive(Debug, Clone, PartialEq)]
