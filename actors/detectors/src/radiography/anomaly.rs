@@ -94,12 +94,16 @@ fn outlined(peak: &Peak, grid: &Grid, scene: &Scene, residual: &Field) -> Option
     let mut inside: Vec<f32> = peak.window.cells().map(excess).collect();
     let edge = 0.5 * quantile(&mut inside, 0.7).max(peak.contrast);
     let reach = peak.window.grown(scene.cells((REACH_MM, 0.0)).0, residual);
-    let in_window = |(column, row): &&(usize, usize)| peak.window.columns.contains(column) && peak.window.rows.contains(row);
+    let in_window =
+        |(column, row): &&(usize, usize)| peak.window.columns.contains(column) && peak.window.rows.contains(row);
     let region = regions(&reach, |column, row| excess((column, row)) >= edge)
         .into_iter()
         .max_by_key(|region| region.cells.iter().filter(in_window).count())?;
     let mut excesses: Vec<f32> = region.cells.iter().copied().map(excess).collect();
-    let likes = region.cells.iter().map(|&(column, row)| scene.mass.at(column, row) - residual.at(column, row));
+    let likes = region
+        .cells
+        .iter()
+        .map(|&(column, row)| scene.mass.at(column, row) - residual.at(column, row));
     let dark = region.cells.iter().filter(|cell| scene.is_dark(grid, **cell)).count();
     let factor = f64::from(peak.sign.factor());
     Some(Anomaly {

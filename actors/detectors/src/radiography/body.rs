@@ -42,9 +42,16 @@ pub(super) fn find(scene: &Scene, order: Order) -> Vec<Silhouette> {
         return Vec::new();
     }
     let mass = &scene.mass;
-    let regions = mass.solid_regions(scene.cells(UPRIGHT_MM), |column, row| AREAL.contains(&mass.at(column, row)));
+    let regions = mass.solid_regions(scene.cells(UPRIGHT_MM), |column, row| {
+        AREAL.contains(&mass.at(column, row))
+    });
     let sums = Sums::of(mass);
-    let mut goods: Vec<f32> = mass.values.iter().copied().filter(|mass| *mass > scene.goods_min).collect();
+    let mut goods: Vec<f32> = mass
+        .values
+        .iter()
+        .copied()
+        .filter(|mass| *mass > scene.goods_min)
+        .collect();
     let goods = (order != Order::Empty).then(|| quantile(&mut goods, 0.5));
     let mut found: Vec<Silhouette> = regions
         .into_iter()
@@ -89,7 +96,11 @@ pub(super) fn log_ratio(found: bool, order: Order, seen: f64) -> f64 {
         Order::Packed | Order::Unknown => (0.04, 0.6),
         Order::Mixed => (0.08, 0.5),
     };
-    if found { (shown / honest).ln() } else { (1.0 - shown * seen).ln() }
+    if found {
+        (shown / honest).ln()
+    } else {
+        (1.0 - shown * seen).ln()
+    }
 }
 
 #[cfg(test)]

@@ -90,7 +90,10 @@ pub(super) fn chapters(manifest: &Manifest) -> Vec<(u8, f64)> {
         *chapters.entry(chapter).or_default() += grams(item).filter(|_| weighed).unwrap_or(1) as f64;
     }
     let whole: f64 = chapters.values().sum();
-    chapters.into_iter().map(|(chapter, part)| (chapter, part / whole)).collect()
+    chapters
+        .into_iter()
+        .map(|(chapter, part)| (chapter, part / whole))
+        .collect()
 }
 
 /// Chapters of the Harmonised System whose goods fill a container evenly: cereals, flour, seeds, sugar, coffee, cocoa beans,

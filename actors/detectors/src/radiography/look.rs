@@ -144,7 +144,10 @@ impl Look {
         let Study { outliers, mass, .. } = study;
         let seen = Appearance::of(&study.scene);
         let largest = outliers.silhouettes.first();
-        let mut known: Vec<f64> = Sign::BOTH.into_iter().flat_map(|sign| standing_out(outliers, sign)).collect();
+        let mut known: Vec<f64> = Sign::BOTH
+            .into_iter()
+            .flat_map(|sign| standing_out(outliers, sign))
+            .collect();
         known.extend([
             outliers.silhouettes.len() as f64,
             largest.map_or(0.0, |one| one.kg),
@@ -210,15 +213,27 @@ impl Look {
 fn standing_out(outliers: &Outliers, sign: Sign) -> Vec<f64> {
     let mut figures = Vec::new();
     for size in 0..SIZES_MM.len() {
-        let best = outliers.peaks.iter().find(|peak| (peak.size, peak.sign) == (size, sign));
-        let of_best = best.map_or([0.0; 3], |peak| [peak.score, peak.contrast, peak.contrast / (0.2 + peak.clutter)]);
+        let best = outliers
+            .peaks
+            .iter()
+            .find(|peak| (peak.size, peak.sign) == (size, sign));
+        let of_best = best.map_or([0.0; 3], |peak| {
+            [peak.score, peak.contrast, peak.contrast / (0.2 + peak.clutter)]
+        });
         figures.extend(of_best.map(f64::from));
     }
     let of_sign = |anomaly: &&Anomaly| (anomaly.excess_kg > 0.0) == (sign == Sign::Denser);
     let anomalies: Vec<&Anomaly> = outliers.anomalies.iter().filter(of_sign).collect();
     figures.extend(anomalies.first().map_or([0.0; 6], |best| {
         let shape = best.window.columns.len() as f64 / best.window.rows.len() as f64;
-        [best.score, best.contrast.abs(), best.excess_kg.abs(), best.around, shape, f64::from(best.opaque)]
+        [
+            best.score,
+            best.contrast.abs(),
+            best.excess_kg.abs(),
+            best.around,
+            shape,
+            f64::from(best.opaque),
+        ]
     }));
     let counted = || anomalies.iter().filter(|anomaly| anomaly.score >= COUNTED);
     figures.extend([

@@ -90,7 +90,9 @@ impl Customary {
 
     /// The figures of an image that trees ask about.
     pub fn figures(&self, look: &Look) -> Vec<i32> {
-        let against = self.against(look).map_or([UNKNOWN; 1 + TRAITS], |figures| figures.map(thousandths));
+        let against = self
+            .against(look)
+            .map_or([UNKNOWN; 1 + TRAITS], |figures| figures.map(thousandths));
         look.own.into_iter().chain(against).collect()
     }
 

@@ -188,11 +188,11 @@ impl<'o> Search<'o> {
         }
         self.firsts = firsts;
         self.rank();
-        self.best = observation.explain(&self.best, self.price(), |_| true);
-        // A harmless source may have been put there to mask special nuclear material.
+        // A harmless source may have been put there to mask special nuclear material, so that is looked for first.
         if !self.has(&self.best, NuclideClass::SpecialNuclear) {
             self.best = observation.explain(&self.best, self.price(), |class| class == NuclideClass::SpecialNuclear);
         }
+        self.best = observation.explain(&self.best, self.price(), |_| true);
     }
 
     /// Log of likelihood times prior odds of the best explanation.

@@ -9,9 +9,6 @@ use super::response::Detector;
 use super::slices::{self, Reader, Slice, SpectralBackground};
 use super::{background, explain, templates_of};
 
-/// How much more evidence an alarm needs against a background that was counted for less time than the spectrum: its own noise
-/// looks like a source.
-const BRIEF_BACKGROUND_ODDS: usize = 100;
 /// Relative uncertainty of a continuum that was estimated from the spectrum itself.
 const CONTINUUM_DEVIATION: f64 = 0.1;
 
@@ -62,8 +59,9 @@ impl Spectrometer {
             return None;
         }
         let (expected, variance) = background.expected(slice);
-        let brief = background.fine().1.live_s < slice.live_s;
-        let looks = looks.saturating_mul(if brief { BRIEF_BACKGROUND_ODDS } else { 1 });
+        // The noise of a background that was counted for less time than the spectrum looks like a source, so an alarm needs more.
+        let longer = (slice.live_s / background.fine().1.live_s).clamp(1.0, 100.0);
+        let looks = looks.saturating_mul((longer * longer) as usize);
         let observation = Observation::new(templates_of(&self.detector), bins, &slice.counts, &expected, &variance);
         Some(gain::explain(
             &observation,

@@ -154,7 +154,9 @@ impl Field {
         );
         let fits = Sums::of(&self.with(|column, row| {
             let inside = column < corners.0 && row < corners.1;
-            f32::from(u8::from(inside && sums.mean(&Window::at((column, row), size)) >= NEARLY_ALL))
+            f32::from(u8::from(
+                inside && sums.mean(&Window::at((column, row), size)) >= NEARLY_ALL,
+            ))
         }));
         let covered = |column: usize, row: usize| {
             let corners = Window {
@@ -253,7 +255,10 @@ mod tests {
     fn closing_fills_gaps_and_keeps_spaces_and_objects() {
         let line = [9., 9., 0., 0., 9., 9., 0., 0., 0., 0., 7., 0., 0., 0., 0.];
         let closed = Field::from_fn(line.len(), 1, |column, _| line[column]).closed_along(1);
-        assert_eq!(closed.values, [9., 9., 9., 9., 9., 9., 0., 0., 0., 0., 7., 0., 0., 0., 0.]);
+        assert_eq!(
+            closed.values,
+            [9., 9., 9., 9., 9., 9., 0., 0., 0., 0., 7., 0., 0., 0., 0.]
+        );
     }
 
     #[test]

@@ -84,7 +84,9 @@ fn from_likes(mass: &Field, scene: &Scene) -> Field {
         likes.sort_by(|a, b| a.0.total_cmp(&b.0));
         let limit = WORSE_MAX * likes[0].0 + NOISE * mass.rows as f32;
         let found = likes.iter().take(LIKES.1).filter(|(distance, _)| distance.is_finite());
-        let good = found.enumerate().filter(|(rank, like)| *rank < LIKES.0 || like.0 <= limit);
+        let good = found
+            .enumerate()
+            .filter(|(rank, like)| *rank < LIKES.0 || like.0 <= limit);
         let likes: Vec<&[f32]> = good.map(|(_, like)| mass.column(like.1)).collect();
         if likes.is_empty() {
             continue;
@@ -92,7 +94,10 @@ fn from_likes(mass: &Field, scene: &Scene) -> Field {
         for (row, cell) in cells.iter_mut().enumerate() {
             let mut values = [0.0; LIKES.1];
             let values = &mut values[..likes.len()];
-            values.iter_mut().zip(&likes).for_each(|(value, like)| *value = like[row]);
+            values
+                .iter_mut()
+                .zip(&likes)
+                .for_each(|(value, like)| *value = like[row]);
             values.sort_unstable_by(f32::total_cmp);
             *cell = f32::midpoint(values[(values.len() - 1) / 2], values[values.len() / 2]);
         }

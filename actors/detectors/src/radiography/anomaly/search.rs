@@ -145,7 +145,8 @@ pub(super) fn peaks(scene: &Scene, residual: &Field) -> Vec<Peak> {
         let starts = |length: usize, side: usize| {
             let last = length.checked_sub(side);
             let step = (side / 4).max(1);
-            last.into_iter().flat_map(move |last| (0..last).step_by(step).chain([last]))
+            last.into_iter()
+                .flat_map(move |last| (0..last).step_by(step).chain([last]))
         };
         for row in starts(residual.rows, cells.1) {
             let windows = starts(residual.columns, cells.0).map(|column| Window::at((column, row), cells));
@@ -227,7 +228,11 @@ impl Search<'_> {
 
 pub(in crate::radiography) fn tune(name: &str, default: f32) -> f32 {
     static ALL: std::sync::OnceLock<Vec<(String, f32)>> = std::sync::OnceLock::new();
-    let all = ALL.get_or_init(|| std::env::vars().filter_map(|(k, v)| Some((k.strip_prefix("T_")?.to_owned(), v.parse().ok()?))).collect());
+    let all = ALL.get_or_init(|| {
+        std::env::vars()
+            .filter_map(|(k, v)| Some((k.strip_prefix("T_")?.to_owned(), v.parse().ok()?)))
+            .collect()
+    });
     all.iter().find(|one| one.0 == name).map_or(default, |one| one.1)
 }
 
@@ -268,6 +273,9 @@ impl Texture {
 
     fn at(&self, window: &Window) -> f32 {
         let middle = |range: &std::ops::Range<usize>| usize::midpoint(range.start, range.end - 1);
-        self.medians.at(middle(&window.columns) / self.block.0, middle(&window.rows) / self.block.1)
+        self.medians.at(
+            middle(&window.columns) / self.block.0,
+            middle(&window.rows) / self.block.1,
+        )
     }
 }

@@ -52,7 +52,10 @@ impl Contents {
         let sum: f32 = cells.map(|&(column, row)| excess(column, row)).sum();
         Self {
             kg: f64::from(sum) * scene.cell_cm2() / 1_000.0,
-            largest: parts.into_iter().max_by_key(|part| part.cells.len()).map(|part| part.bounds),
+            largest: parts
+                .into_iter()
+                .max_by_key(|part| part.cells.len())
+                .map(|part| part.bounds),
         }
     }
 

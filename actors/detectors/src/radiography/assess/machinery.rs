@@ -41,7 +41,9 @@ pub(in crate::radiography) struct Machinery {
 impl Machinery {
     /// None without a unit, or if the image cannot tell what is in it.
     pub(crate) fn of(grid: &Grid, load: &Load, cargo: &Scene) -> Option<Self> {
-        let columns = load.machinery.filter(|_| cargo.view == View::Side && cargo.greys == Greys::Fine)?;
+        let columns = load
+            .machinery
+            .filter(|_| cargo.view == View::Side && cargo.greys == Greys::Fine)?;
         let unit = Scene::of_columns(grid, load, cargo.view, columns)?;
         let (size, (_, frame)) = (unit.cells(BLOCK_MM), unit.cells((0.0, FRAME_MM)));
         let thickest = |top: usize, bottom: usize| {

@@ -2,11 +2,11 @@
 
 use portcullis_domain::finding::{Finding, FindingCode};
 
-use crate::radiography::anomaly::Anomaly;
-use crate::radiography::body::Silhouette;
 use super::empty::Contents;
 use super::machinery::Block;
 use super::study::Study;
+use crate::radiography::anomaly::Anomaly;
+use crate::radiography::body::Silhouette;
 
 /// The most marks in one image.
 const MARKS_MAX: usize = 4;
@@ -50,13 +50,19 @@ impl<'a> Marks<'a> {
 
     pub(crate) fn load(&mut self, contents: &Contents) {
         if let Some(largest) = &contents.largest {
-            self.add(self.study.scene.bounds_mm(largest), format!("load: {:+.0} kg in all", contents.kg));
+            self.add(
+                self.study.scene.bounds_mm(largest),
+                format!("load: {:+.0} kg in all", contents.kg),
+            );
         }
     }
 
     pub(crate) fn in_machinery(&mut self, block: &Block) {
         let kg = f64::from(block.areal) * block.bounds_mm[2] * block.bounds_mm[3] / 100_000.0;
-        self.add(block.bounds_mm, format!("in the reefer unit: {kg:+.0} kg, {:.1} g/cm2", block.areal));
+        self.add(
+            block.bounds_mm,
+            format!("in the reefer unit: {kg:+.0} kg, {:.1} g/cm2", block.areal),
+        );
     }
 
     /// Marks a place unless it is part of an object that has a mark.

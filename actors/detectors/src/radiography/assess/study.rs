@@ -29,7 +29,13 @@ pub(in crate::radiography) struct Study<'a> {
 
 impl<'a> Study<'a> {
     /// None if the load has no cell.
-    pub(crate) fn of(grid: &'a Grid, load: &'a Load, view: View, manifest: &'a Manifest, declared: &Declared) -> Option<Self> {
+    pub(crate) fn of(
+        grid: &'a Grid,
+        load: &'a Load,
+        view: View,
+        manifest: &'a Manifest,
+        declared: &Declared,
+    ) -> Option<Self> {
         let scene = Scene::of(grid, load, view)?;
         let declared_kg = declared_kg(manifest).filter(|_| load.mass_comparable);
         Some(Self {
@@ -53,6 +59,8 @@ impl<'a> Study<'a> {
 
 /// The declared mass of the goods; none if there are none, or if it is missing. Goods of no mass are a missing mass.
 pub(super) fn declared_kg(manifest: &Manifest) -> Option<f64> {
-    let grams = manifest.declared_mass_g().filter(|grams| *grams > 0 && !manifest.empty)?;
+    let grams = manifest
+        .declared_mass_g()
+        .filter(|grams| *grams > 0 && !manifest.empty)?;
     Some(grams as f64 / 1_000.0)
 }

@@ -9,7 +9,10 @@ fn seen(goods: impl Fn(u32, u32) -> f64 + Copy, manifest: &Manifest) -> Interpre
 }
 
 fn marks(result: &Interpretation) -> Vec<&str> {
-    let marks = result.findings.iter().filter(|one| one.code == FindingCode::DensityAnomaly);
+    let marks = result
+        .findings
+        .iter()
+        .filter(|one| one.code == FindingCode::DensityAnomaly);
     marks.map(|one| one.detail.as_str()).collect()
 }
 
@@ -37,25 +40,48 @@ fn gaps_domes_and_unequal_stacks_get_no_mark() {
 
 #[test]
 fn a_bag_across_a_gap_gets_one_mark() {
-    let bag = |column, row| if within(290..350, 160..195, column, row) { 0.45 } else { 1.0 };
+    let bag = |column, row| {
+        if within(290..350, 160..195, column, row) {
+            0.45
+        } else {
+            1.0
+        }
+    };
     let result = seen(|column, row| stacks(column, row) * bag(column, row), &shoes());
-    let [mark] = marks(&result)[..] else { panic!("{result:?}") };
+    let [mark] = marks(&result)[..] else {
+        panic!("{result:?}")
+    };
     assert!((2.6..2.8).contains(&from_front(mark)), "{mark}");
     assert!(narcotics(&result) > 10_000, "{result:?}");
 }
 
 #[test]
 fn a_small_black_object_is_marked_and_weighs_for_a_shield() {
-    let pot = |column, row| if within(360..373, 190..200, column, row) { 1e-6 } else { 1.0 };
+    let pot = |column, row| {
+        if within(360..373, 190..200, column, row) {
+            1e-6
+        } else {
+            1.0
+        }
+    };
     let result = seen(|column, row| stacks(column, row) * pot(column, row), &shoes());
-    let [mark] = marks(&result)[..] else { panic!("{result:?}") };
-    assert!(mark.starts_with("not penetrated") && (3.3..3.5).contains(&from_front(mark)), "{mark}");
+    let [mark] = marks(&result)[..] else {
+        panic!("{result:?}")
+    };
+    assert!(
+        mark.starts_with("not penetrated") && (3.3..3.5).contains(&from_front(mark)),
+        "{mark}"
+    );
     assert!(result.weights.of(ThreatFamily::Nuclear) > 10_000, "{result:?}");
 }
 
 /// An empty container in a fan beam: the roof as a band, its far rail as a line, the floor as a thick band, gussets at the ends.
 fn bare(column: u32, row: u32) -> f64 {
-    let gusset = if within(40..COLUMNS - 40, 0..ROWS, column, row) { 1.0 } else { 0.8 };
+    let gusset = if within(40..COLUMNS - 40, 0..ROWS, column, row) {
+        1.0
+    } else {
+        0.8
+    };
     gusset
         * match row {
             ..100 => 0.95,
@@ -77,18 +103,34 @@ fn empty() -> Manifest {
 fn an_empty_container_is_verified_whatever_the_grey_scale() {
     for gamma in [0.6, 1.0, 1.8] {
         let result = seen(|column, row| (0.87 * bare(column, row)).powf(gamma) / 0.87, &empty());
-        assert!(codes(&result).contains(&FindingCode::EmptyVerified), "{gamma}: {result:?}");
+        assert!(
+            codes(&result).contains(&FindingCode::EmptyVerified),
+            "{gamma}: {result:?}"
+        );
         assert!(result.weights.0.iter().all(|weight| *weight < 0), "{gamma}: {result:?}");
     }
 }
 
 #[test]
 fn a_crate_a_layer_and_a_full_load_in_an_empty_container_are_a_load() {
-    for (columns, rows, transmission) in [(200..320, 140..ROWS, 0.3), (0..COLUMNS, 150..ROWS, 0.4), (0..COLUMNS, 0..ROWS, 0.3)] {
-        let goods = |column, row| if within(columns.clone(), rows.clone(), column, row) { transmission } else { 1.0 };
+    for (columns, rows, transmission) in [
+        (200..320, 140..ROWS, 0.3),
+        (0..COLUMNS, 150..ROWS, 0.4),
+        (0..COLUMNS, 0..ROWS, 0.3),
+    ] {
+        let goods = |column, row| {
+            if within(columns.clone(), rows.clone(), column, row) {
+                transmission
+            } else {
+                1.0
+            }
+        };
         let result = seen(|column, row| bare(column, row) * goods(column, row), &empty());
         let found = codes(&result);
-        assert!(found.contains(&FindingCode::LoadInEmpty) && !found.contains(&FindingCode::EmptyVerified), "{result:?}");
+        assert!(
+            found.contains(&FindingCode::LoadInEmpty) && !found.contains(&FindingCode::EmptyVerified),
+            "{result:?}"
+        );
         assert!(result.weights.of(ThreatFamily::Undeclared) > 10_000, "{result:?}");
     }
 }
