@@ -60,7 +60,7 @@ impl Spectrometer {
         }
         let (expected, variance) = background.expected(slice);
         // The noise of a background that was counted for less time than the spectrum looks like a source, so an alarm needs more.
-        let longer = (slice.live_s / background.fine().1.live_s).clamp(1.0, 100.0);
+        let longer = (slice.live_s / background.fine().1.live_s).clamp(1.0, 5.0);
         let looks = looks.saturating_mul((longer * longer) as usize);
         let observation = Observation::new(templates_of(&self.detector), bins, &slice.counts, &expected, &variance);
         Some(gain::explain(
