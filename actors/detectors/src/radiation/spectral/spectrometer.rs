@@ -5,10 +5,14 @@ use portcullis_domain::reading::RadiationSample;
 use super::fit::Observation;
 use super::gain::{self, Potassium, Tracked};
 use super::model::Calibration;
+use super::nuclides::NuclideClass;
 use super::response::Detector;
 use super::slices::{self, Reader, Slice, SpectralBackground};
 use super::{background, explain, templates_of};
 
+/// How much more evidence natural nuclides need against a background that was counted for less time than the spectrum: what
+/// such a background lacks by chance looks like them.
+const BRIEF_BACKGROUND_ODDS: usize = 100;
 /// Relative uncertainty of a continuum that was estimated from the spectrum itself.
 const CONTINUUM_DEVIATION: f64 = 0.1;
 
@@ -59,17 +63,28 @@ impl Spectrometer {
             return None;
         }
         let (expected, variance) = background.expected(slice);
-        // The noise of a background that was counted for less time than the spectrum looks like a source, so an alarm needs more.
-        let longer = (slice.live_s / background.fine().1.live_s).clamp(1.0, 5.0);
-        let looks = looks.saturating_mul((longer * longer) as usize);
         let observation = Observation::new(templates_of(&self.detector), bins, &slice.counts, &expected, &variance);
-        Some(gain::explain(
-            &observation,
-            (background, slice),
-            self.calibration(),
-            norm_declared,
-            looks,
-        ))
+        let explain = |looks| {
+            gain::explain(
+                &observation,
+                (background, slice),
+                self.calibration(),
+                norm_declared,
+                looks,
+            )
+        };
+        let found = explain(looks);
+        let brief = background.fine().1.live_s < slice.live_s;
+        let natural = found
+            .explanation
+            .nuclides
+            .iter()
+            .any(|named| named.class == NuclideClass::Norm);
+        Some(if brief && natural {
+            explain(looks.saturating_mul(BRIEF_BACKGROUND_ODDS))
+        } else {
+            found
+        })
     }
 
     /// Explains a slice by its peaks alone; none unless they show a source that is not natural.
