@@ -80,7 +80,7 @@ fn visits(count: u32, hidden: Option<ThreatFamily>) -> Vec<Visit> {
 
 fn scanned(visit: &Visit, condition: Condition) -> Vec<ImageStrip> {
     let source = ReadingSource::new(SEED, Outfit::Full).with_condition(condition);
-    let readings = source.readings(Modality::Radiography, visit).into_iter();
+    let readings = source.readings(Modality::Radiography, visit);
     let strips = readings.filter_map(|(_, content)| match content {
         ReadingContent::ImageStrip(strip) => Some(strip),
         _ => None,
