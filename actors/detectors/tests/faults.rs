@@ -94,7 +94,7 @@ fn a_background_finds_the_source_from_the_record_itself_and_from_another_one() {
 }
 
 #[test]
-fn one_exposure_on_three_scales_is_one_sample_and_says_nothing_without_a_background() {
+fn one_exposure_on_three_scales_is_one_sample_and_shows_its_source_without_a_background() {
     for (name, width_kev) in [("02-three-scales-source.n42", 6.0), ("02-three-scales-quiet.n42", 24.0)] {
         let Some(record) = record(name) else { continue };
         assert_eq!(record.samples.len(), 1, "{name}");
@@ -111,8 +111,13 @@ fn one_exposure_on_three_scales_is_one_sample_and_says_nothing_without_a_backgro
         );
         assert!(has(&record.findings, FindingCode::CountedOnce), "{name}");
         let found = interpreted(Vec::new(), samples(&record, SampleClass::Foreground));
-        assert_eq!(found.weights.of(ThreatFamily::Nuclear), 0, "{name}");
-        assert!(!has(&found.findings, FindingCode::NuclideFound), "{name}");
+        let source = name.contains("source");
+        assert_eq!(
+            found.weights.of(ThreatFamily::Nuclear),
+            if source { 13_000 } else { 0 },
+            "{name}"
+        );
+        assert_eq!(has(&found.findings, FindingCode::NuclideFound), source, "{name}");
     }
 }
 

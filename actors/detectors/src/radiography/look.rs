@@ -146,10 +146,9 @@ impl Look {
         let Study { outliers, mass, .. } = study;
         let seen = Appearance::of(&study.scene);
         let largest = outliers.silhouettes.first();
-        let mut known: Vec<f64> = Sign::BOTH
-            .into_iter()
-            .flat_map(|sign| standing_out(outliers, sign))
-            .collect();
+        let mut known = standing_out(outliers, Sign::Denser);
+        known.extend(outliers.windows.faint.map(f64::from));
+        known.extend(standing_out(outliers, Sign::Lighter));
         known.extend([
             outliers.silhouettes.len() as f64,
             largest.map_or(0.0, |one| one.kg),
@@ -221,12 +220,11 @@ fn standing_out(outliers: &Outliers, sign: Sign) -> Vec<f64> {
     let mut figures = Vec::new();
     for size in 0..SIZES_MM.len() {
         let best = outliers
+            .windows
             .peaks
             .iter()
             .find(|peak| (peak.size, peak.sign) == (size, sign));
-        let of_best = best.map_or([0.0; 3], |peak| {
-            [peak.score, peak.contrast, peak.contrast / (0.2 + peak.clutter)]
-        });
+        let of_best = best.map_or([0.0; 3], |peak| [peak.score, peak.contrast, peak.bare_score()]);
         figures.extend(of_best.map(f64::from));
     }
     let of_sign = |anomaly: &&Anomaly| (anomaly.excess_kg > 0.0) == (sign == Sign::Denser);
@@ -240,6 +238,9 @@ fn standing_out(outliers: &Outliers, sign: Sign) -> Vec<f64> {
             best.around,
             shape,
             f64::from(best.opaque),
+            best.clearance_mm / 1_000.0,
+            best.share,
+            best.score / (1.0 + outliers.misfit / 4.0),
         ]
     }));
     let counted = || anomalies.iter().filter(|anomaly| anomaly.score >= COUNTED);

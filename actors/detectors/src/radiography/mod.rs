@@ -8,15 +8,15 @@
 //! - **Mass.** Transmission becomes areal mass (`beam`), the walls of the container are taken off (`load`), and what is left
 //!   is compared with the declared mass: a weight for undeclared goods.
 //! - **Anomalies.** What differs from its surroundings (`anomaly`) beyond what the declared goods explain (`goods`) weighs for
-//!   narcotics and explosives (an image cannot tell one organic block from another), weapons if it is denser than the goods
-//!   of its stack.
+//!   narcotics and explosives (an image cannot tell one organic block from another), weapons if it is dense, and nuclear
+//!   material if it is thick enough for a shield.
 //! - **Silhouettes** of the size and thickness of a body (`body`) weigh for people, in free space and among goods.
 //! - **Recognition** of a third party (`report`). It looks at the same image and shares its errors, so the greater of both
 //!   weights counts and not their sum.
 //!
 //! # Learned
 //! A model that was learned from images whose content is known (`model`) takes the place of these rules, once all of the load was
-//! seen. Before that, and if no container is found, rules weigh.
+//! seen. Where it abstains, or no container is found, rules weigh.
 //!
 //! # Seeing
 //! What has not been before the beam was not seen, so the view is shielded until the pass has ended. It stays so if less than
@@ -68,7 +68,7 @@ pub use size_type::SizeType;
 /// Name and version of this interpreter.
 pub const VERSION: &str = "radiography-areal/3";
 /// Name and version of weighing with a learned model; a digest of which model follows.
-const LEARNED_VERSION: &str = "radiography-learned/1";
+const LEARNED_VERSION: &str = "radiography-learned/2";
 
 /// Threat reports of one pass that are taken in; later ones are left out.
 pub const REPORTS_MAX: usize = 16;

@@ -132,6 +132,7 @@ pub(super) fn background(seed: u64, portal: Portal) -> RadiationSample {
                 let long = long_spectrum(&mut energies, sky, counted.counts as f64, scale);
                 counted.counts = long.counts.iter().copied().map(u64::from).sum();
                 counted.spectrum = Some(long);
+                counted.description.material = Some(DetectorMaterial::NaI);
             }
             if portal == Portal::Plastic && detector.kind == RadiationKind::Gamma {
                 count_in_windows(&mut energies, &mut counted, &[(rate, BACKGROUND_WINDOWS)]);
@@ -187,6 +188,7 @@ pub(super) fn sample(seed: u64, visit: &Visit, sample: SampleNo, portal: Portal)
                 mixture.extend(emitters.iter().map(|(share, shape)| (rate * share, *shape)));
             }
             counted.spectrum = Some(spectrum(&mut energies, &mixture, counted.counts, scale));
+            counted.description.material = Some(DetectorMaterial::NaI);
         }
         detectors.push(counted);
     }

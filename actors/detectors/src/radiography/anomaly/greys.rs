@@ -55,12 +55,7 @@ impl Greys {
     pub(crate) fn visible(self, areal: f64) -> f64 {
         match self {
             Self::Fine => areal,
-            Self::Coarse => {
-                -libm::log(
-                    libm::exp(-ATTENUATION * areal)
-                        + f64::from(super::search::tune("BLACK", BLACK_LEVELS as f32)) * STEP,
-                ) / ATTENUATION
-            }
+            Self::Coarse => -libm::log(libm::exp(-ATTENUATION * areal) + BLACK_LEVELS * STEP) / ATTENUATION,
         }
     }
 

@@ -77,19 +77,14 @@ fn from_likes(mass: &Field, scene: &Scene) -> Field {
         let good = found
             .enumerate()
             .filter(|(rank, like)| *rank < LIKES.0 || like.0 <= limit);
-        let likes: Vec<&[f32]> = good.map(|(_, like)| mass.column(like.1)).collect();
+        let mut likes: Vec<Vec<f32>> = good.map(|(_, like)| mass.column(like.1).to_vec()).collect();
         if likes.is_empty() {
             continue;
         }
-        for (row, cell) in cells.iter_mut().enumerate() {
-            let mut values = [0.0; LIKES.1];
-            let values = &mut values[..likes.len()];
-            values
-                .iter_mut()
-                .zip(&likes)
-                .for_each(|(value, like)| *value = like[row]);
-            values.sort_unstable_by(f32::total_cmp);
-            *cell = f32::midpoint(values[(values.len() - 1) / 2], values[values.len() / 2]);
+        sort_cellwise(&mut likes);
+        let middle = likes[(likes.len() - 1) / 2].iter().zip(&likes[likes.len() / 2]);
+        for (cell, (low, high)) in cells.iter_mut().zip(middle) {
+            *cell = 0.5 * (low + high);
         }
     }
     expected

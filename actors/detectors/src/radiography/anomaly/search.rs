@@ -197,7 +197,7 @@ pub(super) fn windows(scene: &Scene, residual: &Field, irregularity: f32) -> Win
         let cells = scene.cells(mm);
         let starts = |length: usize, side: usize| {
             let last = length.checked_sub(side);
-            let step = (side / 4).max(1);
+            let step = side.div_ceil(4);
             last.into_iter()
                 .flat_map(move |last| (0..last).step_by(step).chain([last]))
         };
@@ -332,14 +332,9 @@ impl Search<'_> {
     }
 }
 
-pub(in crate::radiography) fn tune(name: &str, default: f32) -> f32 {
-    static ALL: std::sync::OnceLock<Vec<(String, f32)>> = std::sync::OnceLock::new();
-    let all = ALL.get_or_init(|| {
-        std::env::vars()
-            .filter_map(|(k, v)| Some((k.strip_prefix("T_")?.to_owned(), v.parse().ok()?)))
-            .collect()
-    });
-    all.iter().find(|one| one.0 == name).map_or(default, |one| one.1)
+/// What the score of a window of this size is multiplied by.
+pub(super) fn size_factor(size: usize) -> f32 {
+    if size < SMALL { 1.0 } else { LARGE }
 }
 
 /// Independent errors together.
@@ -378,7 +373,7 @@ impl Texture {
     }
 
     fn at(&self, window: &Window) -> f32 {
-        let middle = |range: &std::ops::Range<usize>| usize::midpoint(range.start, range.end - 1);
+        let middle = |range: &Range<usize>| usize::midpoint(range.start, range.end - 1);
         self.medians.at(
             middle(&window.columns) / self.block.0,
             middle(&window.rows) / self.block.1,

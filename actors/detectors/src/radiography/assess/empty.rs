@@ -58,7 +58,7 @@ impl Contents {
         let certain = scene.greys == Greys::Fine && load.goods_kg > FLOOR_KG + 4.0 * load.sigma_kg;
         let by_mass = if certain { load.goods_kg } else { 0.0 };
         Self {
-            kg: f64::from(sum) * scene.cell_cm2() / 1_000.0,
+            kg: (f64::from(sum) * scene.cell_cm2() / 1_000.0).max(by_mass),
             largest: parts
                 .into_iter()
                 .max_by_key(|part| part.cells.len())

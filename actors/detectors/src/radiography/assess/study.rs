@@ -36,7 +36,7 @@ impl<'a> Study<'a> {
         manifest: &'a Manifest,
         declared: &Declared,
     ) -> Option<Self> {
-        let scene = Scene::of(grid, load, view)?;
+        let scene = Scene::of(grid, load, view, manifest)?;
         let declared_kg = declared_kg(manifest).filter(|_| load.mass_comparable);
         Some(Self {
             grid,
