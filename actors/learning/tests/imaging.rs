@@ -36,13 +36,15 @@ fn has(result: &Interpretation, code: FindingCode) -> bool {
     result.findings.iter().any(|finding| finding.code == code)
 }
 
-/// Whether the image alone would send a container to review, at the usual odds of each family.
+/// Whether the image alone would send a container to review, at the thresholds of the shipped policy.
 fn is_held(result: &Interpretation) -> bool {
     let review = |family| match family {
-        ThreatFamily::Undeclared => 2_000,
-        ThreatFamily::Nuclear => 7_000,
-        ThreatFamily::Narcotics => 10_000,
-        ThreatFamily::Explosives | ThreatFamily::Weapons | ThreatFamily::People => 14_000,
+        ThreatFamily::Undeclared => 2_990,
+        ThreatFamily::Nuclear => 7_830,
+        ThreatFamily::Narcotics => 10_460,
+        ThreatFamily::People => 14_360,
+        ThreatFamily::Weapons => 15_000,
+        ThreatFamily::Explosives => 18_710,
     };
     let suspected = |family: &ThreatFamily| result.weights.of(*family) >= review(*family);
     result.ability == Ability::Shielded
