@@ -186,7 +186,7 @@ fn the_domain_stays_pure() {
         let floats = text.contains("f64") || text.contains("f32");
         // Readings are raw measurements and not replicated state.
         assert!(
-            !floats || path.ends_with("reading.rs"),
+            !floats || path.ends_with("reading.rs") || path.ends_with("reading/detector.rs"),
             "{} uses floats",
             path.display()
         );

@@ -245,7 +245,9 @@ impl Port {
         Arc::clone(&self.ledger.lock().unwrap())
     }
 
-    pub(super) fn apply(&self, body: CommandBody) -> Outcome {
+    pub(super) fn apply(&self, mut body: CommandBody) -> Outcome {
+        // As the leader does before a command enters the log.
+        body.word_findings_for(Version::of(self.ledger().version()).unwrap_or(Version::V1));
         let command = Command {
             at: self.now(),
             traceparent: String::new(),

@@ -99,7 +99,7 @@ fn the_same_seed_gives_the_same_port_for_ever() {
     let plan = plan(7, 40);
     assert_eq!(
         announced(&plan).to_string(),
-        "cb287b4d4979348c9edc8775e457b8aa479345f81d5faf2a05678c9cdf3cdceb",
+        "ceafbf310a40776472e8e9ae666cfd19d4f4c6e067f32976b2a5b3e34f740468",
         "announcements changed; they do too when the canonical bytes of a manifest change"
     );
     assert_eq!(
