@@ -65,6 +65,11 @@ pub enum ScanError {
         "no container was found in the image, so its pixel size is unknown; give a side view, or state the pixel size"
     )]
     NoContainer,
+    /// The pixel size cannot be derived from a part of the container.
+    #[error(
+        "an end of the container is outside the image, so its pixel size is unknown; give the whole scan, or state the pixel size"
+    )]
+    Cropped,
     /// The stated geometry cannot be used.
     #[error("{field} cannot be used: {why}")]
     Geometry {

@@ -101,6 +101,8 @@ pub struct Progress {
 pub struct RadiationInterpreter {
     counting: Counting,
     monitor: Monitor,
+    /// A gamma detector has counted something. A portal that has not is dead.
+    gamma_counted: bool,
     /// What the gamma counts come to, once the vehicle is through.
     verdict: Option<Verdict>,
 }
@@ -143,6 +145,7 @@ impl RadiationInterpreter {
         Self {
             counting: Counting::new(background, planned, Weighed::Both),
             monitor: Monitor::of_rate(measured.and_then(|background| background.gamma)),
+            gamma_counted: false,
             verdict: None,
         }
     }
@@ -170,7 +173,9 @@ impl RadiationInterpreter {
 
     /// Takes the next sample and says what everything so far weighs.
     pub fn push(&mut self, sample: &RadiationSample) -> Progress {
-        self.counting.push(SampleCounts::of(sample));
+        let counts = SampleCounts::of(sample);
+        self.gamma_counted |= counts.gamma.is_some_and(|gamma| gamma.counts > 0);
+        self.counting.push(counts);
         self.monitor.push(sample);
         self.progress()
     }
@@ -184,6 +189,7 @@ impl RadiationInterpreter {
             weights: Weights::ZERO.with(ThreatFamily::Nuclear, weight),
             ability: match &self.verdict {
                 None => Ability::Shielded,
+                Some(_) if !self.gamma_counted => Ability::Shielded,
                 Some(verdict) if self.saw_clearly(verdict) => Ability::Clear,
                 Some(_) => Ability::Degraded,
             },

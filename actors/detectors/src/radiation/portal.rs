@@ -46,7 +46,11 @@ impl PortalInterpreter {
         };
         let background = SpectralBackground::measured(&detector, &of(Part::Spectrometers));
         let spectra = Box::new(SpectralInterpreter::new(background, Some(manifest), PLANNED_SECONDS));
-        match first.detectors.iter().any(is_plastic) {
+        match first
+            .detectors
+            .iter()
+            .any(|one| is_plastic(one) || has_counts_only(one))
+        {
             true => Self::Hybrid(by_counts(&of(Part::Plastic)), spectra),
             false => Self::Spectra(spectra),
         }
@@ -107,7 +111,7 @@ fn combined(panels: Interpretation, spectra: Interpretation) -> Interpretation {
     }
 }
 
-/// The gamma detectors of one kind; neutron detectors belong to both.
+/// The gamma detectors of one kind; neutron detectors and plain counters belong to both.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Part {
     Plastic,
@@ -123,9 +127,16 @@ fn is_plastic(detector: &DetectorCounts) -> bool {
     detector.kind == RadiationKind::Gamma && (windowed || detector.description.material == Some(DetectorMaterial::Pvt))
 }
 
+/// A gamma detector without a spectrum: a counter, or a spectrometer whose spectrum is missing.
+fn has_counts_only(detector: &DetectorCounts) -> bool {
+    detector.kind == RadiationKind::Gamma && detector.spectrum.is_none() && detector.windows.is_empty()
+}
+
 fn part(sample: &RadiationSample, wanted: Part) -> Cow<'_, RadiationSample> {
     let belongs = |detector: &&DetectorCounts| {
-        detector.kind == RadiationKind::Neutron || is_plastic(detector) == (wanted == Part::Plastic)
+        detector.kind == RadiationKind::Neutron
+            || has_counts_only(detector)
+            || is_plastic(detector) == (wanted == Part::Plastic)
     };
     if sample.detectors.iter().all(|detector| belongs(&detector)) {
         return Cow::Borrowed(sample);

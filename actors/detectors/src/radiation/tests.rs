@@ -247,10 +247,10 @@ fn no_counts_are_no_evidence_and_not_a_clear_view() {
         detectors: Vec::new(),
     };
     let (weight, interpreter) = interpret(None, &[empty.clone(), empty.clone()]);
-    assert_eq!((weight, interpreter.progress().ability), (0, Ability::Degraded));
+    assert_eq!((weight, interpreter.progress().ability), (0, Ability::Shielded));
     assert!(codes(&interpreter).contains(&FindingCode::BackgroundMissing));
     let (weight, interpreter) = interpret(Some(background()), &[empty]);
-    assert_eq!((weight, interpreter.progress().ability), (0, Ability::Degraded));
+    assert_eq!((weight, interpreter.progress().ability), (0, Ability::Shielded));
     assert!(codes(&interpreter).contains(&FindingCode::DetectorSilent));
 }
 

@@ -152,7 +152,8 @@ fn about_the_whole(study: &Study<'_>, unmarked: bool) -> Option<Finding> {
             let detail = format!("about {:.0} kg in the image", contents.kg);
             return Some(Finding::new(FindingCode::LoadInEmpty, "image", detail));
         }
-        let verified = unmarked && load.coverage >= COVERAGE_CLEAR && load.dark_share <= 5.0 * DARK_CLEAR;
+        let whole = study.grid.row_counts(load.columns).lost == 0;
+        let verified = unmarked && whole && load.coverage >= COVERAGE_CLEAR && load.dark_share <= 5.0 * DARK_CLEAR;
         let detail = match load.machinery {
             Some(_) => "no load and no object in the cargo space; this does not cover the reefer unit",
             None => "no load and no object in the cargo space",

@@ -274,6 +274,7 @@ impl Load {
         let boxes = vehicle.bodies.iter().map(|body| (body.columns.start, body.columns.end));
         Outline {
             boxes: boxes.map(corners).collect(),
+            whole: vehicle.bodies.iter().all(|body| body.whole),
             reefer_unit: self.machinery.map(corners),
         }
     }

@@ -9,6 +9,8 @@ pub type Corners = [(u32, u32); 4];
 pub struct Outline {
     /// The container from end to end and from under its roof to its floor; two of them, left to right, if the chassis carries two.
     pub boxes: Vec<Corners>,
+    /// Both ends of every box are in the image.
+    pub whole: bool,
     /// The refrigeration unit, which is part of its box.
     pub reefer_unit: Option<Corners>,
 }

@@ -23,6 +23,9 @@ impl RadiographyInterpreter {
             return Ability::Shielded;
         }
         let rows = grid.row_counts(load.columns);
+        if rows.lost as f64 > DARK_MAX * rows.all as f64 {
+            return Ability::Shielded;
+        }
         let clear = load.coverage >= COVERAGE_CLEAR
             && load.length == Length::Fits
             && load.dark_share <= DARK_CLEAR

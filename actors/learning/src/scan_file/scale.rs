@@ -156,6 +156,10 @@ fn nominal_pitch(outline: &Outline, code: &str) -> Result<[u32; 2], ScanError> {
         why: format!("{code:.8} gives no length and height; give an ISO 6346 code such as 22G1 or 45G1"),
     })?;
     let (columns, rows) = size(outline.boxes.first().ok_or(ScanError::NoContainer)?);
+    // Stretching a part to the nominal length would pass it off as the whole container.
+    if !outline.whole {
+        return Err(ScanError::Cropped);
+    }
     Ok([length_mm / columns, height_mm / rows].map(|mm| (mm * 1_000.0).round() as u32))
 }
 

@@ -69,7 +69,17 @@ impl Baseline {
     /// end is taken, as if in the deepest shadow.
     pub(super) fn from_ends(slices: &[Slice]) -> Option<Self> {
         let [first, last] = ends(slices)?.map(Self::measured);
-        let (first, last) = first.zip(last)?;
+        let deepest = 1.0 / (1.0 - SHADOW_MAX);
+        let (first, last) = match (first, last) {
+            (Some(first), Some(last)) => (first, last),
+            // An end without counts is a dropout, and must not switch the alarms off.
+            (first, last) => {
+                return Some(Self {
+                    ceiling: deepest,
+                    ..first.or(last)?
+                });
+            }
+        };
         let (low, high) = if first.mean_cps < last.mean_cps {
             (first, last)
         } else {
@@ -77,7 +87,7 @@ impl Baseline {
         };
         let (end, ceiling) = match low.mean_cps >= (1.0 - SHADOW_MAX) * high.mean_cps {
             true => (high, ENDS_CEILING),
-            false => (low, 1.0 / (1.0 - SHADOW_MAX)),
+            false => (low, deepest),
         };
         Some(Self { ceiling, ..end })
     }

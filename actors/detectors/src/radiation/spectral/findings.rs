@@ -74,6 +74,9 @@ impl SpectralInterpreter {
                     format!("taken for {}", detector.name),
                 );
             }
+            if let Some(why) = reader.blindness().filter(|_| self.passed) {
+                note(FindingCode::DetectorSilent, "gamma", why);
+            }
             if reader.live_share_min < 0.9 {
                 let detail = format!("live for {:.0} % of a sample", reader.live_share_min * 100.0);
                 note(FindingCode::DeadTimeHigh, "live_time", detail);

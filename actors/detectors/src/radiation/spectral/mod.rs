@@ -294,7 +294,7 @@ impl SpectralInterpreter {
             0
         };
         let reader = self.spectrometer.as_ref().map(|spectrometer| &spectrometer.reader);
-        let used = reader.is_some_and(|reader| reader.used > 0);
+        let used = reader.is_some_and(|reader| reader.used > 0 && reader.blindness().is_none());
         let clear = self.best.is_some()
             && self.background_measured()
             && self.neutrons.neutrons_measured().is_some() == neutrons.neutron_seen

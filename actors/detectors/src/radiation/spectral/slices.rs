@@ -1,7 +1,9 @@
 //! Samples to slices of a second on the grid.
 
+use std::collections::BTreeSet;
+
 use portcullis_domain::finding::{Finding, FindingCode};
-use portcullis_domain::reading::{RadiationKind, RadiationSample};
+use portcullis_domain::reading::{DETECTORS_MAX, DetectorCounts, RadiationKind, RadiationSample};
 
 pub use super::background::SpectralBackground;
 use super::grid::{Grid, channel_edges};
@@ -80,6 +82,11 @@ pub(super) struct Reader {
     grid: Grid,
     calibrations: Vec<Calibration>,
     pub(super) findings: Vec<Finding>,
+    /// Detectors that have sent a spectrum.
+    spectrometers: BTreeSet<String>,
+    /// Time in which they counted and none sent a spectrum that could be used, microseconds.
+    blind_us: u64,
+    counted: bool,
     pub(super) used: u64,
     pub(super) refused: u64,
     pub(super) live_share_min: f64,
@@ -93,6 +100,9 @@ impl Reader {
             grid,
             calibrations: Vec::new(),
             findings: Vec::new(),
+            spectrometers: BTreeSet::new(),
+            blind_us: 0,
+            counted: false,
             used: 0,
             refused: 0,
             live_share_min: 1.0,
@@ -103,6 +113,7 @@ impl Reader {
     /// Adds the spectra of a sample to a slice. A spectrum that cannot be used becomes a finding and adds nothing.
     pub(super) fn read(&mut self, sample: &RadiationSample, slice: &mut Slice) {
         slice.real_us = slice.real_us.saturating_add(sample.real_time_us);
+        let used_before = self.used;
         for detector in &sample.detectors {
             let (RadiationKind::Gamma, Some(spectrum)) = (detector.kind, &detector.spectrum) else {
                 continue;
@@ -125,6 +136,10 @@ impl Reader {
                 Ok(None) => {}
                 Ok(Some(Calibration { rebinning, .. })) => {
                     self.used += 1;
+                    self.counted = self.counted || spectrum.counts.iter().any(|counts| *counts > 0);
+                    if self.spectrometers.len() < DETECTORS_MAX && !self.spectrometers.contains(&detector.name) {
+                        self.spectrometers.insert(detector.name.clone());
+                    }
                     let share = detector.live_time_us as f64 / sample.real_time_us.max(1) as f64;
                     self.live_share_min = self.live_share_min.min(share);
                     rebinning.add(&spectrum.counts, &mut slice.counts);
@@ -134,6 +149,24 @@ impl Reader {
                     slice.end = slice.end.min(covered.end);
                 }
             }
+        }
+        let counts = |one: &DetectorCounts| one.counts > 0 && self.spectrometers.contains(&one.name);
+        if self.used == used_before && sample.detectors.iter().any(counts) {
+            self.blind_us = self.blind_us.saturating_add(sample.real_time_us);
+        }
+    }
+
+    /// Why a source could have passed unseen although spectra came.
+    pub(super) fn blindness(&self) -> Option<String> {
+        /// A source is before the portal for about this long.
+        const BLIND_MAX_US: u64 = 1_000_000;
+        match self.blind_us {
+            _ if self.used > 0 && !self.counted => Some("every gamma spectrum is empty".to_owned()),
+            BLIND_MAX_US.. => Some(format!(
+                "no usable spectrum came for {:.1} s",
+                self.blind_us as f64 / 1e6
+            )),
+            _ => None,
         }
     }
 

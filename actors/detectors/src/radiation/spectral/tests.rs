@@ -317,7 +317,7 @@ fn bad_spectra_are_findings_and_never_weigh() {
         interpreter.push(&bad);
         interpreter.push(&bad);
         assert_eq!(interpreter.explanation().cloned(), before);
-        assert_eq!(interpreter.finish().ability, Ability::Degraded);
+        assert_eq!(interpreter.finish().ability, Ability::Shielded);
         codes(&interpreter)
     };
     assert!(with(&|bad| bad.live_time_us = 0).contains(&FindingCode::LiveTimeMissing));

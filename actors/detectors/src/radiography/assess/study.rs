@@ -45,7 +45,7 @@ impl<'a> Study<'a> {
             order: declared.order,
             outliers: anomaly::find(grid, &scene, declared.order),
             mass: declared_kg.map(|kg| Mass::of(load, scene.greys, kg)),
-            contents: (manifest.empty && load.mass_comparable).then(|| Contents::of(&scene, load)),
+            contents: (manifest.empty && grid.outlined()).then(|| Contents::of(&scene, load)),
             machinery: Machinery::of(grid, load, &scene),
             scene,
         })

@@ -1,0 +1,108 @@
+//! A portal that did not look, or looked with a detector that the others ignore, never clears a container.
+
+use portcullis_detectors::Interpretation;
+use portcullis_detectors::radiation::PortalInterpreter;
+use portcullis_domain::evidence::Ability;
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::reading::{DetectorCounts, DetectorDescription, RadiationKind, RadiationSample, Spectrum};
+
+fn counter(name: &str, seconds: u64, cps: u64) -> DetectorCounts {
+    DetectorCounts {
+        name: name.to_owned(),
+        kind: RadiationKind::Gamma,
+        live_time_us: seconds * 1_000_000,
+        counts: seconds * cps,
+        spectrum: None,
+        windows: Vec::new(),
+        description: DetectorDescription::default(),
+    }
+}
+
+/// A falling continuum of this height.
+fn spectrometer(seconds: u64, height: u64) -> DetectorCounts {
+    let counts: Vec<u32> = (0..128)
+        .map(|channel| (seconds * (height / (4 + channel))) as u32)
+        .collect();
+    DetectorCounts {
+        counts: counts.iter().copied().map(u64::from).sum(),
+        spectrum: Some(Spectrum {
+            calibration_kev: vec![0.0, 24.0],
+            counts,
+        }),
+        ..counter("crystal", seconds, 0)
+    }
+}
+
+/// Twelve seconds, against a background of five minutes if it has detectors.
+fn pass(background: Vec<DetectorCounts>, second: impl Fn(u32) -> Vec<DetectorCounts>) -> Interpretation {
+    let sample = |seconds: u64, detectors| RadiationSample {
+        real_time_us: seconds * 1_000_000,
+        detectors,
+    };
+    let backgrounds = Vec::from_iter((!background.is_empty()).then(|| sample(300, background)));
+    let mut portal = PortalInterpreter::new(&sample(1, second(0)), &backgrounds, &Manifest::default());
+    for at in 0..12 {
+        portal.push(&sample(1, second(at)));
+    }
+    portal.finish()
+}
+
+fn has(found: &Interpretation, code: FindingCode) -> bool {
+    found.findings.iter().any(|finding| finding.code == code)
+}
+
+#[test]
+fn a_portal_that_counts_nothing_could_not_see() {
+    let spectra = pass(vec![spectrometer(300, 400)], |_| vec![spectrometer(1, 0)]);
+    let panels = pass(vec![counter("panel", 300, 400)], |_| vec![counter("panel", 1, 0)]);
+    for found in [spectra, panels] {
+        assert!(
+            found.ability == Ability::Shielded && has(&found, FindingCode::DetectorSilent),
+            "{found:?}"
+        );
+    }
+}
+
+#[test]
+fn seconds_without_spectra_leave_a_part_unseen() {
+    let with_gap = |gap: std::ops::Range<u32>| {
+        let second = |at| {
+            vec![if gap.contains(&at) {
+                counter("crystal", 1, 50_000)
+            } else {
+                spectrometer(1, 400)
+            }]
+        };
+        pass(vec![spectrometer(300, 400)], second).ability
+    };
+    assert_eq!((with_gap(0..0), with_gap(5..8)), (Ability::Clear, Ability::Shielded));
+}
+
+#[test]
+fn a_counter_beside_a_spectrometer_raises_its_own_alarm() {
+    let with_peak = |cps| {
+        let second = |at| {
+            vec![
+                spectrometer(1, 400),
+                counter("panel", 1, if at == 6 { cps } else { 400 }),
+            ]
+        };
+        has(
+            &pass(vec![spectrometer(300, 400), counter("panel", 300, 400)], second),
+            FindingCode::GammaUnexplained,
+        )
+    };
+    assert_eq!((with_peak(400), with_peak(10_000)), (false, true));
+}
+
+#[test]
+fn a_last_sample_without_counts_does_not_hide_a_source() {
+    let cps = |at| match at {
+        6 => 20_000,
+        11 => 0,
+        _ => 400,
+    };
+    let found = pass(Vec::new(), |at| vec![counter("panel", 1, cps(at))]);
+    assert!(has(&found, FindingCode::GammaUnexplained), "{found:?}");
+}
