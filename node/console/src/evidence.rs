@@ -107,11 +107,11 @@ pub(crate) fn section(case: &pb::Inspection, evidence: &pb::Evidence, chart: &Ma
 /// The first ones, and the rest when somebody wants it.
 pub(crate) fn findings(noted: &[pb::NotedFinding]) -> Markup {
     const SHOWN: usize = 3;
-    let list = |noted: &[pb::NotedFinding]| {
-        let found = noted.iter().filter_map(|one| one.finding.as_ref());
-        html! { ul.notes.s { @for one in found { li { (finding(one)) } } } }
-    };
-    let (first, more) = noted.split_at(noted.len().min(SHOWN));
+    let list = |found: &[&pb::Finding]| html! { ul.notes.s { @for one in found { li { (finding(one)) } } } };
+    let mut found: Vec<&pb::Finding> = noted.iter().filter_map(|one| one.finding.as_ref()).collect();
+    // Remarks on a sloppy file must not push a nuclide out of sight.
+    found.sort_by_key(|one| !one.about_container);
+    let (first, more) = found.split_at(found.len().min(SHOWN));
     html! {
         @if !first.is_empty() { (list(first)) }
         @if !more.is_empty() { details.s { summary { (say!("and-more", count = more.len())) } (list(more)) } }

@@ -185,7 +185,7 @@ pub(crate) fn unseen(case: &pb::Inspection) -> Vec<Markup> {
         let evidence = case.evidence.iter().rev().find(|one| one.modality == view.modality);
         let findings = evidence.iter().flat_map(|one| &one.findings);
         let mut findings = findings.filter_map(|noted| noted.finding.as_ref());
-        let why = findings.find(|one| !one.about_container);
+        let why = findings.find(|one| !one.about_container && one.code != "CONTAINER_LOCATED");
         Some(html! { (how) @if let Some(why) = why { " " (finding(why)) } })
     });
     let reasons = case.conclusion.iter().flat_map(|concluded| &concluded.reasons);

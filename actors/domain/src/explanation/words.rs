@@ -92,7 +92,9 @@ impl View {
     /// That it could not see, and why, as far as it knows.
     pub(super) fn unseen(&self) -> Option<String> {
         let limits = self.limits()?;
-        let about_the_data = |finding: &&Finding| !finding.code.is_about_the_container();
+        let about_the_data = |finding: &&Finding| {
+            !finding.code.is_about_the_container() && finding.code != FindingCode::ContainerLocated
+        };
         let why = self.findings.iter().find(about_the_data).map(said);
         let says: Vec<String> = std::iter::once(limits.to_owned()).chain(why).collect();
         Some(format!(
