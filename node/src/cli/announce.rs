@@ -201,7 +201,7 @@ fn next_step(error: &DeclarationError) -> &'static str {
         }
         DeclarationError::Cancellation { .. } => "portcullis inspection withdraw CONTAINER --reason TEXT",
         DeclarationError::FileType { .. } => {
-            "without a declaration: portcullis announce --equipment CONTAINER --goods TEXT"
+            "nothing was announced; without a declaration: portcullis announce --equipment CONTAINER --goods TEXT"
         }
         _ => "nothing was announced",
     }
