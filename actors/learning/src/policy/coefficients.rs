@@ -19,6 +19,12 @@ const RIDGE: f64 = 1.0;
 /// What the domain allows.
 const LARGEST: f64 = 2.0;
 
+/// The largest coefficient of a modality. Strong radiation weights are rules, set so that an identified natural source stays below
+/// the thresholds. Scaling them up would hold those sources.
+fn largest(modality: Modality) -> f64 {
+    if modality == Modality::Radiation { 1.0 } else { LARGEST }
+}
+
 /// Everything that is known of a container, what a second look shows included.
 fn seen(sample: &Labelled) -> impl Iterator<Item = &Evidence> {
     sample.evidence.iter().chain(&sample.again)
@@ -46,9 +52,9 @@ pub(super) fn fit(samples: &[&Labelled]) -> Vec<Coefficient> {
     // fitted again.
     let mut fixed: Vec<Option<f64>> = vec![None; modalities.len()];
     let mut fitted = newton(&rows, &fixed);
-    while let Some((index, value)) = worst(&fitted, &fixed) {
+    while let Some((index, limit)) = worst(&modalities, &fitted, &fixed) {
         if let Some(slot) = fixed.get_mut(index) {
-            *slot = Some(value.clamp(0.0, LARGEST));
+            *slot = Some(limit);
         }
         fitted = newton(&rows, &fixed);
     }
@@ -57,22 +63,22 @@ pub(super) fn fit(samples: &[&Labelled]) -> Vec<Coefficient> {
         .zip(fitted)
         .map(|(modality, value)| Coefficient {
             modality,
-            permille: (1000.0 * value.clamp(0.0, LARGEST)).round() as i32,
+            permille: (1000.0 * value.clamp(0.0, largest(modality))).round() as i32,
         })
         .collect()
 }
 
-/// The free coefficient that lies furthest outside.
-fn worst(fitted: &[f64], fixed: &[Option<f64>]) -> Option<(usize, f64)> {
-    let outside = |value: f64| (-value).max(value - LARGEST);
-    fitted
-        .iter()
-        .copied()
-        .enumerate()
-        .zip(fixed)
-        .filter(|((_, value), fixed)| fixed.is_none() && outside(*value) > 0.0)
-        .map(|(found, _)| found)
-        .max_by(|a, b| outside(a.1).total_cmp(&outside(b.1)))
+/// The free coefficient that lies furthest outside its range, and the limit that it passed.
+fn worst(modalities: &[Modality], fitted: &[f64], fixed: &[Option<f64>]) -> Option<(usize, f64)> {
+    let all = modalities.iter().zip(fitted).zip(fixed).enumerate();
+    all.filter(|(_, (_, fixed))| fixed.is_none())
+        .map(|(index, ((modality, value), _))| {
+            let limit = value.clamp(0.0, largest(*modality));
+            (index, limit, (value - limit).abs())
+        })
+        .filter(|(_, _, outside)| *outside > 0.0)
+        .max_by(|a, b| a.2.total_cmp(&b.2))
+        .map(|(index, limit, _)| (index, limit))
 }
 
 /// Threats speak for their family; innocent containers speak against the families in turn.

@@ -15,6 +15,7 @@ use portcullis_domain::model::MODEL_BYTES_MAX;
 use portcullis_domain::policy::{ManifestModel, Policy};
 use portcullis_learning::lanes::Drawing;
 use portcullis_learning::risk::{Record, TrainOptions, read_records};
+use portcullis_simulator::Cargo;
 use serde_json::json;
 
 use super::figures::Progress;
@@ -61,6 +62,9 @@ pub struct ImagesTrainArgs {
     /// Random seed. Keep it different from that of `policy learn` and `evaluate`.
     #[arg(long, default_value_t = 11)]
     pub seed: u64,
+    /// Percentage of the containers that carry block cargo instead of realistic cargo.
+    #[arg(long, value_name = "PERCENT", default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=100))]
+    pub blocks: u8,
 }
 
 /// Fields of a declaration that a model may use.
@@ -173,12 +177,18 @@ pub(super) fn models_for(
 /// Learns a model that weighs images, and writes it.
 pub(in crate::cli) fn train_images(output: &mut Output, args: &ImagesTrainArgs) -> Result<Exit, Failure> {
     let failed = |error: String| Failure::new(Exit::Error, error);
-    let progress = Progress::new("Scanning");
-    let images = portcullis_learning::lanes::images(Drawing::new(args.containers, args.seed), &|done, of| {
-        progress.at(done, of)
-    })
-    .map_err(|error| failed(error.to_string()))?;
-    drop(progress);
+    let blocks = u32::try_from(u64::from(args.containers) * u64::from(args.blocks) / 100).unwrap_or(args.containers);
+    // Another seed for the blocks, so that no container is in the set twice.
+    let scenarios = [
+        Drawing::new(args.containers - blocks, args.seed).with_cargo(Cargo::Realistic),
+        Drawing::new(blocks, !args.seed).with_cargo(Cargo::Blocks),
+    ];
+    let mut images = Vec::new();
+    for scenario in scenarios {
+        let progress = Progress::new("Scanning");
+        let scanned = portcullis_learning::lanes::images(scenario, &|done, of| progress.at(done, of));
+        images.extend(scanned.map_err(|error| failed(error.to_string()))?);
+    }
     let progress = Progress::new("Training");
     let model = portcullis_learning::images::train(&images, args.seed, &|done, of| progress.at(done, of))
         .map_err(|error| failed(error.to_string()))?;
