@@ -39,12 +39,12 @@ fn has(result: &Interpretation, code: FindingCode) -> bool {
 /// Whether the image alone would send a container to review, at the thresholds of the shipped policy.
 fn is_held(result: &Interpretation) -> bool {
     let review = |family| match family {
-        ThreatFamily::Undeclared => 2_990,
-        ThreatFamily::Nuclear => 7_830,
-        ThreatFamily::Narcotics => 10_460,
-        ThreatFamily::People => 14_360,
-        ThreatFamily::Weapons => 15_000,
-        ThreatFamily::Explosives => 18_710,
+        ThreatFamily::Undeclared => 3_550,
+        ThreatFamily::Nuclear => 8_940,
+        ThreatFamily::Narcotics => 11_870,
+        ThreatFamily::People => 16_210,
+        ThreatFamily::Weapons => 16_920,
+        ThreatFamily::Explosives => 21_050,
     };
     let suspected = |family: &ThreatFamily| result.weights.of(*family) >= review(*family);
     result.ability == Ability::Shielded
