@@ -1,5 +1,6 @@
 //! How people log in: the port's identity provider, and how long a session lasts.
 
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -17,6 +18,8 @@ pub struct LoginSection {
     pub longest: Duration,
     /// And earlier if it is not used for so long.
     pub idle: Duration,
+    /// Reverse proxies whose forwarded headers count.
+    pub trusted_proxies: Vec<IpAddr>,
 }
 
 impl Default for LoginSection {
@@ -25,6 +28,7 @@ impl Default for LoginSection {
             provider: None,
             longest: Duration::from_secs(HOURS * 3600),
             idle: Duration::from_secs(IDLE_MINUTES * 60),
+            trusted_proxies: Vec::new(),
         }
     }
 }
@@ -38,12 +42,16 @@ pub struct ProviderSection {
     pub client: String,
     /// File with the secret of that client.
     pub secret: Option<PathBuf>,
-    /// What it says about somebody that is their id here.
+    /// The claim with the user name.
     pub claim: String,
     /// Whom to believe that it is the provider; by default whom this machine believes.
     pub authorities: Option<PathBuf>,
     /// Where logins of other devices begin, if it does not say so itself.
     pub device_endpoint: Option<String>,
+    /// A public client for logins of other devices.
+    pub device_client: Option<String>,
+    /// HTTP proxy through which it is reached.
+    pub proxy: Option<String>,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -62,6 +70,12 @@ pub(crate) struct LoginShape {
     #[serde(skip_serializing_if = "Option::is_none")]
     device_endpoint: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    device_client: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    proxy: Option<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    trusted_proxies: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     hours: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     idle_minutes: Option<u64>,
@@ -69,12 +83,19 @@ pub(crate) struct LoginShape {
 
 impl LoginShape {
     pub(crate) fn is_empty(&self) -> bool {
-        self.issuer.is_none() && self.hours.is_none() && self.idle_minutes.is_none()
+        self.issuer.is_none() && self.hours.is_none() && self.idle_minutes.is_none() && self.trusted_proxies.is_empty()
     }
 
     /// What it says; else the key that is wrong, and why.
     pub(crate) fn check(self) -> Result<LoginSection, (&'static str, &'static str)> {
+        let proxies: Result<Vec<IpAddr>, _> = self.trusted_proxies.iter().map(|text| text.parse()).collect();
         let section = LoginSection {
+            trusted_proxies: proxies.map_err(|_| {
+                (
+                    "login.trusted_proxies",
+                    "expected IP addresses without a port, such as [\"127.0.0.1\"]",
+                )
+            })?,
             provider: None,
             longest: Duration::from_secs(self.hours.unwrap_or(HOURS) * 3600),
             idle: Duration::from_secs(self.idle_minutes.unwrap_or(IDLE_MINUTES) * 60),
@@ -85,6 +106,8 @@ impl LoginShape {
                 ("login.secret", self.secret.is_some()),
                 ("login.authorities", self.authorities.is_some()),
                 ("login.device_endpoint", self.device_endpoint.is_some()),
+                ("login.device_client", self.device_client.is_some()),
+                ("login.proxy", self.proxy.is_some()),
             ];
             return match more.into_iter().find(|(_, given)| *given) {
                 Some((key, _)) => Err((key, "needs login.issuer: which identity provider")),
@@ -111,6 +134,8 @@ impl LoginShape {
                 claim: self.claim.unwrap_or_else(|| "preferred_username".to_owned()),
                 authorities: self.authorities.map(PathBuf::from),
                 device_endpoint: self.device_endpoint,
+                device_client: self.device_client,
+                proxy: self.proxy,
             }),
             ..section
         })
@@ -135,6 +160,9 @@ impl From<&LoginSection> for LoginShape {
             claim: provider.map(|provider| provider.claim.clone()),
             authorities: provider.and_then(|provider| provider.authorities.as_ref()).map(path),
             device_endpoint: provider.and_then(|provider| provider.device_endpoint.clone()),
+            device_client: provider.and_then(|provider| provider.device_client.clone()),
+            proxy: provider.and_then(|provider| provider.proxy.clone()),
+            trusted_proxies: section.trusted_proxies.iter().map(ToString::to_string).collect(),
             hours: Some(section.longest.as_secs() / 3600),
             idle_minutes: Some(section.idle.as_secs() / 60),
         }

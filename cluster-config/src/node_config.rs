@@ -81,6 +81,8 @@ pub struct NodeSection {
     pub listen: SocketAddr,
     /// What it carries relative to the others; 0 for nothing.
     pub capacity: u32,
+    /// What fails together with it.
+    pub zone: Option<String>,
 }
 
 /// Timers and sizes of Raft, real time.
@@ -130,6 +132,8 @@ pub struct LimitsSection {
     pub calls_per_second: u32,
     /// Connections of one name.
     pub connections_each: usize,
+    /// Reads of one name in ten minutes that raise a security alarm.
+    pub bulk_reads: u32,
 }
 
 /// The node's certificate, and whom it believes.

@@ -16,9 +16,12 @@ pub const OTHER_VARIABLES: &[&str] = &[
     "PORTCULLIS_DEVICE_KEY",
     "PORTCULLIS_ENDPOINT",
     "PORTCULLIS_IDENTITY",
+    "PORTCULLIS_IMAGE",
     "PORTCULLIS_LOG",
     "PORTCULLIS_OUTPUT",
+    "PORTCULLIS_PORT",
     "PORTCULLIS_PRINCIPAL",
+    "PORTCULLIS_SERVER_NAME",
     "PORTCULLIS_SOURCE",
     "PORTCULLIS_SUPERVISED",
     "PORTCULLIS_TEST_CLOUD",
@@ -26,6 +29,7 @@ pub const OTHER_VARIABLES: &[&str] = &[
     "PORTCULLIS_TEST_PYTHON",
     "PORTCULLIS_TEST_S3",
     "PORTCULLIS_TIMEOUT",
+    "PORTCULLIS_TOKEN",
 ];
 
 /// The variables of this process that begin with `PORTCULLIS_`. A value that is not UTF-8 is taken as near as possible,

@@ -252,6 +252,13 @@ static NODE: Table = Table {
             "How much this node carries, relative to the others: one of 200 gets twice the actors of one of 100, one \
              of 0 gets none and only votes.",
         ),
+        key(
+            "zone",
+            Kind::Text,
+            Absent("a zone of its own"),
+            "The site, room or availability zone that fails together with this node; 1 to 64 letters, digits, `-`, `_` or `.`. Copies of a \
+             raw reading go to different zones. Takes effect from cluster version 3 on.",
+        ),
     ],
 };
 
@@ -389,7 +396,15 @@ static LIMITS: Table = Table {
             "connections_each",
             Kind::Integer(1, QUEUE_MAX),
             Value("128"),
-            "Connections that one name may have to this node, once there are certificates. One is enough for most programs.",
+            "Connections that one name may have to this node, once there are certificates. One is enough for most programs. An address \
+             without a certificate may have eight times as many, because browsers share addresses.",
+        ),
+        key(
+            "bulk_reads",
+            Kind::Integer(1, 1_000_000),
+            Value("500"),
+            "Cases and raw readings that one person reads on this node within ten minutes before that raises a security alarm; for a \
+             system, raw readings alone. Nothing is refused. An officer at work reads under a hundred.",
         ),
     ],
 };
@@ -501,7 +516,7 @@ static TLS: Table = Table {
             "revoked",
             Kind::Text,
             Absent("none"),
-            "PEM file with lists of certificates that do not count any more.",
+            "Certificate revocation lists (CRLs): one in DER, or several in PEM, up to 64 MiB. Reloaded within seconds.",
         ),
         key(
             "plain_on_loopback",
@@ -578,8 +593,8 @@ static LOGIN: Table = Table {
             "claim",
             Kind::Text,
             Value("\"preferred_username\""),
-            "What the provider says of somebody that becomes their name here: of `ana` it is `person/ana`. Choose one that people cannot change \
-             themselves.",
+            "The claim with the user name. It is suggested as the person's name when an account is not bound yet; ADFS has it in `upn`. Up to \
+             cluster version 2 it is that name, so choose one that people cannot change.",
         ),
         key(
             "authorities",
@@ -594,6 +609,25 @@ static LOGIN: Table = Table {
             "Where logins from a command line begin, for providers that have such a place and do not name it.",
         ),
         key(
+            "device_client",
+            Kind::Text,
+            Absent("`client`, with its secret"),
+            "A public client for logins from the command line. Entra ID and Okta allow these only for a client without a secret.",
+        ),
+        key(
+            "proxy",
+            Kind::Text,
+            Absent("`HTTPS_PROXY` and `NO_PROXY` of the environment"),
+            "HTTP proxy through which the provider is reached, such as `http://proxy.port.example:3128`.",
+        ),
+        key(
+            "trusted_proxies",
+            Kind::Texts,
+            Absent("none"),
+            "IP addresses of reverse proxies in front of the console. Their `X-Forwarded-For` and `X-Forwarded-Proto` count, and their \
+             connections are not limited.",
+        ),
+        key(
             "hours",
             Kind::Integer(1, 168),
             Value("12"),
@@ -603,7 +637,7 @@ static LOGIN: Table = Table {
             "idle_minutes",
             Kind::Integer(1, 1440),
             Value("30"),
-            "Minutes without any call after which a session ends, or up to a third more.",
+            "Minutes without any call after which a session ends, or up to a third less. A page that refreshes itself does not count.",
         ),
     ],
 };
@@ -611,15 +645,14 @@ static LOGIN: Table = Table {
 static ARCHIVE: Table = Table {
     path: "archive",
     about: "An object store for raw readings that leave the nodes' disks (`portcullis retention set --archive on`). The same on every \
-            node. Keys and tokens are read from the environment under the names that the store's own tools use: \
-            `AWS_ACCESS_KEY_ID`, `AZURE_STORAGE_ACCOUNT_KEY`, `GOOGLE_SERVICE_ACCOUNT` and so on.",
+            node. Credentials come from the environment: `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, `AZURE_STORAGE_KEY`, \
+            `GOOGLE_SERVICE_ACCOUNT`, or the machine's role. `AWS_CA_BUNDLE` names a private CA. `AWS_PROFILE` is not supported.",
     keys: &[
         key(
             "url",
             Kind::Text,
             Absent("no archive"),
-            "`file:///srv/readings` for a folder, which must be there; `s3://bucket/path`, `az://container/path` or `gs://bucket/path` \
-             with a program that was built with `--features cloud`.",
+            "`file:///srv/readings` for a folder, which must be there; `s3://bucket/path`, `az://container/path` or `gs://bucket/path`.",
         ),
         key(
             "endpoint",

@@ -63,6 +63,8 @@ pub(crate) struct NodeShape {
     pub(crate) data_dir: String,
     pub(crate) listen: String,
     pub(crate) capacity: u32,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) zone: Option<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -95,6 +97,13 @@ pub(crate) struct LimitsShape {
     pub(crate) attached_devices: usize,
     pub(crate) calls_per_second: u32,
     pub(crate) connections_each: usize,
+    // Left out at its default, so that 0.2.0 reads a file that this version wrote.
+    #[serde(skip_serializing_if = "is_usual_bulk_reads")]
+    pub(crate) bulk_reads: u32,
+}
+
+fn is_usual_bulk_reads(reads: &u32) -> bool {
+    *reads == 500
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -249,6 +258,7 @@ impl From<&NodeConfig> for Shape {
                 data_dir: node.data_dir.to_string_lossy().into_owned(),
                 listen: node.listen.to_string(),
                 capacity: node.capacity,
+                zone: node.zone.clone(),
             },
             raft: RaftShape {
                 heartbeat_ms: millis(raft.heartbeat),
@@ -272,6 +282,7 @@ impl From<&NodeConfig> for Shape {
                 attached_devices: limits.attached_devices,
                 calls_per_second: limits.calls_per_second,
                 connections_each: limits.connections_each,
+                bulk_reads: limits.bulk_reads,
             },
             clock: ClockShape::new(clock, time_zone),
             log: LogShape {

@@ -8,6 +8,7 @@ use std::time::Duration;
 use portcullis_domain::access::{Name, NameKind};
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{ClusterId, DeviceId, InvalidId, LABEL_MAX, LaneId, NodeId, TerminalId, Timestamp};
+use portcullis_domain::keeping::check_zone;
 use portcullis_domain::lane::{DEVICES_MAX, DeviceKind, DeviceSpec, LaneSpec};
 use tracing_subscriber::EnvFilter;
 
@@ -137,11 +138,15 @@ impl Checks<'_> {
                 "port 0 stands for any port, and the peers must know which: name one from 1 to 65535",
             );
         }
+        if let Some(Err(why)) = shape.zone.as_deref().map(check_zone) {
+            self.refuse("node.zone", why);
+        }
         Some(NodeSection {
             id: shape.id.map_or(NodeId::NONE, NodeId),
             data_dir: PathBuf::from(&shape.data_dir),
             listen,
             capacity: shape.capacity,
+            zone: shape.zone.clone(),
         })
     }
 
@@ -547,5 +552,6 @@ fn limits(shape: &LimitsShape) -> LimitsSection {
         attached_devices: shape.attached_devices,
         calls_per_second: shape.calls_per_second,
         connections_each: shape.connections_each,
+        bulk_reads: shape.bulk_reads,
     }
 }

@@ -1,12 +1,15 @@
 //! A token that brings a new machine into a cluster: whatever its node needs in one line, certificate and key included.
 
+use std::io::Read as _;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use portcullis_identity::authority::{replace, write_secret};
+use portcullis_domain::id::{ClusterId, NodeId};
+use portcullis_identity::authority::replace;
+use portcullis_server::backup::first_folder;
 use serde::{Deserialize, Serialize};
 
 /// What each begins with, so that people and programs know one when they see it.
@@ -27,6 +30,15 @@ pub(crate) struct Invitation {
     pub(crate) certificate: String,
     /// Certificates that do not count any more.
     pub(crate) revoked: String,
+    /// Its zone.
+    #[serde(default)]
+    pub(crate) zone: Option<String>,
+    /// The first administrator of a new cluster.
+    #[serde(default)]
+    pub(crate) administrator: Option<String>,
+    /// It is the first node of a new cluster, which the others join.
+    #[serde(default)]
+    pub(crate) first: bool,
 }
 
 impl Invitation {
@@ -34,6 +46,16 @@ impl Invitation {
     pub(crate) fn encode(&self) -> String {
         let json = serde_json::to_vec(self).unwrap_or_default();
         format!("{PREFIX}{}\n", URL_SAFE_NO_PAD.encode(json))
+    }
+
+    /// Reads the token in a file, or on standard input for `-`.
+    pub(crate) fn read(file: &Path) -> anyhow::Result<Self> {
+        let limit = LONGEST as u64 + 1;
+        let token = match file.as_os_str() == "-" {
+            true => std::io::read_to_string(std::io::stdin().take(limit)),
+            false => std::fs::File::open(file).and_then(|file| std::io::read_to_string(file.take(limit))),
+        };
+        Self::decode(&token.with_context(|| format!("reading {}", file.display()))?)
     }
 
     /// Reads a token, as it was typed or pasted: mail and terminals break long lines.
@@ -60,22 +82,51 @@ impl Invitation {
                 config.display()
             );
         }
+        self.install(dir, &dir.join("data"))?;
+        Ok(config)
+    }
+
+    /// Writes certificate, revocation list and configuration into `dir`, and returns their paths. For the first node it also writes
+    /// the data directory of a new cluster.
+    pub(crate) fn install(&self, dir: &Path, data_dir: &Path) -> anyhow::Result<[PathBuf; 3]> {
+        if std::fs::read_dir(data_dir).is_ok_and(|mut entries| entries.next().is_some()) {
+            bail!(
+                "{} is not empty; a new node needs an empty data directory",
+                data_dir.display()
+            );
+        }
         std::fs::create_dir_all(dir).with_context(|| format!("making {}", dir.display()))?;
         // Paths in the file start where the node is started.
-        let dir = std::path::absolute(dir)?;
-        let text = |name: &str| format!("{:?}", dir.join(name).to_string_lossy());
-        replace(&dir.join("node.pem"), &self.certificate)?;
-        replace(&dir.join("revoked.pem"), &self.revoked)?;
-        let written = format!(
-            "[node]\ndata_dir = {}\nlisten = \"{}\"\n\n[cluster]\njoin = {:?}\n\n[tls]\ncertificate = {}\nrevoked = {}\n",
-            text("data"),
-            self.listen,
-            self.join,
-            text("node.pem"),
-            text("revoked.pem"),
+        let (dir, data_dir) = (std::path::absolute(dir)?, std::path::absolute(data_dir)?);
+        let [certificate, revoked, config] = ["node.pem", "revoked.pem", "node.toml"].map(|name| dir.join(name));
+        // A string of JSON is one of TOML.
+        let text = |text: &str| serde_json::Value::from(text).to_string();
+        let path = |path: &Path| text(&path.to_string_lossy());
+        let mut written = format!("[node]\ndata_dir = {}\nlisten = \"{}\"\n", path(&data_dir), self.listen);
+        written.extend(self.zone.iter().map(|zone| format!("zone = {}\n", text(zone))));
+        written += &format!("\n[cluster]\njoin = {}\n", serde_json::Value::from(self.join.clone()));
+        written += &format!(
+            "\n[tls]\ncertificate = {}\nrevoked = {}\n",
+            path(&certificate),
+            path(&revoked)
         );
-        write_secret(&config, &written)?;
-        Ok(config)
+        written.extend(
+            self.administrator
+                .iter()
+                .map(|name| format!("\n[access]\nadministrator = {}\n", text(name))),
+        );
+        replace(&certificate, &self.certificate)?;
+        replace(&revoked, &self.revoked)?;
+        if self.first {
+            first_folder(
+                &data_dir,
+                ClusterId(rand::random()),
+                NodeId(self.node),
+                &self.listen.to_string(),
+            )?;
+        }
+        replace(&config, &written)?;
+        Ok([certificate, revoked, config])
     }
 }
 
@@ -99,6 +150,9 @@ mod tests {
             join: vec!["10.0.0.1:7401".to_owned()],
             certificate: "-----BEGIN CERTIFICATE-----\n".to_owned(),
             revoked: String::new(),
+            zone: Some("east".to_owned()),
+            administrator: None,
+            first: false,
         }
     }
 
@@ -127,6 +181,7 @@ mod tests {
         let config = invitation().unpack(&dir).unwrap();
         let loaded = portcullis_config::NodeConfig::load(Some(&config), std::iter::empty(), &[]).unwrap();
         assert_eq!(loaded.node.listen, invitation().listen);
+        assert_eq!(loaded.node.zone.as_deref(), Some("east"));
         assert!(loaded.tls.unwrap().certificate.is_file());
         assert!(invitation().unpack(&dir).unwrap_err().to_string().contains("node run"));
     }

@@ -24,5 +24,7 @@ mod device_check;
 mod exercise;
 mod invitation;
 mod local;
+mod ownership;
 pub mod program;
+mod setup;
 mod supervisor;

@@ -1,10 +1,10 @@
 //! What the `portcullis` program does. It is here and not in `main.rs`, because whoever awaits something compiles all that it
 //! awaits: the whole program would be compiled twice.
 
+use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use anyhow::Context as _;
 use portcullis_client::identity::{Speaker, identify};
 use portcullis_client::signal::asked_to_stop;
 use portcullis_config::NodeConfig;
@@ -20,7 +20,7 @@ use crate::cli::{
     self, Cli, ClientCommand, ClusterCommand, Command, DeviceCommand, NodeCommand, NodeJoinArgs, NodeRunArgs,
 };
 use crate::invitation::Invitation;
-use crate::{bench, demo, device_check, exercise, supervisor};
+use crate::{bench, demo, device_check, exercise, setup, supervisor};
 
 /// Reads the command line and does what it says.
 pub fn run() -> ExitCode {
@@ -32,8 +32,11 @@ pub fn run() -> ExitCode {
         Command::Client(ClientCommand::Pki(_) | ClientCommand::Login(_))
     );
     if let Some(file) = cli.global.identity.as_ref().filter(|_| !is_nobody) {
-        match Speaker::read(file) {
-            Ok(speaker) => identify(speaker),
+        match Speaker::read_with(file, cli.global.node_rules()) {
+            Ok(speaker) => {
+                warn_of_expiry(&speaker, file);
+                identify(speaker);
+            }
             Err(error) => {
                 eprintln!("portcullis: --identity: {error}");
                 return cli::Exit::Usage.into();
@@ -49,6 +52,7 @@ pub fn run() -> ExitCode {
         }
         Command::Node(NodeCommand::Run(args)) => run_node(&args).map(|()| ExitCode::SUCCESS),
         Command::Node(NodeCommand::Join(args)) => join_with_token(&args).map(|()| ExitCode::SUCCESS),
+        Command::Node(NodeCommand::Setup(args)) => setup::run(&cli.global, &args).map(|()| ExitCode::SUCCESS),
         Command::Demo(args) => {
             telemetry::start_quiet();
             on(tokio::runtime::Builder::new_multi_thread(), demo::run(args, format))
@@ -78,6 +82,17 @@ pub fn run() -> ExitCode {
     })
 }
 
+fn warn_of_expiry(speaker: &Speaker, file: &Path) {
+    if let Speaker::Certificate(identity) = speaker
+        && let Some(left) = identity.ends_soon()
+    {
+        let (file, hours) = (file.display(), left.as_secs() / 3600);
+        eprintln!(
+            "portcullis: the certificate in {file} expires in {hours} hours; renew it with `portcullis pki renew`"
+        );
+    }
+}
+
 fn configuration(args: &NodeRunArgs) -> anyhow::Result<NodeConfig> {
     Ok(NodeConfig::load(
         Some(&args.config),
@@ -98,12 +113,10 @@ fn join(args: &NodeRunArgs) -> anyhow::Result<()> {
 }
 
 fn join_with_token(args: &NodeJoinArgs) -> anyhow::Result<()> {
-    let token = match args.token.as_os_str() == "-" {
-        true => std::io::read_to_string(std::io::stdin()),
-        false => std::fs::read_to_string(&args.token),
-    };
-    let token = token.with_context(|| format!("reading {}", args.token.display()))?;
-    let invitation = Invitation::decode(&token)?;
+    if Path::new(setup::CONFIG_DIR).join("node.toml").exists() {
+        eprintln!("portcullis: this node will not run as the system's service; for that, use `portcullis node setup`");
+    }
+    let invitation = Invitation::read(&args.token)?;
     let config = invitation.unpack(&args.dir)?;
     eprintln!(
         "This machine is node {} now. From the next start on: portcullis node run --config {}",
@@ -121,7 +134,8 @@ fn run_node(args: &NodeRunArgs) -> anyhow::Result<()> {
     serve(configuration(args)?, args)
 }
 
-fn serve(config: NodeConfig, args: &NodeRunArgs) -> anyhow::Result<()> {
+fn serve(mut config: NodeConfig, args: &NodeRunArgs) -> anyhow::Result<()> {
+    config.telemetry = telemetry::with_environment(config.telemetry);
     let lines = telemetry::start(&config.log)?;
     raise_file_limit();
     let stop_with_stdin = args.stop_with_stdin;
@@ -151,7 +165,7 @@ fn serve(config: NodeConfig, args: &NodeRunArgs) -> anyhow::Result<()> {
             pages: Arc::new(portcullis_console::pages),
             ..Platform::real()
         };
-        process::run_on(&platform, config, asked, &|_| {}).await
+        process::run_on(&platform, config, asked, &supervisor::report_readiness).await
     })
 }
 

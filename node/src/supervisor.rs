@@ -1,4 +1,4 @@
-//! Tells the supervisor that started this process that it is alive, by the protocol of systemd.
+//! Tells the supervisor that started this process that it is ready and alive, by the protocol of systemd.
 //!
 //! Source: sd_notify(3) and sd_watchdog_enabled(3): datagrams to the socket in `NOTIFY_SOCKET`, at least every `WATCHDOG_USEC`
 //! microseconds, or the process is ended and started again.
@@ -9,6 +9,8 @@ use std::os::linux::net::SocketAddrExt as _;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::time::Duration;
+
+use portcullis_server::process::Process;
 
 /// Speaks up as long as the runtime runs tasks. Returns at once where nobody listens.
 pub(crate) async fn watched() {
@@ -26,6 +28,30 @@ pub(crate) async fn watched() {
             tracing::warn!(%error, "the supervisor cannot be told that this process is alive");
         }
     }
+}
+
+/// Reports each change of a node's readiness, and `READY=1` once it can serve or if it only waits for `cluster init`. So
+/// `systemctl restart` returns when the node has caught up.
+pub(crate) fn report_readiness(process: &Process) {
+    let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else {
+        return;
+    };
+    let (mut readiness, awaits_bootstrap) = (process.readiness(), process.awaits_bootstrap());
+    tokio::spawn(async move {
+        loop {
+            let message = match *readiness.borrow_and_update() {
+                Ok(()) => "READY=1\nSTATUS=ready".to_owned(),
+                Err(why) if awaits_bootstrap => format!("READY=1\nSTATUS=not ready, or not bootstrapped yet: {why}"),
+                Err(why) => format!("STATUS=not ready: {why}"),
+            };
+            if let Err(error) = say(&message, &socket) {
+                tracing::warn!(%error, "the supervisor cannot be told whether this node is ready");
+            }
+            if readiness.changed().await.is_err() {
+                return;
+            }
+        }
+    });
 }
 
 /// Sends one message to a socket, whose name is a path, or abstract if it begins with `@`.

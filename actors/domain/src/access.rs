@@ -5,6 +5,7 @@ use std::str::FromStr;
 
 use crate::codec::canonical;
 use crate::id::{InvalidId, LABEL_MAX, NodeId, Principal, TerminalId};
+use crate::version::Version;
 
 /// What somebody is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -119,7 +120,7 @@ macro_rules! roles {
 }
 
 roles! {
-    1 Viewer "viewer" "Looks at containers, lanes and alarms, and changes nothing.",
+    1 Viewer "viewer" "Reads containers, lanes, alarms, policies and the whole decision log, and changes nothing.",
     2 Officer "officer" "Judges containers.",
     3 SeniorOfficer "senior-officer" "Judges containers, and says how long their readings are kept.",
     4 Operator "operator" "Runs lanes and nodes, and answers alarms.",
@@ -128,6 +129,18 @@ roles! {
     7 Auditor "auditor" "Reads the decision log and everything in it.",
     8 Analyst "analyst" "Makes policies and models, and watches drift.",
     9 Administrator "administrator" "Grants and revokes roles, and founds, upgrades and changes the cluster.",
+    10 Monitor "monitor" "Reads metrics and the status of the cluster, and nothing about containers or people.",
+    11 Observer "observer" "Reads containers, lanes, alarms and policies, but not the decision log.",
+}
+
+impl Role {
+    /// The cluster version from which it can be granted.
+    pub fn since(self) -> Version {
+        match self {
+            Self::Monitor | Self::Observer => Version::V3,
+            _ => Version::V2,
+        }
+    }
 }
 
 impl fmt::Display for Role {

@@ -13,6 +13,7 @@ use crate::codec::canonical;
 use crate::drift::ChartKey;
 use crate::equipment::EquipmentId;
 use crate::id::{EntryNo, InvalidId, LaneId, NodeId, Principal, Timestamp};
+use crate::version::Version;
 
 /// The most alarms that are kept. What comes beyond is in the decision log alone.
 pub const ALARMS_MAX: usize = 10_000;
@@ -36,11 +37,47 @@ pub enum AlarmKey {
     Lane(LaneId),
     /// One officer has decided alone what takes two.
     Alone(EquipmentId),
+    /// This many raw readings are on no node any more. A further loss is a new alarm.
+    Lost(u64),
+    /// A node cannot write to the archive.
+    Archive(NodeId),
+    /// A node has seen signs of an attack or of misuse.
+    Security(Threat),
+}
+
+/// What security monitoring looks for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Threat {
+    /// Repeated authentication failures.
+    Authentication,
+    /// Repeated calls without the role that they need.
+    Denied,
+    /// Readings with a wrong signature, or replayed ones.
+    Forgery,
+    /// Unusually many cases or raw readings read under one name.
+    BulkRead,
+}
+
+canonical!(enum Threat { 1 => Authentication, 2 => Denied, 3 => Forgery, 4 => BulkRead });
+
+impl Threat {
+    /// Each.
+    pub const ALL: [Self; 4] = [Self::Authentication, Self::Denied, Self::Forgery, Self::BulkRead];
+
+    /// Its name in alarms, metrics and log events.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Authentication => "authentication",
+            Self::Denied => "denied",
+            Self::Forgery => "forgery",
+            Self::BulkRead => "bulk-read",
+        }
+    }
 }
 
 canonical!(enum AlarmKey {
     1 => Exit(equipment), 2 => Drift(chart), 3 => Node(node), 4 => Clock(node), 5 => Disk(node), 6 => Lane(lane),
-    7 => Alone(equipment)
+    7 => Alone(equipment), 8 => Lost(readings), 9 => Archive(node), 10 => Security(threat)
 });
 
 impl AlarmKey {
@@ -54,6 +91,17 @@ impl AlarmKey {
             Self::Disk(_) => "disk",
             Self::Lane(_) => "lane",
             Self::Alone(_) => "alone",
+            Self::Lost(_) => "lost",
+            Self::Archive(_) => "archive",
+            Self::Security(_) => "security",
+        }
+    }
+
+    /// The cluster version from which it can be raised.
+    pub fn since(&self) -> Version {
+        match self {
+            Self::Lost(_) | Self::Archive(_) | Self::Security(_) => Version::V3,
+            _ => Version::V2,
         }
     }
 }
@@ -64,7 +112,9 @@ impl fmt::Display for AlarmKey {
         match self {
             Self::Exit(equipment) | Self::Alone(equipment) => write!(f, "{equipment}"),
             Self::Drift(chart) => write!(f, "{chart}"),
-            Self::Node(node) | Self::Clock(node) | Self::Disk(node) => write!(f, "{}", node.0),
+            Self::Node(node) | Self::Clock(node) | Self::Disk(node) | Self::Archive(node) => write!(f, "{}", node.0),
+            Self::Lost(readings) => write!(f, "{readings}"),
+            Self::Security(threat) => f.write_str(threat.as_str()),
             Self::Lane(lane) => write!(f, "{}", lane.0),
         }
     }
@@ -74,6 +124,11 @@ impl FromStr for AlarmKey {
     type Err = InvalidId;
 
     fn from_str(text: &str) -> Result<Self, InvalidId> {
+        let invalid = || {
+            let why = "expected exit:<container>, alone:<container>, drift:<chart>, node:<id>, clock:<id>, disk:<id>, archive:<id>, \
+                       lane:<id>, lost:<count> or security:<kind>";
+            InvalidId::new("alarm", text, why)
+        };
         match text.split_once(':') {
             Some(("exit", equipment)) => EquipmentId::new(equipment).map(Self::Exit),
             Some(("alone", equipment)) => EquipmentId::new(equipment).map(Self::Alone),
@@ -82,11 +137,13 @@ impl FromStr for AlarmKey {
             Some(("clock", node)) => node.parse().map(Self::Clock),
             Some(("disk", node)) => node.parse().map(Self::Disk),
             Some(("lane", lane)) => lane.parse().map(Self::Lane),
-            _ => Err(InvalidId::new(
-                "alarm",
-                text,
-                "expected exit:<container>, drift:<chart>, node:<id>, clock:<id>, disk:<id>, lane:<id> or alone:<container>",
-            )),
+            Some(("archive", node)) => node.parse().map(Self::Archive),
+            Some(("lost", readings)) => readings.parse().map(Self::Lost).map_err(|_| invalid()),
+            Some(("security", kind)) => {
+                let threat = Threat::ALL.into_iter().find(|threat| threat.as_str() == kind);
+                threat.map(Self::Security).ok_or_else(invalid)
+            }
+            _ => Err(invalid()),
         }
     }
 }
@@ -211,7 +268,9 @@ impl Alarms {
     pub(crate) fn acknowledge(&mut self, key: &AlarmKey, response: Response) {
         if let Some(known) = self.0.get_mut(key) {
             // What has happened once does not end by itself: there is nothing more to wait for.
-            match known.returned_at.is_some() || matches!(key, AlarmKey::Exit(_) | AlarmKey::Alone(_)) {
+            match known.returned_at.is_some()
+                || matches!(key, AlarmKey::Exit(_) | AlarmKey::Alone(_) | AlarmKey::Security(_))
+            {
                 true => drop(self.0.remove(key)),
                 false => known.acknowledged = Some(response),
             }
@@ -227,7 +286,12 @@ impl Alarms {
 
     /// The nodes are those of another cluster.
     pub(crate) fn forget_nodes(&mut self) {
-        let of_nodes = |key: &AlarmKey| matches!(key, AlarmKey::Node(_) | AlarmKey::Clock(_) | AlarmKey::Disk(_));
+        let of_nodes = |key: &AlarmKey| {
+            matches!(
+                key,
+                AlarmKey::Node(_) | AlarmKey::Clock(_) | AlarmKey::Disk(_) | AlarmKey::Archive(_)
+            )
+        };
         self.0 = std::mem::take(&mut self.0)
             .into_iter()
             .filter(|(key, _)| !of_nodes(key))
@@ -307,6 +371,9 @@ mod tests {
             "clock:1",
             "disk:2",
             "lane:8",
+            "lost:12",
+            "archive:2",
+            "security:bulk-read",
         ] {
             assert_eq!(name.parse::<AlarmKey>().unwrap().to_string(), name);
         }

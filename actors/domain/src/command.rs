@@ -148,8 +148,6 @@ impl CommandBody {
                     E::Amend { .. }
                     | E::Withdraw { .. }
                     | E::RecordExit { .. }
-                    | E::AcknowledgeAlarm { .. }
-                    | E::ShelveAlarm { .. }
                     | E::SetRetention { .. }
                     | E::RemoveLane { .. }
                     | E::SwitchLane { .. }
@@ -158,17 +156,35 @@ impl CommandBody {
                     | E::MarkDrill { .. }
                     | E::ApproveDrill { .. }
                     | E::SetDrillRules { .. }
-                    | E::GrantRole { .. }
-                    | E::RevokeRole { .. }
                     | E::MakeLoginLink { .. }
-                    | E::BeginSession { .. }
                     | E::UseSession { .. }
                     | E::EndSessions { .. }
                     | E::Decide { .. }
                     | E::Reserve { .. },
                 ..
             })
-            | Self::Cluster(C::RaiseAlarm { .. } | C::ClearAlarm { .. } | C::DeleteReadings { .. }) => Version::V2,
+            | Self::Cluster(C::DeleteReadings { .. }) => Version::V2,
+            Self::External(ExternalCommand {
+                body: E::AcknowledgeAlarm { alarm, .. } | E::ShelveAlarm { alarm, .. },
+                ..
+            })
+            | Self::Cluster(C::RaiseAlarm { alarm, .. } | C::ClearAlarm { alarm }) => alarm.since(),
+            Self::External(ExternalCommand {
+                body: E::GrantRole { grant, .. } | E::RevokeRole { grant, .. },
+                ..
+            }) => grant.role.since(),
+            Self::External(ExternalCommand {
+                body: E::BeginSession { login, .. },
+                ..
+            }) => match login {
+                Login::Link(_) | Login::Provider(_) => Version::V2,
+                Login::Account(_) => Version::V3,
+            },
+            Self::External(ExternalCommand {
+                body: E::BindAccount { .. } | E::AuthorizeRemoval { .. } | E::SetCopies { .. },
+                ..
+            })
+            | Self::Cluster(C::SetZone { .. }) => Version::V3,
             Self::External(ExternalCommand {
                 body: E::FinishUpgrade { version },
                 ..
@@ -545,6 +561,29 @@ pub enum ExternalBody {
         /// The version.
         version: Version,
     },
+    /// Binds an account at the identity provider to a person, or unbinds the person's account.
+    BindAccount {
+        /// The person.
+        name: Name,
+        /// The account's id; none to unbind.
+        account: Option<Digest>,
+        /// Why.
+        reason: String,
+    },
+    /// Lets a seized container leave the port.
+    AuthorizeRemoval {
+        /// Its inspection.
+        inspection: InspectionNo,
+        /// The order that it leaves under.
+        reason: String,
+    },
+    /// Sets on how many nodes each raw reading is kept.
+    SetCopies {
+        /// On how many.
+        copies: u8,
+        /// Why.
+        reason: String,
+    },
 }
 
 canonical!(enum ExternalBody {
@@ -561,7 +600,8 @@ canonical!(enum ExternalBody {
     28 => UseSession { session }, 29 => EndSessions { name, session, reason },
     30 => Decide { inspection, ruling, reason, facts, alone, salt }, 31 => Reserve { inspection, lasts_ms },
     32 => SwitchLane { lane, open, reason }, 33 => BeginDrill { name, plan, lasts_ms }, 34 => EndDrill { drill, verdict, reason },
-    35 => MarkDrill { mark }, 36 => ApproveDrill { name, plan }, 37 => SetDrillRules { second_person, reason }
+    35 => MarkDrill { mark }, 36 => ApproveDrill { name, plan }, 37 => SetDrillRules { second_person, reason },
+    38 => BindAccount { name, account, reason }, 39 => AuthorizeRemoval { inspection, reason }, 40 => SetCopies { copies, reason }
 });
 
 /// A command of an actor. Fenced by epoch, deduplicated by sequence number.
@@ -798,6 +838,13 @@ pub enum ClusterCommand {
         /// They are in the port's archive.
         archived: bool,
     },
+    /// A node says which zone it is in.
+    SetZone {
+        /// The node.
+        node: NodeId,
+        /// Empty for none.
+        zone: String,
+    },
 }
 
 canonical!(enum ClusterCommand {
@@ -805,7 +852,7 @@ canonical!(enum ClusterCommand {
     4 => Place { key, expect, node, boot }, 5 => HandOver { key, expect, node, boot }, 6 => ActivateVersion { version },
     7 => Enrol { node, incarnation, address }, 8 => Restore { cluster, former, size, root },
     9 => RaiseAlarm { alarm, detail }, 10 => ClearAlarm { alarm },
-    11 => DeleteReadings { fate, rule, from, until, inspections, archived }
+    11 => DeleteReadings { fate, rule, from, until, inspections, archived }, 12 => SetZone { node, zone }
 });
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! What is abnormal and in no command: clocks and disks of nodes, and lanes that nobody runs.
+//! What is abnormal and in no command: clocks, disks and archives of nodes, lost readings, and lanes that nobody runs.
 
 use std::collections::BTreeMap;
 
@@ -51,6 +51,37 @@ pub fn causes(ledger: &Ledger, condition: impl Fn(NodeId) -> Condition) -> BTree
     causes
 }
 
+/// How a node is doing with raw readings.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Storage {
+    /// Readings that it counts as lost. Each is counted by one node.
+    pub lost: u64,
+    /// Its last attempt to write to the archive failed.
+    pub archive_fails: bool,
+}
+
+/// What is abnormal about raw readings now, in words.
+pub fn storage_causes(ledger: &Ledger, storage: impl Fn(NodeId) -> Storage) -> BTreeMap<AlarmKey, String> {
+    let mut causes = BTreeMap::new();
+    let mut lost = 0_u64;
+    for (node, _) in ledger.roster().filter(|(_, enrolment)| !enrolment.removed) {
+        let storage = storage(node);
+        lost = lost.saturating_add(storage.lost);
+        if storage.archive_fails {
+            let detail = format!("{node} cannot write to the archive; readings stay on the disks");
+            causes.insert(AlarmKey::Archive(node), detail);
+        }
+    }
+    if lost > 0 {
+        causes.insert(
+            AlarmKey::Lost(lost),
+            format!("{lost} raw readings are on no node any more"),
+        );
+    }
+    causes.retain(|key, _| key.since().number() <= ledger.version());
+    causes
+}
+
 /// What has to be proposed so that the ledger's alarms are those of two looks in a row.
 pub fn changes(
     ledger: &Ledger,
@@ -64,7 +95,10 @@ pub fn changes(
         detail: detail.clone(),
     });
     let over = ledger.alarms().iter().filter(|(key, alarm)| {
-        let ours = matches!(key, AlarmKey::Clock(_) | AlarmKey::Disk(_) | AlarmKey::Lane(_));
+        let ours = matches!(
+            key,
+            AlarmKey::Clock(_) | AlarmKey::Disk(_) | AlarmKey::Lane(_) | AlarmKey::Lost(_) | AlarmKey::Archive(_)
+        );
         ours && alarm.returned_at.is_none() && !now.contains_key(key) && !before.contains_key(key)
     });
     let cleared = over.map(|(alarm, _)| ClusterCommand::ClearAlarm { alarm: alarm.clone() });

@@ -573,6 +573,38 @@ pub enum Event {
         /// Why.
         reason: String,
     },
+    /// An account at the identity provider was bound to a person, or unbound.
+    AccountBound {
+        /// The person.
+        name: Name,
+        /// The account's id; none if it was unbound.
+        account: Option<Digest>,
+        /// Why.
+        reason: String,
+    },
+    /// A seized container may leave the port.
+    RemovalAuthorized {
+        /// Its inspection.
+        inspection: InspectionNo,
+        /// The container.
+        equipment: EquipmentId,
+        /// The order that it leaves under.
+        reason: String,
+    },
+    /// The number of copies of raw readings was set.
+    CopiesSet {
+        /// On how many nodes each is kept.
+        copies: u8,
+        /// Why.
+        reason: String,
+    },
+    /// A node is in another zone.
+    NodeZoneSet {
+        /// The node.
+        node: NodeId,
+        /// Empty for none.
+        zone: String,
+    },
 }
 
 /// What may be announced otherwise as long as a container waits: only what is given changes.
@@ -622,7 +654,9 @@ canonical!(enum Event {
     69 => LaneSwitched { lane, open, reason },
     70 => SecondLookGranted { inspection, equipment, with, verdict, ends },
     71 => DrillBegan { name, plan, ends, approved_by }, 72 => DrillEnded { name, verdict, reason },
-    73 => DrillMarked { mark }, 74 => DrillApproved { name, plan, ends }, 75 => DrillRulesSet { second_person, reason }
+    73 => DrillMarked { mark }, 74 => DrillApproved { name, plan, ends }, 75 => DrillRulesSet { second_person, reason },
+    76 => AccountBound { name, account, reason }, 77 => RemovalAuthorized { inspection, equipment, reason },
+    78 => CopiesSet { copies, reason }, 79 => NodeZoneSet { node, zone }
 });
 
 /// What an event is about, for indexes and filters.
@@ -668,6 +702,10 @@ impl Event {
             Self::DrillMarked { .. } => "drill_marked",
             Self::DrillApproved { .. } => "drill_approved",
             Self::DrillRulesSet { .. } => "drill_rules_set",
+            Self::AccountBound { .. } => "account_bound",
+            Self::RemovalAuthorized { .. } => "removal_authorized",
+            Self::CopiesSet { .. } => "copies_set",
+            Self::NodeZoneSet { .. } => "node_zone_set",
             Self::Concluded { .. } => "concluded",
             Self::EvidenceAfterConclusion { .. } => "evidence_after_conclusion",
             Self::Adjudicated { .. } => "adjudicated",
@@ -773,6 +811,9 @@ impl Event {
             | Self::Disputed {
                 inspection, equipment, ..
             }
+            | Self::RemovalAuthorized {
+                inspection, equipment, ..
+            }
             | Self::Departed { inspection, equipment } => one(inspection, Some(equipment), None),
             Self::LeftUnreleased {
                 inspection, equipment, ..
@@ -820,6 +861,9 @@ impl Event {
             | Self::DrillMarked { .. }
             | Self::DrillApproved { .. }
             | Self::DrillRulesSet { .. }
+            | Self::AccountBound { .. }
+            | Self::CopiesSet { .. }
+            | Self::NodeZoneSet { .. }
             | Self::RetentionSet { .. }
             | Self::RoleGranted { .. }
             | Self::RoleRevoked { .. }

@@ -1,20 +1,23 @@
-//! Where raw readings are kept: on the two nodes that attract their inspection most, whichever node ran the lane.
+//! Where raw readings are kept: on the nodes that attract their inspection most, one zone after another, whichever node ran the lane.
 //!
 //! Every node finds that out by itself, from the ledger alone, so nobody keeps a table of who has what. Losing or adding a node
 //! changes only what it kept or takes over (rendezvous hashing).
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
-use crate::codec::{Canonical, CodecError, Reader};
+use crate::codec::{Canonical, CodecError, Reader, canonical};
 use crate::event::{Actor, Event};
 use crate::evidence::Evidence;
-use crate::id::{CommandNo, Digest, InspectionNo, NodeId, Timestamp};
+use crate::id::{CommandNo, Digest, InspectionNo, LABEL_MAX, NodeId, Timestamp};
 use crate::ledger::Ledger;
 use crate::placement::attraction;
 use crate::version::Version;
 
-/// On so many nodes each reading is kept, if there are as many.
+/// On so many nodes each reading is kept by default, if there are as many.
 pub const COPIES: usize = 2;
+/// The most copies that a port can ask for.
+pub const COPIES_MAX: usize = 9;
 
 /// A node that is down for longer than this, milliseconds of the port's clock, is counted on no more: another one takes over
 /// what it kept. Shorter than it takes to lose a second disk, longer than it takes to start a machine again.
@@ -36,11 +39,116 @@ pub fn keepers(ledger: &Ledger, now: Timestamp) -> Vec<NodeId> {
     members.map(|(node, _)| node).filter(|node| counted_on(*node)).collect()
 }
 
-/// The same nodes in the order in which they keep the readings of an inspection: the first [`COPIES`] do, the others stand in.
+/// The same nodes by how much they attract an inspection. [`Layout::ranked`] adds the zones.
 pub fn ranked(inspection: InspectionNo, keepers: &[NodeId]) -> Vec<NodeId> {
     let mut ranked = keepers.to_vec();
     ranked.sort_by_cached_key(|node| Reverse((attraction(&inspection, *node), *node)));
     ranked
+}
+
+/// Checks the name of a zone.
+///
+/// # Errors
+/// What is expected of one.
+pub fn check_zone(zone: &str) -> Result<(), String> {
+    let known = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
+    match (1..=LABEL_MAX).contains(&zone.len()) && zone.chars().all(known) {
+        true => Ok(()),
+        false => Err(format!(
+            "expected 1 to {LABEL_MAX} letters, digits, hyphens, underscores or dots"
+        )),
+    }
+}
+
+/// Everything that decides where a reading belongs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Layout {
+    /// The nodes that keep readings, by id, each with its zone. A node without a zone is a zone of its own.
+    nodes: Vec<(NodeId, String)>,
+    copies: u64,
+}
+
+canonical!(struct Layout { nodes, copies });
+
+impl Default for Layout {
+    fn default() -> Self {
+        Self::without_zones(Vec::new())
+    }
+}
+
+impl Layout {
+    /// The layout of a cluster at a time.
+    pub fn of(ledger: &Ledger, now: Timestamp) -> Self {
+        let zoned = |node| (node, ledger.zone(node).to_owned());
+        Self {
+            nodes: keepers(ledger, now).into_iter().map(zoned).collect(),
+            copies: ledger.copies() as u64,
+        }
+    }
+
+    /// These nodes with the default number of copies.
+    pub fn without_zones(nodes: Vec<NodeId>) -> Self {
+        Self {
+            nodes: nodes.into_iter().map(|node| (node, String::new())).collect(),
+            copies: COPIES as u64,
+        }
+    }
+
+    /// The same with only some of its nodes.
+    #[must_use]
+    pub fn only(mut self, stays: impl Fn(NodeId) -> bool) -> Self {
+        self.nodes.retain(|(node, _)| stays(*node));
+        self
+    }
+
+    /// Its nodes, by id.
+    pub fn nodes(&self) -> Vec<NodeId> {
+        self.nodes.iter().map(|(node, _)| *node).collect()
+    }
+
+    /// How many copies each reading has.
+    pub fn copies(&self) -> usize {
+        self.nodes.len().min(usize::try_from(self.copies).unwrap_or(COPIES_MAX))
+    }
+
+    /// What fails together with a node.
+    fn failure_domain(&self, node: NodeId) -> (&str, NodeId) {
+        match self.nodes.iter().find(|(known, _)| *known == node) {
+            Some((_, zone)) if !zone.is_empty() => (zone, NodeId::NONE),
+            _ => ("", node),
+        }
+    }
+
+    fn zones_of(&self, nodes: &[NodeId]) -> usize {
+        let mut zones: Vec<_> = nodes.iter().map(|node| self.failure_domain(*node)).collect();
+        zones.sort_unstable();
+        zones.dedup();
+        zones.len()
+    }
+
+    /// Its nodes in the order in which they keep the readings of an inspection: the best of each zone, then the second best of each,
+    /// and so on. The first [`copies`](Self::copies) keep them, and the others stand in.
+    pub fn ranked(&self, inspection: InspectionNo) -> Vec<NodeId> {
+        let mut seen = BTreeMap::new();
+        let round = |node: NodeId| {
+            (
+                *seen
+                    .entry(self.failure_domain(node))
+                    .and_modify(|count| *count += 1)
+                    .or_insert(0_u32),
+                node,
+            )
+        };
+        let mut rounds: Vec<(u32, NodeId)> = ranked(inspection, &self.nodes()).into_iter().map(round).collect();
+        rounds.sort_by_key(|(round, _)| *round);
+        rounds.into_iter().map(|(_, node)| node).collect()
+    }
+
+    /// Whether these nodes are enough, and in enough zones, to hold all copies of a reading. So if all of them are down, some
+    /// reading may be on no other node.
+    pub fn can_hold_all_copies(&self, nodes: &[NodeId]) -> bool {
+        nodes.len() >= self.copies() && self.zones_of(nodes) >= self.copies().min(self.zones_of(&self.nodes()))
+    }
 }
 
 /// What an entry of the decision log says about readings.
@@ -137,6 +245,35 @@ mod tests {
             }
         }
         assert!(kept.iter().all(|kept| (1350..1650).contains(kept)), "{kept:?}");
+    }
+
+    fn zoned(zones: &[&str], copies: u64) -> Layout {
+        let nodes = (1..)
+            .map(NodeId)
+            .zip(zones.iter().map(|zone| (*zone).to_owned()))
+            .collect();
+        Layout { nodes, copies }
+    }
+
+    #[test]
+    fn copies_go_to_different_zones_first_and_nothing_moves_without_zones() {
+        let layout = zoned(&["a", "a", "a", "b", "b", "c"], 4);
+        let plain = Layout::without_zones(nodes(&[1, 2, 3, 4]));
+        for inspection in (0..500).map(InspectionNo) {
+            let order = layout.ranked(inspection);
+            assert_eq!([2, 3].map(|copies| layout.zones_of(&order[..copies])), [2, 3]);
+            assert!(layout.can_hold_all_copies(&order[..4]));
+            assert_eq!(plain.ranked(inspection), ranked(inspection, &plain.nodes()));
+        }
+    }
+
+    #[test]
+    fn a_whole_zone_never_holds_all_copies_and_two_nodes_of_different_zones_may() {
+        let layout = zoned(&["a", "a", "a", "b", "c"], 2);
+        assert!(!layout.can_hold_all_copies(&nodes(&[1, 2, 3])));
+        assert!(layout.can_hold_all_copies(&nodes(&[1, 4])));
+        assert!(!zoned(&["a", "b", "c", "d", "e"], 3).can_hold_all_copies(&nodes(&[1, 4])));
+        assert!(zoned(&["a", "a", "a"], 2).can_hold_all_copies(&nodes(&[1, 2])));
     }
 
     fn apply(ledger: &mut Ledger, at: u64, body: CommandBody) {

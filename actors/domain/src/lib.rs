@@ -12,6 +12,7 @@
 mod planting;
 
 pub mod access;
+pub mod account;
 pub mod alarm;
 pub mod audit;
 pub mod barrier;
@@ -47,6 +48,7 @@ pub mod outcome;
 pub mod packed;
 pub mod placement;
 pub mod policy;
+pub mod readiness;
 pub mod reading;
 pub mod rebuilding;
 pub mod retention;

@@ -211,6 +211,8 @@ reasons! {
     41 OwnRuling "OWN_RULING" "Nobody is the second officer on a case of their own.",
     42 CaseChanged "CASE_CHANGED" "The case is not what the officer has seen any more.",
     43 DrillNotNow "DRILL_NOT_NOW" "The drill may not begin or go on now.",
+    44 ReadingsAtRisk "READINGS_AT_RISK" "Some raw readings may be on nodes that are down and on no other.",
+    45 UnknownAccount "UNKNOWN_ACCOUNT" "The identity provider's account is bound to no person.",
 }
 
 impl fmt::Display for RefusalReason {

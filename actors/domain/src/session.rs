@@ -15,11 +15,13 @@ pub const EACH_MAX: usize = 32;
 pub enum Login {
     /// A link that was made for them, by the digest of its secret.
     Link(Digest),
-    /// The port's identity provider says who they are.
+    /// The user name that the identity provider gave. Up to cluster version 2.
     Provider(Name),
+    /// An account at the identity provider, by its [id](crate::account::account_id).
+    Account(Digest),
 }
 
-canonical!(enum Login { 1 => Link(link), 2 => Provider(name) });
+canonical!(enum Login { 1 => Link(link), 2 => Provider(name), 3 => Account(account) });
 
 /// Lets somebody log in once.
 #[derive(Debug, Clone, PartialEq, Eq)]

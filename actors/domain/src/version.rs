@@ -83,6 +83,10 @@ rules! {
     V2 TimeComesBack "Log time that a wrong clock has put far ahead comes back to the leader's clock.",
     V2 VersionOnRecord "The ledger remembers since when its version is active, and through whom.",
     V3 AllEvidenceIsWeighed "A conclusion weighs everything that was recorded, including samples after an early stop.",
+    V3 AccountsAreBound "An identity provider's account logs in only as the person that an administrator has bound it to.",
+    V3 CopiesSpanZones "Nodes have zones, and the number of copies of a raw reading is a setting.",
+    V3 FourEyesAreIndependent "Two rulings that one person could have made raise an alarm, and nobody involved closes such an alarm.",
+    V3 RemovalsAreAuthorized "A seized container that leaves without an authorized removal raises an alarm.",
     V3 ReferencesHaveTags "A declaration's reference with a declarant's tag matches the same reference without one.",
 }
 

@@ -11,6 +11,8 @@ use crate::world::World;
 
 /// A node that is away for so long while a leader with a majority goes on is declared down: what `plan` sets, and some more.
 const DECLARED_WITHIN: Duration = Duration::from_secs(4);
+/// A node that cannot serve stops saying that it is ready within `liveness.down_ms`, 2.5 s in `plan`, and one heartbeat and look.
+const NOT_READY_WITHIN: Duration = Duration::from_secs(3);
 
 /// What has been seen so far.
 #[derive(Debug, Default)]
@@ -24,6 +26,8 @@ pub(crate) struct Invariants {
     applied: BTreeMap<u64, Duration>,
     /// Since when each node that is away is.
     away: BTreeMap<u64, Duration>,
+    /// Since when each node has had no running majority around it.
+    outnumbered: BTreeMap<u64, Duration>,
     /// The leader and its term, and since when nothing but the end of processes disturbs it.
     steady: Option<(u64, u64, Duration)>,
     found: Vec<Violation>,
@@ -63,6 +67,41 @@ impl Invariants {
         }
         self.quorum(world, &statuses);
         self.declared(world, &statuses, undisturbed);
+        self.readiness(world, &statuses);
+    }
+
+    /// P18. A node cannot serve while it lacks an entry that another node has applied, or while most voters do not run.
+    fn readiness(&mut self, world: &World, statuses: &BTreeMap<u64, Status>) {
+        let now = world.now();
+        self.outnumbered.retain(|id, _| statuses.contains_key(id));
+        for (id, status) in statuses {
+            let running = status
+                .voters
+                .keys()
+                .filter(|voter| statuses.contains_key(voter))
+                .count();
+            match 2 * running > status.voters.len() {
+                true => drop(self.outnumbered.remove(id)),
+                false => drop(self.outnumbered.entry(*id).or_insert(now)),
+            }
+            let behind = self
+                .applied
+                .range(status.log_size + 1..)
+                .next()
+                .map(|(_, at)| (*at, "has been behind"));
+            let alone = self.outnumbered.get(id).map(|at| (*at, "has had no majority"));
+            let late = behind
+                .into_iter()
+                .chain(alone)
+                .find(|(since, _)| now > *since + NOT_READY_WITHIN);
+            if let Some((_, why)) = late.filter(|_| world.slots[id].machine.says_ready()) {
+                self.add(
+                    "P18",
+                    now,
+                    format!("node {id} {why} for {NOT_READY_WITHIN:?} and says that it is ready"),
+                );
+            }
+        }
     }
 
     /// How often it was looked.

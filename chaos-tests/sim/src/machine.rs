@@ -7,6 +7,7 @@ use std::time::Duration;
 use portcullis_config::NodeConfig;
 use portcullis_consensus::model::{Latency, ModelDisk, ModelStore};
 use portcullis_consensus::{Blocking, Consensus, LogSettings, Status};
+use portcullis_domain::readiness::NotReady;
 use portcullis_server::archive::OpenArchive;
 use portcullis_server::platform::faults::Faults;
 use portcullis_server::platform::{Platform, Space, no_pages};
@@ -62,6 +63,7 @@ struct Life {
     starts: u64,
     lives: u64,
     consensus: Option<Consensus>,
+    readiness: Option<watch::Receiver<Result<(), NotReady>>>,
 }
 
 impl Machine {
@@ -98,6 +100,7 @@ impl Machine {
             let mut life = self.life();
             life.lives += 1;
             life.consensus = Some(process.consensus().clone());
+            life.readiness = Some(process.readiness());
         };
         let result = process::run_on(&self.platform(), config, stop, &started).await;
         let mut life = self.life();
@@ -106,6 +109,14 @@ impl Machine {
             Ok(()) => Ended::Asked,
             Err(error) => Ended::Failed(format!("{error:#}")),
         });
+    }
+
+    /// Whether its process tells health checks that it is ready.
+    pub(crate) fn says_ready(&self) -> bool {
+        let life = self.life();
+        life.readiness
+            .as_ref()
+            .is_some_and(|ready| ready.has_changed().is_ok() && ready.borrow().is_ok())
     }
 
     /// Asks the process to stop in order.

@@ -120,7 +120,7 @@ fn a_variable_in_small_letters_is_refused() {
 fn the_variables_that_kubernetes_adds_are_refused_with_the_remedy() {
     for name in [
         "PORTCULLIS_SERVICE_HOST",
-        "PORTCULLIS_PORT",
+        "PORTCULLIS_PORT_7401_TCP",
         "PORTCULLIS_API_PORT_7401_TCP_ADDR",
     ] {
         let found = problems(LEAST, &[(name, "10.0.0.1")], &[]);
@@ -134,7 +134,7 @@ fn an_override_of_no_key_or_no_form_is_refused() {
         problems(LEAST, &[], &["node.idd=2", "quiet"]),
         [
             "--set node.idd: node.idd: unknown key; did you mean node.id? \
-             Known in [node] are id, data_dir, listen, capacity",
+             Known in [node] are id, data_dir, listen, capacity, zone",
             "--set quiet: expected KEY=VALUE, such as raft.heartbeat_ms=100",
         ]
     );

@@ -8,8 +8,10 @@ use tonic::transport::{Channel, Endpoint};
 
 use crate::identity::{connect_lazy, is_encrypted, request};
 
-/// A node that does not take the connection by then is given up.
+/// A node that does not take the connection by then is given up. Without encryption it is on this machine.
 const CONNECT_WITHIN: Duration = Duration::from_millis(500);
+/// The same with the TLS handshake, over a satellite link too.
+const CONNECT_ENCRYPTED_WITHIN: Duration = Duration::from_secs(3);
 /// An open connection is tried this often, so that streams go on elsewhere within seconds when a node hangs.
 const PING_EVERY: Duration = Duration::from_secs(1);
 /// A connection is dead that does not answer a ping by then.
@@ -56,7 +58,11 @@ pub fn endpoint(address: &str) -> Result<Endpoint, InvalidAddress> {
         return Err(invalid("the port is missing"));
     }
     Ok(endpoint
-        .connect_timeout(CONNECT_WITHIN)
+        .connect_timeout(if is_encrypted() {
+            CONNECT_ENCRYPTED_WITHIN
+        } else {
+            CONNECT_WITHIN
+        })
         .tcp_nodelay(true)
         .http2_keep_alive_interval(PING_EVERY)
         .keep_alive_timeout(PONG_WITHIN)

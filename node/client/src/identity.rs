@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 
 use hyper_util::rt::TokioIo;
 use portcullis_identity::files::read_secret;
-use portcullis_identity::{Expected, FileError, Files, Identity, Visitor};
+use portcullis_identity::{Expected, FileError, Files, Identity, NameRule, Visitor};
 use tokio::net::TcpStream;
 use tonic::Request;
 use tonic::codegen::http::Uri;
@@ -23,7 +23,7 @@ static SPEAKER: OnceLock<Speaker> = OnceLock::new();
 pub enum Speaker {
     /// Whoever this certificate names.
     Certificate(Identity),
-    /// Somebody who has logged in, or is about to.
+    /// Somebody who has logged in or is about to, or whose certificate only the nodes can map to a name.
     Person {
         /// Knows the nodes; connections are not encrypted without it.
         visitor: Option<Visitor>,
@@ -48,8 +48,24 @@ impl Speaker {
     /// # Errors
     /// When the file is neither.
     pub fn read(path: &Path) -> Result<Self, FileError> {
+        Self::read_with(path, Vec::new())
+    }
+
+    /// The same, with rules that say which certificates of another CA are those of nodes.
+    ///
+    /// # Errors
+    /// As [`Speaker::read`].
+    pub fn read_with(path: &Path, rules: Vec<NameRule>) -> Result<Self, FileError> {
         let Some(secret) = read_session(path)? else {
-            return Identity::read(Files::one(path), Vec::new()).map(Self::Certificate);
+            let files = Files::one(path);
+            return match Identity::read(files.clone(), rules.clone()) {
+                Ok(identity) => Ok(Self::Certificate(identity)),
+                // What its certificate is worth is the nodes' to say.
+                Err(_) => Ok(Self::Person {
+                    visitor: Some(Visitor::presenting(&files)?.with_rules(rules)),
+                    session: None,
+                }),
+            };
         };
         let session = format!("Bearer {secret}").parse().map_err(|_| FileError {
             path: path.to_owned(),
@@ -57,7 +73,7 @@ impl Speaker {
         })?;
         Ok(Self::Person {
             // Without authorities it is one on this machine.
-            visitor: Visitor::believing(path).ok(),
+            visitor: Visitor::believing(path).ok().map(|visitor| visitor.with_rules(rules)),
             session: Some(Session(session)),
         })
     }

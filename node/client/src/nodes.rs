@@ -17,7 +17,7 @@ use crate::call::{call_raw, decode};
 use crate::channel::{InvalidAddress, chain, endpoint};
 
 /// Nobody waits longer than this for a connection, as long as there are other nodes to ask.
-const CONNECT_MAX: Duration = Duration::from_secs(2);
+const CONNECT_MAX: Duration = Duration::from_secs(3);
 /// Between two rounds over all nodes.
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -79,7 +79,7 @@ impl Nodes {
     pub fn new<'a>(addresses: impl IntoIterator<Item = &'a str>, timeout: Duration) -> Result<Self, InvalidAddress> {
         let node = |address| {
             Ok(Node {
-                endpoint: endpoint(address)?.connect_timeout(CONNECT_MAX),
+                endpoint: endpoint(address)?.connect_timeout(timeout.max(CONNECT_MAX)),
                 connected: Mutex::default(),
             })
         };
@@ -106,7 +106,12 @@ impl Nodes {
         if let Some(channel) = node.connected().clone() {
             return Ok((channel, address));
         }
-        match timeout(self.timeout.min(CONNECT_MAX), crate::identity::connect(&node.endpoint)).await {
+        let limit = if self.nodes.len() == 1 {
+            self.timeout
+        } else {
+            self.timeout.min(CONNECT_MAX)
+        };
+        match timeout(limit, crate::identity::connect(&node.endpoint)).await {
             Ok(Ok(channel)) => {
                 *node.connected() = Some(channel.clone());
                 Ok((channel, address))
@@ -150,6 +155,8 @@ impl Nodes {
                 let mut nobody = true;
                 let mut last = Status::unavailable("there is no node to ask");
                 let mut wait = PAUSE;
+                // While a CA is replaced, one node may refuse a certificate that the next one takes.
+                let (mut refused, mut taken) = (None, false);
                 for number in 0..self.nodes.len() {
                     // In the first round a node that hangs must leave time for the others.
                     let left = end.saturating_duration_since(Instant::now());
@@ -167,13 +174,11 @@ impl Nodes {
                                 let why = format!(
                                     "the node does not take your certificate ({alert}): it has ended, is revoked, or is of another authority"
                                 );
-                                let status = denied(Code::Unauthenticated, "CERTIFICATE_REFUSED", &why);
-                                return Err(Unanswered {
-                                    status,
-                                    nobody: false,
-                                    unknown,
-                                });
+                                refused = Some(denied(Code::Unauthenticated, "CERTIFICATE_REFUSED", &why));
+                                *self.nodes[number].connected() = None;
+                                continue;
                             }
+                            taken = true;
                             let Some(delay) = again_after(&status) else {
                                 return Err(Unanswered {
                                     status,
@@ -194,6 +199,13 @@ impl Nodes {
                     if Instant::now() >= end {
                         break;
                     }
+                }
+                if let Some(status) = refused.filter(|_| !taken) {
+                    return Err(Unanswered {
+                        status,
+                        nobody: false,
+                        unknown,
+                    });
                 }
                 let left = end.saturating_duration_since(Instant::now());
                 if (nobody && round == 0) || left <= wait {

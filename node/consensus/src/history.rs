@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -175,6 +176,8 @@ pub struct HistoryReader {
     folder: PathBuf,
     bundles: BundleStore,
     content: SnapshotContent,
+    /// No newer snapshot was passed over as damaged.
+    newest: bool,
 }
 
 impl HistoryReader {
@@ -188,6 +191,7 @@ impl HistoryReader {
         };
         let (cluster, _) = owner_of(&*disk, folder).ok_or_else(nothing)?;
         let newest = Snapshots::new(Arc::clone(&disk), folder.join("snap"), cluster).newest()?;
+        let is_newest = newest.damaged.is_empty();
         let content = match (newest.snapshot, newest.damaged.into_iter().next()) {
             (Some((content, _)), _) => content,
             (None, Some(damaged)) => return Err(damaged.into()),
@@ -199,6 +203,7 @@ impl HistoryReader {
             folder: folder.to_owned(),
             bundles,
             content,
+            newest: is_newest,
         })
     }
 
@@ -243,6 +248,27 @@ impl HistoryReader {
         })
     }
 
+    /// Whether it reads the newest snapshot of the folder, and not an older one because that is damaged.
+    pub fn is_of_newest_snapshot(&self) -> bool {
+        self.newest
+    }
+
+    /// How many full bundles the log has.
+    pub fn bundles(&self) -> u64 {
+        self.content.roots.len() as u64
+    }
+
+    /// Checks a full bundle against the root of the log, and returns its path within the folder.
+    ///
+    /// # Errors
+    /// When it is missing or damaged.
+    pub fn verified_bundle(&self, number: u64) -> Result<String, HistoryError> {
+        let root = self.content.roots.get(number as usize);
+        let root = root.ok_or_else(|| io::Error::other(format!("the log has no bundle {number}")))?;
+        self.bundles.verify(number, *root)?;
+        Ok(format!("tlog/{}", Bundle::file_name(number)))
+    }
+
     /// The leaves of a full bundle, or those after the last.
     fn part(&self, number: u64) -> io::Result<Vec<Bytes>> {
         match self.content.roots.get(number as usize) {
@@ -254,7 +280,13 @@ impl HistoryReader {
 
     /// What the log says about raw readings.
     fn mentions(&self) -> impl Iterator<Item = Result<Mention, HistoryError>> + '_ {
-        self.leaves(0).filter_map(|leaf| {
+        self.mentions_in(0..u64::MAX)
+    }
+
+    /// What some of its entries say about raw readings.
+    pub fn mentions_in(&self, entries: Range<u64>) -> impl Iterator<Item = Result<Mention, HistoryError>> + '_ {
+        let count = usize::try_from(entries.end.saturating_sub(entries.start)).unwrap_or(usize::MAX);
+        self.leaves(entries.start).take(count).filter_map(|leaf| {
             let mention = leaf.and_then(|(entry, leaf)| {
                 let mention = mentioned(&leaf);
                 mention.map_err(|error| io::Error::other(format!("entry {entry}: {error}")).into())
@@ -324,5 +356,27 @@ impl HistoryReader {
         }
         // The leaves after them were checked with the snapshot.
         Ok(())
+    }
+}
+
+/// The raw readings in a data directory that no node uses, or in a backup. Calls block.
+#[derive(Debug, Clone)]
+pub struct StoredReadings(Blobs);
+
+impl StoredReadings {
+    /// Opens those of a directory.
+    ///
+    /// # Errors
+    /// When it has none, or they cannot be read.
+    pub fn open(disk: Arc<dyn Disk>, folder: &Path) -> io::Result<Self> {
+        Blobs::open(disk, folder.join("blobs")).map(Self)
+    }
+
+    /// The readings with a digest, if they are there and whole.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub fn get(&self, digest: Digest) -> io::Result<Option<Bytes>> {
+        self.0.get(digest)
     }
 }

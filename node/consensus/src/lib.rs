@@ -55,7 +55,7 @@ pub use consensus::proof::Proof;
 pub use consensus::read::Consistency;
 pub use consensus::status::Status;
 pub use errors::{ChangeError, OpenError, ProposeError, ReadError, Reason};
-pub use history::{HistoryError, HistoryReader, HistoryWriter, NamedReadings};
+pub use history::{HistoryError, HistoryReader, HistoryWriter, NamedReadings, StoredReadings};
 pub use index::state_store::{StateBatch, StateStore};
 pub use index::{OpenStore, sled_opener};
 pub use network::leadership::Leadership;

@@ -85,6 +85,9 @@ pub struct Settings {
     pub disk: Arc<dyn Disk>,
     /// Where blocking work is run.
     pub blocking: Blocking,
+    /// Applies the whole Raft log at the start, including entries not known to be committed. For recovery from a copy of the last
+    /// node's folder: a follower learns that an entry is committed only with the next message. Never for a member of a cluster.
+    pub commit_whole_log: bool,
     /// The index store.
     pub open_store: OpenStore,
 }
@@ -116,6 +119,7 @@ impl Settings {
             queue: 16_384,
             disk: Arc::new(StdDisk),
             blocking: Blocking::Threads,
+            commit_whole_log: false,
             open_store: sled_opener(),
         }
     }

@@ -39,6 +39,8 @@ pub(crate) struct Asking {
     /// Who is at the other end of the connection, as the node knows it.
     about: Extensions,
     session: Option<HeaderValue>,
+    /// The page refreshes itself, which does not keep its session alive.
+    live: bool,
     repeats_until: Instant,
 }
 
@@ -95,6 +97,7 @@ where
         let live = parts.uri.path().starts_with("/live/");
         Ok(Self {
             repeats_until: Instant::now() + if live { Duration::ZERO } else { PATIENCE },
+            live,
             backend: Backend::from_ref(state),
             about: parts.extensions.clone(),
             session: secret.and_then(|secret| HeaderValue::try_from(format!("Bearer {secret}")).ok()),
@@ -115,6 +118,11 @@ impl Service<Request<Body>> for Asking {
         request.extensions_mut().extend(self.about.clone());
         if let Some(session) = &self.session {
             request.headers_mut().insert("authorization", session.clone());
+        }
+        if self.live {
+            request
+                .headers_mut()
+                .insert("portcullis-background", HeaderValue::from_static("1"));
         }
         let answer = repeated(self.backend.clone(), request, self.repeats_until);
         Box::pin(async { Ok(answer.await) })

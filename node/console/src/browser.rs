@@ -71,8 +71,8 @@ pub(crate) async fn check(mut request: Request, next: Next) -> Response {
         ),
         (X_FRAME_OPTIONS, "DENY"),
         (X_CONTENT_TYPE_OPTIONS, "nosniff"),
-        // A link with a secret must not be told to where one goes next.
-        (REFERRER_POLICY, "no-referrer"),
+        // A link with a secret must not be told to another site. Under `no-referrer`, our own forms would send `Origin: null`.
+        (REFERRER_POLICY, "same-origin"),
         (CACHE_CONTROL, "no-store"),
     ];
     for (name, value) in rules {

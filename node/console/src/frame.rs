@@ -263,6 +263,9 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         Some("disk") => say!("remedy-disk"),
         Some("lane") => say!("remedy-lane"),
         Some("alone") => say!("remedy-alone"),
+        Some("lost") => say!("remedy-lost"),
+        Some("archive") => say!("remedy-archive"),
+        Some("security") => say!("remedy-security"),
         _ => String::new(),
     }
 }
@@ -373,7 +376,12 @@ pub(crate) fn failed(status: &Status) -> Response {
         p { (said(status)) }
         p.gap { a href="/" { (say!("try-again")) } }
     };
-    (StatusCode::SERVICE_UNAVAILABLE, alone(&say!("not-now"), &content)).into_response()
+    // A load balancer takes a 503 for a node that has failed.
+    let code = match status.code() {
+        Code::PermissionDenied | Code::Unauthenticated => StatusCode::FORBIDDEN,
+        _ => StatusCode::SERVICE_UNAVAILABLE,
+    };
+    (code, alone(&say!("not-now"), &content)).into_response()
 }
 
 /// A page that says why something was not done, and leads back.

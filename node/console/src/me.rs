@@ -56,6 +56,8 @@ fn role(role: pb::Role) -> String {
         pb::Role::Auditor => say!("role-auditor"),
         pb::Role::Analyst => say!("role-analyst"),
         pb::Role::Administrator => say!("role-administrator"),
+        pb::Role::Monitor => say!("role-monitor"),
+        pb::Role::Observer => say!("role-observer"),
         pb::Role::Unspecified => String::new(),
     }
 }

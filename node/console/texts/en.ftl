@@ -56,6 +56,8 @@ role-operator = operator
 role-system = system
 role-device = device
 role-auditor = auditor
+role-monitor = monitor
+role-observer = observer
 role-analyst = analyst
 role-administrator = administrator
 
@@ -176,6 +178,9 @@ remedy-node = Start it, or replace it.
 remedy-clock = Set its clock.
 remedy-disk = Give it room.
 remedy-lane = See which node should run it.
+remedy-lost = Have an operator import them from a backup or from the disk of a removed node.
+remedy-archive = Have an operator check the archive before the disks fill up.
+remedy-security = Tell the security team. The log of the nodes has the single events.
 remedy-alone = Look at the decision once more.
 
 ## Lanes

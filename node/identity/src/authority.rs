@@ -15,7 +15,8 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use x509_cert::der::Decode as _;
 
-use crate::files::FileError;
+use crate::files::{FileError, certificates};
+use crate::tls::describe;
 
 /// A certificate that was issued holds from a little earlier, for clocks that are behind.
 const BEFORE: Duration = Duration::from_secs(300);
@@ -26,7 +27,7 @@ const CERTIFICATE: &str = "authority.pem";
 const KEY: &str = "authority.key";
 /// Name of the list of certificates that do not count any more, in the folder of an authority.
 pub const REVOKED: &str = "revoked.pem";
-/// What was issued, a line each: number, name, addresses, seconds that it lives.
+/// What was issued, a line each: number, name, addresses, seconds that it lives, and from 0.3.0 on when it expires.
 const ISSUED: &str = "issued.tsv";
 /// Numbers that do not count any more, a line each.
 const NUMBERS: &str = "revoked.tsv";
@@ -49,6 +50,23 @@ pub struct Issued {
     pub serial: String,
     /// When it ends.
     pub ends: SystemTime,
+}
+
+/// A certificate that an authority has issued.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Record {
+    /// Its serial number, in hex.
+    pub serial: String,
+    /// Whom it names.
+    pub name: String,
+    /// The addresses in it.
+    pub hosts: Vec<String>,
+    /// For how long it was issued.
+    pub lifetime: Duration,
+    /// When it expires; not on record before 0.3.0.
+    pub ends: Option<SystemTime>,
+    /// It is in the revocation list.
+    pub revoked: bool,
 }
 
 impl std::fmt::Debug for Authority {
@@ -178,9 +196,13 @@ impl Authority {
         let serial: String = serial.iter().map(|byte| format!("{byte:02x}")).collect();
         // Noted first: what is not on record could not be revoked.
         let (hosts, seconds) = (hosts.join(","), lives_for.as_secs());
+        let ends_s = ends
+            .duration_since(SystemTime::UNIX_EPOCH)
+            .unwrap_or_default()
+            .as_secs();
         append(
             &self.folder.join(ISSUED),
-            &format!("{serial}\t{name}\t{hosts}\t{seconds}\n"),
+            &format!("{serial}\t{name}\t{hosts}\t{seconds}\t{ends_s}\n"),
         )?;
         Ok(Issued {
             pem: [key.serialize_pem(), certificate.pem(), self.certificate.clone()].concat(),
@@ -194,14 +216,37 @@ impl Authority {
     /// # Errors
     /// When there was none.
     pub fn renew(&self, name: &Name) -> Result<Issued, FileError> {
-        let issued = self.issued(name)?;
-        let Some((_, hosts, lives_for)) = issued.last() else {
-            return Err(failed(
+        let last = self.last_issued(name)?;
+        self.issue(name, &last.hosts, last.lifetime)
+    }
+
+    /// Issues the certificate in a file again, with its own addresses, and for its own lifetime unless another is given.
+    ///
+    /// # Errors
+    /// When this authority has issued nothing under its name.
+    pub fn renew_file(&self, file: &Path, lifetime: Option<Duration>) -> Result<(Name, Issued), FileError> {
+        let (name, _) = describe(file)?;
+        let serial = certificates(file)?.first().and_then(|first| {
+            let certificate = x509_cert::Certificate::from_der(first).ok()?;
+            Some(certificate.tbs_certificate().serial_number().as_bytes().to_vec())
+        });
+        let own = self
+            .issued(&name)?
+            .into_iter()
+            .find(|record| Some(bytes_of(&record.serial)) == serial);
+        let record = own.map_or_else(|| self.last_issued(&name), Ok)?;
+        let issued = self.issue(&name, &record.hosts, lifetime.unwrap_or(record.lifetime))?;
+        Ok((name, issued))
+    }
+
+    fn last_issued(&self, name: &Name) -> Result<Record, FileError> {
+        let none = || {
+            failed(
                 &self.folder,
                 format!("nothing was issued to {name}; use `portcullis pki issue`"),
-            ));
+            )
         };
-        self.issue(name, hosts, *lives_for)
+        self.issued(name)?.pop().ok_or_else(none)
     }
 
     /// Takes back everything that was issued to somebody, and writes the list of what does not count any more. Returns how many
@@ -215,7 +260,7 @@ impl Authority {
             return Err(failed(&self.folder, format!("nothing was issued to {name}")));
         }
         let numbers = self.folder.join(NUMBERS);
-        for (serial, ..) in &issued {
+        for Record { serial, .. } in &issued {
             append(&numbers, &format!("{serial}\n"))?;
         }
         let text = std::fs::read_to_string(&numbers).map_err(|error| failed(&numbers, error))?;
@@ -225,23 +270,43 @@ impl Authority {
         Ok((issued.len(), self.write_list(&serials)?))
     }
 
-    /// Number, addresses and time of everything that was issued to somebody.
-    fn issued(&self, name: &Name) -> Result<Vec<(String, Vec<String>, Duration)>, FileError> {
-        let path = self.folder.join(ISSUED);
-        let text = match std::fs::read_to_string(&path) {
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
-            text => text.map_err(|error| failed(&path, error))?,
+    fn issued(&self, name: &Name) -> Result<Vec<Record>, FileError> {
+        let (mut records, name) = (self.records()?, name.to_string());
+        records.retain(|record| record.name == name);
+        Ok(records)
+    }
+
+    /// Everything that it has issued, the oldest first.
+    ///
+    /// # Errors
+    /// When its records cannot be read.
+    pub fn records(&self) -> Result<Vec<Record>, FileError> {
+        let read = |name: &str| match std::fs::read_to_string(self.folder.join(name)) {
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(String::new()),
+            text => text.map_err(|error| failed(&self.folder.join(name), error)),
         };
-        let name = name.to_string();
-        let records = text.lines().filter_map(|line| {
+        let (issued, revoked) = (read(ISSUED)?, read(NUMBERS)?);
+        let revoked: std::collections::HashSet<&str> = revoked.lines().collect();
+        let records = issued.lines().filter_map(|line| {
             let mut fields = line.split('\t');
-            let serial = fields.next()?.to_owned();
-            if fields.next()? != name {
-                return None;
-            }
-            let hosts = fields.next()?.split(',').filter(|host| !host.is_empty());
-            let hosts = hosts.map(str::to_owned).collect();
-            Some((serial, hosts, Duration::from_secs(fields.next()?.parse().ok()?)))
+            let serial = fields.next()?;
+            let seconds = |text: &str| text.parse().ok().map(Duration::from_secs);
+            Some(Record {
+                serial: serial.to_owned(),
+                name: fields.next()?.to_owned(),
+                hosts: fields
+                    .next()?
+                    .split(',')
+                    .filter(|host| !host.is_empty())
+                    .map(str::to_owned)
+                    .collect(),
+                lifetime: seconds(fields.next()?)?,
+                ends: fields
+                    .next()
+                    .and_then(seconds)
+                    .and_then(|since| SystemTime::UNIX_EPOCH.checked_add(since)),
+                revoked: revoked.contains(serial),
+            })
         });
         Ok(records.collect())
     }
@@ -269,6 +334,9 @@ impl Authority {
         let list = list.signed_by(&self.issuer).and_then(|list| list.pem());
         let list = list.map_err(|error| failed(&path, error))?;
         replace(&path, &list)?;
+        // It is public, and a node that runs under its own user has to read the copy.
+        let public = std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o644));
+        public.map_err(|error| failed(&path, error))?;
         Ok(path)
     }
 }

@@ -1,16 +1,26 @@
-//! Keys and certificates as files have them: PEM, in one file or in several.
+//! Keys, certificates and revocation lists as files have them: PEM or DER, in one file or in several.
 
 use std::fs::File;
 use std::io::Read as _;
-use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer};
 use x509_cert::der::Decode as _;
 
+use crate::revoked::Revocations;
+use crate::validity::Validity;
+
 /// No file of certificates is longer, bytes.
 const LONGEST: u64 = 1 << 20;
+/// Nor one of revocation lists: over a million entries.
+const LISTS_LONGEST: u64 = 64 << 20;
+/// DER begins with the tag of a sequence and a length of one to four more bytes. No text does.
+fn is_der(content: &[u8]) -> bool {
+    matches!(content, [0x30, 0x81..=0x84, ..])
+}
 
 /// Which files say who this process is, and whom it believes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,7 +52,14 @@ pub(crate) struct Material {
     pub(crate) chain: Vec<CertificateDer<'static>>,
     pub(crate) key: PrivateKeyDer<'static>,
     pub(crate) authorities: Vec<CertificateDer<'static>>,
-    pub(crate) revoked: Vec<CertificateRevocationListDer<'static>>,
+    pub(crate) revoked: Arc<Revocations>,
+}
+
+impl Material {
+    /// The period of the certificate of its chain that expires first.
+    pub(crate) fn validity(&self) -> Result<Validity, String> {
+        Validity::of(&self.chain[0], self.chain[1..].iter().chain(&self.authorities))
+    }
 }
 
 impl Files {
@@ -56,13 +73,25 @@ impl Files {
         }
     }
 
-    /// The bytes of all of them, to see whether they have changed.
-    pub(crate) fn bytes(&self) -> Result<Vec<Vec<u8>>, FileError> {
-        let more = [&self.key, &self.authorities, &self.revoked].into_iter().flatten();
-        std::iter::once(&self.certificate)
-            .chain(more)
-            .map(|path| read(path))
-            .collect()
+    /// What changes when one of them does: their bytes, and of the revocation lists, which can be large, the file's metadata.
+    pub(crate) fn fingerprint(&self) -> Result<Vec<Vec<u8>>, FileError> {
+        let more = [&self.key, &self.authorities].into_iter().flatten();
+        let contents = std::iter::once(&self.certificate).chain(more).map(|path| read(path));
+        let stamp = self.revoked.iter().map(|path| {
+            let about = std::fs::metadata(path).map_err(|failed| FileError {
+                path: path.clone(),
+                why: failed.to_string(),
+            })?;
+            Ok(format!(
+                "{} {} {} {}",
+                about.ino(),
+                about.len(),
+                about.ctime(),
+                about.ctime_nsec()
+            )
+            .into_bytes())
+        });
+        contents.chain(stamp).collect()
     }
 
     pub(crate) fn material(&self) -> Result<Material, FileError> {
@@ -72,7 +101,7 @@ impl Files {
         };
         let chain = certificates(&self.certificate)?;
         if chain.is_empty() {
-            return Err(error(&self.certificate, "it holds no certificate in PEM"));
+            return Err(error(&self.certificate, "it holds no certificate in PEM or DER"));
         }
         if chain.len() > 1 && signed_by_itself(&chain[0]) {
             let why = "it begins with the authority's certificate; put your own before it";
@@ -94,19 +123,26 @@ impl Files {
             ));
         }
         let revoked = match &self.revoked {
-            None => Vec::new(),
+            None => Arc::default(),
             Some(path) => {
-                let read = read(path)?;
-                let lists: Result<Vec<_>, _> = CertificateRevocationListDer::pem_slice_iter(&read).collect();
-                let lists =
-                    lists.map_err(|_| error(path, "a revocation list in it is damaged; write the file again"))?;
-                if lists.is_empty() {
+                let read = read_up_to(path, LISTS_LONGEST)?;
+                let lists = match is_der(&read) {
+                    true => Some(vec![CertificateRevocationListDer::from(&read[..])]),
+                    false => CertificateRevocationListDer::pem_slice_iter(&read)
+                        .collect::<Result<_, _>>()
+                        .ok(),
+                };
+                if lists.as_ref().is_some_and(Vec::is_empty) {
                     return Err(error(
                         path,
-                        "it holds no revocation list; write `revoked.pem` of the authority again",
+                        "it holds no revocation list in PEM or DER; get the CA's current list",
                     ));
                 }
-                lists
+                let revoked = lists.and_then(|lists| Revocations::read(&lists));
+                Arc::new(
+                    revoked
+                        .ok_or_else(|| error(path, "a revocation list in it is damaged; get the CA's current list"))?,
+                )
             }
         };
         Ok(Material {
@@ -140,9 +176,12 @@ pub fn read_secret(path: &Path) -> Result<String, FileError> {
     }
 }
 
-/// All certificates in a PEM file.
+/// All certificates in a PEM file, or the one in a DER file.
 pub(crate) fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, FileError> {
     let read = read(path)?;
+    if is_der(&read) && x509_cert::Certificate::from_der(&read).is_ok() {
+        return Ok(vec![read.into()]);
+    }
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&read).collect();
     found.map_err(|_| FileError {
         path: path.to_owned(),
@@ -151,17 +190,22 @@ pub(crate) fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, 
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, FileError> {
+    read_up_to(path, LONGEST)
+}
+
+fn read_up_to(path: &Path, longest: u64) -> Result<Vec<u8>, FileError> {
     let error = |why: String| FileError {
         path: path.to_owned(),
         why,
     };
     let file = File::open(path).map_err(|failed| error(failed.to_string()))?;
     let mut content = Vec::new();
-    let taken = file.take(LONGEST + 1).read_to_end(&mut content);
-    match taken.map_err(|failed| error(failed.to_string()))? as u64 > LONGEST {
-        true => Err(error(
-            "it is longer than 1 MiB, which no file of certificates is: is it the right file?".to_owned(),
-        )),
+    let taken = file.take(longest + 1).read_to_end(&mut content);
+    match taken.map_err(|failed| error(failed.to_string()))? as u64 > longest {
+        true => Err(error(format!(
+            "it is longer than {} MiB, the limit for such a file: is it the right one?",
+            longest >> 20
+        ))),
         false => Ok(unmarked(content)),
     }
 }

@@ -5,6 +5,8 @@
 //! | [`files`] | what stands in PEM files |
 //! | [`names`] | from a certificate to a name of the cluster |
 //! | `revoked` | certificates that do not count any more |
+//! | `verify` | the checks of a certificate chain, ours or a peer's |
+//! | [`validity`] | from when to when a chain is valid |
 //! | [`tls`] | both ends of a connection, by files that may change |
 //! | [`visitor`] | connections of people who have no certificate |
 //! | [`web`] | connections to others than nodes |
@@ -17,10 +19,13 @@ pub mod files;
 pub mod names;
 mod revoked;
 pub mod tls;
+pub mod validity;
+mod verify;
 pub mod visitor;
 pub mod web;
 
 pub use files::{FileError, Files};
 pub use names::NameRule;
 pub use tls::{Expected, Identity, describe};
+pub use validity::Validity;
 pub use visitor::Visitor;

@@ -27,11 +27,41 @@ impl NameRule {
     }
 }
 
-/// The one name that a certificate stands for.
+/// How certificates are turned into names: by rules, or else by a SPIFFE ID of a trusted domain.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Naming {
+    pub(crate) rules: Vec<NameRule>,
+    /// Trust domains whose SPIFFE IDs count without a rule; none for any. One CA may serve several domains (X509-SVID 3.2).
+    pub(crate) domains: Option<Vec<String>>,
+}
+
+impl Naming {
+    pub(crate) fn name_of(&self, certificate: &CertificateDer<'_>) -> Result<Name, String> {
+        named(certificate, &self.rules, self.domains.as_deref())
+    }
+}
+
+/// The trust domains of the SPIFFE IDs in a certificate, in lower case.
+pub(crate) fn domains_of(certificate: &CertificateDer<'_>) -> Vec<String> {
+    let Ok(certificate) = EndEntityCert::try_from(certificate) else {
+        return Vec::new();
+    };
+    certificate.valid_uri_names().filter_map(domain).collect()
+}
+
+fn domain(uri: &str) -> Option<String> {
+    Some(uri.strip_prefix("spiffe://")?.split('/').next()?.to_ascii_lowercase())
+}
+
+/// The one name that a certificate stands for, in whatever trust domain. For describing it, not for trusting it.
 ///
 /// # Errors
 /// Why it stands for none.
 pub fn name_of(certificate: &CertificateDer<'_>, rules: &[NameRule]) -> Result<Name, String> {
+    named(certificate, rules, None)
+}
+
+fn named(certificate: &CertificateDer<'_>, rules: &[NameRule], domains: Option<&[String]>) -> Result<Name, String> {
     let certificate = EndEntityCert::try_from(certificate).map_err(|error| format!("it cannot be read: {error}"))?;
     let uris: Vec<String> = certificate.valid_uri_names().map(str::to_owned).collect();
     let hosts = certificate.valid_dns_names().map(|host| format!("dns:{host}"));
@@ -41,7 +71,19 @@ pub fn name_of(certificate: &CertificateDer<'_>, rules: &[NameRule]) -> Result<N
         .filter_map(|one| rules.iter().find_map(|rule| rule.apply(one)))
         .collect();
     if names.is_empty() {
-        names.extend(uris.iter().filter_map(|uri| own(uri)).map(str::to_owned));
+        let trusted =
+            |uri: &&String| domains.is_none_or(|domains| domain(uri).is_some_and(|its| domains.contains(&its)));
+        names.extend(
+            uris.iter()
+                .filter(trusted)
+                .filter_map(|uri| own(uri))
+                .map(str::to_owned),
+        );
+        if let (true, Some(foreign)) = (names.is_empty(), uris.iter().find(|uri| own(uri).is_some())) {
+            return Err(format!(
+                "{foreign} is of another trust domain; a rule in tls.names can let it in"
+            ));
+        }
     }
     names.dedup();
     match &names[..] {

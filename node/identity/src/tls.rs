@@ -3,7 +3,7 @@
 //! When files change, new connections follow what stands there then. Open ones go on with what they began with, unless the certificate
 //! of their other end is revoked. No session is resumed: nobody would look at its certificate again.
 
-use std::collections::HashSet;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::future::{Future, pending};
 use std::io;
@@ -14,30 +14,25 @@ use std::time::{Duration, SystemTime};
 use arc_swap::ArcSwap;
 use portcullis_domain::access::{Name, NameKind};
 use portcullis_domain::id::NodeId;
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, aws_lc_rs, verify_tls13_signature};
-use rustls::pki_types::pem::PemObject as _;
+use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::server::WebPkiClientVerifier;
 use rustls::time_provider::TimeProvider;
-use rustls::{
-    CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, ServerConfig, SignatureScheme,
-};
+use rustls::{ClientConfig, Error, ServerConfig};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio_rustls::{TlsAcceptor, TlsConnector, client, server};
-use webpki::{
-    CertRevocationList, EndEntityCert, KeyUsage, OwnedCertRevocationList, RevocationOptionsBuilder, UnknownStatusPolicy,
-};
-use x509_cert::der::Decode as _;
+use webpki::EndEntityCert;
 
-use crate::files::{FileError, Files, Material};
-use crate::names::{NameRule, name_of};
-use crate::revoked::{Serial, serials};
+use crate::files::{FileError, Files, Material, certificates};
+use crate::names::{NameRule, Naming, domains_of, name_of};
+use crate::revoked::{Revocations, Serial};
+use crate::validity::Validity;
+use crate::verify::Verifier;
 
-/// Before the end of a certificate people are told for this long.
-const WARN_BEFORE: Duration = Duration::from_secs(14 * 24 * 3600);
+/// Clients whose certificates are watched for expiry, and for how long after it.
+const CLIENTS_MAX: usize = 10_000;
+const CLIENTS_KEPT: Duration = Duration::from_secs(24 * 3600);
 
 /// How long whoever is refused has for reading why.
 const PARTING: Duration = Duration::from_millis(500);
@@ -65,15 +60,20 @@ struct Inner {
     /// The bytes that `now` was made of.
     read: Mutex<Vec<Vec<u8>>>,
     /// Certificates that are revoked.
-    revoked: watch::Sender<Arc<HashSet<Serial>>>,
+    revoked: watch::Sender<Arc<Revocations>>,
+    /// The longest-lasting certificate that each client has shown.
+    clients: Mutex<BTreeMap<Name, (Validity, Option<Serial>)>>,
 }
 
 struct Current {
     name: Name,
-    ends: SystemTime,
+    naming: Naming,
+    validity: Validity,
+    /// The lists revoke its own chain. They hold nonetheless.
+    is_revoked: bool,
     server: Arc<ServerConfig>,
     client: Arc<ClientConfig>,
-    revoked: Arc<HashSet<Serial>>,
+    revoked: Arc<Revocations>,
 }
 
 impl fmt::Debug for Identity {
@@ -83,12 +83,12 @@ impl fmt::Debug for Identity {
 }
 
 impl Identity {
-    /// Reads the files.
+    /// Reads the files and validates the chain: its time, and for a node also its CA and key usages.
     ///
     /// # Errors
     /// Which file cannot be used, and why.
     pub fn read(files: Files, rules: Vec<NameRule>) -> Result<Self, FileError> {
-        let read = files.bytes()?;
+        let read = files.fingerprint()?;
         let now = Current::of(&files, &rules)?;
         Ok(Self(Arc::new(Inner {
             files,
@@ -96,6 +96,7 @@ impl Identity {
             revoked: watch::Sender::new(Arc::clone(&now.revoked)),
             now: ArcSwap::from_pointee(now),
             read: Mutex::new(read),
+            clients: Mutex::default(),
         })))
     }
 
@@ -104,7 +105,7 @@ impl Identity {
     /// # Errors
     /// As for [`Identity::read`]; everything stays as it was.
     pub fn reread(&self) -> Result<bool, FileError> {
-        let read = self.0.files.bytes()?;
+        let read = self.0.files.fingerprint()?;
         let mut known = self.0.read.lock().unwrap_or_else(PoisonError::into_inner);
         if *known == read {
             return Ok(false);
@@ -129,18 +130,61 @@ impl Identity {
         self.0.now.load().name.clone()
     }
 
-    /// When its certificate ends.
+    /// When the first certificate of its chain expires.
     pub fn ends(&self) -> SystemTime {
-        self.0.now.load().ends
+        self.0.now.load().validity.ends
+    }
+
+    /// The period of that certificate.
+    pub fn validity(&self) -> Validity {
+        self.0.now.load().validity.clone()
     }
 
     /// The time that is left, if that is so little that people have to know.
     pub fn ends_soon(&self) -> Option<Duration> {
-        let left = self.ends().duration_since(SystemTime::now()).unwrap_or_default();
-        (left < WARN_BEFORE).then_some(left)
+        self.0.now.load().validity.ends_soon()
     }
 
-    /// Takes a connection, and says who is at the other end; `None` without a certificate.
+    /// Whether peers refuse its certificate by now, because it is expired or revoked.
+    pub fn is_invalid(&self) -> bool {
+        let now = self.0.now.load();
+        now.is_revoked || now.validity.is_expired()
+    }
+
+    /// When the CA wanted the revocation lists replaced. Older lists still hold.
+    pub fn lists_due(&self) -> Option<SystemTime> {
+        self.0.now.load().revoked.next_update
+    }
+
+    /// The certificates of the clients that have connected, unless they are revoked or expired over a day ago.
+    pub fn clients(&self) -> Vec<(Name, Validity)> {
+        let revoked = Arc::clone(&self.0.now.load().revoked);
+        let mut clients = self.0.clients.lock().unwrap_or_else(PoisonError::into_inner);
+        clients.retain(|_, (validity, serial)| {
+            validity.ends + CLIENTS_KEPT > SystemTime::now()
+                && !serial.as_ref().is_some_and(|serial| revoked.contains(serial))
+        });
+        clients
+            .iter()
+            .map(|(name, (validity, _))| (name.clone(), validity.clone()))
+            .collect()
+    }
+
+    fn note_client(&self, name: &Name, first: &CertificateDer<'_>, more: &[CertificateDer<'_>]) {
+        let Ok(validity) = Validity::of(first, more.iter()) else {
+            return;
+        };
+        let mut clients = self.0.clients.lock().unwrap_or_else(PoisonError::into_inner);
+        let newer = clients
+            .get(name)
+            .map_or(clients.len() < CLIENTS_MAX, |(known, _)| known.ends < validity.ends);
+        if newer {
+            clients.insert(name.clone(), (validity, Serial::of(first)));
+        }
+    }
+
+    /// Takes a connection, and says who is at the other end; `None` without a certificate, or with one that maps to no name. Browsers
+    /// offer those, and their users log in.
     ///
     /// # Errors
     /// Why the connection is refused.
@@ -157,26 +201,34 @@ impl Identity {
                 return Err(error);
             }
         };
-        let chain = stream.get_ref().1.peer_certificates();
-        let name = chain
-            .and_then(|chain| chain.first())
-            .map(|first| name_of(first, &self.0.rules));
-        let name = name
-            .transpose()
-            .map_err(|why| refused(&format!("a certificate is not taken: {why}")))?;
-        Ok((stream, name))
+        let Some([first, more @ ..]) = stream.get_ref().1.peer_certificates() else {
+            return Ok((stream, None));
+        };
+        let name = self.0.now.load().naming.name_of(first);
+        match &name {
+            Ok(name) if name.kind != NameKind::Node => self.note_client(name, first, more),
+            Ok(_) => {}
+            Err(why) => tracing::warn!(
+                why,
+                "a client's certificate maps to no name, so the client is anonymous"
+            ),
+        }
+        Ok((stream, name.ok()))
     }
 
     /// Resolves when the certificate of the other end of a connection is revoked, and never without one.
     pub fn revocation<S>(&self, stream: &server::TlsStream<S>) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         let chain = stream.get_ref().1.peer_certificates();
-        let serial = chain.and_then(|chain| chain.first()).map(Serial::of);
-        let Some(Ok(serial)) = serial else {
+        let serials: Vec<Serial> = chain.unwrap_or_default().iter().filter_map(Serial::of).collect();
+        if serials.is_empty() {
             return Box::pin(pending());
-        };
+        }
         let mut revoked = self.0.revoked.subscribe();
         Box::pin(async move {
-            let is_revoked = revoked.wait_for(|revoked| revoked.contains(&serial)).await.is_ok();
+            let is_revoked = revoked
+                .wait_for(|revoked| serials.iter().any(|serial| revoked.contains(serial)))
+                .await
+                .is_ok();
             if !is_revoked {
                 // Nobody reads the files any more.
                 pending().await
@@ -189,8 +241,8 @@ impl Identity {
     /// # Errors
     /// When nobody listens there, and as for [`Identity::connect`].
     pub async fn dial(&self, host: &str, port: u16, expected: Expected) -> io::Result<ClientStream<TcpStream>> {
-        let config = Arc::clone(&self.0.now.load().client);
-        dial(config, &self.0.rules, host, port, expected).await
+        let now = self.0.now.load_full();
+        dial(Arc::clone(&now.client), &now.naming, host, port, expected).await
     }
 
     /// For drills: [`Identity::dial`] by a clock that is past the end of every certificate.
@@ -203,9 +255,10 @@ impl Identity {
         port: u16,
         expected: Expected,
     ) -> io::Result<ClientStream<TcpStream>> {
-        let mut config = ClientConfig::clone(&self.0.now.load().client);
+        let now = self.0.now.load_full();
+        let mut config = ClientConfig::clone(&now.client);
         config.time_provider = Arc::new(TooLate);
-        dial(Arc::new(config), &self.0.rules, host, port, expected).await
+        dial(Arc::new(config), &now.naming, host, port, expected).await
     }
 
     /// Makes a connection encrypted, to whom it is to reach and nobody else.
@@ -216,8 +269,8 @@ impl Identity {
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
-        let config = Arc::clone(&self.0.now.load().client);
-        connect(config, &self.0.rules, stream, expected).await
+        let now = self.0.now.load_full();
+        connect(Arc::clone(&now.client), &now.naming, stream, None, expected).await
     }
 }
 
@@ -234,21 +287,24 @@ impl TimeProvider for TooLate {
 /// Connects over TCP, as [`connect`].
 pub(crate) async fn dial(
     config: Arc<ClientConfig>,
-    rules: &[NameRule],
+    naming: &Naming,
     host: &str,
     port: u16,
     expected: Expected,
 ) -> io::Result<ClientStream<TcpStream>> {
-    let stream = TcpStream::connect((host.trim_matches(['[', ']']), port)).await?;
+    let host = host.trim_matches(['[', ']']);
+    let stream = TcpStream::connect((host, port)).await?;
     stream.set_nodelay(true)?;
-    connect(config, rules, stream, expected).await
+    connect(config, naming, stream, Some(host), expected).await
 }
 
-/// Makes a connection encrypted, to the node that it is to reach.
+/// Makes a connection encrypted, to the node that it is to reach. Where any node will do, so does a certificate that maps to no name
+/// and is for the host that was dialled, as on the web.
 async fn connect<S>(
     config: Arc<ClientConfig>,
-    rules: &[NameRule],
+    naming: &Naming,
     stream: S,
+    dialled: Option<&str>,
     expected: Expected,
 ) -> io::Result<client::TlsStream<S>>
 where
@@ -260,7 +316,13 @@ where
     let chain = stream.get_ref().1.peer_certificates();
     let first = chain.and_then(|chain| chain.first());
     let first = first.ok_or_else(|| refused("the node shows no certificate"))?;
-    let name = name_of(first, rules).map_err(|why| refused(&format!("the node's certificate: {why}")))?;
+    let name = match naming.name_of(first) {
+        Ok(name) => name,
+        Err(_) if expected == Expected::AnyNode && dialled.is_some_and(|host| is_for_host(first, host)) => {
+            return Ok(stream);
+        }
+        Err(why) => return Err(refused(&format!("{UNNAMED_NODE}: {why}"))),
+    };
     let fits = match expected {
         Expected::Node(node) => name.node() == Some(node),
         Expected::AnyNode => name.kind == NameKind::Node,
@@ -269,6 +331,16 @@ where
         true => Ok(stream),
         false => Err(refused(&format!("{name} answers there, and not {expected}"))),
     }
+}
+
+/// Begins the error for a server whose certificate is valid and is not known to be a node's.
+pub const UNNAMED_NODE: &str = "the node's certificate";
+
+fn is_for_host(certificate: &CertificateDer<'_>, host: &str) -> bool {
+    let both = EndEntityCert::try_from(certificate)
+        .ok()
+        .zip(ServerName::try_from(host).ok());
+    both.is_some_and(|(certificate, host)| certificate.verify_is_valid_for_subject_name(&host).is_ok())
 }
 
 impl fmt::Display for Expected {
@@ -290,6 +362,14 @@ async fn part(mut stream: impl AsyncRead + AsyncWrite + Unpin) {
     let _ = tokio::time::timeout(PARTING, rest).await;
 }
 
+/// Whether [`Identity::accept`] failed because of the client's certificate.
+pub fn is_refused_certificate(error: &io::Error) -> bool {
+    matches!(
+        error.get_ref().and_then(|cause| cause.downcast_ref()),
+        Some(Error::InvalidCertificate(_))
+    )
+}
+
 fn refused(why: &str) -> io::Error {
     io::Error::new(io::ErrorKind::PermissionDenied, why)
 }
@@ -301,17 +381,32 @@ impl Current {
             path: files.certificate.clone(),
             why,
         };
-        let name = name_of(&material.chain[0], rules).map_err(bad)?;
-        let ends = ends(&material.chain[0]).map_err(bad)?;
-        let configs = server_config(&material).and_then(|server| Ok((server, client_config(&material)?)));
-        let (server, client) = configs.map_err(|error| bad(format!("certificate and key cannot be used: {error}")))?;
-        let revoked = serials(&material.revoked).map_err(bad)?;
+        let (first, more) = (&material.chain[0], &material.chain[1..]);
+        let name = name_of(first, rules).map_err(bad)?;
+        let validity = material.validity().map_err(bad)?;
+        validity.check().map_err(bad)?;
+        let unusable = |error: Error| bad(format!("certificate and key cannot be used: {error}"));
+        let verifier = Verifier::new(&material.authorities, Arc::clone(&material.revoked), &provider());
+        let verifier = Arc::new(verifier.map_err(unusable)?);
+        // A client's file need not hold the CA of its own certificate.
+        if name.kind == NameKind::Node {
+            verifier.own(first, more).map_err(bad)?;
+        }
+        let mut domains = domains_of(first);
+        if domains.is_empty() {
+            domains = material.authorities.iter().flat_map(domains_of).collect();
+        }
         Ok(Self {
             name,
-            ends,
-            server: Arc::new(server),
-            client: Arc::new(client),
-            revoked: Arc::new(revoked),
+            naming: Naming {
+                rules: rules.to_vec(),
+                domains: Some(domains),
+            },
+            validity,
+            is_revoked: material.revoked.any(&material.chain),
+            server: Arc::new(server_config(&material, Arc::clone(&verifier)).map_err(unusable)?),
+            client: Arc::new(client_config(Some(&material), verifier).map_err(unusable)?),
+            revoked: material.revoked,
         })
     }
 }
@@ -325,16 +420,12 @@ pub fn describe(path: &std::path::Path) -> Result<(Name, SystemTime), FileError>
         path: path.to_owned(),
         why,
     };
-    let certificate =
-        CertificateDer::from_pem_file(path).map_err(|error| bad(format!("no certificate in PEM: {error}")))?;
-    let name = name_of(&certificate, &[]).map_err(bad)?;
-    Ok((name, ends(&certificate).map_err(bad)?))
-}
-
-/// When a certificate ends.
-fn ends(certificate: &CertificateDer<'_>) -> Result<SystemTime, String> {
-    let certificate = x509_cert::Certificate::from_der(certificate).map_err(|error| error.to_string())?;
-    Ok(certificate.tbs_certificate().validity().not_after.to_system_time())
+    let chain = certificates(path)?;
+    let (first, more) = chain
+        .split_first()
+        .ok_or_else(|| bad("it holds no certificate in PEM or DER".to_owned()))?;
+    let name = name_of(first, &[]).map_err(bad)?;
+    Ok((name, Validity::of(first, more.iter()).map_err(bad)?.ends))
 }
 
 /// The fastest exchange first that also holds against computers of tomorrow; the library would offer a slow one before X25519.
@@ -346,23 +437,7 @@ pub(crate) fn provider() -> Arc<CryptoProvider> {
     })
 }
 
-fn roots(material: &Material) -> Result<Arc<RootCertStore>, Error> {
-    let mut roots = RootCertStore::empty();
-    for root in &material.authorities {
-        roots.add(root.clone())?;
-    }
-    Ok(Arc::new(roots))
-}
-
-fn server_config(material: &Material) -> Result<ServerConfig, Error> {
-    let mut verifier = WebPkiClientVerifier::builder_with_provider(roots(material)?, provider())
-        .with_crls(material.revoked.iter().cloned())
-        .allow_unauthenticated();
-    if !material.revoked.is_empty() {
-        // While two authorities are believed, the list of one says nothing of the other's certificates.
-        verifier = verifier.allow_unknown_revocation_status();
-    }
-    let verifier = verifier.build().map_err(|error| Error::General(error.to_string()))?;
+fn server_config(material: &Material, verifier: Arc<Verifier>) -> Result<ServerConfig, Error> {
     let mut config = ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .with_client_cert_verifier(verifier)
@@ -372,113 +447,18 @@ fn server_config(material: &Material) -> Result<ServerConfig, Error> {
     Ok(config)
 }
 
-fn client_config(material: &Material) -> Result<ClientConfig, Error> {
-    let provider = provider();
-    let lists = material
-        .revoked
-        .iter()
-        .map(|list| OwnedCertRevocationList::from_der(list));
-    let lists: Result<Vec<_>, _> = lists.collect();
-    let lists = lists.map_err(|error| Error::General(format!("a revocation list: {error}")))?;
-    let lists = lists.into_iter().map(CertRevocationList::from).collect();
-    let verifier = AnyAddress::new(roots(material)?, lists, &provider);
-    let mut config = ClientConfig::builder_with_provider(provider)
+/// For connections to nodes, with this certificate or without one.
+pub(crate) fn client_config(own: Option<&Material>, verifier: Arc<Verifier>) -> Result<ClientConfig, Error> {
+    let builder = ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(verifier))
-        .with_client_auth_cert(material.chain.clone(), material.key.clone_key())?;
+        .with_custom_certificate_verifier(verifier);
+    let mut config = match own {
+        Some(own) => builder.with_client_auth_cert(own.chain.clone(), own.key.clone_key())?,
+        None => builder.with_no_client_auth(),
+    };
     config.alpn_protocols = vec![b"h2".to_vec()];
     Ok(config)
-}
-
-/// Believes every server whose certificate is good, at whatever address: who it is to be is asked of the name in it afterwards, before
-/// anything is sent.
-pub(crate) struct AnyAddress {
-    roots: Arc<RootCertStore>,
-    revoked: Vec<CertRevocationList<'static>>,
-    algorithms: WebPkiSupportedAlgorithms,
-}
-
-impl AnyAddress {
-    pub(crate) fn new(
-        roots: Arc<RootCertStore>,
-        revoked: Vec<CertRevocationList<'static>>,
-        provider: &CryptoProvider,
-    ) -> Self {
-        Self {
-            roots,
-            revoked,
-            algorithms: provider.signature_verification_algorithms,
-        }
-    }
-}
-
-impl fmt::Debug for AnyAddress {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("AnyAddress")
-    }
-}
-
-impl ServerCertVerifier for AnyAddress {
-    fn verify_server_cert(
-        &self,
-        end_entity: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        _: &ServerName<'_>,
-        _: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, Error> {
-        let certificate = EndEntityCert::try_from(end_entity).map_err(bad_certificate)?;
-        let lists: Vec<&CertRevocationList<'_>> = self.revoked.iter().collect();
-        let revocation = RevocationOptionsBuilder::new(&lists).ok();
-        let revocation = revocation.map(|options| options.with_status_policy(UnknownStatusPolicy::Allow).build());
-        let usage = KeyUsage::server_auth();
-        certificate
-            .verify_for_usage(
-                self.algorithms.all,
-                &self.roots.roots,
-                intermediates,
-                now,
-                usage,
-                revocation,
-                None,
-            )
-            .map_err(bad_certificate)?;
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        _: &[u8],
-        _: &CertificateDer<'_>,
-        _: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        Err(Error::General("TLS 1.2 is not spoken".to_owned()))
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls13_signature(message, certificate, signature, &self.algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.algorithms.supported_schemes()
-    }
-}
-
-fn bad_certificate(error: webpki::Error) -> Error {
-    let why = match error {
-        webpki::Error::CertExpired { .. } => CertificateError::Expired,
-        webpki::Error::CertNotValidYet { .. } => CertificateError::NotValidYet,
-        webpki::Error::CertRevoked => CertificateError::Revoked,
-        webpki::Error::UnknownIssuer => CertificateError::UnknownIssuer,
-        other => return Error::General(format!("the certificate is not good: {other}")),
-    };
-    Error::InvalidCertificate(why)
 }
 
 #[cfg(test)]
@@ -563,15 +543,18 @@ mod tests {
         let node = issued(&authority, "node/1", folder.path(), DAY);
         let foreign = issued(&stranger, "system/tos-1", folder.path(), DAY);
         assert!(meet(&foreign, Expected::AnyNode, &node).await.is_err());
-        let expired = issued(&authority, "system/old", folder.path(), Duration::ZERO);
+        let expired = issued(&authority, "system/old", folder.path(), Duration::from_secs(2));
         // Times in certificates are whole seconds.
-        tokio::time::timeout(Duration::from_secs(5), async {
+        tokio::time::timeout(Duration::from_secs(30), async {
             while meet(&expired, Expected::AnyNode, &node).await.is_ok() {
                 tokio::time::sleep(Duration::from_millis(50)).await;
             }
         })
         .await
         .expect("it ends");
+        assert!(expired.is_invalid());
+        let again = Identity::read(Files::one(folder.path().join("system-old")), Vec::new());
+        assert!(again.unwrap_err().why.contains("expired"));
 
         let tos = authority.issue(&"system/tos-2".parse().unwrap(), &[], DAY).unwrap();
         let path = folder.path().join("tos-2");
@@ -594,6 +577,8 @@ mod tests {
         assert!(at_once(&mut also_open).await.is_none());
         assert!(meet(&client, Expected::AnyNode, &node).await.is_err());
         assert_eq!(node.reread(), Ok(false));
+        let watched: Vec<Name> = node.clients().into_iter().map(|(name, _)| name).collect();
+        assert_eq!(watched, [other.name()]);
     }
 
     #[tokio::test]
@@ -634,6 +619,9 @@ mod tests {
             assert!(why.path == path && why.why.contains(what), "{why}");
             assert_eq!(node.name().to_string(), "node/1");
         }
-        assert!(node.ends_soon().is_some());
+        let stranger = Authority::found(&folder.path().join("other"), "north").unwrap();
+        let foreign = stranger.issue(&node.name(), &[], DAY).unwrap().pem;
+        std::fs::write(&path, foreign.replace(stranger.certificate(), authority.certificate())).unwrap();
+        assert!(node.reread().unwrap_err().why.contains("no trusted CA"));
     }
 }

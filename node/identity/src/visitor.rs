@@ -1,17 +1,23 @@
-//! Whoever has no certificate and knows which authority vouches for the nodes: people who log in.
+//! Clients that need no name of their own: people who log in, and holders of a certificate that only the nodes can map to a name.
 
 use std::path::Path;
 use std::sync::Arc;
 
-use rustls::{ClientConfig, Error, RootCertStore};
+use rustls::ClientConfig;
+use rustls::pki_types::CertificateDer;
 use tokio::net::TcpStream;
 
-use crate::files::{FileError, certificates};
-use crate::tls::{AnyAddress, ClientStream, Expected, dial, provider};
+use crate::files::{FileError, Files, Material, certificates};
+use crate::names::{NameRule, Naming, domains_of};
+use crate::tls::{ClientStream, Expected, client_config, dial, provider};
+use crate::verify::Verifier;
 
-/// Connects to nodes, and shows no certificate. Clones are the same.
+/// Connects to nodes. Clones are the same.
 #[derive(Clone)]
-pub struct Visitor(Arc<ClientConfig>);
+pub struct Visitor {
+    config: Arc<ClientConfig>,
+    naming: Naming,
+}
 
 impl std::fmt::Debug for Visitor {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -20,26 +26,56 @@ impl std::fmt::Debug for Visitor {
 }
 
 impl Visitor {
-    /// Believes nodes for which an authority in this PEM file vouches. Files of `portcullis pki issue` have it, too.
+    /// Shows no certificate, and trusts nodes of the CAs in this file. Files of `portcullis pki issue` have it, too.
     ///
     /// # Errors
     /// When there is no certificate in it.
     pub fn believing(authorities: &Path) -> Result<Self, FileError> {
-        let error = |why: String| FileError {
+        let found = certificates(authorities)?;
+        let visitor = match found.is_empty() {
+            true => Err("it holds no certificate in PEM or DER".to_owned()),
+            false => Self::new(&found, None),
+        };
+        visitor.map_err(|why| FileError {
             path: authorities.to_owned(),
             why,
-        };
-        let found = certificates(authorities)?;
-        if found.is_empty() {
-            return Err(error("it holds no certificate in PEM".to_owned()));
-        }
-        let mut roots = RootCertStore::empty();
-        let config = found
-            .into_iter()
-            .try_for_each(|root| roots.add(root))
-            .and_then(|()| visiting(roots))
-            .map_err(|failed| error(failed.to_string()))?;
-        Ok(Self(Arc::new(config)))
+        })
+    }
+
+    /// Shows the certificate of these files, whatever it names.
+    ///
+    /// # Errors
+    /// When they cannot be used, or the certificate has expired.
+    pub fn presenting(files: &Files) -> Result<Self, FileError> {
+        let material = files.material()?;
+        let valid = material.validity().and_then(|validity| validity.check());
+        let visitor = valid.and_then(|()| Self::new(&material.authorities, Some(&material)));
+        visitor.map_err(|why| FileError {
+            path: files.certificate.clone(),
+            why,
+        })
+    }
+
+    fn new(authorities: &[CertificateDer<'static>], own: Option<&Material>) -> Result<Self, String> {
+        let revoked = own.map(|own| Arc::clone(&own.revoked)).unwrap_or_default();
+        let config = Verifier::new(authorities, revoked, &provider())
+            .and_then(|verifier| client_config(own, Arc::new(verifier)));
+        let domains: Vec<String> = authorities.iter().flat_map(domains_of).collect();
+        Ok(Self {
+            config: Arc::new(config.map_err(|error| error.to_string())?),
+            // Without a CA that names its trust domain, there is none to compare with.
+            naming: Naming {
+                rules: Vec::new(),
+                domains: Some(domains).filter(|domains| !domains.is_empty()),
+            },
+        })
+    }
+
+    /// Also takes certificates that these rules map to a node.
+    #[must_use]
+    pub fn with_rules(mut self, rules: Vec<NameRule>) -> Self {
+        self.naming.rules = rules;
+        self
     }
 
     /// Connects over TCP. `host`: a name or address, an IPv6 one also in brackets.
@@ -47,18 +83,6 @@ impl Visitor {
     /// # Errors
     /// When nobody listens there, or it is no node that is believed.
     pub async fn dial(&self, host: &str, port: u16) -> std::io::Result<ClientStream<TcpStream>> {
-        dial(Arc::clone(&self.0), &[], host, port, Expected::AnyNode).await
+        dial(Arc::clone(&self.config), &self.naming, host, port, Expected::AnyNode).await
     }
-}
-
-fn visiting(roots: RootCertStore) -> Result<ClientConfig, Error> {
-    let provider = provider();
-    let verifier = AnyAddress::new(Arc::new(roots), Vec::new(), &provider);
-    let mut config = ClientConfig::builder_with_provider(provider)
-        .with_protocol_versions(&[&rustls::version::TLS13])?
-        .dangerous()
-        .with_custom_certificate_verifier(Arc::new(verifier))
-        .with_no_client_auth();
-    config.alpn_protocols = vec![b"h2".to_vec()];
-    Ok(config)
 }

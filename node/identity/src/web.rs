@@ -10,7 +10,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 use crate::files::{FileError, certificates};
-use crate::tls::{ClientStream, provider};
+use crate::tls::ClientStream;
 
 /// Whom this process believes outside of the cluster. Clones are the same.
 #[derive(Clone)]
@@ -44,12 +44,18 @@ impl Web {
         if roots.is_empty() {
             return Err(error("no authority is in there: nobody would be believed"));
         }
-        let config = ClientConfig::builder_with_provider(provider())
+        // With every curve: under TLS 1.2 a server with a P-384 certificate needs that group offered.
+        let config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()))
             .with_safe_default_protocol_versions()
             .map_err(|failed| error(&failed.to_string()))?
             .with_root_certificates(roots)
             .with_no_client_auth();
         Ok(Self(Arc::new(config)))
+    }
+
+    /// The same trust for an HTTP client.
+    pub fn config(&self) -> ClientConfig {
+        ClientConfig::clone(&self.0)
     }
 
     /// Says that it speaks HTTP/2, which some servers of gRPC want to hear.

@@ -1,11 +1,11 @@
-//! Alarms about what the log does not show by itself: clocks and disks of nodes, and lanes that nobody runs. The leader looks and
+//! Alarms about what the log does not show by itself: clocks, disks and archives of nodes, lost readings, and lanes that nobody runs. The leader looks and
 //! proposes; the ledger knows which ones stand.
 
 use std::time::Duration;
 
 use portcullis_consensus::Consensus;
 use portcullis_domain::command::CommandBody;
-use portcullis_domain::condition::{Condition, causes, changes};
+use portcullis_domain::condition::{Condition, Storage, causes, changes, storage_causes};
 use portcullis_domain::id::NodeId;
 use portcullis_domain::version::Rule;
 use tokio_util::sync::CancellationToken;
@@ -28,7 +28,8 @@ pub async fn watch(consensus: Consensus, heartbeats: Heartbeats, stop: Cancellat
         if !view.ledger.holds(Rule::AlarmsStand) {
             continue;
         }
-        let now = causes(&view.ledger, |node| condition(&heartbeats, node));
+        let mut now = causes(&view.ledger, |node| condition(&heartbeats, node));
+        now.extend(storage_causes(&view.ledger, |node| storage(&heartbeats, node)));
         // A new leader only looks the first time.
         let changes = before
             .replace(now.clone())
@@ -55,5 +56,16 @@ fn condition(heartbeats: &Heartbeats, node: NodeId) -> Condition {
         disk: heartbeats
             .latest(node)
             .map(|heartbeat| (heartbeat.load.disk_free_bytes, heartbeat.load.disk_bytes)),
+    }
+}
+
+fn storage(heartbeats: &Heartbeats, node: NodeId) -> Storage {
+    let health = heartbeats
+        .latest(node)
+        .map(|heartbeat| heartbeat.health)
+        .unwrap_or_default();
+    Storage {
+        lost: health.readings_lost,
+        archive_fails: health.archive_fails && heartbeats.is_up(node),
     }
 }

@@ -5,19 +5,20 @@
 //! log is of. So whoever has the archive can check it without Portcullis, and the store's own rules can say how long each kind
 //! is kept.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
-use object_store::{Error, ObjectStore, ObjectStoreExt as _, parse_url_opts};
+use object_store::{Error, ObjectStore, ObjectStoreExt as _};
 use portcullis_config::ArchiveSection;
 use portcullis_domain::id::Digest;
 use portcullis_domain::retention::Fate;
 use tokio::sync::OnceCell;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use url::Url;
 
 /// Opens the store that a configuration names.
@@ -25,6 +26,8 @@ pub type OpenArchive = Arc<dyn Fn(&ArchiveSection) -> Result<Arc<dyn ObjectStore
 
 /// How long one object may take, with everything that the store's client tries again by itself.
 const PATIENCE: Duration = Duration::from_secs(60);
+/// A failed write counts for so long. Writes are retried sooner while anything waits for the archive.
+const FAILURE_COUNTS: Duration = Duration::from_secs(150);
 /// Written to see whether writing works. In a folder it also tells the archive from an empty mount point.
 const TRIAL: &str = "portcullis-archive";
 /// What the environment says about stores goes to their clients: keys, above all, do not belong into a file.
@@ -39,6 +42,14 @@ struct Inner {
     open: OpenArchive,
     /// Opened when it is first needed: a node starts without its archive.
     store: OnceCell<Arc<dyn ObjectStore>>,
+    /// When a write has last failed, unless one has succeeded since.
+    failed_at: Mutex<Option<Instant>>,
+}
+
+impl std::fmt::Debug for Archive {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Archive({})", self.url())
+    }
 }
 
 impl Archive {
@@ -48,6 +59,7 @@ impl Archive {
             section,
             open,
             store: OnceCell::new(),
+            failed_at: Mutex::default(),
         }))
     }
 
@@ -61,10 +73,21 @@ impl Archive {
     /// # Errors
     /// Why the store did not take them.
     pub async fn put(&self, fate: Fate, digest: Digest, content: Bytes) -> Result<(), String> {
-        self.mounted().await?;
-        self.write(place(fate, digest), content).await?;
-        // The caller deletes its copy next, and the disk may have gone during the write.
-        self.mounted().await
+        let put = async {
+            self.mounted().await?;
+            self.write(place(fate, digest), content).await?;
+            // The caller deletes its copy next, and the disk may have gone during the write.
+            self.mounted().await
+        };
+        let put = put.await;
+        *self.0.failed_at.lock().unwrap_or_else(PoisonError::into_inner) = put.is_err().then(Instant::now);
+        put
+    }
+
+    /// Whether readings wait because it does not take them.
+    pub fn is_failing(&self) -> bool {
+        let failed_at = *self.0.failed_at.lock().unwrap_or_else(PoisonError::into_inner);
+        failed_at.is_some_and(|at| at.elapsed() < FAILURE_COUNTS)
     }
 
     /// Readings that are in it; `None` if they are not.
@@ -73,6 +96,7 @@ impl Archive {
     /// Why the store did not answer, or that it has something else under their digest.
     pub async fn get(&self, digest: Digest) -> Result<Option<Bytes>, String> {
         let store = self.store().await?;
+        let mut denied = None;
         for fate in Fate::ALL {
             let place = place(fate, digest);
             let read = async { store.get(&place).await?.bytes().await };
@@ -80,8 +104,22 @@ impl Archive {
                 Ok(Ok(content)) if Digest::of(&content) == digest => return Ok(Some(content)),
                 Ok(Ok(_)) => return Err(self.failed(&format!("what it has at {place} is something else"))),
                 Ok(Err(Error::NotFound { .. })) => {}
+                Ok(Err(error)) if error.to_string().contains("InvalidObjectState") => {
+                    return Err(self.failed(&format!(
+                        "{place} is in cold storage; restore that object with the store's tools, then retry"
+                    )));
+                }
+                // Without the permission to list a bucket, S3 answers so for a key that is not there.
+                Ok(Err(error @ Error::PermissionDenied { .. })) => denied = Some(error),
                 Ok(Err(error)) => return Err(self.failed(&error)),
                 Err(_) => return Err(self.silent()),
+            }
+        }
+        if let Some(error) = denied {
+            // If the marker can be read, so could the readings have been.
+            let marker = timeout(PATIENCE, store.head(&Path::from(TRIAL))).await;
+            if !matches!(marker, Ok(Ok(_))) {
+                return Err(self.failed(&error));
             }
         }
         self.mounted().await.map(|()| None)
@@ -166,20 +204,77 @@ pub fn open(section: &ArchiveSection) -> Result<Arc<dyn ObjectStore>, String> {
         let store = store.map_err(|_| "there is no such folder; make it, or mount its disk".to_owned())?;
         return Ok(Arc::new(store.with_fsync(true)));
     }
-    let environment = std::env::vars().filter(|(name, _)| ENVIRONMENT.iter().any(|known| name.starts_with(known)));
-    let mut options: Vec<(String, String)> = environment.collect();
-    if let Some(region) = &section.region {
-        options.push(("aws_region".to_owned(), region.clone()));
-    }
-    if let Some(endpoint) = &section.endpoint {
-        options.push(("aws_endpoint".to_owned(), endpoint.clone()));
-        options.push(("aws_allow_http".to_owned(), endpoint.starts_with("http://").to_string()));
-    }
-    let (store, prefix) = parse_url_opts(&url, options).map_err(|error| match cfg!(feature = "cloud") {
-        true => error.to_string(),
-        false => "this program knows folders only; build it with `--features cloud`".to_owned(),
-    })?;
+    let (store, prefix) = cloud(&url, options(section, std::env::vars())?)?;
     Ok(Arc::new(PrefixStore::new(Arc::<dyn ObjectStore>::from(store), prefix)))
+}
+
+/// The options of a store in the cloud, from a configuration and the environment.
+fn options(
+    section: &ArchiveSection,
+    environment: impl Iterator<Item = (String, String)>,
+) -> Result<BTreeMap<String, String>, String> {
+    let known = environment.filter(|(name, _)| ENVIRONMENT.iter().any(|known| name.starts_with(known)));
+    let mut options: BTreeMap<String, String> = known.map(|(name, value)| (name.to_ascii_lowercase(), value)).collect();
+    if section.url.starts_with("s3")
+        && options.contains_key("aws_profile")
+        && !options.contains_key("aws_access_key_id")
+    {
+        return Err("AWS_PROFILE is not supported; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY".to_owned());
+    }
+    // The name that Azure's own tools use.
+    if let Some(key) = options.remove("azure_storage_key") {
+        options.entry("azure_storage_account_key".to_owned()).or_insert(key);
+    }
+    if let Some(account) = options.remove("azure_storage_account") {
+        options
+            .entry("azure_storage_account_name".to_owned())
+            .or_insert(account);
+    }
+    // A bucket with Object Lock refuses writes without a checksum.
+    options
+        .entry("aws_checksum_algorithm".to_owned())
+        .or_insert_with(|| "sha256".to_owned());
+    options.extend(section.region.clone().map(|region| ("aws_region".to_owned(), region)));
+    let of_environment = options
+        .remove("aws_endpoint_url")
+        .or_else(|| options.remove("aws_endpoint"));
+    if let Some(endpoint) = section.endpoint.clone().or(of_environment) {
+        options.insert("aws_allow_http".to_owned(), endpoint.starts_with("http://").to_string());
+        options.insert("aws_endpoint".to_owned(), endpoint);
+    }
+    Ok(options)
+}
+
+#[cfg(feature = "cloud")]
+fn cloud(url: &Url, options: BTreeMap<String, String>) -> Result<(Box<dyn ObjectStore>, Path), String> {
+    use object_store::aws::AmazonS3Builder;
+    use object_store::{Certificate, ClientOptions};
+
+    let Some(bundle) = options.get("aws_ca_bundle").filter(|_| url.scheme().starts_with("s3")) else {
+        return object_store::parse_url_opts(url, options).map_err(|error| error.to_string());
+    };
+    let unusable = |why: &dyn std::fmt::Display| format!("AWS_CA_BUNDLE: {bundle}: {why}");
+    let pem = std::fs::read(bundle).map_err(|error| unusable(&error))?;
+    let authorities = Certificate::from_pem_bundle(&pem).map_err(|error| unusable(&error))?;
+    let client = authorities
+        .into_iter()
+        .fold(ClientOptions::new(), ClientOptions::with_root_certificate);
+    let known = options
+        .iter()
+        .filter_map(|(name, value)| Some((name.parse().ok()?, value)));
+    let builder = AmazonS3Builder::new()
+        .with_url(url.as_str())
+        .with_client_options(client);
+    let store = known
+        .fold(builder, |builder, (name, value)| builder.with_config(name, value))
+        .build();
+    let prefix = Path::from_url_path(url.path()).map_err(|error| error.to_string())?;
+    Ok((Box::new(store.map_err(|error| error.to_string())?), prefix))
+}
+
+#[cfg(not(feature = "cloud"))]
+fn cloud(_: &Url, _: BTreeMap<String, String>) -> Result<(Box<dyn ObjectStore>, Path), String> {
+    Err("this program was built without cloud stores; build it with `--features cloud`".to_owned())
 }
 
 #[cfg(test)]
@@ -228,12 +323,82 @@ mod tests {
         let why = archive.put(Fate::Held, digest, content.clone()).await.unwrap_err();
         assert!(why.contains("mount its disk"), "{why}");
         assert!(archive.get(digest).await.is_err());
+        assert!(archive.is_failing());
 
         // Fails unless the mount point stayed empty.
         std::fs::remove_dir(&mount).unwrap();
         std::fs::rename(&away, &mount).unwrap();
         archive.put(Fate::Held, digest, content.clone()).await.unwrap();
+        assert!(!archive.is_failing());
         assert_eq!(archive.get(digest).await, Ok(Some(content)));
+    }
+
+    #[test]
+    fn the_variables_of_the_vendors_tools_are_used_or_refused() {
+        let section = ArchiveSection {
+            url: "s3://readings".to_owned(),
+            endpoint: None,
+            region: None,
+        };
+        let with = |name: &str| options(&section, [(name.to_owned(), "http://x".to_owned())].into_iter());
+        assert_eq!(
+            with("AZURE_STORAGE_KEY").unwrap()["azure_storage_account_key"],
+            "http://x"
+        );
+        assert_eq!(with("AWS_ENDPOINT_URL").unwrap()["aws_allow_http"], "true");
+        assert_eq!(with("HOME").unwrap()["aws_checksum_algorithm"], "sha256");
+        assert!(with("AWS_PROFILE").unwrap_err().contains("AWS_ACCESS_KEY_ID"));
+    }
+
+    /// Answers like S3 for a caller without `ListBucket`: 403 for every key that is not there.
+    #[cfg(feature = "cloud")]
+    #[tokio::test]
+    async fn a_bucket_that_may_not_be_listed_returns_seized_readings_and_names_cold_ones() {
+        use axum::http::{StatusCode, Uri};
+        let (seized, cold) = (Digest::of(b"readings"), Digest::of(b"cold"));
+        let answer = move |uri: Uri| async move {
+            let headers = [
+                ("last-modified", "Fri, 25 Dec 2026 00:00:00 GMT"),
+                ("etag", "1"),
+                ("content-length", "8"),
+            ];
+            match uri.path() {
+                path if path.ends_with(&format!("seized/{seized}")) || path.ends_with(TRIAL) => {
+                    Ok((headers, "readings"))
+                }
+                path if path.ends_with(&format!("held/{cold}")) => {
+                    Err((StatusCode::FORBIDDEN, "<Code>InvalidObjectState</Code>"))
+                }
+                _ => Err((StatusCode::FORBIDDEN, "<Code>AccessDenied</Code>")),
+            }
+        };
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let endpoint = format!("http://{}", listener.local_addr().unwrap());
+        let routes = tonic::service::Routes::from(axum::Router::new().fallback(answer));
+        let incoming = tokio_stream::wrappers::TcpListenerStream::new(listener);
+        tokio::spawn(
+            tonic::transport::Server::builder()
+                .accept_http1(true)
+                .add_routes(routes)
+                .serve_with_incoming(incoming),
+        );
+        let section = ArchiveSection {
+            url: "s3://readings".to_owned(),
+            endpoint: Some(endpoint),
+            region: None,
+        };
+        let open = |section: &ArchiveSection| {
+            let keys = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"].map(|name| (name.to_owned(), "test".to_owned()));
+            Ok(
+                cloud(&section.url.parse().unwrap(), options(section, keys.into_iter())?)?
+                    .0
+                    .into(),
+            )
+        };
+        let archive = Archive::new(section, Arc::new(open));
+        assert_eq!(archive.get(seized).await, Ok(Some(Bytes::from_static(b"readings"))));
+        assert_eq!(archive.get(Digest::of(b"other")).await, Ok(None));
+        assert!(archive.get(cold).await.unwrap_err().contains("cold storage"));
     }
 
     #[cfg(not(feature = "cloud"))]

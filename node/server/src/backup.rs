@@ -6,6 +6,11 @@
 //!
 //! The node may run: what is copied is never changed again, only added to, and the node is asked to write its state down first.
 //! It has only its share of the readings. The others come from the nodes that run; what nobody gives is counted.
+//!
+//! [`store`] keeps incremental backups in an object store, and [`recover`] goes on from the folder of the last node.
+
+mod recovery;
+pub mod store;
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -22,10 +27,15 @@ use portcullis_consensus::{
     Settings, StdDisk, owner_of,
 };
 use portcullis_domain::id::{ClusterId, CommandNo, Digest, NodeId, Timestamp};
+use portcullis_domain::ledger::Ledger;
 use tonic::transport::Endpoint;
+
+pub use self::recovery::recover;
 
 /// The file that makes a folder a backup. Written last.
 pub const MANIFEST: &str = "manifest";
+/// In a data folder: when it was last backed up without error, milliseconds since 1970.
+const LAST_MADE: &str = "meta/backup";
 /// Version of the layout of a backup.
 const FORMAT: u32 = 2;
 /// How long bringing the snapshot up to the log's end may take.
@@ -141,24 +151,15 @@ pub struct Backup {
 /// # Errors
 /// When the node runs and does not answer, something in its folder is damaged, or the backup cannot be written.
 pub async fn make(data_dir: &Path, to: &Path, with_readings: bool, nodes: &dyn RunningNodes) -> anyhow::Result<Backup> {
-    let Some((cluster, node)) = owner_of(&StdDisk, data_dir) else {
-        bail!("--data-dir: {} is not the data folder of a node", data_dir.display());
-    };
+    let (cluster, node) = owner(data_dir)?;
     ensure!(
         is_free(to)?,
         "--to: {} is not empty; name a folder that is not there yet",
         to.display()
     );
-    let runs = match bring_to_the_end(data_dir, cluster, node).await {
-        Err(error) if is_in_use(&error) => {
-            let written = nodes.write_state(node).await;
-            written
-                .with_context(|| format!("{error:#}; {node}, whose folder it is, was asked to write its state down"))?;
-            true
-        }
-        done => done.map(|()| false)?,
-    };
+    let runs = write_down(data_dir, cluster, node, nodes).await?;
     let made = async {
+        make_private(to)?;
         copy_state(data_dir, to, runs).await?;
         take(data_dir, to, cluster, node, with_readings.then_some(nodes)).await
     };
@@ -168,6 +169,58 @@ pub async fn make(data_dir: &Path, to: &Path, with_readings: bool, nodes: &dyn R
         let _ = std::fs::remove_dir_all(to);
     }
     made.with_context(|| format!("backing up {} to {}", data_dir.display(), to.display()))
+}
+
+fn owner(data_dir: &Path) -> anyhow::Result<(ClusterId, NodeId)> {
+    owner_of(&StdDisk, data_dir)
+        .with_context(|| format!("--data-dir: {} is not the data folder of a node", data_dir.display()))
+}
+
+/// Brings the snapshot in a data folder up to now. Returns whether its node runs.
+async fn write_down(
+    data_dir: &Path,
+    cluster: ClusterId,
+    node: NodeId,
+    nodes: &dyn RunningNodes,
+) -> anyhow::Result<bool> {
+    match bring_to_the_end(settings(data_dir, cluster, node)).await {
+        Err(error) if is_in_use(&error) => {
+            let written = nodes.write_state(node).await;
+            written.with_context(|| format!("{node} runs, and could not be asked to write its state down"))?;
+            Ok(true)
+        }
+        done => done.map(|()| false),
+    }
+}
+
+/// Makes a folder that only its owner can enter: a backup holds manifests, rulings and readings.
+fn make_private(folder: &Path) -> anyhow::Result<()> {
+    let made = StdDisk.create_dir_all(folder);
+    let made =
+        made.and_then(|()| std::fs::set_permissions(folder, std::os::unix::fs::PermissionsExt::from_mode(0o700)));
+    made.with_context(|| format!("creating {}", folder.display()))
+}
+
+/// Notes in a data folder that it was backed up, for the node's metrics.
+///
+/// # Errors
+/// When it cannot be written.
+pub fn note_made(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
+    let path = data_dir.join(LAST_MADE);
+    let noted = StdDisk.publish(&path, format!("{at_ms}\n").as_bytes());
+    // The node has to read it also if root made the backup.
+    let noted =
+        noted.and_then(|()| std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o644)));
+    noted.with_context(|| format!("writing {}", path.display()))
+}
+
+/// When a data folder was last backed up, milliseconds since 1970.
+pub fn last_made_ms(disk: &dyn Disk, data_dir: &Path) -> Option<u64> {
+    std::str::from_utf8(&disk.read(&data_dir.join(LAST_MADE)).ok()?)
+        .ok()?
+        .trim()
+        .parse()
+        .ok()
 }
 
 /// Whether the folder of a node is in use, so that the node runs.
@@ -224,11 +277,20 @@ async fn take(
         }
     }
     let reader = open(to)?;
-    let (size, root) = reader.head();
     let (readings, unasked) = match nodes {
         Some(nodes) => complete(&reader, nodes).await?,
         None => (reader.readings()?, None),
     };
+    Ok(Backup {
+        manifest: write_manifest(to, &reader, cluster, node)?,
+        readings,
+        unasked,
+    })
+}
+
+/// Makes a folder a backup of what is in it.
+fn write_manifest(to: &Path, reader: &HistoryReader, cluster: ClusterId, node: NodeId) -> anyhow::Result<Manifest> {
+    let (size, root) = reader.head();
     let mut files = BTreeMap::new();
     for folder in ["meta", "snap", "tlog", "blobs"] {
         for name in names(&to.join(folder))? {
@@ -248,11 +310,7 @@ async fn take(
     StdDisk
         .publish(&path, manifest.to_text().as_bytes())
         .with_context(|| format!("writing {}", path.display()))?;
-    Ok(Backup {
-        manifest,
-        readings,
-        unasked,
-    })
+    Ok(manifest)
 }
 
 fn is_gone(error: &anyhow::Error) -> bool {
@@ -327,6 +385,20 @@ pub fn verify(from: &Path) -> anyhow::Result<Manifest> {
     Ok(manifest)
 }
 
+/// Checks a backup like [`verify`], and counts its readings.
+///
+/// # Errors
+/// As [`verify`].
+pub fn check(from: &Path) -> anyhow::Result<Backup> {
+    let manifest = verify(from)?;
+    let readings = open(from)?.readings().context("looking for raw readings")?;
+    Ok(Backup {
+        manifest,
+        readings,
+        unasked: None,
+    })
+}
+
 /// Writes the data folder of the first node of a new cluster, which goes on where the backup ends.
 ///
 /// # Errors
@@ -383,10 +455,21 @@ fn write(
     Ok(())
 }
 
+/// Writes the data folder of the first node of a new, empty cluster. Unlike `cluster.bootstrap`, this cannot happen a second time when
+/// the folder is lost.
+///
+/// # Errors
+/// When the folder is not empty or cannot be written.
+pub fn first_folder(data_dir: &Path, cluster: ClusterId, node: NodeId, address: &str) -> anyhow::Result<()> {
+    ensure!(is_free(data_dir)?, "{} is not empty; move it away", data_dir.display());
+    let members = BTreeMap::from([(node.0, Member::new(address))]);
+    Ok(HistoryWriter::create(&settings(data_dir, cluster, node))?.finish(&Ledger::new(), members)?)
+}
+
 /// Has a stopped node take a snapshot of everything that it knows to be committed. It talks to nobody meanwhile.
-async fn bring_to_the_end(data_dir: &Path, cluster: ClusterId, node: NodeId) -> anyhow::Result<()> {
+async fn bring_to_the_end(settings: Settings) -> anyhow::Result<()> {
     let nobody: Connector = Arc::new(|_, _| Endpoint::from_static("http://0.0.0.0:0").connect_lazy());
-    let consensus = Consensus::open(settings(data_dir, cluster, node), nobody)
+    let consensus = Consensus::open(settings, nobody)
         .await
         .context("opening the data folder")?;
     let taken = async {

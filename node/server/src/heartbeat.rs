@@ -1,6 +1,7 @@
 //! Heartbeats between nodes, outside Raft: who is there, how far its log is, whether its roots and its clock agree.
 
 mod clocks;
+mod health;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -13,6 +14,7 @@ use portcullis_domain::id::{BootId, ClusterId, Incarnation, NodeId};
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::roster;
 use portcullis_domain::version::{self, Version};
+use portcullis_identity::Identity;
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::heartbeat_service_client::HeartbeatServiceClient;
 use portcullis_proto::internal::v1::heartbeat_service_server::HeartbeatService;
@@ -27,6 +29,7 @@ use tonic::{Code, Request, Response, Status};
 use tonic_types::StatusExt as _;
 
 use crate::access::Caller;
+use crate::archive::Archive;
 use crate::clock::PortTime;
 use crate::link::HostSlot;
 use crate::neighbours::{Neighbours, PerNeighbour};
@@ -50,6 +53,7 @@ struct Table {
     heard: BTreeMap<NodeId, Heard>,
     answered: BTreeMap<NodeId, Answered>,
     differing: BTreeMap<NodeId, u64>,
+    lag: health::Lag,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -87,6 +91,8 @@ struct Inner {
     in_touch: watch::Sender<bool>,
     devices: Arc<AtomicU32>,
     yielding: AtomicBool,
+    identity: Option<Identity>,
+    archive: Option<Archive>,
 }
 
 /// Who this node is, for its heartbeats.
@@ -116,6 +122,10 @@ pub struct Sender {
     pub space: watch::Receiver<Space>,
     /// How many devices are attached here.
     pub devices: Arc<AtomicU32>,
+    /// Its certificate, if it has one.
+    pub identity: Option<Identity>,
+    /// The archive, if it knows one.
+    pub archive: Option<Archive>,
 }
 
 impl Heartbeats {
@@ -153,6 +163,8 @@ impl Heartbeats {
                 in_touch: watch::channel(alone).0,
                 devices: me.devices,
                 yielding: AtomicBool::new(false),
+                identity: me.identity,
+                archive: me.archive,
             }),
         };
         tokio::spawn(
@@ -187,7 +199,7 @@ impl Heartbeats {
         }
     }
 
-    /// The other voter that was heard of last, if it was lately; one whose clock is off or that is drained only if there is no other.
+    /// The other voter that was heard of last, if it was lately; one with a wrong clock or certificate, or that is drained, only if there is no other.
     pub fn freshest(&self) -> Option<NodeId> {
         let view = self.inner.consensus.view();
         let voters = self.inner.neighbours.borrow().voters.clone();
@@ -201,7 +213,7 @@ impl Heartbeats {
         };
         let best = lately.into_iter().max_by_key(|(node, at)| {
             let serves = !view.ledger.carries_nothing(*node);
-            (self.has_right_clock(*node), serves, *at)
+            (self.may_lead(*node), serves, *at)
         });
         best.map(|(node, _)| node)
     }
@@ -268,6 +280,7 @@ impl Heartbeats {
             version: Version::NEWEST.number(),
             listens_on: inner.listens_on.clone(),
             absent: host.as_ref().map(|host| host.absent_devices()).unwrap_or_default(),
+            health: self.health(),
         }
     }
 
@@ -394,7 +407,7 @@ impl Heartbeats {
                 return;
             }
             self.compare_clocks();
-            self.yield_if_clock_is_off();
+            self.yield_if_unfit();
         }
     }
 
@@ -461,6 +474,9 @@ impl HeartbeatService for Heartbeats {
         let stands = |before: Heard| before.heartbeat.applied == heartbeat.applied;
         let deaf =
             !self.answers(node) && heartbeat.applied < view.ledger.number() && self.heard(node).is_some_and(stands);
+        if heartbeat.leads && heartbeat.term >= self.inner.consensus.leadership().borrow().term {
+            self.table().lag.leader_at(heartbeat.applied, view.ledger.number());
+        }
         self.table().heard.insert(
             node,
             Heard {

@@ -42,6 +42,8 @@ pub struct Wanted {
     pub inspection: u64,
     /// From then on, milliseconds since 1970.
     pub since_ms: u64,
+    /// The digests of that inspection's readings, in hex. A download by digest names no inspection.
+    pub digests: Vec<String>,
 }
 
 /// The looks of one node. Clones are the same.
@@ -145,7 +147,9 @@ impl Inner {
                 .filter_map(|line| serde_json::from_str::<Look>(line).ok());
             looks.extend(of_day.filter(|look| {
                 (wanted.name.is_empty() || look.name == wanted.name)
-                    && (wanted.inspection == 0 || look.inspection == wanted.inspection)
+                    && (wanted.inspection == 0
+                        || look.inspection == wanted.inspection
+                        || wanted.digests.contains(&look.detail))
                     && look.at_ms >= wanted.since_ms
             }));
             if looks.len() >= LOOKS_MAX {
@@ -207,6 +211,7 @@ mod tests {
         let of = |name: &str, inspection, since_ms| Wanted {
             name: name.to_owned(),
             inspection,
+            digests: Vec::new(),
             since_ms,
         };
         assert_eq!(listed(of("", 7, 0)).await, [ben, ana(7)]);

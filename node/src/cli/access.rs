@@ -34,6 +34,37 @@ Examples:
   portcullis access revoke person/ana --reason \"has left\"
   portcullis access revoke person/ana officer --terminal T2 --reason \"works at T1 now\"")]
     Revoke(RevokeArgs),
+    /// Let an account at the identity provider log in as a person. The person's first, refused login shows its subject.
+    #[command(after_help = "\
+Example:
+  portcullis access bind person/ben --subject 248289761001 --reason \"staff list\"")]
+    Bind {
+        /// Person, such as person/ben.
+        name: Name,
+        /// The account's `sub` claim.
+        #[arg(long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
+        subject: String,
+        /// The account's `iss` claim; by default the nodes' login.issuer.
+        #[arg(long, value_name = "URL")]
+        issuer: Option<String>,
+        /// Reason, kept in the log.
+        #[arg(long)]
+        reason: String,
+        /// Who asks.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Take a person's account away, and log the person out. Their roles stay.
+    Unbind {
+        /// Person, such as person/ben.
+        name: Name,
+        /// Reason, kept in the log.
+        #[arg(long)]
+        reason: String,
+        /// Who asks.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
     /// List who has which role.
     Ls {
         /// Only this name, such as person/ana.
@@ -83,7 +114,7 @@ Example:
 pub struct GrantArgs {
     /// Name, such as person/ana or system/tos-1.
     name: Name,
-    /// Role: viewer, officer, senior-officer, operator, system, device, auditor, analyst or administrator.
+    /// Role: viewer, officer, senior-officer, operator, system, device, auditor, analyst, administrator, observer or monitor.
     role: Role,
     /// Only at this terminal.
     #[arg(long)]
@@ -155,12 +186,33 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AccessC
             )
         }
         AccessCommand::Revoke(args) => revoke(cluster, output, &args).await,
+        AccessCommand::Bind {
+            name,
+            subject,
+            issuer,
+            reason,
+            options,
+        } => sessions::bind(cluster, output, &name, Some((subject, issuer)), reason, &options).await,
+        AccessCommand::Unbind { name, reason, options } => {
+            sessions::bind(cluster, output, &name, None, reason, &options).await
+        }
         AccessCommand::Ls { name } => {
             let name = name.map(|name| name.to_string()).unwrap_or_default();
             let grants = cluster.ask(&v1::ListGrantsRequest { name }).await?;
             output.document(
                 || to_json("ListGrantsResponse", &grants),
-                |screen| text(&grants.grants, screen),
+                |screen| {
+                    let names: Vec<&str> = grants.accounts.iter().map(|bound| bound.name.as_str()).collect();
+                    match names.is_empty() {
+                        true => text(&grants.grants, screen),
+                        false => {
+                            let accounts = screen.section("With an account at the identity provider", |screen| {
+                                screen.paragraph(&names.join(", "))
+                            });
+                            format!("{}\n{accounts}", text(&grants.grants, screen))
+                        }
+                    }
+                },
             )?;
             Ok(Exit::Ok)
         }

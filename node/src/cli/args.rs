@@ -6,11 +6,12 @@ use std::time::Duration;
 use clap::builder::ArgPredicate;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use portcullis_domain::evidence::Modality;
-use portcullis_domain::id::{ClusterId, InspectionNo, LaneId, NodeId};
+use portcullis_domain::id::{InspectionNo, LaneId, NodeId};
 
 use super::access::AccessCommand;
 use super::alarm::AlarmCommand;
 use super::amend::AmendArgs;
+use super::backup::{BackupArgs, CheckBackupArgs};
 use super::bench::BenchCommand;
 use super::debug::DebugCommand;
 use super::doctor::DoctorArgs;
@@ -21,11 +22,13 @@ use super::learning::{Cargo, EvaluateCommand, Sensors};
 use super::login::LoginArgs;
 use super::pki::PkiCommand;
 use super::policy::PolicyCommand;
+use super::restore::{RecoverArgs, RestoreArgs};
 use super::retention::RetentionCommand;
 use super::risk::RiskCommand;
 use super::screening::ScreenArgs;
 use super::shell::ShellCommand;
 use super::span::parse_span;
+use super::wait::WaitArgs;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -48,7 +51,7 @@ Exit codes:
     5  not found
     6  precondition failed
    10  no quorum
-   11  degraded: a node is down
+   11  degraded: a node is down or not ready, or readings are lost
    12  verification failed
    13  drill failed (14 inconclusive, 15 aborted, 16 refused)
   130  interrupted";
@@ -92,6 +95,15 @@ pub struct GlobalOptions {
         global = true
     )]
     pub identity: Option<PathBuf>,
+    /// What the nodes' certificates name if they come from another CA and not the host that you dial: a URI, or dns:NAME, with one *.
+    #[arg(
+        long,
+        value_name = "PATTERN",
+        env = "PORTCULLIS_SERVER_NAME",
+        hide_env_values = true,
+        global = true
+    )]
+    pub server_name: Option<String>,
     /// Maximum time to wait for an answer, such as 500ms, 10s or 1m.
     #[arg(
         long,
@@ -274,9 +286,28 @@ Example:
     /// Set this machine up with a token of `pki invite`, and run its node. It joins the cluster.
     #[command(after_help = "\
 Examples:
-  portcullis node join node-4.token --dir /var/lib/portcullis
-  portcullis node run --config /var/lib/portcullis/node.toml  from then on")]
+  portcullis node join node-4.token --dir node-4
+  portcullis node run --config node-4/node.toml  from then on")]
     Join(NodeJoinArgs),
+    /// Configure the system's service as the node of a token of `pki cluster --tokens` or `pki invite`.
+    #[command(after_help = "\
+Example:
+  portcullis node setup node-1.token  then: systemctl restart portcullis")]
+    Setup(NodeSetupArgs),
+}
+
+/// `portcullis node setup`.
+#[derive(Debug, Clone, Args)]
+pub struct NodeSetupArgs {
+    /// File with the token, or - for standard input.
+    #[arg(value_name = "FILE")]
+    pub token: PathBuf,
+    /// Directory for the configuration, the certificate and the revocation list.
+    #[arg(long, value_name = "DIR", default_value = crate::setup::CONFIG_DIR)]
+    pub config_dir: PathBuf,
+    /// Data directory.
+    #[arg(long, value_name = "DIR", default_value = "/var/lib/portcullis/data")]
+    pub data_dir: PathBuf,
 }
 
 /// `portcullis node join`.
@@ -407,6 +438,34 @@ pub enum ClusterCommand {
         #[arg(long)]
         placements: bool,
     },
+    /// Wait until every node is up, ready and has caught up. Gates a rolling upgrade.
+    ///
+    /// Waits for --timeout at most; the exit code is then 3, with the reasons. Only heartbeats that arrive after the command has started
+    /// count, so a node that has just been stopped does not pass.
+    #[command(after_help = "\
+Examples:
+  portcullis cluster wait --timeout 2m
+  portcullis cluster wait --node 3 --runs 0.3.0 --timeout 2m")]
+    Wait(WaitArgs),
+    /// Set on how many nodes each raw reading is kept. Copies go to different zones first.
+    SetCopies {
+        /// 2 to 9; the default is 2.
+        copies: u32,
+        /// Reason, kept in the log.
+        #[arg(long)]
+        reason: String,
+        /// Who asks.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Bring lost raw readings back from a backup or from the data directory of a removed node.
+    ///
+    /// The exit code is 11 if some are still lost afterwards.
+    ImportReadings {
+        /// A data directory that no node uses, the directory of a backup, or the URL of a store of backups.
+        #[arg(long, value_name = "DIR|URL")]
+        from: PathBuf,
+    },
     /// Found a new cluster from running nodes that belong to none.
     #[command(after_help = "\
 Example:
@@ -441,6 +500,9 @@ Example:
     Remove {
         /// Node ID, such as 3.
         node: NodeId,
+        /// Remove a node that is down even if raw readings may be on no other node.
+        #[arg(long)]
+        force: bool,
         /// Who asks.
         #[command(flatten)]
         options: RequestOptions,
@@ -461,45 +523,34 @@ Example:
     },
     /// Back up a node of this machine: state, decision log and raw readings.
     ///
-    /// The node may run; then --endpoint must name a node that answers. One that was killed is started again first, or the
-    /// backup may lack its last moments.
-    Backup {
-        /// Data directory of the node (node.data_dir).
-        #[arg(long, value_name = "DIR")]
-        data_dir: PathBuf,
-        /// Directory to create for the backup.
-        #[arg(long, value_name = "DIR")]
-        to: PathBuf,
-        /// Leave out the raw readings, which are most of a backup.
-        #[arg(long)]
-        without_readings: bool,
+    /// The node may run. A directory gets a full backup. A URL names a store: it gets only what is new, and old backups in it are
+    /// pruned. The exit code is 1 if readings are missing.
+    #[command(after_help = "\
+Examples:
+  portcullis cluster backup --config /etc/portcullis/node.toml --to s3://backups/north
+  portcullis cluster backup --data-dir data-3 --to backup-3")]
+    Backup(BackupArgs),
+    /// List the backups in a store.
+    ListBackups {
+        /// URL of the store.
+        #[arg(long, value_name = "URL")]
+        from: String,
     },
-    /// Check a backup to its last byte, without restoring it.
-    CheckBackup {
-        /// Directory of the backup.
-        #[arg(long, value_name = "DIR")]
-        from: PathBuf,
-    },
+    /// Check a backup to its last byte, without restoring it. The exit code is 12 if readings are missing.
+    CheckBackup(CheckBackupArgs),
     /// Start a new cluster from a backup, after checking all of it.
     ///
-    /// Writes the data directory of the new cluster's first node. Other nodes join it with empty directories.
-    Restore {
-        /// Directory of the backup.
-        #[arg(long, value_name = "DIR")]
-        from: PathBuf,
-        /// Data directory to create.
-        #[arg(long, value_name = "DIR")]
-        data_dir: PathBuf,
-        /// ID of the node. Choose one that the old cluster never had.
-        #[arg(long, value_name = "ID")]
-        node_id: NodeId,
-        /// Address that the node will listen on.
-        #[arg(long, value_name = "HOST:PORT")]
-        address: String,
-        /// ID of the new cluster; random by default.
-        #[arg(long, value_name = "ID")]
-        cluster_id: Option<ClusterId>,
-    },
+    /// Writes the data directory of the new cluster's first node. Other nodes join it with empty directories and new IDs. If a node of
+    /// the old cluster is left, `cluster recover` loses less.
+    #[command(after_help = "\
+Examples:
+  portcullis cluster restore --config /etc/portcullis/node.toml --from s3://backups/north
+  portcullis cluster restore --from backup-3 --data-dir data-11 --node-id 11 --address 127.0.0.1:7411")]
+    Restore(RestoreArgs),
+    /// Start a new cluster from the last node, after the quorum is lost for good. Keeps everything that this node holds.
+    ///
+    /// Stop the node first. Its data directory is kept beside the new one. The other nodes of the old cluster must never run again.
+    Recover(RecoverArgs),
     /// Hand leadership to another voter.
     TransferLeader {
         /// ID of the new leader; by default a healthy, undrained voter.
@@ -611,6 +662,18 @@ Example:
         /// For how long; 0 gives it back.
         #[arg(long, default_value_t = 15, value_parser = clap::value_parser!(u64).range(0..=60))]
         minutes: u64,
+        /// Who asks; the principal is the officer.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Let a seized container leave the port without an alarm. The officer who seized it cannot.
+    AuthorizeRemoval {
+        /// Inspection number, or container ID.
+        #[arg(value_name = "ID|CONTAINER")]
+        target: String,
+        /// The order that it leaves under, kept in the log.
+        #[arg(long)]
+        reason: String,
         /// Who asks; the principal is the officer.
         #[command(flatten)]
         options: RequestOptions,

@@ -1,23 +1,128 @@
-//! `portcullis cluster backup`, `check-backup` and `restore`: on folders of this machine.
+//! `portcullis cluster backup`, `list-backups` and `check-backup`.
 
-use std::path::Path;
-use std::time::Instant;
+use std::path::{Path, PathBuf};
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::Context as _;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use portcullis_client::nodes::Nodes;
 use portcullis_consensus::NamedReadings;
-use portcullis_domain::id::{ClusterId, Digest, NodeId};
+use portcullis_domain::id::{Digest, NodeId};
 use portcullis_proto::v1;
+use portcullis_server::backup::store::{Made, Store, Stored};
 use portcullis_server::backup::{self, Backup, Manifest, RunningNodes, SNAPSHOT_WITHIN};
 use serde_json::{Value, json};
+use tempfile::TempDir;
 
+use super::args::GlobalOptions;
 use super::client::Cluster;
 use super::failure::{Exit, Failure};
 use super::output::{Output, remark};
-use super::readings;
-use super::screen::Screen;
+use super::screen::{Column, Screen};
+use super::{readings, this_node};
+use crate::ownership::Owner;
+
+const KEEP_DAYS: u32 = 14;
+
+/// `portcullis cluster backup`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct BackupArgs {
+    /// Configuration of the node. It gives the data directory, the endpoint and the identity.
+    #[arg(short, long, value_name = "FILE", conflicts_with = "data_dir")]
+    config: Option<PathBuf>,
+    /// Data directory of the node (node.data_dir). While the node runs, --endpoint must name a node that answers.
+    #[arg(long, value_name = "DIR", required_unless_present = "config")]
+    data_dir: Option<PathBuf>,
+    /// Directory to create, or the URL of a store: file:///DIR, s3://BUCKET/PATH, az://CONTAINER/PATH or gs://BUCKET/PATH.
+    #[arg(long, value_name = "DIR|URL")]
+    to: PathBuf,
+    /// Leave out the raw readings, which are most of a backup.
+    #[arg(long)]
+    without_readings: bool,
+    /// In a store, keep the last backup of each of so many days, besides the twelve newest [default: 14].
+    #[arg(long, value_name = "DAYS")]
+    keep_days: Option<u32>,
+}
+
+/// `portcullis cluster check-backup`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct CheckBackupArgs {
+    /// Which backup.
+    #[command(flatten)]
+    source: SourceArgs,
+}
+
+/// Where a backup is read from.
+#[derive(Debug, Clone, clap::Args)]
+pub(super) struct SourceArgs {
+    /// Directory of the backup, or the URL of a store. A backup in a store is downloaded first.
+    #[arg(long, value_name = "DIR|URL")]
+    from: PathBuf,
+    /// ID of a backup in the store; by default the newest.
+    #[arg(long, value_name = "ID")]
+    backup: Option<String>,
+}
+
+/// A backup as a directory of this machine.
+pub(super) struct Fetched {
+    pub(super) directory: PathBuf,
+    /// It was made with readings.
+    with_readings: bool,
+    _downloaded: Option<TempDir>,
+}
+
+impl SourceArgs {
+    /// Downloads the backup into `scratch` if it is in a store.
+    pub(super) async fn fetch(&self, scratch: &Path) -> Result<Fetched, Failure> {
+        let Some(url) = store_url(&self.from) else {
+            if self.backup.is_some() {
+                return Err(Failure::usage(
+                    "--backup",
+                    "a directory holds one backup; this option is for the URL of a store",
+                ));
+            }
+            return Ok(Fetched {
+                directory: self.from.clone(),
+                with_readings: self
+                    .from
+                    .join("blobs")
+                    .read_dir()
+                    .is_ok_and(|mut packs| packs.next().is_some()),
+                _downloaded: None,
+            });
+        };
+        let fetched = async {
+            let store = Store::open(url)?;
+            let stored = store.find(self.backup.as_deref()).await?;
+            let work = work_directory(scratch)?;
+            store.fetch(&stored, work.path()).await?;
+            Ok(Fetched {
+                directory: work.path().to_owned(),
+                with_readings: stored.readings_through == stored.log_size,
+                _downloaded: Some(work),
+            })
+        };
+        fetched.await.map_err(|error| failed(&error))
+    }
+}
+
+/// A directory that is removed afterwards.
+pub(super) fn work_directory(within: &Path) -> anyhow::Result<TempDir> {
+    let made = std::fs::create_dir_all(within)
+        .and_then(|()| tempfile::Builder::new().prefix("portcullis-work-").tempdir_in(within));
+    made.with_context(|| format!("making a directory in {}", within.display()))
+}
+
+/// The place as a URL, if it is one.
+pub(super) fn store_url(place: &Path) -> Option<&str> {
+    place.to_str().filter(|text| text.contains("://"))
+}
+
+/// Files that this process writes from now on are its user's alone.
+pub(super) fn write_privately() {
+    rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o077));
+}
 
 impl RunningNodes for Cluster {
     fn readings(&self, digest: Digest) -> BoxFuture<'_, anyhow::Result<Option<bytes::Bytes>>> {
@@ -50,7 +155,143 @@ impl RunningNodes for Cluster {
     }
 }
 
-pub(super) async fn make(
+pub(super) async fn make(global: &GlobalOptions, output: &mut Output, args: &BackupArgs) -> Result<Exit, Failure> {
+    let url = store_url(&args.to);
+    if url.is_none() && args.keep_days.is_some() {
+        return Err(Failure::usage(
+            "--keep-days",
+            "only a store is pruned; give --to as a URL, such as file:///srv/backups",
+        ));
+    }
+    let config = args.config.as_deref().map(this_node::load).transpose()?;
+    let cluster = this_node::cluster(global, config.as_ref())?;
+    let data_dir = config
+        .map(|config| config.node.data_dir)
+        .or_else(|| args.data_dir.clone())
+        .unwrap_or_default();
+    write_privately();
+    let now_ms = SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .unwrap_or_default()
+        .as_millis() as u64;
+    let exit = match url {
+        Some(url) => into_store(&cluster, output, (&data_dir, url), args, now_ms).await,
+        None => into_directory(&cluster, output, &data_dir, &args.to, !args.without_readings).await,
+    };
+    if matches!(exit, Ok(Exit::Ok))
+        && let Err(error) = backup::note_made(&data_dir, now_ms)
+    {
+        remark(format!(
+            "The backup is complete, and the node's metrics will not show it: {error:#}"
+        ));
+    }
+    // Backing a stopped node up writes a snapshot there.
+    if let Some(owner) = Owner::of(&data_dir).filter(|_| data_dir.join("meta/node").exists()) {
+        owner.take_over(&data_dir).map_err(|error| failed(&error))?;
+    }
+    exit
+}
+
+async fn into_store(
+    cluster: &Cluster,
+    output: &mut Output,
+    (data_dir, url): (&Path, &str),
+    args: &BackupArgs,
+    now_ms: u64,
+) -> Result<Exit, Failure> {
+    let (with_readings, days) = (!args.without_readings, args.keep_days.unwrap_or(KEEP_DAYS));
+    let made = async {
+        Store::open(url)?
+            .make(data_dir, with_readings, days, now_ms, cluster)
+            .await
+    };
+    let Made {
+        stored,
+        uploaded,
+        pruned,
+    } = made.await.map_err(|error| failed(&error))?;
+    output.document(
+        || {
+            let mut told = told_of_stored(&stored);
+            (told["uploaded_bytes"], told["pruned"]) = (uploaded.into(), pruned.into());
+            told
+        },
+        |screen| {
+            screen.facts(&[
+                ("backup", format!("{} in {url}", stored.id)),
+                ("cluster", stored.cluster.clone()),
+                ("log", format!("{} entries", stored.log_size)),
+                ("raw readings", readings_of(&stored)),
+                ("uploaded", format!("{uploaded} bytes")),
+                ("pruned", format!("{pruned} older backups")),
+            ])
+        },
+    )?;
+    if with_readings && !stored.missing.is_empty() && !loss_is_acknowledged(cluster, stored.missing.len()).await {
+        remark(format!(
+            "The backup lacks {} raw readings that no node gave; the next one asks again. See `portcullis cluster status`.",
+            stored.missing.len()
+        ));
+        return Ok(Exit::Error);
+    }
+    Ok(Exit::Ok)
+}
+
+/// Whether the port has accepted the loss of so many readings. Otherwise every later backup would fail, too.
+async fn loss_is_acknowledged(cluster: &Cluster, missing: usize) -> bool {
+    super::status::acknowledged_loss(cluster)
+        .await
+        .is_some_and(|lost| lost >= missing as u64)
+}
+
+fn told_of_stored(stored: &Stored) -> Value {
+    json!({
+        "id": stored.id, "cluster_id": stored.cluster, "node": stored.node, "made_at_ms": stored.made_ms, "log_size": stored.log_size,
+        "log_root": stored.log_root, "with_readings": stored.readings_through == stored.log_size, "readings_missing": stored.missing.len(),
+    })
+}
+
+fn readings_of(stored: &Stored) -> String {
+    match stored.missing.len() {
+        _ if stored.readings_through < stored.log_size => "left out".to_owned(),
+        0 => "all".to_owned(),
+        missing => format!("{missing} MISSING"),
+    }
+}
+
+pub(super) async fn list(output: &mut Output, url: &str) -> Result<Exit, Failure> {
+    const COLUMNS: [Column<'_>; 5] = [
+        Column::key("ID"),
+        Column::key("MADE"),
+        Column::main("ENTRIES").number(),
+        Column::main("READINGS"),
+        Column::extra("CLUSTER"),
+    ];
+    let backups = async { Store::open(url)?.list().await }
+        .await
+        .map_err(|error| failed(&error))?;
+    output.document(
+        || json!({ "backups": backups.iter().map(told_of_stored).collect::<Vec<_>>() }),
+        |screen| {
+            let row = |one: &Stored| {
+                vec![
+                    one.id.clone(),
+                    screen.time(one.made_ms),
+                    one.log_size.to_string(),
+                    readings_of(one),
+                    one.cluster.clone(),
+                ]
+            };
+            match backups.is_empty() {
+                true => format!("No backups in {url}"),
+                false => screen.table(&COLUMNS, backups.iter().map(row).collect()),
+            }
+        },
+    )?;
+    Ok(Exit::Ok)
+}
+
+async fn into_directory(
     cluster: &Cluster,
     output: &mut Output,
     data_dir: &Path,
@@ -83,8 +324,8 @@ pub(super) async fn make(
             format!("nobody gave them: {why}")
         });
         remark(format!(
-            "The backup lacks {} of {} raw readings; {why}. To have them, back the node up again while others run, and name \
-             these with --endpoint.",
+            "The backup lacks {} of {} raw readings; {why}. To have them, back the node up again while others run, with \
+             --config, or with --endpoint and a node's or an auditor's --identity.",
             readings.missing.len(),
             readings.count
         ));
@@ -94,9 +335,33 @@ pub(super) async fn make(
 }
 
 /// Reads a backup to its last byte.
-pub(super) fn check(output: &mut Output, from: &Path) -> Result<Exit, Failure> {
-    let manifest = backup::verify(from).map_err(|error| failed(&error))?;
-    output.document(|| told(&manifest), |screen| facts(&manifest, from, screen, &[]))?;
+pub(super) async fn check(output: &mut Output, args: &CheckBackupArgs) -> Result<Exit, Failure> {
+    let fetched = args.source.fetch(&std::env::temp_dir()).await?;
+    let Backup { manifest, readings, .. } = backup::check(&fetched.directory).map_err(|error| failed(&error))?;
+    let left_out = !fetched.with_readings && !readings.missing.is_empty();
+    output.document(
+        || {
+            let mut told = told(&manifest);
+            (told["readings"], told["readings_missing"]) = (readings.count.into(), readings.missing.len().into());
+            told
+        },
+        |screen| {
+            let counted = if left_out {
+                format!("{} left out", readings.missing.len())
+            } else {
+                counted(&readings)
+            };
+            facts(&manifest, &args.source.from, screen, &[("raw readings", counted)])
+        },
+    )?;
+    if !left_out && !readings.missing.is_empty() {
+        remark(format!(
+            "The backup lacks {} of {} raw readings. Its log and state can be restored.",
+            readings.missing.len(),
+            readings.count
+        ));
+        return Ok(Exit::VerificationFailed);
+    }
     Ok(Exit::Ok)
 }
 
@@ -123,66 +388,13 @@ fn facts(manifest: &Manifest, at: &Path, screen: Screen, more: &[(&str, String)]
 }
 
 /// How many readings a backup has.
-fn counted(readings: &NamedReadings) -> String {
+pub(super) fn counted(readings: &NamedReadings) -> String {
     match readings.missing.len() {
         0 => format!("all {}", readings.count),
         missing => format!("{} of {} ARE MISSING", missing, readings.count),
     }
 }
 
-pub(super) fn restore(
-    output: &mut Output,
-    from: &Path,
-    data_dir: &Path,
-    node: NodeId,
-    address: &str,
-    cluster: Option<ClusterId>,
-) -> Result<Exit, Failure> {
-    if node == NodeId::NONE {
-        return Err(Failure::usage("--node-id", "node IDs start at 1"));
-    }
-    if !address.contains(':') {
-        return Err(Failure::usage(
-            "--address",
-            "expected HOST:PORT, such as 127.0.0.1:7401",
-        ));
-    }
-    let cluster = cluster.unwrap_or_else(|| ClusterId(rand::random()));
-    let restored = backup::restore(from, data_dir, cluster, node, address);
-    let Backup { manifest, readings, .. } = restored.map_err(|error| failed(&error))?;
-    output.document(
-        || {
-            json!({
-                "cluster_id": cluster.to_string(), "former_cluster_id": manifest.cluster.to_string(), "node": node.0,
-                "log_size": manifest.size, "log_root": manifest.root.to_string(),
-                "readings": readings.count, "readings_missing": readings.missing.len(),
-            })
-        },
-        |screen| {
-            let facts = screen.facts(&[
-                ("data directory", data_dir.display().to_string()),
-                ("cluster", format!("{cluster}, new")),
-                (
-                    "restored from",
-                    format!("{} of cluster {}", manifest.node, manifest.cluster),
-                ),
-                ("log", format!("{} entries, verified", manifest.size)),
-                ("raw readings", counted(&readings)),
-            ]);
-            let start = format!(
-                "[cluster]\nid = \"{cluster}\"\n\n[node]\nid = {}\ndata_dir = \"{}\"\nlisten = \"{address}\"",
-                node.0,
-                data_dir.display()
-            );
-            format!(
-                "{facts}\n{}",
-                screen.section("Start the node with these settings:", |_| start)
-            )
-        },
-    )?;
-    Ok(Exit::Ok)
-}
-
-fn failed(error: &anyhow::Error) -> Failure {
+pub(super) fn failed(error: &anyhow::Error) -> Failure {
     Failure::new(Exit::Error, format!("{error:#}"))
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use portcullis_client::identity::is_encrypted;
 use portcullis_client::nodes::{Nodes, Unanswered, read_again_after};
+use portcullis_identity::tls::UNNAMED_NODE;
 use portcullis_proto::Call;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
@@ -73,6 +74,14 @@ impl Cluster {
             unknown,
         } = unanswered;
         let mut failure = match nobody {
+            true if status.message().contains("invalid peer certificate: Expired") => {
+                Failure::new(Exit::Unreachable, format!("The node's certificate has expired: {}", status.message()))
+                    .next("renew it (portcullis pki renew), or connect to another node; if it is current, check this machine's clock")
+            }
+            true if status.message().contains(UNNAMED_NODE) => {
+                Failure::new(Exit::Denied, format!("The server is not known to be a node: {}", status.message()))
+                    .next("say what the nodes' certificates name, as in their tls.names: --server-name PATTERN, or PORTCULLIS_SERVER_NAME")
+            }
             true if status.message().contains("invalid peer certificate") => Failure::new(
                 Exit::Denied,
                 format!(
@@ -127,6 +136,7 @@ mod tests {
     fn cluster(endpoints: &[&str]) -> Result<Cluster, Failure> {
         Cluster::new(&GlobalOptions {
             identity: None,
+            server_name: None,
             endpoints: endpoints.iter().map(|text| (*text).to_owned()).collect(),
             timeout: Duration::from_secs(5),
             output: None,

@@ -43,6 +43,7 @@ pub(super) async fn log_in(global: &GlobalOptions, output: &mut Output, args: Lo
     let known = before.filter(|file| file.exists());
     let authority = args.authority.as_ref().or(known);
     let visitor = authority.map(|file| Visitor::believing(file)).transpose()?;
+    let visitor = visitor.map(|visitor| visitor.with_rules(global.node_rules()));
     identify(Speaker::Person { visitor, session: None });
     let cluster = &Cluster::new(global)?;
 
@@ -113,9 +114,14 @@ async fn at_provider(cluster: &Cluster, secret: &str) -> Result<v1::FinishLoginR
             ..Default::default()
         })),
     };
+    let mut interval = Duration::from_secs(u64::from(begun.interval_s));
     while Instant::now() < end {
-        sleep(Duration::from_secs(u64::from(begun.interval_s))).await;
+        sleep(interval).await;
         let answer = cluster.ask(&request).await?;
+        if answer.slow_down {
+            // RFC 8628, 3.5.
+            interval += Duration::from_secs(5);
+        }
         if !answer.waiting {
             return Ok(answer);
         }

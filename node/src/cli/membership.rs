@@ -12,7 +12,7 @@ use super::failure::{Exit, Failure};
 use super::json::to_json;
 use super::output::{Output, remark};
 use super::request::{context, encode, report};
-use super::{readings, status, upgrade};
+use super::{import, readings, status, upgrade};
 
 /// Between two looks at a node that is waited for.
 const LOOK_EVERY: std::time::Duration = std::time::Duration::from_millis(250);
@@ -23,18 +23,44 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Cluster
         ClusterCommand::Init { members, options } => init(cluster, output, members, &options).await,
         ClusterCommand::Drain { node, options } => drain(cluster, output, node, true, &options).await,
         ClusterCommand::Undrain { node, options } => drain(cluster, output, node, false, &options).await,
-        ClusterCommand::Remove { node, options } => {
+        ClusterCommand::Remove { node, force, options } => {
             let context = context(&options, None)?;
-            remove(cluster, output, node, None, &context).await
+            remove(cluster, output, node, force, None, &context).await
         }
         ClusterCommand::Replace { old, with, options } => replace(cluster, output, old, &with, &options).await,
         ClusterCommand::TransferLeader { node, options } => transfer(cluster, output, node, &options).await,
         ClusterCommand::Upgrade(command) => upgrade::run(cluster, output, command).await,
+        ClusterCommand::ImportReadings { from } => import::import(cluster, output, &from).await,
+        ClusterCommand::SetCopies {
+            copies,
+            reason,
+            options,
+        } => {
+            let context = context(&options, None)?;
+            let request = v1::SetReadingCopiesRequest {
+                context: encode(&context),
+                copies,
+                reason,
+            };
+            let done = format!(
+                "Each raw reading is kept on {copies} nodes, if there are as many; `cluster status` shows the copying"
+            );
+            report(
+                output,
+                cluster.ask(&request).await?.applied,
+                &context,
+                json!({ "copies": copies }),
+                &done,
+            )
+        }
         // A node, which the program runs itself, and commands that ask nobody: see `super::run`.
         ClusterCommand::Join(_)
-        | ClusterCommand::Backup { .. }
-        | ClusterCommand::CheckBackup { .. }
-        | ClusterCommand::Restore { .. } => Ok(Exit::Ok),
+        | ClusterCommand::Wait(_)
+        | ClusterCommand::Backup(_)
+        | ClusterCommand::ListBackups { .. }
+        | ClusterCommand::CheckBackup(_)
+        | ClusterCommand::Restore(_)
+        | ClusterCommand::Recover(_) => Ok(Exit::Ok),
     }
 }
 
@@ -96,12 +122,14 @@ async fn remove(
     cluster: &Cluster,
     output: &mut Output,
     node: NodeId,
+    force: bool,
     replaced_by: Option<u64>,
     context: &Context,
 ) -> Result<Exit, Failure> {
     let request = v1::RemoveNodeRequest {
         context: encode(context),
         node: node.0,
+        force,
     };
     let removed = cluster.ask(&request).await?;
     let mut more = json!({ "node": node.0, "left": removed.left });
@@ -110,6 +138,7 @@ async fn remove(
     }
     let mut done = match removed.left {
         true => format!("{node} has left the cluster for good"),
+        false if force => format!("{node} is leaving the cluster; the leader completes this on its own"),
         false => format!(
             "{node} is leaving the cluster, once its raw readings are on other nodes; the leader completes this on its own"
         ),
@@ -172,7 +201,7 @@ async fn replace(
         }
         sleep(LOOK_EVERY).await;
     };
-    remove(cluster, output, old, Some(new), &context).await
+    remove(cluster, output, old, false, Some(new), &context).await
 }
 
 async fn transfer(

@@ -22,6 +22,7 @@ mod events;
 mod failure;
 mod fault_spec;
 mod files;
+mod import;
 mod inspection;
 mod json;
 mod lane;
@@ -39,6 +40,7 @@ mod reasons;
 mod recordings;
 mod replay;
 mod request;
+mod restore;
 mod retention;
 mod risk;
 mod ruling;
@@ -48,8 +50,10 @@ mod sessions;
 mod shell;
 mod span;
 mod status;
+mod this_node;
 mod time;
 mod upgrade;
+mod wait;
 mod words;
 
 use std::io::{self, IsTerminal};
@@ -64,8 +68,9 @@ pub use amend::AmendArgs;
 pub use args::{
     AnnounceArgs, Cli, ClientCommand, ClusterCommand, Command, ConfigCommand, DemoArgs, DeviceCheckArgs, DeviceCommand,
     ErrorsArgs, EventsCommand, ExerciseArgs, Format, GlobalOptions, InspectionCommand, LogCommand, NodeCommand,
-    NodeJoinArgs, NodeRunArgs, RequestOptions, Ruling, TailArgs, UpgradeCommand,
+    NodeJoinArgs, NodeRunArgs, NodeSetupArgs, RequestOptions, Ruling, TailArgs, UpgradeCommand,
 };
+pub use backup::{BackupArgs, CheckBackupArgs};
 pub use bench::{
     BenchCommand, CeilingArgs, ClientArgs, CommitArgs, ComparisonArgs, FailoverArgs, HandoverArgs, InspectArgs,
     MonthArgs, NodesArgs, OtherSystem, PaceArgs, ReadArgs, ReadConsistency, RestartArgs, StreamArgs, Target,
@@ -80,9 +85,11 @@ pub use learning::{
     Cargo, Condition, EvaluateCommand, EvaluateFusionArgs, EvaluateLanesArgs, EvaluateRadiationArgs,
     EvaluateRecordedArgs, EvaluateRiskArgs, ImagesTrainArgs, PolicyArgs, PolicyLearnArgs, RiskTrainArgs, Sensors,
 };
+pub use restore::{RecoverArgs, RestoreArgs};
 pub use retention::RetentionCommand;
 pub use screening::ScreenArgs;
 pub use shell::ShellCommand;
+pub use wait::WaitArgs;
 
 use client::Cluster;
 use failure::Failure;
@@ -107,6 +114,15 @@ impl Cli {
 }
 
 impl GlobalOptions {
+    /// The rule by which a certificate that `--server-name` matches is a node's. Which node does not matter to a client.
+    pub(crate) fn node_rules(&self) -> Vec<portcullis_identity::NameRule> {
+        let rule = |pattern: &String| portcullis_identity::NameRule {
+            certificate: pattern.clone(),
+            name: "node/1".to_owned(),
+        };
+        self.server_name.iter().map(rule).collect()
+    }
+
     /// The form of the output: the one asked for, else tables on a terminal and JSON elsewhere.
     pub fn format(&self) -> Format {
         self.output.unwrap_or_else(|| output::usual(io::stdout().is_terminal()))
@@ -146,22 +162,15 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
     // These ask nobody, so a wrong endpoint does not matter.
     match &command {
         ClientCommand::Config(ConfigCommand::Check { config, set }) => return config::check(output, config, set),
-        ClientCommand::Cluster(ClusterCommand::Backup {
-            data_dir,
-            to,
-            without_readings,
-        }) => {
-            // The cluster is asked only if the node runs, and for readings that it does not have.
-            return backup::make(&Cluster::new(global)?, output, data_dir, to, !without_readings).await;
+        // The cluster is asked only if the node runs, and for readings that it does not have.
+        ClientCommand::Cluster(ClusterCommand::Backup(args)) => {
+            return Box::pin(backup::make(global, output, args)).await;
         }
-        ClientCommand::Cluster(ClusterCommand::CheckBackup { from }) => return backup::check(output, from),
-        ClientCommand::Cluster(ClusterCommand::Restore {
-            from,
-            data_dir,
-            node_id,
-            address,
-            cluster_id,
-        }) => return backup::restore(output, from, data_dir, *node_id, address, *cluster_id),
+        ClientCommand::Cluster(ClusterCommand::ListBackups { from }) => return backup::list(output, from).await,
+        ClientCommand::Cluster(ClusterCommand::CheckBackup(args)) => return backup::check(output, args).await,
+        ClientCommand::Cluster(ClusterCommand::Restore(args)) => return restore::restore(output, args).await,
+        ClientCommand::Cluster(ClusterCommand::Recover(args)) => return restore::recover(output, args).await,
+        ClientCommand::Cluster(ClusterCommand::Wait(args)) => return wait::wait(global, output, args).await,
         ClientCommand::Pki(command) => return pki::run(output, command.clone()),
         ClientCommand::Login(args) => return login::log_in(global, output, args.clone()).await,
         ClientCommand::Logout { options } => return login::log_out(global, output, options).await,
@@ -248,6 +257,11 @@ async fn run_inspection(cluster: &Cluster, output: &mut Output, command: Inspect
             let target = inspection::target(&target, false)?;
             ruling::reserve(cluster, output, target, minutes, &options).await
         }
+        InspectionCommand::AuthorizeRemoval {
+            target,
+            reason,
+            options,
+        } => ruling::authorize_removal(cluster, output, inspection::target(&target, false)?, reason, &options).await,
         InspectionCommand::Amend(args) => amend::amend(cluster, output, args).await,
         InspectionCommand::Withdraw {
             container,

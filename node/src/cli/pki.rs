@@ -1,15 +1,19 @@
 //! `portcullis pki`: certificates for ports without an authority of their own. Asks no node.
 
+mod cluster;
+mod list;
+
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use clap::{Subcommand, ValueEnum};
 use portcullis_domain::access::{Name, NameKind, Role};
-use portcullis_domain::id::InvalidId;
+use portcullis_domain::keeping::check_zone;
 use portcullis_identity::authority::{Authority, REVOKED, replace, write_secret};
 use portcullis_identity::{FileError, describe};
 use serde_json::json;
 
+use self::cluster::Plan;
 use super::failure::{Exit, Failure};
 use super::output::Output;
 use crate::invitation::{Invitation, listen_at};
@@ -59,7 +63,7 @@ Examples:
     /// What is there already stays, so that the command can be repeated.
     #[command(after_help = "\
 Example:
-  portcullis pki cluster --dir pki --nodes 10.0.0.1,10.0.0.2,10.0.0.3 --administrator ana")]
+  portcullis pki cluster --dir pki --nodes 10.0.0.1,10.0.0.2,10.0.0.3 --administrator ana --tokens")]
     Cluster {
         /// Folder of the authority.
         #[arg(long, value_name = "DIR")]
@@ -73,6 +77,15 @@ Example:
         /// Days until the certificates end.
         #[arg(long, default_value_t = 90, value_parser = clap::value_parser!(u32).range(1..=3650))]
         days: u32,
+        /// Write a token for each node instead of a certificate, for `node setup`. The nodes must be IP addresses.
+        #[arg(long, requires = "administrator")]
+        tokens: bool,
+        /// The zone of each node, in the same order.
+        #[arg(long, value_name = "ZONE", value_delimiter = ',', requires = "tokens", value_parser = parse_zone)]
+        zones: Vec<String>,
+        /// A further address or host name in every node's certificate, such as that of a load balancer. Repeatable.
+        #[arg(long = "address", value_name = "HOST")]
+        addresses: Vec<String>,
         /// Folder for the certificates.
         #[arg(long, value_name = "DIR", default_value = ".")]
         to: PathBuf,
@@ -93,12 +106,24 @@ Example:
         /// Nodes of the cluster. Repeat or separate with commas.
         #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', required = true)]
         join: Vec<String>,
+        /// Its zone.
+        #[arg(long, value_parser = parse_zone)]
+        zone: Option<String>,
         /// Days until its certificate ends.
         #[arg(long, default_value_t = 90, value_parser = clap::value_parser!(u32).range(1..=3650))]
         days: u32,
         /// File to write; by default node-NUMBER.token here.
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
+    },
+    /// List the newest certificate of each name that an authority has issued, the one that expires first at the top.
+    Ls {
+        /// Folder of the authority.
+        #[arg(long, value_name = "DIR")]
+        dir: PathBuf,
+        /// Also list those that were renewed since.
+        #[arg(long)]
+        all: bool,
     },
     /// Say whom a certificate names, and when it ends.
     Show {
@@ -112,6 +137,9 @@ Example:
         dir: PathBuf,
         /// The file.
         file: PathBuf,
+        /// Days until it ends; by default as many as the file's certificate had.
+        #[arg(long, value_parser = clap::value_parser!(u32).range(1..=3650))]
+        days: Option<u32>,
     },
     /// Take back all certificates of a name. Nodes have to get the list: it is `tls.revoked` in their configuration.
     Revoke {
@@ -199,7 +227,7 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
                     format!("there is no folder for {}", to.display()),
                 ));
             }
-            let lives = Duration::from_secs(u64::from(days) * 24 * 3600);
+            let lives = lifetime(days);
             let issued = Authority::open(&dir)?.issue(&name, &addresses, lives)?;
             write_secret(&to, &issued.pem)?;
             let next = role.map(|role| format!("portcullis access grant {name} {role} --reason REASON"));
@@ -210,22 +238,30 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             nodes,
             administrator,
             days,
+            tokens,
+            zones,
+            addresses,
             to,
         } => {
-            let numbered = nodes.into_iter().enumerate();
-            let mut names = Vec::new();
-            for (index, host) in numbered {
-                names.push((Name::new(NameKind::Node, &(index + 1).to_string()), vec![host]));
-            }
-            names.extend(administrator.map(|id| (Name::new(NameKind::Person, &id), Vec::new())));
-            let lives = Duration::from_secs(u64::from(days) * 24 * 3600);
-            all(output, &dir, names, lives, &to)?;
+            let administrator = administrator.map(|id| Name::new(NameKind::Person, &id)).transpose();
+            let administrator = administrator.map_err(|error| Failure::usage("--administrator", error.to_string()))?;
+            let plan = Plan {
+                nodes,
+                administrator,
+                lives: lifetime(days),
+                tokens,
+                zones,
+                addresses,
+            };
+            cluster::make(output, &dir, &plan, &to)?;
         }
+        PkiCommand::Ls { dir, all } => list::list(output, &dir, all)?,
         PkiCommand::Invite {
             dir,
             node,
             address,
             join,
+            zone,
             days,
             to,
         } => {
@@ -233,7 +269,7 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             let name = name.map_err(|error| Failure::usage("NODE", error.to_string()))?;
             let listen = listen_at(&address).map_err(|error| Failure::usage("--address", error.to_string()))?;
             let to = to.unwrap_or_else(|| PathBuf::from(format!("node-{node}.token")));
-            let lives = Duration::from_secs(u64::from(days) * 24 * 3600);
+            let lives = lifetime(days);
             let authority = Authority::open(&dir)?;
             let issued = authority.issue(&name, &[listen.ip().to_string()], lives)?;
             let invitation = Invitation {
@@ -242,10 +278,13 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
                 join,
                 certificate: issued.pem,
                 revoked: super::files::read_text(&dir.join(REVOKED))?,
+                zone,
+                administrator: None,
+                first: false,
             };
             write_secret(&to, &invitation.encode())?;
             let next = format!(
-                "bring it to its machine, and there: portcullis node join {}",
+                "bring it to its machine, and there: portcullis node setup {0}, or without the package: portcullis node join {0}",
                 to.display()
             );
             told(output, &name, &to, issued.ends, Some(next))?;
@@ -254,9 +293,8 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             let (name, ends) = describe(&file)?;
             told(output, &name, &file, ends, None)?;
         }
-        PkiCommand::Renew { dir, file } => {
-            let (name, _) = describe(&file)?;
-            let issued = Authority::open(&dir)?.renew(&name)?;
+        PkiCommand::Renew { dir, file, days } => {
+            let (name, issued) = Authority::open(&dir)?.renew_file(&file, days.map(lifetime))?;
             replace(&file, &issued.pem)?;
             told(output, &name, &file, issued.ends, None)?;
         }
@@ -274,41 +312,12 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
     Ok(Exit::Ok)
 }
 
-/// Certificates for all names that have none yet.
-fn all(
-    output: &mut Output,
-    dir: &Path,
-    names: Vec<(Result<Name, InvalidId>, Vec<String>)>,
-    lives: Duration,
-    to: &Path,
-) -> Result<(), Failure> {
-    let authority = match Authority::exists(dir) {
-        true => Authority::open(dir)?,
-        false => Authority::found(dir, "port")?,
-    };
-    std::fs::create_dir_all(to)
-        .map_err(|error| Failure::new(Exit::Error, error.to_string()).field(to.display().to_string()))?;
-    let mut files = Vec::new();
-    for (name, addresses) in names {
-        let name = name.map_err(|error| Failure::usage("--administrator", error.to_string()))?;
-        let file = to.join(format!("{}.pem", name.to_string().replace('/', "-")));
-        if !file.exists() {
-            write_secret(&file, &authority.issue(&name, &addresses, lives)?.pem)?;
-        }
-        files.push(file);
-    }
-    output.document(
-        || json!({ "dir": dir, "files": files }),
-        |_| {
-            let files: Vec<_> = files.iter().map(|file| file.display().to_string()).collect();
-            let next = "bring each node its file (tls.certificate), and no other one";
-            format!(
-                "{}\nNext: {next}. Keep {} off the nodes.",
-                files.join("\n"),
-                dir.display()
-            )
-        },
-    )
+fn lifetime(days: u32) -> Duration {
+    Duration::from_secs(u64::from(days) * 24 * 3600)
+}
+
+fn parse_zone(zone: &str) -> Result<String, String> {
+    check_zone(zone).map(|()| zone.to_owned())
 }
 
 fn told(output: &mut Output, name: &Name, file: &Path, ends: SystemTime, next: Option<String>) -> Result<(), Failure> {

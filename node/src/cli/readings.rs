@@ -227,7 +227,7 @@ pub(super) async fn copies_after_a_change(cluster: &Cluster) -> Option<v1::GetRe
     }
 }
 
-fn is_checked(copies: &v1::GetReadingCopiesResponse) -> bool {
+pub(super) fn is_checked(copies: &v1::GetReadingCopiesResponse) -> bool {
     let near = |node: &v1::NodeCopies| node.answered && node.checked + LAG >= copies.log_size;
     copies.nodes.iter().all(near)
 }
@@ -247,6 +247,7 @@ pub(super) fn in_words(copies: &v1::GetReadingCopiesResponse) -> String {
     match (copies.nodes.len(), said.is_empty()) {
         (0, _) => String::new(),
         (1, true) => format!("{} with one copy, as there is one node", copies.alone),
+        (_, true) if copies.copies > 2 => format!("each on {} nodes", copies.copies),
         (_, true) => "each on two nodes".to_owned(),
         _ => said.join("; "),
     }
@@ -274,6 +275,7 @@ mod tests {
             missing: 0,
         };
         let copies = |nodes: Vec<v1::NodeCopies>, missing, lost| v1::GetReadingCopiesResponse {
+            copies: 2,
             alone: if nodes.len() == 1 { 12 } else { 0 },
             nodes,
             missing,

@@ -88,6 +88,25 @@ pub(super) async fn reserve(
     report(output, applied, &context, more, &told)
 }
 
+pub(super) async fn authorize_removal(
+    cluster: &Cluster,
+    output: &mut Output,
+    target: Target,
+    reason: String,
+    options: &RequestOptions,
+) -> Result<Exit, Failure> {
+    let context = context(options, None)?;
+    let inspection = number(cluster, target).await?;
+    let request = v1::AuthorizeRemovalRequest {
+        context: encode(&context),
+        inspection,
+        reason,
+    };
+    let applied = cluster.ask(&request).await?.applied;
+    let told = format!("insp-{inspection} stays seized and may leave the port");
+    report(output, applied, &context, json!({ "inspection": inspection }), &told)
+}
+
 pub(super) async fn queue(
     cluster: &Cluster,
     output: &mut Output,

@@ -22,6 +22,9 @@ pub struct LinkArgs {
     /// Minutes that the link can be used.
     #[arg(long, default_value_t = 15, value_parser = clap::value_parser!(u32).range(1..=10_080))]
     minutes: u32,
+    /// Where the person's browser reaches the console, if not at the endpoint, such as https://customs.port.example.
+    #[arg(long, value_name = "URL", value_parser = parse_base_url)]
+    base_url: Option<String>,
     /// Reason, kept in the log.
     #[arg(long)]
     reason: String,
@@ -54,7 +57,10 @@ pub(super) async fn link(cluster: &Cluster, output: &mut Output, args: &LinkArgs
         secret: secret.clone(),
     };
     let made = cluster.ask(&request).await?;
-    let link = link_of(&cluster.first_address(), &secret);
+    let link = match &args.base_url {
+        Some(base) => format!("{base}/login?link={secret}"),
+        None => link_of(&cluster.first_address(), &secret),
+    };
     output.document(
         || {
             let mut json = receipt(made.applied, &context);
@@ -73,6 +79,47 @@ pub(super) async fn link(cluster: &Cluster, output: &mut Output, args: &LinkArgs
         },
     )?;
     Ok(Exit::Ok)
+}
+
+fn parse_base_url(url: &str) -> Result<String, &'static str> {
+    match url.starts_with("https://") || url.starts_with("http://") {
+        true => Ok(url.trim_end_matches('/').to_owned()),
+        false => Err("expected https://HOST or https://HOST:PORT"),
+    }
+}
+
+/// Binds the account with this subject and issuer to a person, or without one unbinds theirs.
+pub(super) async fn bind(
+    cluster: &Cluster,
+    output: &mut Output,
+    name: &Name,
+    account: Option<(String, Option<String>)>,
+    reason: String,
+    options: &RequestOptions,
+) -> Result<Exit, Failure> {
+    let context = context(options, None)?;
+    let bound = account.is_some();
+    let (subject, issuer) = account.unwrap_or_default();
+    let request = v1::BindAccountRequest {
+        context: encode(&context),
+        name: name.to_string(),
+        subject,
+        issuer: issuer.unwrap_or_default(),
+        reason,
+    };
+    let applied = cluster.ask(&request).await?.applied;
+    let done = if bound {
+        format!("This account logs in as {name}")
+    } else {
+        format!("No account logs in as {name}")
+    };
+    report(
+        output,
+        applied,
+        &context,
+        json!({ "name": name.to_string(), "bound": bound }),
+        &done,
+    )
 }
 
 /// Where a browser uses a link.

@@ -20,7 +20,13 @@ use super::words;
 pub(super) async fn show(cluster: &Cluster, output: &mut Output, placements: bool) -> Result<Exit, Failure> {
     let status = get(cluster).await?;
     let copies = readings::copies(cluster).await;
-    let (exit, troubles) = health(&status);
+    let lost = copies.as_ref().map_or(0, |copies| copies.lost);
+    let lost = if lost > 0 && acknowledged_loss(cluster).await == Some(lost) {
+        0
+    } else {
+        lost
+    };
+    let (exit, troubles) = health(&status, lost);
     output.document(
         || {
             let mut json = to_json("GetStatusResponse", &status);
@@ -33,7 +39,7 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, placements: boo
         },
         |screen| {
             let readings = copies.as_ref().map(readings::in_words);
-            text(&status, &readings.unwrap_or_default(), placements, screen)
+            text(&status, &readings.unwrap_or_default(), lost, placements, screen)
         },
     )?;
     Ok(exit)
@@ -44,6 +50,19 @@ pub(super) async fn get(cluster: &Cluster) -> Result<v1::GetStatusResponse, Fail
     cluster.ask(&v1::GetStatusRequest {}).await
 }
 
+/// The most lost readings whose alarm somebody has acknowledged.
+pub(super) async fn acknowledged_loss(cluster: &Cluster) -> Option<u64> {
+    let request = v1::ListAlarmsRequest {
+        with_shelved: true,
+        ..Default::default()
+    };
+    let alarms = cluster.ask(&request).await.ok()?.alarms;
+    let acknowledged = alarms.iter().filter(|alarm| alarm.acknowledged.is_some());
+    acknowledged
+        .filter_map(|alarm| alarm.name.strip_prefix("lost:")?.parse().ok())
+        .max()
+}
+
 fn word(health: Exit) -> &'static str {
     match health {
         Exit::Ok => "healthy",
@@ -52,10 +71,16 @@ fn word(health: Exit) -> &'static str {
     }
 }
 
-/// How the cluster is, and what is wrong with it.
-fn health(status: &v1::GetStatusResponse) -> (Exit, Vec<String>) {
+/// How the cluster is, and what is wrong with it. `lost`: readings whose loss nobody has acknowledged.
+fn health(status: &v1::GetStatusResponse, lost: u64) -> (Exit, Vec<String>) {
     let mut exit = Exit::Ok;
     let mut troubles = Vec::new();
+    if lost > 0 {
+        exit = Exit::Degraded;
+        troubles.push(format!(
+            "{lost} raw readings are lost: run `cluster import-readings`, or acknowledge the alarm"
+        ));
+    }
     for node in &status.nodes {
         if node.leaving {
             // It is on its way out, up or not.
@@ -65,6 +90,9 @@ fn health(status: &v1::GetStatusResponse) -> (Exit, Vec<String>) {
         } else if node.role == v1::NodeRole::Stopped as i32 {
             exit = Exit::Degraded;
             troubles.push(format!("node-{} has stopped itself", node.id));
+        } else if !node.not_ready.is_empty() && status.has_quorum && status.leader.is_some() {
+            exit = Exit::Degraded;
+            troubles.push(format!("node-{} is not ready: {}", node.id, node.not_ready));
         }
         let doubts = doubts(node);
         if !doubts.is_empty() {
@@ -147,13 +175,16 @@ fn signed(ms: i64) -> String {
     format!("{sign}{}", show_span(ms.unsigned_abs()))
 }
 
-const NODES: [Column<'_>; 14] = [
+const NODES: [Column<'_>; 17] = [
     Column::key("NODE"),
     Column::key("ADDRESS"),
     Column::key("STATE"),
     Column::main("ROLE"),
     Column::main("LAG").number(),
     Column::main("LAST SEEN").number(),
+    Column::main("VERSION"),
+    Column::extra("ZONE"),
+    Column::extra("CERT EXPIRES"),
     Column::extra("CLOCK").number(),
     Column::extra("ACTORS").number(),
     Column::extra("DEVICES").number(),
@@ -164,8 +195,8 @@ const NODES: [Column<'_>; 14] = [
     Column::extra("TERM").number(),
 ];
 
-fn text(status: &v1::GetStatusResponse, readings: &str, placements: bool, screen: Screen) -> String {
-    let (health, troubles) = health(status);
+fn text(status: &v1::GetStatusResponse, readings: &str, lost: u64, placements: bool, screen: Screen) -> String {
+    let (health, troubles) = health(status, lost);
     let stages = status
         .stages
         .iter()
@@ -241,6 +272,9 @@ fn text(status: &v1::GetStatusResponse, readings: &str, placements: bool, screen
             words::role(node.role),
             newest.saturating_sub(node.applied_command).to_string(),
             or_dash(node.heartbeat_age_ms.map(show_span)),
+            or_dash(Some(&node.program_version).filter(|version| !version.is_empty())),
+            or_dash(Some(&node.zone).filter(|zone| !zone.is_empty())),
+            or_dash(node.certificate_expires_ms.map(|ms| screen.time(ms))),
             or_dash(node.clock_error_ms.map(signed)),
             load.actors.to_string(),
             load.devices.to_string(),
@@ -265,6 +299,7 @@ pub(super) fn state(node: &v1::Node) -> &'static str {
     match node {
         node if node.leaving => "leaving",
         node if !node.up => "DOWN",
+        node if !node.not_ready.is_empty() => "NOT READY",
         node if node.drained => "drained",
         _ => "up",
     }
@@ -341,6 +376,8 @@ mod tests {
             heartbeat_age_ms: Some(id * 100 - 100),
             clock_error_ms: Some(0),
             voter: true,
+            program_version: "0.3.0".to_owned(),
+            zone: "east".to_owned(),
             load: Some(v1::NodeLoad {
                 actors: 25,
                 memory_bytes: 50_000_000,
@@ -393,33 +430,47 @@ inspections  4 queued
 readings     each on two nodes
 port time    2026-03-01 12:00:00Z, 60 times real time
 
-NODE    ADDRESS         STATE  ROLE      LAG  LAST SEEN  CLOCK  ACTORS  DEVICES  MEMORY  LOG  ROOT          APPLIED  TERM
-node-1  127.0.0.1:7401  up     leader      0       0 ms   0 ms      25        0   50 MB   77  070707070707      120     3
-node-2  127.0.0.1:7402  up     follower    0     100 ms   0 ms      25        0   50 MB   77  070707070707      120     3
+NODE    ADDRESS         STATE  ROLE      LAG  LAST SEEN  VERSION  ZONE  CERT EXPIRES  CLOCK  ACTORS  DEVICES  MEMORY  LOG  ROOT          APPLIED  TERM
+node-1  127.0.0.1:7401  up     leader      0       0 ms  0.3.0    east  -              0 ms      25        0   50 MB   77  070707070707      120     3
+node-2  127.0.0.1:7402  up     follower    0     100 ms  0.3.0    east  -              0 ms      25        0   50 MB   77  070707070707      120     3
 
 Actors (--placements lists each fusion shard)
   ACTOR            NODE    STATE    EPOCH
   lane/3           node-2  running      9
   2 fusion shards  node-1  running      -
 ";
-        assert_eq!(text(&status(), "each on two nodes", false, Screen::endless()), expected);
+        assert_eq!(
+            text(&status(), "each on two nodes", 0, false, Screen::endless()),
+            expected
+        );
     }
 
     #[test]
     fn a_node_that_is_down_degrades_the_cluster() {
         let mut status = status();
         status.nodes[1].up = false;
-        let (exit, troubles) = health(&status);
+        let (exit, troubles) = health(&status, 0);
         assert_eq!((exit, troubles), (Exit::Degraded, vec!["node-2 is down".to_owned()]));
-        let text = text(&status, "", false, Screen::endless());
+        let text = text(&status, "", 0, false, Screen::endless());
         assert!(text.starts_with("health       DEGRADED: node-2 is down\n"), "{text}");
+    }
+
+    #[test]
+    fn lost_readings_or_a_node_that_is_up_and_not_ready_degrade_it() {
+        assert_eq!(health(&status(), 8).0, Exit::Degraded);
+        let mut status = status();
+        status.nodes[1].not_ready = "it lags".to_owned();
+        assert_eq!(
+            health(&status, 0),
+            (Exit::Degraded, vec!["node-2 is not ready: it lags".to_owned()])
+        );
     }
 
     #[test]
     fn a_clock_that_is_off_a_wrong_address_and_a_full_disk_are_said_with_what_to_do() {
         let mut status = status();
         status.nodes[0].clock_error_ms = Some(-2_000);
-        assert_eq!(health(&status).0, Exit::Ok);
+        assert_eq!(health(&status, 0).0, Exit::Ok);
         status.nodes[0].clock_error_ms = Some(-2_001);
         status.nodes[1].clock_error_ms = Some(3_600_001);
         status.nodes[1].found_at = "127.0.0.1:24033".to_owned();
@@ -432,25 +483,28 @@ Actors (--placements lists each fusion shard)
             "the cluster expects node-2 at 127.0.0.1:7402, but it listens on 127.0.0.1:24033: correct its address in its configuration",
             "the disk of node-2 is about to be full: 9 MB are free",
         ];
-        assert_eq!(health(&status), (Exit::Degraded, expected.map(str::to_owned).to_vec()));
+        assert_eq!(
+            health(&status, 0),
+            (Exit::Degraded, expected.map(str::to_owned).to_vec())
+        );
     }
 
     #[test]
     fn a_missing_quorum_or_a_differing_replica_makes_it_unhealthy() {
-        assert_eq!(health(&status()).0, Exit::Ok);
+        assert_eq!(health(&status(), 0).0, Exit::Ok);
         let leaderless = v1::GetStatusResponse {
             leader: None,
             has_quorum: false,
             ..status()
         };
-        assert_eq!(health(&leaderless).0, Exit::Unhealthy);
+        assert_eq!(health(&leaderless, 0).0, Exit::Unhealthy);
         let mut alone = leaderless;
         alone.nodes[1].up = false;
-        let (_, troubles) = health(&alone);
+        let (_, troubles) = health(&alone, 0);
         assert_eq!(troubles, ["No majority: 1 of 2 nodes answers", "node-2 is down"]);
         let mut differing = status();
         differing.nodes[1].root = vec![8; 32].into();
-        let (exit, troubles) = health(&differing);
+        let (exit, troubles) = health(&differing, 0);
         assert_eq!(
             (exit, troubles),
             (
@@ -460,6 +514,6 @@ Actors (--placements lists each fusion shard)
         );
         // At another size another root is right.
         differing.nodes[1].log_size = 76;
-        assert_eq!(health(&differing).0, Exit::Ok);
+        assert_eq!(health(&differing, 0).0, Exit::Ok);
     }
 }

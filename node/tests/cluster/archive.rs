@@ -12,9 +12,7 @@ use portcullis_simulator::{PortOptions, PortPlan};
 use portcullis_wire::kept::decode_kept;
 use tonic::{Code, Status};
 
-use crate::support::{
-    Cluster, Finished, PROGRAM, concluded, deadline, eventually, free_port, full_lane, left, portcullis,
-};
+use crate::support::{Cluster, Finished, concluded, deadline, eventually, free_port, full_lane, left, portcullis};
 
 const CALL: Duration = Duration::from_secs(10);
 const RUN: Duration = Duration::from_secs(60);
@@ -40,8 +38,8 @@ async fn get(cluster: &Cluster, node: u64, digest: Digest, here: bool) -> Result
 }
 
 /// Lets a container pass and leave, moves its readings to an archive, and gets them back. Returns their digests.
-async fn moved_and_back(program: &Path, archive: &str) -> Vec<Digest> {
-    let mut cluster = Cluster::start_as(program, 2, vec![full_lane()]).await;
+async fn moved_and_back(archive: &str) -> Vec<Digest> {
+    let mut cluster = Cluster::start(2, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());
     let inspection = concluded(&cluster, &plan.visits()[0], 1).await;
     left(&cluster, &inspection).await;
@@ -109,7 +107,7 @@ async fn moved_and_back(program: &Path, archive: &str) -> Vec<Digest> {
 async fn readings_move_to_a_folder_and_come_back_from_it() {
     let folder = tempfile::tempdir().unwrap();
     let archive = format!("[archive]\nurl = \"file://{}\"", folder.path().display());
-    for digest in moved_and_back(Path::new(PROGRAM), &archive).await {
+    for digest in moved_and_back(&archive).await {
         let kinds = ["released", "held", "seized"].map(|kind| folder.path().join(kind).join(digest.to_string()));
         let file = kinds
             .iter()
@@ -119,22 +117,25 @@ async fn readings_move_to_a_folder_and_come_back_from_it() {
     }
 }
 
-/// Needs a program with the feature `cloud` in PORTCULLIS_TEST_CLOUD, SeaweedFS in PORTCULLIS_TEST_S3, and a pair of made-up keys in
-/// the variables that both know.
+/// Needs SeaweedFS in PORTCULLIS_TEST_S3, and a pair of made-up keys in the AWS variables.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn readings_move_to_an_s3_bucket_and_come_back_from_it() {
     let variable = |name: &str| std::env::var_os(name).map(std::path::PathBuf::from);
-    let (Some(program), Some(server), Some(_)) = (
-        variable("PORTCULLIS_TEST_CLOUD"),
-        variable("PORTCULLIS_TEST_S3"),
-        variable("AWS_SECRET_ACCESS_KEY"),
-    ) else {
-        eprintln!("skipped: needs PORTCULLIS_TEST_CLOUD, PORTCULLIS_TEST_S3 and AWS keys; .ci/run sets them");
+    let (Some(server), Some(_)) = (variable("PORTCULLIS_TEST_S3"), variable("AWS_SECRET_ACCESS_KEY")) else {
+        eprintln!("skipped: needs PORTCULLIS_TEST_S3 and AWS keys; .ci/run sets them");
         return;
     };
+    let (mut store, port, _folder) = s3_server(&server).await;
+    let archive = format!("[archive]\nurl = \"s3://readings/north\"\nendpoint = \"http://127.0.0.1:{port}\"");
+    moved_and_back(&archive).await;
+    store.kill().await.unwrap();
+}
+
+/// Starts SeaweedFS with the bucket `readings`. Returns it with its port and its directory.
+pub(crate) async fn s3_server(server: &Path) -> (tokio::process::Child, u16, tempfile::TempDir) {
     let folder = tempfile::tempdir().unwrap();
     let port = free_port().unwrap().port();
-    let mut store = tokio::process::Command::new(server)
+    let store = tokio::process::Command::new(server)
         .args([
             "mini",
             "-ip",
@@ -158,7 +159,5 @@ async fn readings_move_to_an_s3_bucket_and_come_back_from_it() {
         connected.map(drop).map_err(|error| error.to_string())
     })
     .await;
-    let archive = format!("[archive]\nurl = \"s3://readings/north\"\nendpoint = \"http://127.0.0.1:{port}\"");
-    moved_and_back(&program, &archive).await;
-    store.kill().await.unwrap();
+    (store, port, folder)
 }

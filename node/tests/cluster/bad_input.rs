@@ -153,6 +153,13 @@ async fn readings_that_cannot_be_are_refused_become_findings_and_never_lead_to_a
     for reason in ["SIGNATURE_INVALID", "READING_REPLAYED", "READING_FOR_ANOTHER_CONTAINER"] {
         assert!(noted.contains(&reason), "{reason} is not among the findings {noted:?}");
     }
+    crate::support::eventually("three forged readings raise an alarm", async || {
+        let alarms = portcullis(&["alarm", "ls", "--endpoint", &cluster.endpoint(1)], CALL)
+            .await
+            .stdout;
+        alarms.contains("security:forgery").then_some(()).ok_or(alarms)
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -227,6 +227,27 @@ async fn people_log_in_through_the_ports_identity_provider_in_a_browser_and_on_t
     port.init(&["--identity", &port.path("person-ana.pem")]).await;
     port.administered().await;
     let node = format!("http://{}", port.addresses[1]);
+    // The account is called ana, like the administrator's certificate.
+    let seen = provider.person("browse", &[&node]).await;
+    assert!(
+        seen.contains("bound to no person") && !seen.contains("Log out"),
+        "{seen}"
+    );
+    assert!(seen.contains("access bind") && seen.contains("--subject="), "{seen}");
+    port.by(
+        "person-ana",
+        &[
+            "access",
+            "bind",
+            "person/ana",
+            "--subject",
+            "1",
+            "--reason",
+            "it is her",
+        ],
+    )
+    .await
+    .good();
     let seen = provider.person("browse", &[&node]).await;
     assert!(seen.contains(">ana</a>") && seen.contains("Log out"), "{seen}");
 

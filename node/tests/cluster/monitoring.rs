@@ -22,7 +22,7 @@ fn deploy(file: &str) -> PathBuf {
 }
 
 /// Reads a page, as any client of HTTP does.
-async fn get(address: &str, path: &str) -> Result<(u16, String), String> {
+pub(crate) async fn get(address: &str, path: &str) -> Result<(u16, String), String> {
     let ask = async {
         let mut stream = TcpStream::connect(address).await?;
         let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
@@ -205,9 +205,11 @@ async fn every_panel_has_data_and_alerts_fire_and_resolve_by_real_faults() {
     .await
     .good();
     prometheus.until("DecidedAlone", true).await;
-    ask(&format!("alarm ack alone:{held} --reason checked -o json"))
-        .await
-        .good();
+    ask(&format!(
+        "alarm ack alone:{held} --principal ben --reason checked -o json"
+    ))
+    .await
+    .good();
     prometheus.until("DecidedAlone", false).await;
 
     kill(&demo, &[2]);

@@ -15,7 +15,7 @@ use tonic::transport::Channel;
 
 use crate::support::{Cluster, announce, channel, deadline, eventually, free_port, portcullis, program};
 
-const MANUAL: &str = include_str!("../../../docs/running.md");
+const MANUAL: &str = include_str!("../../../docs/backup.md");
 const CALL: Duration = Duration::from_secs(5);
 const RUN: Duration = Duration::from_secs(40);
 
@@ -85,7 +85,7 @@ async fn a_node_that_is_backed_up_under_load_is_restored_under_its_own_number_by
     assert!(load.await.unwrap() > 0, "the others worked meanwhile");
     cluster.kill_all().await;
 
-    let done = run("portcullis cluster restore", "table").await;
+    let done = run("portcullis cluster restore --from", "table").await;
     assert_eq!(done.code, Some(0), "{done:?}");
     let (_, settings) = done.stdout.split_once("these settings:\n").unwrap();
     assert!(settings.contains("id = 3\n"), "{settings}");

@@ -23,18 +23,20 @@ const RUN: Duration = Duration::from_secs(40);
 const APART: u64 = 1_000_000;
 
 /// The program of the first release, unpacked. Gone with its folder.
-struct FirstRelease {
-    program: PathBuf,
+pub(crate) struct FirstRelease {
+    pub(crate) program: PathBuf,
     _folder: TempDir,
 }
 
 async fn first_release(test: &str) -> Option<FirstRelease> {
-    let packed = test_data(test)?.join("../baseline/portcullis.xz");
+    release(test, "portcullis.xz").await
+}
+
+/// A released program, by its path among the data of earlier releases.
+pub(crate) async fn release(test: &str, path: &str) -> Option<FirstRelease> {
+    let packed = test_data(test)?.join("../baseline").join(path);
     if !packed.is_file() {
-        eprintln!(
-            "skipped: {test} needs the program of the first release at {}",
-            packed.display()
-        );
+        eprintln!("skipped: {test} needs a released program at {}", packed.display());
         return None;
     }
     let folder = tempfile::tempdir().unwrap();

@@ -44,7 +44,7 @@ pub(crate) struct Node {
     pub(crate) channel: Channel,
     /// What it is started as.
     pub(crate) program: PathBuf,
-    config: PathBuf,
+    pub(crate) config: PathBuf,
     log: PathBuf,
     child: Option<Child>,
 }

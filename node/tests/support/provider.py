@@ -10,6 +10,7 @@ import os
 import re
 import sys
 import tempfile
+import urllib.error
 import urllib.parse
 import urllib.request
 
@@ -109,7 +110,11 @@ class Browser:
     def open(self, url, **form):
         data = urllib.parse.urlencode(form).encode() if form else None
         headers = {"Origin": "{0.scheme}://{0.netloc}".format(urllib.parse.urlsplit(url))} if form else {}
-        with self.opener.open(urllib.request.Request(url, data, headers)) as answer:
+        try:
+            answer = self.opener.open(urllib.request.Request(url, data, headers))
+        except urllib.error.HTTPError as refusal:
+            answer = refusal
+        with answer:
             self.url, self.page = answer.url, answer.read().decode()
 
     def fill(self, **form):

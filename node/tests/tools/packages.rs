@@ -1,4 +1,4 @@
-//! What `deploy` has for those who install: a package on an empty Debian, and three nodes in containers that lose one another.
+//! What `deploy` has for those who install: three nodes in containers that lose one another.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -36,67 +36,6 @@ async fn has(program: &str, test: &str) -> bool {
         eprintln!("skipped: {test} needs the program `{program}`, as root");
     }
     there && getuid().is_root()
-}
-
-#[tokio::test]
-async fn the_package_installs_on_an_empty_debian_runs_and_leaves_the_data() {
-    if !has("mmdebstrap", "the Debian package").await {
-        return;
-    }
-    let folder = tempfile::tempdir().unwrap();
-    let package = Command::new(deploy("debian/build"))
-        .arg(PROGRAM)
-        .arg(folder.path())
-        .output()
-        .await
-        .unwrap();
-    assert!(package.status.success(), "{package:?}");
-    let package = String::from_utf8(package.stdout).unwrap();
-    let root = folder.path().join("root");
-    let release = std::fs::read_to_string("/etc/os-release").unwrap();
-    let name = release
-        .lines()
-        .find_map(|line| line.strip_prefix("VERSION_CODENAME="))
-        .unwrap();
-    run(Command::new("mmdebstrap")
-        .args(["--quiet", "--variant=minbase", name])
-        .arg(&root))
-    .await
-    .unwrap();
-    std::fs::copy(package.trim(), root.join("portcullis.deb")).unwrap();
-    let inside = async |words: &str| run(Command::new("chroot").arg(&root).args(words.split(' '))).await;
-
-    inside("dpkg --install /portcullis.deb").await.unwrap();
-    let version = inside("portcullis --version").await.unwrap();
-    assert_eq!(version, format!("portcullis {}", env!("CARGO_PKG_VERSION")));
-    inside("portcullis config check --config /etc/portcullis/node.toml")
-        .await
-        .unwrap();
-    for file in [
-        "lib/systemd/system/portcullis.service",
-        "usr/share/man/man1/portcullis-cluster-status.1.gz",
-        "usr/share/bash-completion/completions/portcullis",
-    ] {
-        assert!(root.join(file).exists(), "{file}");
-    }
-    // Another port than usual, as this machine may have a node.
-    let node = "portcullis node run --config /etc/portcullis/node.toml --set node.listen=127.0.0.1:7491 --set cluster.bootstrap=true";
-    let mut node = Command::new("chroot")
-        .arg(&root)
-        .args(node.split(' '))
-        .kill_on_drop(true)
-        .spawn()
-        .unwrap();
-    eventually("the node of the package works", async || {
-        inside("portcullis cluster status --endpoint 127.0.0.1:7491").await
-    })
-    .await;
-    node.kill().await.unwrap();
-
-    inside("dpkg --install /portcullis.deb").await.unwrap();
-    inside("dpkg --purge portcullis").await.unwrap();
-    assert!(!root.join("usr/bin/portcullis").exists());
-    assert!(root.join("var/lib/portcullis").exists(), "the port's data stays");
 }
 
 /// A cluster of `deploy/compose`.

@@ -1,7 +1,9 @@
 //! Names, roles and who has them.
 
 use portcullis_domain::access::{Grant, Name, Role};
+use portcullis_domain::account::account_id;
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
+use portcullis_domain::id::InspectionNo;
 use portcullis_domain::ledger::Activation;
 use portcullis_proto::v1 as pb;
 
@@ -28,6 +30,47 @@ pub fn decode_revoke_role(request: pb::RevokeRoleRequest) -> Result<ExternalComm
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::RevokeRole {
         grant: decode_grant(request.grant)?,
+        reason: invalid::reason(request.reason)?,
+    }))
+}
+
+/// Reads a request to bind or unbind an account. `issuer`: that of the answering node, if it has one.
+///
+/// # Errors
+/// Names the first field that cannot be.
+pub fn decode_bind_account(
+    request: pb::BindAccountRequest,
+    issuer: Option<&str>,
+) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    // OpenID Connect Core 2.
+    let subject: String = invalid::text("subject", request.subject, 255)?;
+    let account = match (subject.as_str(), request.issuer.as_str(), issuer) {
+        ("", "", _) => None,
+        ("", _, _) => return Err(InvalidField::missing("subject")),
+        (_, "", None) => {
+            return Err(InvalidField::new(
+                "issuer",
+                "required, because this node has no login.issuer",
+            ));
+        }
+        (subject, "", Some(issuer)) | (subject, issuer, _) => Some(account_id(issuer, subject)),
+    };
+    Ok(context.command(ExternalBody::BindAccount {
+        name: decode_name("name", &request.name)?,
+        account,
+        reason: invalid::reason(request.reason)?,
+    }))
+}
+
+/// Reads an officer's authorization to remove a seized container.
+///
+/// # Errors
+/// Names the first field that cannot be.
+pub fn decode_authorize_removal(request: pb::AuthorizeRemovalRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    Ok(context.command(ExternalBody::AuthorizeRemoval {
+        inspection: InspectionNo(invalid::positive("inspection", request.inspection)?),
         reason: invalid::reason(request.reason)?,
     }))
 }
@@ -70,6 +113,8 @@ pub fn encode_role(role: Role) -> pb::Role {
         Role::Auditor => pb::Role::Auditor,
         Role::Analyst => pb::Role::Analyst,
         Role::Administrator => pb::Role::Administrator,
+        Role::Monitor => pb::Role::Monitor,
+        Role::Observer => pb::Role::Observer,
     }
 }
 

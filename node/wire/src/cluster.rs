@@ -58,6 +58,7 @@ pub fn encode_node_load(load: &NodeLoad) -> pb::NodeLoad {
 pub fn encode_node(node: NodeId, record: &NodeRecord, heartbeat: Option<&Heartbeat>) -> pb::Node {
     // A heartbeat of another process says nothing about this one.
     let heartbeat = heartbeat.filter(|heartbeat| heartbeat.boot == record.boot);
+    let health = heartbeat.map(|heartbeat| heartbeat.health.clone()).unwrap_or_default();
     pb::Node {
         id: node.0,
         address: heartbeat.map(|heartbeat| heartbeat.address.clone()).unwrap_or_default(),
@@ -81,6 +82,10 @@ pub fn encode_node(node: NodeId, record: &NodeRecord, heartbeat: Option<&Heartbe
         leaving: false,
         clock_error_ms: None,
         found_at: String::new(),
+        program_version: health.program,
+        zone: String::new(),
+        not_ready: health.not_ready,
+        certificate_expires_ms: health.certificate_expires_ms,
     }
 }
 

@@ -183,6 +183,22 @@ fn encode_details(entry: EntryNo, leaf: &Leaf) -> pb::event::Details {
             plan: plan.0.to_vec().into(),
             ends_at_ms: ends.0,
         }),
+        Event::AccountBound { name, account, reason } => Details::AccountBound(of::AccountBound {
+            name: name.to_string(),
+            account: account.as_ref().map(encode_digest).unwrap_or_default(),
+            reason: reason.clone(),
+        }),
+        Event::RemovalAuthorized { reason, .. } => {
+            Details::RemovalAuthorized(of::RemovalAuthorized { reason: reason.clone() })
+        }
+        Event::CopiesSet { copies, reason } => Details::CopiesSet(of::CopiesSet {
+            copies: (*copies).into(),
+            reason: reason.clone(),
+        }),
+        Event::NodeZoneSet { node, zone } => Details::NodeZoneSet(of::NodeZoneSet {
+            node: node.0,
+            zone: zone.clone(),
+        }),
         Event::DrillRulesSet { second_person, reason } => Details::DrillRulesSet(of::DrillRulesSet {
             second_person: *second_person,
             reason: reason.clone(),

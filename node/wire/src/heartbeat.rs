@@ -1,6 +1,9 @@
 //! Heartbeats between nodes: who is there, how far, how loaded, with which log.
 
-use portcullis_domain::id::{BootId, ClusterId, CommandNo, DeviceId, Digest, Incarnation, NodeId, Timestamp};
+use portcullis_domain::id::{
+    BootId, ClusterId, CommandNo, DeviceId, Digest, Incarnation, LABEL_MAX, NodeId, Timestamp,
+};
+use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_proto::internal::v1 as pb;
 use prost::bytes::Bytes;
 
@@ -49,6 +52,23 @@ pub struct Heartbeat {
     pub listens_on: String,
     /// Devices of the lanes that it runs which are not attached.
     pub absent: Vec<DeviceId>,
+    /// How it is doing.
+    pub health: NodeHealth,
+}
+
+/// What a node reports about its health. Binaries before 0.3.0 report the default.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct NodeHealth {
+    /// Version of its binary.
+    pub program: String,
+    /// Why it cannot serve; empty if it is ready.
+    pub not_ready: String,
+    /// When its certificate chain expires, milliseconds since 1970.
+    pub certificate_expires_ms: Option<u64>,
+    /// Lost readings that it counts.
+    pub readings_lost: u64,
+    /// Its last write to the archive failed.
+    pub archive_fails: bool,
 }
 
 /// The decision log at a size.
@@ -120,6 +140,13 @@ pub fn decode_heartbeat(heartbeat: pb::BeatRequest) -> Result<Heartbeat, Invalid
         absent: invalid::list("absent_devices", heartbeat.absent_devices, ABSENT_MAX, |device| {
             invalid::parse("", &device)
         })?,
+        health: NodeHealth {
+            program: invalid::text("program", heartbeat.program, LABEL_MAX)?,
+            not_ready: invalid::text("not_ready", heartbeat.not_ready, TEXT_MAX)?,
+            certificate_expires_ms: heartbeat.certificate_expires_ms,
+            readings_lost: heartbeat.readings_lost,
+            archive_fails: heartbeat.archive_fails,
+        },
     })
 }
 
@@ -156,6 +183,11 @@ pub fn encode_heartbeat(heartbeat: &Heartbeat) -> pb::BeatRequest {
         version: heartbeat.version,
         listens_on: heartbeat.listens_on.clone(),
         absent_devices: heartbeat.absent.iter().map(ToString::to_string).collect(),
+        program: heartbeat.health.program.clone(),
+        not_ready: heartbeat.health.not_ready.clone(),
+        certificate_expires_ms: heartbeat.health.certificate_expires_ms,
+        readings_lost: heartbeat.health.readings_lost,
+        archive_fails: heartbeat.health.archive_fails,
     }
 }
 

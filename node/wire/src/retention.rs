@@ -59,6 +59,18 @@ pub fn encode_retention_of(ledger: &Ledger) -> pb::GetRetentionResponse {
     }
 }
 
+/// Reads on how many nodes each reading is to be kept.
+///
+/// # Errors
+/// Names the first field that cannot be. Which numbers are allowed is the ledger's to say.
+pub fn decode_set_reading_copies(request: pb::SetReadingCopiesRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    Ok(context.command(ExternalBody::SetCopies {
+        copies: u8::try_from(request.copies).unwrap_or(u8::MAX),
+        reason: invalid::reason(request.reason)?,
+    }))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

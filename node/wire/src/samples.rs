@@ -585,6 +585,13 @@ pub(crate) fn heartbeat() -> Heartbeat {
         version: 1,
         listens_on: "127.0.0.1:7409".to_owned(),
         absent: vec!["lane-3-nqr".parse().unwrap()],
+        health: crate::heartbeat::NodeHealth {
+            program: "0.3.0".to_owned(),
+            not_ready: "no leader is known".to_owned(),
+            certificate_expires_ms: Some(1_800_000_000_000),
+            readings_lost: 3,
+            archive_fails: true,
+        },
     }
 }
 
@@ -1035,6 +1042,24 @@ pub(crate) fn events() -> Vec<Event> {
         Event::DrillRulesSet {
             second_person: true,
             reason: "a working port".to_owned(),
+        },
+        Event::AccountBound {
+            name: "person/ana".parse().expect("a name"),
+            account: Some(Digest([0xac; 32])),
+            reason: "staff list".to_owned(),
+        },
+        Event::RemovalAuthorized {
+            inspection: InspectionNo(7),
+            equipment: "MSKU1234565".parse().expect("a number"),
+            reason: "order 17".to_owned(),
+        },
+        Event::CopiesSet {
+            copies: 3,
+            reason: "five nodes".to_owned(),
+        },
+        Event::NodeZoneSet {
+            node: NodeId(2),
+            zone: "east".to_owned(),
         },
     ]
 }

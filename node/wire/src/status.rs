@@ -94,6 +94,8 @@ fn kind(reason: RefusalReason) -> Kind {
         | R::NodeRemoved
         | R::QuorumAtRisk
         | R::LogAtRisk
+        | R::ReadingsAtRisk
+        | R::UnknownAccount
         | R::Reserved
         | R::DrillNotNow
         | R::OwnRuling

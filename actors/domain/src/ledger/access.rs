@@ -57,6 +57,7 @@ impl Ledger {
             ExternalBody::DefineLane(spec) => [Some(&spec.terminal), of_lane(spec.id)],
             ExternalBody::Adjudicate { inspection, .. }
             | ExternalBody::Decide { inspection, .. }
+            | ExternalBody::AuthorizeRemoval { inspection, .. }
             | ExternalBody::Reserve { inspection, .. } => {
                 [self.inspection(*inspection).map(|case| &case.terminal), None]
             }

@@ -4,7 +4,7 @@ use super::external::check_reason;
 use super::{Decision, Ledger};
 use crate::alarm::{Alarm, AlarmKey, SHELVED_MAX_MS};
 use crate::event::Event;
-use crate::id::Timestamp;
+use crate::id::{Principal, Timestamp};
 use crate::manifest::TEXT_MAX;
 use crate::outcome::{Answer, Refusal, RefusalReason};
 
@@ -19,16 +19,29 @@ impl Ledger {
         })
     }
 
-    pub(super) fn acknowledge_alarm(&self, alarm: AlarmKey, reason: String) -> Result<Decision, Refusal> {
+    pub(super) fn acknowledge_alarm(
+        &self,
+        by: &Principal,
+        alarm: AlarmKey,
+        reason: String,
+    ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
+        self.check_uninvolved(&alarm, by)?;
         match self.known_alarm(&alarm)?.acknowledged {
             Some(_) => Decision::nothing_new(Answer::Done),
             None => Decision::event(Event::AlarmAcknowledged { alarm, reason }),
         }
     }
 
-    pub(super) fn shelve_alarm(&self, alarm: AlarmKey, until: Timestamp, reason: String) -> Result<Decision, Refusal> {
+    pub(super) fn shelve_alarm(
+        &self,
+        by: &Principal,
+        alarm: AlarmKey,
+        until: Timestamp,
+        reason: String,
+    ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
+        self.check_uninvolved(&alarm, by)?;
         let known = self.known_alarm(&alarm)?;
         if until.millis_since(self.now) > SHELVED_MAX_MS {
             return Err(Refusal::new(

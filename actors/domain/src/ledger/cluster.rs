@@ -67,6 +67,7 @@ impl Ledger {
             ClusterCommand::Found { .. } | ClusterCommand::Restore { .. } => unreachable!("handled above"),
             ClusterCommand::RaiseAlarm { alarm, detail } => self.raise_alarm(alarm, detail),
             ClusterCommand::ClearAlarm { alarm } => self.clear_alarm(alarm),
+            ClusterCommand::SetZone { node, zone } => self.set_zone(*node, zone),
             ClusterCommand::DeleteReadings {
                 fate,
                 rule,

@@ -11,6 +11,7 @@ use crate::id::{EntryNo, InspectionNo, LaneId, NodeId, Timestamp};
 use crate::inspection::Inspection;
 use crate::lane::Lane;
 use crate::placement::{ActorKey, NodeRecord, Placement};
+use crate::ruling::Awaited;
 use crate::session::{LoginLink, Session};
 use crate::version::Rule;
 
@@ -155,8 +156,26 @@ impl Ledger {
             | Event::Enqueued { inspection }
             | Event::Reserved { inspection, .. }
             | Event::RulingSealed { inspection, .. }
-            | Event::RulingsDiffer { inspection, .. }
-            | Event::Adjudicated { inspection, .. } => self.follow(spot, inspection, &actor, event),
+            | Event::RulingsDiffer { inspection, .. } => self.follow(spot, inspection, &actor, event),
+            Event::Adjudicated {
+                inspection,
+                ref equipment,
+                ruling,
+                ..
+            } => {
+                // A third officer makes a pair with the one whom they agree with.
+                let agrees = match self.cases.get(inspection).and_then(|case| case.awaited(at)) {
+                    Some(Awaited::Third { first, second, .. }) => [first, second]
+                        .into_iter()
+                        .find(|one| one.ruling == ruling)
+                        .map(|one| one.by.clone()),
+                    _ => None,
+                };
+                if let (Some(first), Actor::External { principal, .. }) = (agrees, &actor) {
+                    self.check_pair(spot, equipment, &first, principal);
+                }
+                self.follow(spot, inspection, &actor, event);
+            }
             Event::Ruled {
                 inspection,
                 ref equipment,
@@ -164,11 +183,15 @@ impl Ledger {
                 ref reason,
                 ref first,
             } => {
-                if first.is_none()
-                    && let Actor::External { principal, .. } = &actor
-                {
-                    let what = format!("{principal} decided alone: {}, because {reason}", ruling.as_str());
-                    self.alarms.raise(AlarmKey::Alone(equipment.clone()), entry, at, what);
+                match (first, &actor) {
+                    (None, Actor::External { principal, .. }) => {
+                        let what = format!("{principal} decided alone: {}, because {reason}", ruling.as_str());
+                        self.raise_alone(spot, equipment, &[principal], what);
+                    }
+                    (Some(first), Actor::External { principal, .. }) => {
+                        self.check_pair(spot, equipment, &first.adjudication.by, principal);
+                    }
+                    _ => {}
                 }
                 self.follow(spot, inspection, &actor, event);
             }
@@ -217,9 +240,21 @@ impl Ledger {
             }
             Event::Departed { inspection, equipment } => {
                 let counts = self.cases.get(inspection).is_some_and(|case| !case.is_simulated());
+                let unauthorized = self
+                    .cases
+                    .get(inspection)
+                    .is_some_and(|case| self.awaits_removal_order(case));
                 self.close(inspection, counts);
                 if self.holds(Rule::AlarmsStand) && counts {
-                    self.alarms.clear(&AlarmKey::Exit(equipment.clone()), at);
+                    let key = AlarmKey::Exit(equipment.clone());
+                    match unauthorized {
+                        true => {
+                            let detail =
+                                format!("{equipment} ({inspection}) was seized and left without an authorized removal");
+                            self.alarms.raise(key, entry, at, detail);
+                        }
+                        false => self.alarms.clear(&key, at),
+                    }
                     self.departures.add(equipment, inspection, at);
                 }
             }
@@ -257,7 +292,12 @@ impl Ledger {
             Event::NodeUndrained { node } => self.roster.entry(node).or_default().drained = false,
             Event::NodeRemoved { node } => {
                 self.roster.entry(node).or_default().removed = true;
-                for key in [AlarmKey::Node(node), AlarmKey::Clock(node), AlarmKey::Disk(node)] {
+                for key in [
+                    AlarmKey::Node(node),
+                    AlarmKey::Clock(node),
+                    AlarmKey::Disk(node),
+                    AlarmKey::Archive(node),
+                ] {
                     self.alarms.forget(&key);
                 }
             }
@@ -268,6 +308,7 @@ impl Ledger {
                 self.retention = None;
                 // The folders of the former cluster are not part of this one. Their ids stay in `nodes`.
                 self.roster.clear();
+                self.zones.clear();
                 self.alarms.forget_nodes();
             }
             Event::DriftAlarmed { alarm } => {
@@ -288,6 +329,7 @@ impl Ledger {
             Event::AlarmAcknowledged { alarm, reason } => {
                 if let Some(response) = response(&actor, at, reason) {
                     self.alarms.acknowledge(&alarm, response);
+                    self.forget_involved(&alarm);
                 }
             }
             Event::AlarmShelved { alarm, until, reason } => {
@@ -330,6 +372,9 @@ impl Ledger {
             }
             Event::LoginLinkMade { link, name, ends, .. } => {
                 self.sessions.add_link(link, LoginLink { name, ends }, at);
+                if let Actor::External { principal, .. } = &actor {
+                    self.note_link(link, principal);
+                }
             }
             Event::SessionBegan {
                 session,
@@ -338,6 +383,7 @@ impl Ledger {
                 ends,
                 idle_ms,
             } => {
+                self.note_login(&name, link, ends);
                 let begun = Session {
                     name,
                     began: at,
@@ -369,6 +415,19 @@ impl Ledger {
                 }
             }
             Event::DrillRulesSet { second_person, .. } => self.drills.second_person = second_person,
+            Event::AccountBound { name, account, .. } => match account {
+                Some(account) => drop(self.accounts.insert(name, account)),
+                None => {
+                    self.accounts.remove(&name);
+                    self.sessions.end(&name, None);
+                }
+            },
+            Event::RemovalAuthorized { inspection, .. } => {
+                self.removals.insert(inspection, entry);
+                self.follow(spot, inspection, &actor, event);
+            }
+            Event::CopiesSet { copies, .. } => self.copies = Some(copies),
+            Event::NodeZoneSet { node, zone } => drop(self.zones.insert(node, zone)),
             Event::DrillMarked { .. } => {}
             Event::ReadingsDeleted { fate, until, .. } => {
                 self.swept.insert(fate, until);
@@ -388,6 +447,7 @@ impl Ledger {
         };
         self.personal.remove(&no);
         self.sealed.remove(&no);
+        self.removals.remove(&no);
         self.closed += u64::from(counts);
         self.expiring.extend(requests.iter().map(|key| (self.now, *key)));
     }

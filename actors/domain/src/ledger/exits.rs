@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, Vector};
 
+use super::external::check_reason;
 use super::{ANSWERS_KEPT_MS, Decision, Ledger};
 use crate::alarm::AlarmKey;
 use crate::codec::canonical;
 use crate::equipment::EquipmentId;
 use crate::event::Event;
 use crate::finding::FindingCode;
-use crate::id::{InspectionNo, Timestamp};
+use crate::id::{InspectionNo, Principal, Timestamp};
 use crate::inspection::{Inspection, Stage};
 use crate::manifest::TEXT_MAX;
 use crate::outcome::{Answer, Refusal, RefusalReason};
@@ -77,6 +78,44 @@ fn is_free(case: &Inspection) -> bool {
 }
 
 impl Ledger {
+    /// Whether a case is seized and nobody has authorized its removal, so that its leaving raises an alarm.
+    pub fn awaits_removal_order(&self, case: &Inspection) -> bool {
+        let seized = case.stage == Stage::Seized && !case.is_simulated();
+        seized && self.holds(Rule::RemovalsAreAuthorized) && !self.removals.contains_key(&case.no)
+    }
+
+    /// Somebody other than the officer who seized it has to: else one officer could seize any held container and let it go.
+    pub(super) fn authorize_removal(
+        &self,
+        by: &Principal,
+        no: InspectionNo,
+        reason: String,
+    ) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        let case = self.known_inspection(no)?;
+        if case.stage != Stage::Seized {
+            let why = format!(
+                "{no} is {}; only the removal of a seized container is authorized",
+                case.stage
+            );
+            return Err(Refusal::new(RefusalReason::WrongStage, "inspection", why));
+        }
+        if self.removals.contains_key(&no) {
+            return Decision::nothing_new(Answer::Done);
+        }
+        let seizer = case.adjudications.last().map(|ruling| &ruling.by);
+        if let Some(origin) = seizer.and_then(|seizer| self.shared_origin(seizer, by)) {
+            let why =
+                format!("{origin} stands behind the seizure of {no}; another officer has to authorize its removal");
+            return Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", why));
+        }
+        Decision::event(Event::RemovalAuthorized {
+            inspection: no,
+            equipment: case.equipment.clone(),
+            reason,
+        })
+    }
+
     pub(super) fn depart(&self, equipment: EquipmentId) -> Result<Decision, Refusal> {
         let Some(case) = self.open_inspection(&equipment) else {
             return match self.departures.within(&equipment, ANSWERS_KEPT_MS, self.now) {
@@ -118,7 +157,7 @@ impl Ledger {
         let case = self.open_inspection(&equipment).filter(|case| !case.is_simulated());
         let inspection = case.map(|case| case.no);
         match (case, self.departures.within(&equipment, SEEN_AGAIN_MS, self.now)) {
-            (Some(case), _) if is_free(case) => Decision::answered(
+            (Some(case), _) if is_free(case) && !self.awaits_removal_order(case) => Decision::answered(
                 Event::Departed {
                     inspection: case.no,
                     equipment,

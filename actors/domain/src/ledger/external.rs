@@ -63,8 +63,8 @@ impl Ledger {
                 findings,
             } => self.amend(&equipment, amendment, declaration, replaces.as_deref(), findings),
             ExternalBody::Withdraw { equipment, reason } => self.withdraw(equipment, reason),
-            ExternalBody::AcknowledgeAlarm { alarm, reason } => self.acknowledge_alarm(alarm, reason),
-            ExternalBody::ShelveAlarm { alarm, until, reason } => self.shelve_alarm(alarm, until, reason),
+            ExternalBody::AcknowledgeAlarm { alarm, reason } => self.acknowledge_alarm(principal, alarm, reason),
+            ExternalBody::ShelveAlarm { alarm, until, reason } => self.shelve_alarm(principal, alarm, until, reason),
             ExternalBody::SetRetention {
                 rules,
                 replaces,
@@ -139,6 +139,11 @@ impl Ledger {
             ExternalBody::EndDrill { drill, verdict, reason } => self.end_drill(drill, verdict, reason),
             ExternalBody::ApproveDrill { name, plan } => self.approve_drill(name, &plan),
             ExternalBody::SetDrillRules { second_person, reason } => self.set_drill_rules(second_person, reason),
+            ExternalBody::BindAccount { name, account, reason } => self.bind_account(name, account, reason),
+            ExternalBody::AuthorizeRemoval { inspection, reason } => {
+                self.authorize_removal(principal, inspection, reason)
+            }
+            ExternalBody::SetCopies { copies, reason } => self.set_copies(copies, reason),
             ExternalBody::MarkDrill { mark } => self.mark_drill(mark),
         }
     }
@@ -212,7 +217,7 @@ impl Ledger {
     }
 
     /// Whether a node that is in the roster and has not left is drained.
-    fn enrolled(&self, node: NodeId) -> Result<bool, Refusal> {
+    pub(super) fn enrolled(&self, node: NodeId) -> Result<bool, Refusal> {
         match self.roster.get(&node) {
             Some(enrolment) if enrolment.removed => Err(has_left(node)),
             Some(enrolment) => Ok(enrolment.drained),

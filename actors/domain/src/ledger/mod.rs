@@ -8,18 +8,21 @@
 //! consistent cut without stopping anyone.
 
 mod access;
+mod accounts;
 mod actor;
 mod alarms;
 mod announcements;
 mod answers;
 mod cases;
 mod cluster;
+mod copies;
 mod digest_map;
 mod drift;
 mod drills;
 mod evolve;
 mod exits;
 mod external;
+mod four_eyes;
 mod leaves;
 mod policies;
 mod retention;

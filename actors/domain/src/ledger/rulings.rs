@@ -196,6 +196,7 @@ fn is_reserved(no: InspectionNo, by: &Principal) -> Refusal {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::access::Name;
     use crate::command::{Command, CommandBody, ExternalBody, ExternalCommand};
     use crate::evidence::Weights;
     use crate::fusion::{Reason, Verdict};
@@ -205,6 +206,7 @@ mod tests {
     use crate::manifest::{Announcement, Manifest};
     use crate::policy::{Policy, Tier};
     use crate::retention::Fate;
+    use crate::session::Login;
 
     const HOUR: u64 = 3_600_000;
 
@@ -413,6 +415,138 @@ mod tests {
             port.ledger.alarms().get(&alarm).is_none(),
             "nothing is left to wait for"
         );
+    }
+
+    fn acknowledge(alarm: &str) -> ExternalBody {
+        ExternalBody::AcknowledgeAlarm {
+            alarm: alarm.parse().unwrap(),
+            reason: "seen".to_owned(),
+        }
+    }
+
+    impl Port {
+        /// Logs an officer in by a link, and out again.
+        fn link(&mut self, maker: &str, officer: &str) {
+            let (name, reason): (Name, String) = (officer.parse().unwrap(), "shift".to_owned());
+            let link = Digest::of(&self.ledger.number().0.to_le_bytes());
+            let made = ExternalBody::MakeLoginLink {
+                link,
+                name: name.clone(),
+                lasts_ms: HOUR,
+                reason: reason.clone(),
+            };
+            self.ask(maker, 1, made).unwrap();
+            let begun = ExternalBody::BeginSession {
+                session: link,
+                login: Login::Link(link),
+                lasts_ms: HOUR,
+                idle_ms: HOUR,
+            };
+            self.ask(officer, 1, begun).unwrap();
+            self.ask(
+                officer,
+                1,
+                ExternalBody::EndSessions {
+                    name,
+                    session: None,
+                    reason,
+                },
+            )
+            .unwrap();
+        }
+
+        fn alarms(&self) -> Vec<String> {
+            self.ledger.alarms().iter().map(|(key, _)| key.to_string()).collect()
+        }
+    }
+
+    const ALONE: &str = "alone:MSKU1234565";
+
+    #[test]
+    fn nobody_acknowledges_or_shelves_the_alarm_about_their_own_emergency_ruling() {
+        let mut port = Port::new();
+        port.ask("ana", 1, port.ruling(Ruling::Release, 0, true)).unwrap();
+        port.ledger = crate::codec::from_bytes(&crate::codec::to_bytes(&port.ledger)).unwrap();
+        let shelve = ExternalBody::ShelveAlarm {
+            alarm: ALONE.parse().unwrap(),
+            until: Timestamp(9 * HOUR),
+            reason: "later".to_owned(),
+        };
+        assert_eq!(port.ask("ana", 1, shelve), Err(RefusalReason::OwnRuling));
+        assert_eq!(port.ask("ana", 1, acknowledge(ALONE)), Err(RefusalReason::OwnRuling));
+        port.ask("ben", 1, acknowledge(ALONE)).unwrap();
+        assert!(port.alarms().is_empty());
+    }
+
+    #[test]
+    fn two_officers_whose_links_one_person_made_raise_an_alarm_that_this_person_cannot_close() {
+        let mut port = Port::new();
+        for officer in ["person/ana", "person/ben", "person/eva"] {
+            port.link("person/root", officer);
+        }
+        port.decide("person/ana", 1, Ruling::Release).unwrap();
+        port.decide("person/ben", 7, Ruling::Release).unwrap();
+        assert_eq!(port.alarms(), [ALONE]);
+        for involved in ["person/root", "person/ana", "person/eva"] {
+            assert_eq!(
+                port.ask(involved, 7, acknowledge(ALONE)),
+                Err(RefusalReason::OwnRuling),
+                "{involved}"
+            );
+        }
+        port.ask("person/kim", 7, acknowledge(ALONE)).unwrap();
+    }
+
+    #[test]
+    fn a_third_officer_and_a_link_maker_who_rules_count_as_well() {
+        let mut port = Port::new();
+        port.link("person/ana", "person/eva");
+        port.decide("person/ana", 1, Ruling::Release).unwrap();
+        port.decide("person/ben", 1, Ruling::Seize).unwrap();
+        port.decide("person/eva", 1, Ruling::Release).unwrap();
+        assert_eq!(port.alarms(), [ALONE]);
+    }
+
+    #[test]
+    fn links_of_two_administrators_are_two_people() {
+        let mut port = Port::new();
+        port.link("person/root", "person/ana");
+        port.link("person/kim", "person/ben");
+        port.decide("person/ana", 1, Ruling::Release).unwrap();
+        port.decide("person/ben", 1, Ruling::Release).unwrap();
+        assert!(port.alarms().is_empty());
+    }
+
+    #[test]
+    fn a_seized_container_leaves_without_an_alarm_only_if_another_officer_has_authorized_it() {
+        let equipment = || "MSKU1234565".parse().unwrap();
+        let exit = || ExternalBody::RecordExit {
+            equipment: equipment(),
+            gate: String::new(),
+        };
+        let departure = || ExternalBody::ReportDeparture { equipment: equipment() };
+        for leaves in [exit(), departure()] {
+            for authorized in [false, true] {
+                let mut port = Port::new();
+                let inspection = port.no;
+                let authorize = || ExternalBody::AuthorizeRemoval {
+                    inspection,
+                    reason: "order 17".to_owned(),
+                };
+                assert_eq!(port.ask("ben", 1, authorize()), Err(RefusalReason::WrongStage));
+                port.decide("ana", 1, Ruling::Seize).unwrap();
+                assert_eq!(port.ask("ana", 1, authorize()), Err(RefusalReason::OwnRuling));
+                if authorized {
+                    port.ask("ben", 1, authorize()).unwrap();
+                }
+                port.ask("gate", 2, leaves.clone()).unwrap();
+                assert_eq!(
+                    port.ledger.alarms().stands(&"exit:MSKU1234565".parse().unwrap()),
+                    !authorized,
+                    "{leaves:?}"
+                );
+            }
+        }
     }
 
     #[test]

@@ -7,6 +7,7 @@ use crate::event::Event;
 use crate::id::{Digest, Timestamp};
 use crate::outcome::{Answer, Refusal, RefusalReason};
 use crate::session::{Login, Session, Sessions};
+use crate::version::Rule;
 
 /// Sessions and links that there may be at once: a large port has some hundred people.
 const SESSIONS_MAX: usize = 10_000;
@@ -50,7 +51,19 @@ impl Ledger {
         idle_ms: u64,
     ) -> Result<Decision, Refusal> {
         let (name, link) = match login {
+            Login::Provider(_) if self.holds(Rule::AccountsAreBound) => {
+                let why = "a user name does not identify an account any more; log in again";
+                return Err(Refusal::new(RefusalReason::UnknownAccount, "login", why));
+            }
             Login::Provider(name) => (name, None),
+            Login::Account(account) => match self.person_of(&account) {
+                Some(name) => (name.clone(), None),
+                None => {
+                    let why =
+                        "this account is bound to no person; an administrator does that with `portcullis access bind`";
+                    return Err(Refusal::new(RefusalReason::UnknownAccount, "login", why));
+                }
+            },
             Login::Link(digest) => match self.sessions.link(&digest).filter(|link| self.now < link.ends) {
                 Some(link) => (link.name.clone(), Some(digest)),
                 None => {
@@ -113,7 +126,7 @@ impl Ledger {
     }
 }
 
-fn is_person(name: &Name) -> Result<(), Refusal> {
+pub(super) fn is_person(name: &Name) -> Result<(), Refusal> {
     match name.kind {
         NameKind::Person => Ok(()),
         _ => {
@@ -129,7 +142,6 @@ mod tests {
     use crate::access::{Grant, Role};
     use crate::command::{Command, CommandBody, ExternalBody, ExternalCommand};
     use crate::id::{Principal, RequestId, SourceId};
-    use crate::ledger::testing::founded;
 
     const MINUTE: u64 = 60_000;
 
@@ -139,6 +151,39 @@ mod tests {
 
     fn ana() -> Name {
         "person/ana".parse().unwrap()
+    }
+
+    fn bind(name: &str, account: Option<u8>) -> ExternalBody {
+        ExternalBody::BindAccount {
+            name: name.parse().unwrap(),
+            account: account.map(digest),
+            reason: "staff list".to_owned(),
+        }
+    }
+
+    /// A cluster in which Ana and Ben have accounts.
+    fn founded() -> Ledger {
+        let mut ledger = crate::ledger::testing::founded();
+        ask(&mut ledger, 0, bind("person/ana", Some(0xA))).unwrap();
+        ask(&mut ledger, 0, bind("person/ben", Some(0xB))).unwrap();
+        ledger
+    }
+
+    #[test]
+    fn an_account_logs_in_only_as_the_one_person_that_it_is_bound_to() {
+        let mut ledger = founded();
+        for login in [Login::Account(digest(0xC)), Login::Provider(ana())] {
+            assert_eq!(ask(&mut ledger, 0, begin(1, login)), Err(RefusalReason::UnknownAccount));
+        }
+        for taken in [bind("person/eve", Some(0xA)), bind("person/ana", Some(0xC))] {
+            assert_eq!(ask(&mut ledger, 0, taken), Err(RefusalReason::InvalidArgument));
+        }
+        ask(&mut ledger, 0, begin(1, Login::Account(digest(0xA)))).unwrap();
+        assert_eq!(ledger.session(&digest(1), Timestamp(0)).unwrap().name, ana());
+        ask(&mut ledger, 0, bind("person/ana", None)).unwrap();
+        assert!(!holds(&ledger, 1, 0), "unbinding logs the person out");
+        let again = ask(&mut ledger, 0, begin(2, Login::Account(digest(0xA))));
+        assert_eq!(again, Err(RefusalReason::UnknownAccount));
     }
 
     /// Asks at a minute of the log.
@@ -205,7 +250,7 @@ mod tests {
     #[test]
     fn a_session_ends_when_it_is_not_used_and_at_its_end() {
         let mut ledger = founded();
-        ask(&mut ledger, 10, begin(1, Login::Provider(ana()))).unwrap();
+        ask(&mut ledger, 10, begin(1, Login::Account(digest(0xA)))).unwrap();
         assert!(holds(&ledger, 1, 39) && !holds(&ledger, 1, 40));
         for minute in (30..610).step_by(20) {
             ask(&mut ledger, minute, ExternalBody::UseSession { session: digest(1) }).unwrap();
@@ -214,7 +259,7 @@ mod tests {
         // Using it does not bring it back.
         ask(&mut ledger, 700, ExternalBody::UseSession { session: digest(1) }).unwrap();
         assert!(!holds(&ledger, 1, 700));
-        ask(&mut ledger, 701, begin(2, Login::Provider(ana()))).unwrap();
+        ask(&mut ledger, 701, begin(2, Login::Account(digest(0xA)))).unwrap();
         assert_eq!(ledger.sessions().len(), 1, "what is over is forgotten");
     }
 
@@ -238,7 +283,7 @@ mod tests {
             )
             .unwrap();
         }
-        ask(&mut ledger, 0, begin(1, Login::Provider(ana()))).unwrap();
+        ask(&mut ledger, 0, begin(1, Login::Account(digest(0xA)))).unwrap();
         ask(&mut ledger, 0, link(2)).unwrap();
         let revoke = |grant| ExternalBody::RevokeRole {
             grant,
@@ -254,10 +299,10 @@ mod tests {
     fn one_session_is_ended_or_all_of_a_person_and_never_that_of_somebody_else() {
         let mut ledger = founded();
         for session in 1..=3 {
-            ask(&mut ledger, 0, begin(session, Login::Provider(ana()))).unwrap();
+            ask(&mut ledger, 0, begin(session, Login::Account(digest(0xA)))).unwrap();
         }
         let ben: Name = "person/ben".parse().unwrap();
-        ask(&mut ledger, 0, begin(4, Login::Provider(ben.clone()))).unwrap();
+        ask(&mut ledger, 0, begin(4, Login::Account(digest(0xB)))).unwrap();
         let end = |name: &Name, session| ExternalBody::EndSessions {
             name: name.clone(),
             session,
@@ -275,10 +320,10 @@ mod tests {
         let mut ledger = founded();
         let most = u8::try_from(crate::session::EACH_MAX).unwrap();
         for session in 0..most {
-            ask(&mut ledger, 0, begin(session, Login::Provider(ana()))).unwrap();
+            ask(&mut ledger, 0, begin(session, Login::Account(digest(0xA)))).unwrap();
         }
         ask(&mut ledger, 1, ExternalBody::UseSession { session: digest(0) }).unwrap();
-        ask(&mut ledger, 1, begin(most, Login::Provider(ana()))).unwrap();
+        ask(&mut ledger, 1, begin(most, Login::Account(digest(0xA)))).unwrap();
         assert!(holds(&ledger, 0, 1) && !holds(&ledger, 1, 1) && holds(&ledger, most, 1));
     }
 }

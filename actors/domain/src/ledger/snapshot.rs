@@ -5,6 +5,7 @@ use imbl::OrdMap;
 
 use super::Ledger;
 use super::exits::Departures;
+use super::four_eyes::Origins;
 use crate::alarm::Alarms;
 use crate::codec::{Canonical, CodecError, Reader};
 use crate::drill::Drills;
@@ -87,6 +88,19 @@ impl Canonical for Ledger {
         if self.holds(Rule::VersionOnRecord) {
             self.version_active.put(out);
         }
+        if self.holds(Rule::AccountsAreBound) {
+            self.accounts.put(out);
+        }
+        if self.holds(Rule::FourEyesAreIndependent) {
+            self.origins.put(out);
+        }
+        if self.holds(Rule::RemovalsAreAuthorized) {
+            self.removals.put(out);
+        }
+        if self.holds(Rule::CopiesSpanZones) {
+            self.zones.put(out);
+            self.copies.put(out);
+        }
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -142,6 +156,11 @@ impl Canonical for Ledger {
             sealed: OrdMap::new(),
             switched: OrdMap::new(),
             drills: Drills::default(),
+            accounts: OrdMap::new(),
+            origins: Origins::default(),
+            removals: OrdMap::new(),
+            zones: OrdMap::new(),
+            copies: None,
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
             let why = format!("a snapshot of version {} does not have this format", ledger.version);
@@ -179,6 +198,19 @@ impl Canonical for Ledger {
         }
         if ledger.holds(Rule::VersionOnRecord) {
             ledger.version_active = Canonical::take(from)?;
+        }
+        if ledger.holds(Rule::AccountsAreBound) {
+            ledger.accounts = Canonical::take(from)?;
+        }
+        if ledger.holds(Rule::FourEyesAreIndependent) {
+            ledger.origins = Canonical::take(from)?;
+        }
+        if ledger.holds(Rule::RemovalsAreAuthorized) {
+            ledger.removals = Canonical::take(from)?;
+        }
+        if ledger.holds(Rule::CopiesSpanZones) {
+            ledger.zones = Canonical::take(from)?;
+            ledger.copies = Canonical::take(from)?;
         }
         ledger.find_staying();
         Ok(ledger)

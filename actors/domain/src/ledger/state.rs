@@ -8,8 +8,9 @@ use super::SequenceWindow;
 use super::answers::{Answers, RequestKey, Spent};
 use super::cases::Cases;
 use super::exits::Departures;
+use super::four_eyes::Origins;
 use super::policies::Activation;
-use crate::access::Grant;
+use crate::access::{Grant, Name};
 use crate::alarm::Alarms;
 use crate::codec::canonical;
 use crate::drift::Charts;
@@ -89,6 +90,14 @@ pub struct Ledger {
     pub(super) switched: OrdMap<LaneId, EntryNo>,
     /// Only from the version on that has [`Rule::PortsPractise`](crate::version::Rule).
     pub(super) drills: Drills,
+    /// The rest only from cluster version 3 on. The account that each person logs in with.
+    pub(super) accounts: OrdMap<Name, Digest>,
+    pub(super) origins: Origins,
+    /// Seized containers that may leave, with the entry that says so.
+    pub(super) removals: OrdMap<InspectionNo, EntryNo>,
+    pub(super) zones: OrdMap<NodeId, String>,
+    /// None until a port has set it.
+    pub(super) copies: Option<u8>,
 }
 
 impl Ledger {

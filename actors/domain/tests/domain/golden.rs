@@ -591,6 +591,24 @@ fn events() -> Vec<Event> {
             second_person: true,
             reason: "a working port".to_owned(),
         },
+        Event::AccountBound {
+            name: "person/ana".parse().expect("a name"),
+            account: Some(Digest([0xac; 32])),
+            reason: "staff list".to_owned(),
+        },
+        Event::RemovalAuthorized {
+            inspection: InspectionNo(7),
+            equipment: "MSKU1234565".parse().expect("a number"),
+            reason: "order 17".to_owned(),
+        },
+        Event::CopiesSet {
+            copies: 3,
+            reason: "five nodes".to_owned(),
+        },
+        Event::NodeZoneSet {
+            node: NodeId(2),
+            zone: "east".to_owned(),
+        },
     ]
 }
 
@@ -693,6 +711,10 @@ fn kind_of_event(event: &Event) -> usize {
         Event::DrillMarked { .. } => 56,
         Event::DrillApproved { .. } => 57,
         Event::DrillRulesSet { .. } => 58,
+        Event::AccountBound { .. } => 59,
+        Event::RemovalAuthorized { .. } => 60,
+        Event::CopiesSet { .. } => 61,
+        Event::NodeZoneSet { .. } => 62,
     }
 }
 
@@ -851,6 +873,19 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
             second_person: true,
             reason: "a working port".to_owned(),
         },
+        37 => ExternalBody::BindAccount {
+            name: "person/ana".parse().expect("a name"),
+            account: Some(Digest([0xac; 32])),
+            reason: "staff list".to_owned(),
+        },
+        38 => ExternalBody::AuthorizeRemoval {
+            inspection: INSPECTION,
+            reason: "order 17".to_owned(),
+        },
+        39 => ExternalBody::SetCopies {
+            copies: 3,
+            reason: "five nodes".to_owned(),
+        },
         _ => return None,
     };
     let name = match &body {
@@ -891,6 +926,9 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
         ExternalBody::MarkDrill { .. } => "mark_drill",
         ExternalBody::ApproveDrill { .. } => "approve_drill",
         ExternalBody::SetDrillRules { .. } => "set_drill_rules",
+        ExternalBody::BindAccount { .. } => "bind_account",
+        ExternalBody::AuthorizeRemoval { .. } => "authorize_removal",
+        ExternalBody::SetCopies { .. } => "set_copies",
     };
     Some((name, body))
 }
@@ -994,6 +1032,10 @@ fn cluster_command(index: usize) -> Option<(&'static str, ClusterCommand)> {
         9 => ClusterCommand::ClearAlarm {
             alarm: AlarmKey::Clock(node),
         },
+        11 => ClusterCommand::SetZone {
+            node,
+            zone: "east".to_owned(),
+        },
         10 => ClusterCommand::DeleteReadings {
             fate: Fate::Released,
             rule: DeletionRule::Space { percent: 10 },
@@ -1016,6 +1058,7 @@ fn cluster_command(index: usize) -> Option<(&'static str, ClusterCommand)> {
         ClusterCommand::RaiseAlarm { .. } => "raise_alarm",
         ClusterCommand::ClearAlarm { .. } => "clear_alarm",
         ClusterCommand::DeleteReadings { .. } => "delete_readings",
+        ClusterCommand::SetZone { .. } => "set_zone",
     };
     Some((name, body))
 }
@@ -1279,7 +1322,7 @@ fn leaves_of_every_event_have_the_bytes_they_always_had() {
 #[test]
 fn commands_of_every_kind_have_the_bytes_they_always_had() {
     let commands = commands();
-    assert_eq!(commands.len(), 57);
+    assert_eq!(commands.len(), 61);
     compare("commands.hex", &commands);
 }
 

@@ -1,8 +1,8 @@
 //! The parts of a ledger, read from its snapshot, so that tests can say which of them may change.
 
 use imbl::OrdMap;
-use portcullis_domain::access::Grant;
-use portcullis_domain::alarm::Alarms;
+use portcullis_domain::access::{Grant, Name};
+use portcullis_domain::alarm::{AlarmKey, Alarms};
 use portcullis_domain::codec::{Canonical, CodecError, Reader, to_bytes};
 use portcullis_domain::drift::Charts;
 use portcullis_domain::drill::Drills;
@@ -62,6 +62,13 @@ pub(crate) struct Substance {
     switched: OrdMap<LaneId, EntryNo>,
     second_looks: Vec<(InspectionNo, Option<SecondLook>)>,
     drills: Drills,
+    accounts: OrdMap<Name, Digest>,
+    link_makers: OrdMap<Digest, String>,
+    logins: OrdMap<(String, String), Timestamp>,
+    involved: OrdMap<AlarmKey, Vec<String>>,
+    removals: OrdMap<InspectionNo, EntryNo>,
+    zones: OrdMap<NodeId, String>,
+    copies: Option<u8>,
 }
 
 /// A ledger, taken apart.
@@ -144,6 +151,7 @@ impl Parts {
             None => None,
             Some(_) => take(from)?,
         };
+        let third = versioned.filter(|version| *version >= Version::V3);
         Ok(Self {
             number,
             now,
@@ -177,6 +185,13 @@ impl Parts {
                 switched,
                 second_looks,
                 drills,
+                accounts: later(from, third)?,
+                link_makers: later(from, third)?,
+                logins: later(from, third)?,
+                involved: later(from, third)?,
+                removals: later(from, third)?,
+                zones: later(from, third)?,
+                copies: later(from, third)?,
             },
             sealed,
             personal,

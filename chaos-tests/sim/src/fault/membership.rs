@@ -185,6 +185,7 @@ impl Replacement {
                 let request = pb::RemoveNodeRequest {
                     context: context(world.rng.random()),
                     node,
+                    force: false,
                 };
                 self.asked = Some(world.control.ask(insist(at, meters, async move |mut client| {
                     let mut request = Request::new(request.clone());

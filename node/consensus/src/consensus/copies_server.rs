@@ -1,7 +1,7 @@
 //! Readings that another node has this one keep, and how far the copies here are.
 
 use bytes::{Bytes, BytesMut};
-use portcullis_domain::id::Digest;
+use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::reading_copies_server::ReadingCopies;
 use tonic::{Request, Response, Status, Streaming};
@@ -31,7 +31,19 @@ impl ReadingCopies for Service {
         request: Request<pb::GetCopiesRequest>,
     ) -> Result<Response<pb::GetCopiesResponse>, Status> {
         self.check(&request)?;
-        Ok(Response::new(put_copies(self.consensus.copies())))
+        let mut response = put_copies(self.consensus.copies());
+        if let Some(after) = &request.get_ref().lost_after {
+            let page = self
+                .consensus
+                .readings()
+                .lost_page(after[..].try_into().ok().map(Digest));
+            let blob = |(digest, inspection): (Digest, InspectionNo)| pb::LostBlob {
+                digest: Bytes::copy_from_slice(&digest.0),
+                inspection: inspection.0,
+            };
+            response.lost_page = page.into_iter().map(blob).collect();
+        }
+        Ok(Response::new(response))
     }
 }
 

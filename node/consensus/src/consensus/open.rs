@@ -311,10 +311,17 @@ fn open_files(settings: &Settings) -> Result<Files, OpenError> {
     );
     let log = log.map_err(|error| OpenError::of_log(data_folder.raft(), error))?;
     data_folder.note_log_begun(disk)?;
-    let (purged, last) = log.reach().map_err(|source| OpenError::LogIo {
-        folder: data_folder.raft(),
-        source,
-    })?;
+    let committed = if settings.commit_whole_log {
+        log.commit_all()
+    } else {
+        Ok(())
+    };
+    let (purged, last) = committed
+        .and_then(|()| log.reach())
+        .map_err(|source| OpenError::LogIo {
+            folder: data_folder.raft(),
+            source,
+        })?;
     let snapshot = newest.snapshot.as_ref().and_then(|(content, _)| content.last);
     let snapshot = snapshot.map(|id| id.index);
     if let Some(purged) = purged

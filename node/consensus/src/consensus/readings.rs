@@ -1,10 +1,11 @@
-//! Raw readings: keeping new ones on two nodes, getting them back from whichever node has them, and how far the copies are.
+//! Raw readings: keeping new ones on several nodes, getting them back from whichever node has them, and how far the copies are.
 
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use portcullis_domain::id::{Digest, InspectionNo, NodeId};
+use portcullis_domain::keeping::Layout;
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::reading_copies_client::ReadingCopiesClient;
 use tokio::time::timeout;
@@ -15,11 +16,11 @@ use crate::catch_up::fetch::NoBlob;
 use crate::consensus::Consensus;
 use crate::errors::ReadError;
 use crate::network::peers::TrafficClass;
-use crate::readings::Copies;
+use crate::readings::{Copies, LOST_PAGE};
 
 impl Consensus {
-    /// Keeps readings of an inspection durably, each under its SHA-256, which comes with it: on two nodes, or on one while no
-    /// other one is in service. Keeping one again changes nothing.
+    /// Keeps readings of an inspection durably, each under its SHA-256, which comes with it: on as many nodes as the port wants,
+    /// or on all that are in service. Keeping one again changes nothing.
     ///
     /// # Errors
     /// When one is larger than [`BLOB_BYTES`], or there are fewer copies than there should be.
@@ -71,6 +72,49 @@ impl Consensus {
         self.readings().keepers()
     }
 
+    /// The same with their zones and the number of copies.
+    pub fn layout(&self) -> Layout {
+        self.readings().layout()
+    }
+
+    /// A page of the readings that no node has, by digest, from after one.
+    ///
+    /// # Errors
+    /// Which node that is up did not answer.
+    pub fn lost_readings(
+        &self,
+        after: Option<Digest>,
+        patience: Duration,
+    ) -> BoxFuture<'_, Result<Vec<(Digest, InspectionNo)>, String>> {
+        Box::pin(async move {
+            let mut lost = self.readings().lost_page(after);
+            let is_up = |node: &NodeId| self.peek(|ledger| ledger.node(*node).is_some_and(|record| record.up));
+            let others = self
+                .keepers()
+                .into_iter()
+                .filter(|node| node.0 != self.node())
+                .filter(is_up);
+            let lost_after = Some(after.map_or_else(Bytes::new, |digest| Bytes::copy_from_slice(&digest.0)));
+            for node in others {
+                let request = pb::GetCopiesRequest {
+                    lost_after: lost_after.clone(),
+                };
+                let page = self
+                    .ask_copies(node, request, patience)
+                    .await?
+                    .unwrap_or_default()
+                    .lost_page;
+                let read = |blob: pb::LostBlob| {
+                    Some((Digest(blob.digest[..].try_into().ok()?), InspectionNo(blob.inspection)))
+                };
+                lost.extend(page.into_iter().filter_map(read));
+            }
+            lost.sort_unstable();
+            lost.truncate(LOST_PAGE);
+            Ok(lost)
+        })
+    }
+
     /// How far this node is with the readings that it has to have.
     pub fn copies(&self) -> Copies {
         self.readings().copies()
@@ -85,17 +129,28 @@ impl Consensus {
             if node.0 == self.node() {
                 return Ok(Some(self.copies()));
             }
-            let address = self.peers().address_of(node.0);
-            let address = address.ok_or_else(|| format!("{node} is not a member of the cluster"))?;
-            let mut client = ReadingCopiesClient::new(self.peers().channel(node.0, &address, TrafficClass::Control));
-            let request = self.peers().request(node.0, pb::GetCopiesRequest {});
-            match timeout(patience, client.get_copies(request)).await {
-                Ok(Ok(response)) => Ok(Some(get_copies(response.into_inner()))),
-                Ok(Err(status)) if status.code() == Code::Unimplemented => Ok(None),
-                Ok(Err(status)) => Err(format!("{node}: {}", status.message())),
-                Err(_) => Err(format!("{node}: no answer in {} ms", patience.as_millis())),
-            }
+            Ok(self
+                .ask_copies(node, pb::GetCopiesRequest::default(), patience)
+                .await?
+                .map(get_copies))
         })
+    }
+
+    async fn ask_copies(
+        &self,
+        node: NodeId,
+        request: pb::GetCopiesRequest,
+        patience: Duration,
+    ) -> Result<Option<pb::GetCopiesResponse>, String> {
+        let address = self.peers().address_of(node.0);
+        let address = address.ok_or_else(|| format!("{node} is not a member of the cluster"))?;
+        let mut client = ReadingCopiesClient::new(self.peers().channel(node.0, &address, TrafficClass::Control));
+        match timeout(patience, client.get_copies(self.peers().request(node.0, request))).await {
+            Ok(Ok(response)) => Ok(Some(response.into_inner())),
+            Ok(Err(status)) if status.code() == Code::Unimplemented => Ok(None),
+            Ok(Err(status)) => Err(format!("{node}: {}", status.message())),
+            Err(_) => Err(format!("{node}: no answer in {} ms", patience.as_millis())),
+        }
     }
 
     /// Whether the nodes that keep readings now have all that the first `entries` of the decision log name, so that nobody needs
@@ -143,6 +198,7 @@ pub(super) fn put_copies(copies: Copies) -> pb::GetCopiesResponse {
         missing: copies.missing,
         alone: copies.alone,
         lost: copies.lost,
+        lost_page: Vec::new(),
     }
 }
 

@@ -143,6 +143,11 @@ impl LogStore {
         Ok((purged.map(|id| id.index), last.map(|id| id.index)))
     }
 
+    /// Takes every entry for committed, so that all of them are applied at this start. Only for a copy that rejoins no cluster.
+    pub(crate) fn commit_all(&self) -> io::Result<()> {
+        self.owner.queue.look(|state| state.hint = state.contents.last())
+    }
+
     /// Whether nothing was ever written: no entry and no vote.
     pub(crate) fn is_blank(&self) -> io::Result<bool> {
         let blank = |state: &mut QueueState| {

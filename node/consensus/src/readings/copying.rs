@@ -11,7 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use portcullis_domain::condition::is_running_full;
 use portcullis_domain::id::{Digest, InspectionNo};
-use portcullis_domain::keeping::{COPIES, ranked, readings_of};
+use portcullis_domain::keeping::{COPIES, readings_of};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -66,15 +66,16 @@ impl Readings {
         let mut load = LogLoad::new(replica.ledger.checkpoint().log_size);
         let mut saved = (Instant::now(), progress.told());
         let mut failed = None;
+        let mut lost_checked = None;
         loop {
             let since = Instant::now();
-            let keepers = self.keepers();
-            if keepers != progress.keepers {
-                tracing::info!(
-                    ?keepers,
-                    "the nodes that keep readings have changed; looking for what belongs here now"
-                );
-                progress = progress.with(keepers);
+            let layout = self.layout();
+            // After a start, lost readings are counted and not known by name.
+            let forgotten = progress.lost > 0 && self.lost().is_empty();
+            if layout != progress.layout || forgotten {
+                tracing::info!(keepers = ?layout.nodes(), "looking for the readings that belong on this node");
+                progress = progress.with(layout);
+                self.lost().clear();
                 inventory = self.inventory().await;
             }
             let busy = load.busy(replica.ledger.checkpoint().log_size);
@@ -90,6 +91,7 @@ impl Readings {
             }
             let looked = self.look_on(&mut progress, &mut inventory).await;
             let copied = self.copy_some(&mut progress).await;
+            lost_checked = self.forget_found(&mut progress, lost_checked).await;
             let told = progress.told();
             if saved.0.elapsed() >= SAVE_AFTER && saved.1 != told {
                 self.save(&progress).await;
@@ -140,9 +142,10 @@ impl Readings {
             next = entry + 1;
             match readings_of(&leaf) {
                 Ok(Some((inspection, digests))) => {
-                    if ranked(inspection, &progress.keepers)
+                    let order = progress.layout.ranked(inspection);
+                    if order
                         .iter()
-                        .take(COPIES)
+                        .take(progress.layout.copies())
                         .any(|node| *node == self.0.me)
                     {
                         own.extend(digests.into_iter().map(|digest| (inspection, digest)));
@@ -176,7 +179,7 @@ impl Readings {
         let here = count - missing.len() as u64;
         match self.not_deleted(missing).await {
             Ok(missing) => {
-                if progress.keepers.len() < COPIES {
+                if progress.layout.copies() < COPIES {
                     progress.alone += here;
                 }
                 progress.missing.extend(missing);
@@ -207,7 +210,7 @@ impl Readings {
         }
         let mut copied: Vec<(Digest, Bytes)> = Vec::new();
         let mut from = Vec::new();
-        let mut lost: Vec<InspectionNo> = Vec::new();
+        let mut lost: Vec<(InspectionNo, Digest)> = Vec::new();
         let mut unanswered = VecDeque::new();
         while copied.len() < BATCH && copied.iter().map(|(_, content)| content.len()).sum::<usize>() < BATCH_BYTES {
             let Some((inspection, digest)) = progress.missing.pop_front() else {
@@ -227,7 +230,7 @@ impl Readings {
                     copied.push((digest, content));
                     from.push(inspection);
                 }
-                Err(NoBlob::Nowhere) => lost.push(inspection),
+                Err(NoBlob::Nowhere) => lost.push((inspection, digest)),
                 Err(NoBlob::Unanswered(detail)) => {
                     tracing::debug!(%inspection, %digest, detail, "a reading cannot be copied now");
                     unanswered.push_back((inspection, digest));
@@ -239,12 +242,14 @@ impl Readings {
         }
         // Others first: it may take long until the node is back that has it.
         progress.missing.append(&mut unanswered);
-        if let Some(first) = lost.first() {
+        if let Some((first, _)) = lost.first() {
             tracing::error!(inspection = %first, readings = lost.len(), "readings are on no node any more");
-            // One of the two nodes that lack it counts it.
-            let counts =
-                |inspection: &&InspectionNo| ranked(**inspection, &progress.keepers).first() == Some(&self.0.me);
-            progress.lost += lost.iter().filter(counts).count() as u64;
+            // One of the nodes that lack it counts it.
+            for (inspection, digest) in &lost {
+                if progress.layout.ranked(*inspection).first() == Some(&self.0.me) {
+                    self.count_lost(progress, *inspection, *digest);
+                }
+            }
         }
         if copied.is_empty() {
             return !lost.is_empty();
@@ -255,7 +260,7 @@ impl Readings {
         );
         match self.keep_here(copied).await {
             Ok(()) => {
-                if progress.keepers.len() < COPIES {
+                if progress.layout.copies() < COPIES {
                     progress.alone += count as u64;
                 }
                 tracing::info!(count, left = progress.missing.len(), "readings were copied here");

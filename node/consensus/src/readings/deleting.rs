@@ -31,7 +31,7 @@ impl Readings {
                     let containers = inspections.len();
                     tracing::info!(readings = removed, containers, "deleted by the port's rules");
                 }
-                if progress.keepers.len() < COPIES {
+                if progress.layout.nodes().len() < COPIES {
                     progress.alone = progress.alone.saturating_sub(removed);
                 }
                 progress.deleted = entry + 1;

@@ -1,4 +1,4 @@
-//! New readings: on two nodes' disks before anybody is told that they are kept.
+//! New readings: on enough nodes' disks before anybody is told that they are kept.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use bytes::Bytes;
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt as _, stream};
 use portcullis_domain::id::{Digest, InspectionNo, NodeId};
-use portcullis_domain::keeping::{COPIES, ranked};
+use portcullis_domain::keeping::Layout;
 use portcullis_domain::version::Rule;
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::reading_copies_client::ReadingCopiesClient;
@@ -22,28 +22,26 @@ const SLOW: Duration = Duration::from_secs(2);
 const PATIENCE: Duration = Duration::from_secs(10);
 
 impl Readings {
-    /// Keeps readings of an inspection on as many nodes as there should be: the two that they belong on, or those that stand in
-    /// for them. One is enough if no other node that keeps readings is up.
+    /// Keeps readings of an inspection on as many nodes and in as many zones as there should be: on those that they belong on, or
+    /// those that stand in for them. Nodes that are down do not count.
     pub(crate) async fn keep(&self, inspection: InspectionNo, blobs: Vec<(Digest, Bytes)>) -> Result<(), String> {
         if blobs.is_empty() {
             return Ok(());
         }
-        let mut up = self.keepers();
-        self.0.fetcher.replica.ledger.read(|ledger| {
-            up.retain(|node| ledger.node(*node).is_some_and(|record| record.up));
-        });
-        if up.is_empty() {
+        let (layout, ledger) = (self.layout(), &self.0.fetcher.replica.ledger);
+        let mut up = ledger.read(|ledger| layout.only(|node| ledger.node(node).is_some_and(|record| record.up)));
+        if up.copies() == 0 {
             // A cluster that knows no such node yet, or is being upgraded.
-            up.push(self.0.me);
+            up = Layout::without_zones(vec![self.0.me]);
         }
-        let wanted = COPIES.min(up.len());
-        let mut next = ranked(inspection, &up).into_iter();
+        let wanted = up.copies();
+        let mut next = up.ranked(inspection).into_iter();
         let mut asked: FuturesUnordered<_> = next
             .by_ref()
             .take(wanted)
             .map(|node| self.keep_on(node, &blobs))
             .collect();
-        let mut kept = 0;
+        let mut kept = Vec::new();
         let mut said = Vec::new();
         loop {
             let answer = tokio::select! {
@@ -54,25 +52,36 @@ impl Readings {
                 }
             };
             match answer {
-                Some(Ok(())) => kept += 1,
+                Some(Ok(node)) => {
+                    kept.push(node);
+                    if up.can_hold_all_copies(&kept) {
+                        return Ok(());
+                    }
+                    if asked.is_empty() {
+                        // A stand-in was of the same zone.
+                        asked.extend(next.next().map(|node| self.keep_on(node, &blobs)));
+                    }
+                }
                 Some(Err(why)) => {
                     said.push(why);
                     asked.extend(next.next().map(|node| self.keep_on(node, &blobs)));
                 }
-                None => return Err(format!("{kept} of {wanted} nodes have them: {}", said.join("; "))),
-            }
-            if kept == wanted {
-                return Ok(());
+                None => {
+                    let (count, said) = (kept.len(), said.join("; "));
+                    return Err(format!(
+                        "{count} nodes have them, and {wanted} in different zones should: {said}"
+                    ));
+                }
             }
         }
     }
 
-    async fn keep_on(&self, node: NodeId, blobs: &[(Digest, Bytes)]) -> Result<(), String> {
+    async fn keep_on(&self, node: NodeId, blobs: &[(Digest, Bytes)]) -> Result<NodeId, String> {
         let kept = match node == self.0.me {
             true => self.keep_here(blobs.to_vec()).await,
             false => self.send(node, blobs.to_vec()).await,
         };
-        kept.map_err(|why| format!("{node}: {why}"))
+        kept.map(|()| node).map_err(|why| format!("{node}: {why}"))
     }
 
     /// Keeps them on this node's disk.

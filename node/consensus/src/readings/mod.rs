@@ -1,29 +1,32 @@
-//! The raw readings behind conclusions, each on the disks of two nodes.
+//! The raw readings behind conclusions, each on the disks of two or more nodes.
 //!
-//! Which two is a rule of the domain ([`keeping`]) that every node follows by itself. New readings are there before the evidence
+//! Which ones is a rule of the domain ([`Layout`]) that every node follows by itself. New readings are there before the evidence
 //! that names them is recorded. What a node has to have and lacks, because another one was lost, joined or was away, it finds in
 //! the decision log and copies from whoever has it.
 //!
 //! | file | idea |
 //! |---|---|
 //! | `mod` | reading them back, from here or elsewhere |
-//! | `keep` | new ones, on two nodes |
+//! | `keep` | new ones, on the nodes that they belong on |
 //! | `copying` | old ones that belong here and are missing |
 //! | `deleting` | what the port's rules no longer keep |
+//! | `lost` | what no node has, until it is imported |
 //! | `progress` | how far copying is, across restarts |
 
 mod copying;
 mod deleting;
 mod keep;
+mod lost;
 mod progress;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-use portcullis_domain::id::{Digest, NodeId};
-use portcullis_domain::keeping;
+use portcullis_domain::id::{Digest, InspectionNo, NodeId};
+use portcullis_domain::keeping::Layout;
 use portcullis_domain::ledger::Ledger;
 use tokio::sync::watch;
 use tokio_util::task::TaskTracker;
@@ -33,6 +36,8 @@ use crate::catch_up::fetch::{Fetcher, NoBlob};
 use crate::index::Index;
 use crate::proposals::append::Clock;
 use crate::storage::disk::Disk;
+
+pub(crate) use self::lost::PAGE as LOST_PAGE;
 
 /// How far a node is with the readings that it has to have.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -47,7 +52,7 @@ pub struct Copies {
     pub missing: u64,
     /// So many are here alone, because no other node keeps readings.
     pub alone: u64,
-    /// So many are on no node any more. Of the two nodes that each belongs on, one counts it.
+    /// So many are on no node any more. Of the nodes that each belongs on, the first counts it.
     pub lost: u64,
 }
 
@@ -66,6 +71,8 @@ struct Inner {
     progress: PathBuf,
     tasks: TaskTracker,
     copies: watch::Sender<Copies>,
+    /// The lost readings that this node counts, as far as they are remembered.
+    lost: Mutex<BTreeMap<Digest, InspectionNo>>,
 }
 
 impl Readings {
@@ -88,6 +95,7 @@ impl Readings {
             progress,
             tasks,
             copies: watch::channel(Copies::default()).0,
+            lost: Mutex::default(),
         }))
     }
 
@@ -118,10 +126,15 @@ impl Readings {
 
     /// Nodes on which readings are kept now.
     pub(crate) fn keepers(&self) -> Vec<NodeId> {
+        self.layout().nodes()
+    }
+
+    /// The same with their zones and the number of copies.
+    pub(crate) fn layout(&self) -> Layout {
         let now = (self.0.clock)();
         let replica = &self.0.fetcher.replica;
         // A clock that may not stamp the log is not asked for ages either.
-        let keepers = |ledger: &Ledger| keeping::keepers(ledger, now.unwrap_or_else(|| ledger.now()));
-        replica.ledger.read(keepers)
+        let layout = |ledger: &Ledger| Layout::of(ledger, now.unwrap_or_else(|| ledger.now()));
+        replica.ledger.read(layout)
     }
 }

@@ -5,8 +5,9 @@
 use std::collections::VecDeque;
 use std::path::Path;
 
-use portcullis_domain::codec::{CodecError, from_bytes, to_bytes};
+use portcullis_domain::codec::{Canonical, CodecError, from_bytes, to_bytes};
 use portcullis_domain::id::{Digest, InspectionNo, NodeId};
+use portcullis_domain::keeping::Layout;
 
 use super::Copies;
 use crate::storage::disk::Disk;
@@ -15,7 +16,7 @@ use crate::storage::disk::Disk;
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Progress {
     /// On which nodes readings are kept. When that changes another share belongs here, and everything is looked through again.
-    pub(super) keepers: Vec<NodeId>,
+    pub(super) layout: Layout,
     /// Entries of the decision log that were looked through.
     pub(super) checked: u64,
     /// Entries of the decision log whose deletions were carried out.
@@ -33,9 +34,9 @@ type Stored = ((Vec<NodeId>, (u64, u64)), ((u64, u64), Vec<(InspectionNo, Digest
 
 impl Progress {
     /// Where to begin when others keep readings than before. What was deleted stays deleted.
-    pub(super) fn with(self, keepers: Vec<NodeId>) -> Self {
+    pub(super) fn with(self, layout: Layout) -> Self {
         Self {
-            keepers,
+            layout,
             deleted: self.deleted,
             ..Self::default()
         }
@@ -44,7 +45,7 @@ impl Progress {
     /// What others are told of it.
     pub(super) fn told(&self) -> Copies {
         Copies {
-            keepers: self.keepers.clone(),
+            keepers: self.layout.nodes(),
             checked: self.checked,
             deleted: self.deleted,
             missing: self.missing.len() as u64,
@@ -68,10 +69,14 @@ impl Progress {
     pub(super) fn encode(&self) -> Vec<u8> {
         let missing = self.missing.iter().copied().collect();
         let stored: Stored = (
-            (self.keepers.clone(), (self.checked, self.deleted)),
+            (self.layout.nodes(), (self.checked, self.deleted)),
             ((self.alone, self.lost), missing),
         );
-        let content = to_bytes(&stored);
+        let mut content = to_bytes(&stored);
+        // Only what cluster version 3 adds, so that 0.2.0 reads the file until then.
+        if self.layout != Layout::without_zones(self.layout.nodes()) {
+            self.layout.put(&mut content);
+        }
         [&Digest::of(&content).0[..], &content].concat()
     }
 
@@ -83,9 +88,13 @@ impl Progress {
             what: "progress of copying",
             why: "its digest is another".to_owned(),
         })?;
-        let ((keepers, (checked, deleted)), ((alone, lost), missing)): Stored = from_bytes(content)?;
+        let with_layout = || from_bytes::<(Stored, Layout)>(content).map(|(stored, layout)| (stored, Some(layout)));
+        let (stored, layout) = from_bytes::<Stored>(content)
+            .map(|stored| (stored, None))
+            .or_else(|_| with_layout())?;
+        let ((keepers, (checked, deleted)), ((alone, lost), missing)) = stored;
         Ok(Self {
-            keepers,
+            layout: layout.unwrap_or_else(|| Layout::without_zones(keepers)),
             checked,
             deleted,
             alone,
@@ -103,7 +112,7 @@ mod tests {
     #[test]
     fn progress_reads_back_and_a_damaged_file_means_the_beginning() {
         let progress = Progress {
-            keepers: vec![NodeId(1), NodeId(4)],
+            layout: Layout::without_zones(vec![NodeId(1), NodeId(4)]),
             checked: 900,
             deleted: 800,
             alone: 3,

@@ -6,6 +6,7 @@
 //! meta/raft   there is a Raft log; written once it is durable, so that a log which is lost is missed
 //! meta/copies   how far copying readings is; can be lost
 //! meta/lanes   which lanes of the configuration were taken over last
+//! meta/backup   when the last complete backup of this folder was made
 //! LOCK        locked as long as the process runs
 //! raft/       log and vote: <number>.log, and <number>.spare to be used again
 //! snap/       <index>.snap

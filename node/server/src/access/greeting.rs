@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use portcullis_identity::Identity;
+use portcullis_identity::tls::is_refused_certificate;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::sync::{Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 
-use super::{Connections, Peer, Proof, SAID_EVERY};
+use super::{Connections, Monitor, Peer, Proof, SAID_EVERY};
 use crate::platform::{Connection, Incoming};
 use crate::seldom::Seldom;
 
@@ -25,7 +26,18 @@ const HANDSHAKE: u8 = 0x16;
 
 /// Has everybody say who they are, by `identity`. `plain`: whether this machine may go on speaking without encryption, under
 /// whatever name.
-pub fn greeted(mut incoming: Incoming, identity: Identity, plain: bool, connections: Connections) -> Incoming {
+pub fn greeted(incoming: Incoming, identity: Identity, plain: bool, connections: Connections) -> Incoming {
+    greeted_and_monitored(incoming, identity, plain, connections, Monitor::default())
+}
+
+/// The same, and refused certificates are security events.
+pub(crate) fn greeted_and_monitored(
+    mut incoming: Incoming,
+    identity: Identity,
+    plain: bool,
+    connections: Connections,
+    monitor: Monitor,
+) -> Incoming {
     let (greeted, taken) = mpsc::channel(16);
     let said = Seldom::every(SAID_EVERY);
     let places = Arc::new(Semaphore::new(GREETINGS));
@@ -42,7 +54,7 @@ pub fn greeted(mut incoming: Incoming, identity: Identity, plain: bool, connecti
             let Some(connection) = connection else { return };
             let Ok(connection) = connection else { continue };
             let (greeted, identity, connections) = (greeted.clone(), identity.clone(), connections.clone());
-            let said = said.clone();
+            let (said, monitor) = (said.clone(), monitor.clone());
             tokio::spawn(async move {
                 let address = connection.peer().address;
                 let greeting = tokio::time::timeout(GREETING_WITHIN, greet(connection, &identity, plain, &connections));
@@ -52,6 +64,9 @@ pub fn greeted(mut incoming: Incoming, identity: Identity, plain: bool, connecti
                         // Whoever only looks whether the port is open says nothing.
                         Ok(Err(error)) if error.kind() == ErrorKind::ConnectionAborted => return,
                         Ok(Err(error)) => {
+                            if is_refused_certificate(&error) {
+                                monitor.authentication_failed(&Peer { address, ..Peer::default() }, &error.to_string());
+                            }
                             if let Some(more) = said.now() {
                                 let from = address.map(|address| address.to_string()).unwrap_or_default();
                                 tracing::warn!(from, %error, more, "a connection was refused");

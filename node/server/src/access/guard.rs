@@ -1,5 +1,7 @@
 //! Puts the decision before every service of the node's one port.
 
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use futures::future::{Either, Ready, ready};
@@ -7,14 +9,16 @@ use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http::header::{HOST, LOCATION};
 use tonic::codegen::http::uri::Scheme;
-use tonic::codegen::http::{HeaderValue, Request, Response, StatusCode, Version};
+use tonic::codegen::http::{HeaderMap, HeaderValue, Request, Response, StatusCode, Version};
 use tower::{Layer, Service};
 
-use super::{Access, INTERNAL, Peer, methods};
+use super::{Access, INTERNAL, Peer, Proof, Shown, methods};
 use crate::telemetry::calls::{Durations, Timed};
 
 /// The metadata in which a node says who it is.
 const FROM: &str = "portcullis-from";
+/// The metadata of a call that no person has asked for.
+const BACKGROUND: &str = "portcullis-background";
 
 /// Figures for Prometheus. Whoever may see how a node is may have them.
 pub const METRICS: &str = "/metrics";
@@ -26,12 +30,26 @@ const LIKE_METRICS: &str = "/portcullis.v1.ClusterService/GetNodeStatus";
 pub struct Guard {
     access: Access,
     calls: Durations,
+    proxies: Arc<[IpAddr]>,
 }
 
 impl Guard {
     /// By these rules, into these figures.
     pub fn new(access: Access, calls: Durations) -> Self {
-        Self { access, calls }
+        Self {
+            access,
+            calls,
+            proxies: Arc::default(),
+        }
+    }
+
+    /// Takes the word of these reverse proxies for where a request comes from.
+    #[must_use]
+    pub fn behind(self, proxies: &[IpAddr]) -> Self {
+        Self {
+            proxies: proxies.into(),
+            ..self
+        }
     }
 }
 
@@ -67,12 +85,21 @@ where
     }
 
     fn call(&mut self, mut request: Request<Body>) -> Self::Future {
-        let peer = request.extensions().get::<Peer>().cloned().unwrap_or_default();
+        let mut peer = request.extensions().get::<Peer>().cloned().unwrap_or_default();
+        if let Some(client) = forwarded(&peer, request.headers(), &self.guard.proxies) {
+            // The console's own calls find it there.
+            request.extensions_mut().insert(client.clone());
+            peer = client;
+        }
         let path = request.uri().path();
         let header = |name: &str| request.headers().get(name).and_then(|value| value.to_str().ok());
         let secret = header("authorization").and_then(|value| value.split_once(' '));
         let secret = secret.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
-        let secret = secret.map(|(_, secret)| secret.trim());
+        let is_use = header(BACKGROUND).is_none();
+        let secret = secret.map(|(_, secret)| Shown {
+            secret: secret.trim(),
+            is_use,
+        });
         if !methods::is_call(path) {
             if !peer.is_private() {
                 return Either::Right(ready(Ok(encrypted(&request))));
@@ -109,6 +136,35 @@ where
     }
 }
 
+/// The client behind a trusted proxy. It has neither the proxy's name nor the rights of this machine.
+fn forwarded(proxy: &Peer, headers: &HeaderMap, trusted: &[IpAddr]) -> Option<Peer> {
+    proxy
+        .address
+        .filter(|address| trusted.contains(&address.ip().to_canonical()))?;
+    // The proxy has added the last one; the client may have sent the others.
+    let last = |name: &str| {
+        Some(
+            headers
+                .get_all(name)
+                .iter()
+                .next_back()?
+                .to_str()
+                .ok()?
+                .rsplit(',')
+                .next()?
+                .trim(),
+        )
+    };
+    let client = last("x-forwarded-for")?
+        .parse()
+        .unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED));
+    Some(Peer {
+        address: Some(SocketAddr::new(client, 0)),
+        proof: Proof::Nobody,
+        encrypted: proxy.is_private() && last("x-forwarded-proto") == Some("https"),
+    })
+}
+
 /// Tells a program that speaks HTTP why it gets nothing.
 fn forbidden(status: &Status) -> Response<Body> {
     let mut response = Response::new(Body::new(format!("{}\n", status.message())));
@@ -130,4 +186,35 @@ fn encrypted(request: &Request<Body>) -> Response<Body> {
         response.headers_mut().insert(LOCATION, there);
     }
     response
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_trusted_proxy_names_the_client_and_never_lends_it_its_own_rights() {
+        let client = |proxy: &str, encrypted| {
+            let proxy = Peer {
+                address: proxy.parse().ok(),
+                proof: Proof::Claimed,
+                encrypted,
+            };
+            let mut headers = HeaderMap::new();
+            headers.insert("x-forwarded-for", HeaderValue::from_static("127.0.0.1, 192.0.2.7"));
+            headers.insert("x-forwarded-proto", HeaderValue::from_static("https"));
+            let trusted = ["127.0.0.1", "192.0.2.1"].map(|address| address.parse().unwrap());
+            forwarded(&proxy, &headers, &trusted)
+                .map(|peer| (peer.address.unwrap().ip().to_string(), peer.is_private(), peer.proof))
+        };
+        let behind = |private| Some(("192.0.2.7".to_owned(), private, Proof::Nobody));
+        assert_eq!(client("127.0.0.1:5000", false), behind(true));
+        assert_eq!(client("192.0.2.1:5000", true), behind(true));
+        assert_eq!(
+            client("192.0.2.1:5000", false),
+            behind(false),
+            "the last hop is in the clear"
+        );
+        assert_eq!(client("192.0.2.9:5000", true), None);
+    }
 }

@@ -1,7 +1,7 @@
 //! Which role may call which method: the one table. A method of the contract without a row fails a test, and is for nobody but nodes.
 
 use portcullis_domain::access::Role::{
-    self, Administrator, Analyst, Auditor, Officer, Operator, SeniorOfficer, System, Viewer,
+    self, Administrator, Analyst, Auditor, Monitor, Observer, Officer, Operator, SeniorOfficer, System, Viewer,
 };
 use portcullis_domain::command::ExternalBody;
 
@@ -18,7 +18,33 @@ pub enum Who {
     Roles(&'static [Role]),
 }
 
+/// Who reads containers, lanes, alarms and policies.
 const READERS: &[Role] = &[
+    Viewer,
+    Officer,
+    SeniorOfficer,
+    Operator,
+    System,
+    Auditor,
+    Analyst,
+    Administrator,
+    Observer,
+];
+/// Who reads metrics and status.
+const WATCHERS: &[Role] = &[
+    Viewer,
+    Officer,
+    SeniorOfficer,
+    Operator,
+    System,
+    Auditor,
+    Analyst,
+    Administrator,
+    Observer,
+    Monitor,
+];
+/// Who reads the decision log, which includes grants and logins.
+const LOG_READERS: &[Role] = &[
     Viewer,
     Officer,
     SeniorOfficer,
@@ -35,6 +61,7 @@ const ANSWERS: &[Role] = &[Operator, Officer, SeniorOfficer];
 
 /// Every method of the contract, and who may call it.
 pub const METHODS: &[(&str, Who)] = &[
+    ("AccessService/BindAccount", Who::Roles(&[Administrator])),
     ("AccessService/ExplainAccess", Who::Everybody),
     ("AccessService/GrantRole", Who::Roles(&[Administrator])),
     ("AccessService/ListGrants", Who::Roles(&[Administrator, Auditor])),
@@ -46,8 +73,8 @@ pub const METHODS: &[(&str, Who)] = &[
     ("ClusterService/DrainNode", Who::Roles(RUNS)),
     ("ClusterService/FinishUpgrade", Who::Roles(&[Administrator])),
     ("ClusterService/GetDiagnostics", Who::Roles(RUNS)),
-    ("ClusterService/GetNodeStatus", Who::Roles(READERS)),
-    ("ClusterService/GetStatus", Who::Roles(READERS)),
+    ("ClusterService/GetNodeStatus", Who::Roles(WATCHERS)),
+    ("ClusterService/GetStatus", Who::Roles(WATCHERS)),
     ("ClusterService/InitCluster", Who::Roles(&[Administrator])),
     ("ClusterService/RemoveNode", Who::Roles(&[Administrator])),
     ("ClusterService/TransferLeader", Who::Roles(RUNS)),
@@ -67,6 +94,7 @@ pub const METHODS: &[(&str, Who)] = &[
     ("InspectionService/Adjudicate", Who::Roles(JUDGES)),
     ("InspectionService/AmendAnnouncement", Who::Roles(GATES)),
     ("InspectionService/Announce", Who::Roles(GATES)),
+    ("InspectionService/AuthorizeRemoval", Who::Roles(JUDGES)),
     ("InspectionService/GetInspection", Who::Roles(READERS)),
     ("InspectionService/GetOwnFigures", Who::Roles(JUDGES)),
     ("InspectionService/ListCases", Who::Roles(READERS)),
@@ -80,7 +108,7 @@ pub const METHODS: &[(&str, Who)] = &[
         "InspectionService/Submit",
         Who::Roles(&[System, Operator, Officer, SeniorOfficer]),
     ),
-    ("InspectionService/Watch", Who::Roles(READERS)),
+    ("InspectionService/Watch", Who::Roles(LOG_READERS)),
     ("InspectionService/WithdrawAnnouncement", Who::Roles(GATES)),
     ("LaneService/Attach", Who::Devices),
     ("LaneService/CloseLane", Who::Roles(RUNS)),
@@ -88,9 +116,9 @@ pub const METHODS: &[(&str, Who)] = &[
     ("LaneService/ListLanes", Who::Roles(READERS)),
     ("LaneService/OpenLane", Who::Roles(RUNS)),
     ("LaneService/RemoveLane", Who::Roles(RUNS)),
-    ("LogService/GetEntry", Who::Roles(READERS)),
+    ("LogService/GetEntry", Who::Roles(LOG_READERS)),
     ("LogService/GetHead", Who::Roles(READERS)),
-    ("LogService/GetProof", Who::Roles(READERS)),
+    ("LogService/GetProof", Who::Roles(LOG_READERS)),
     ("LoginService/BeginLogin", Who::Anybody),
     ("LoginService/CreateLoginLink", Who::Roles(&[Administrator])),
     ("LoginService/EndSessions", Who::Everybody),
@@ -110,8 +138,14 @@ pub const METHODS: &[(&str, Who)] = &[
         "ReadingService/GetReading",
         Who::Roles(&[Officer, SeniorOfficer, Auditor, Analyst]),
     ),
-    ("ReadingService/GetReadingCopies", Who::Roles(READERS)),
+    ("ReadingService/GetReadingCopies", Who::Roles(WATCHERS)),
     ("ReadingService/GetRetention", Who::Roles(READERS)),
+    ("ReadingService/ImportReading", Who::Roles(RUNS)),
+    (
+        "ReadingService/ListLostReadings",
+        Who::Roles(&[Operator, Auditor, Administrator]),
+    ),
+    ("ReadingService/SetReadingCopies", Who::Roles(&[Administrator])),
     (
         "ReadingService/SetRetention",
         Who::Roles(&[SeniorOfficer, Administrator]),
@@ -157,7 +191,9 @@ pub fn is_for_nodes(path: &str) -> bool {
         Some(Who::Roles(roles)) => {
             // A link for the administrator that its file names.
             let first = path.ends_with("/CreateLoginLink");
-            roles.contains(&Auditor) || path.starts_with("/portcullis.v1.ClusterService/") || first
+            // Only what the log names by its digest can be imported.
+            let import = path.ends_with("/ImportReading");
+            import || roles.contains(&Auditor) || path.starts_with("/portcullis.v1.ClusterService/") || first
         }
         Some(Who::Devices) => false,
         Some(Who::Anybody | Who::Everybody) | None => true,
@@ -220,6 +256,9 @@ pub fn of_command(body: &ExternalBody) -> Who {
         ExternalBody::ApproveDrill { .. } => "DrillService/ApproveDrill",
         ExternalBody::SetDrillRules { .. } => "DrillService/SetDrillRules",
         ExternalBody::EndDrill { .. } => "DrillService/EndDrill",
+        ExternalBody::BindAccount { .. } => "AccessService/BindAccount",
+        ExternalBody::AuthorizeRemoval { .. } => "InspectionService/AuthorizeRemoval",
+        ExternalBody::SetCopies { .. } => "ReadingService/SetReadingCopies",
         ExternalBody::MarkDrill { .. } => "DrillService/MarkDrill",
     };
     who(&format!("/portcullis.v1.{method}")).unwrap_or(Who::Roles(&[]))
@@ -297,6 +336,8 @@ mod tests {
         assert!(!may(Administrator, "InspectionService/Adjudicate") && !may(Operator, "InspectionService/Adjudicate"));
         assert!(!may(Officer, "AccessService/GrantRole") && !may(System, "LaneService/OpenLane"));
         assert!(may(System, "InspectionService/Announce") && may(Viewer, "InspectionService/GetInspection"));
+        assert!(may(Monitor, "ClusterService/GetNodeStatus") && !may(Monitor, "InspectionService/GetInspection"));
+        assert!(may(Observer, "InspectionService/GetInspection") && !may(Observer, "LogService/GetEntry"));
         let by_node = |method: &str| is_for_nodes(&format!("/portcullis.v1.{method}"));
         assert!(by_node("ReadingService/GetReading") && by_node("ClusterService/TransferLeader"));
         assert!(!by_node("AccessService/GrantRole") && !by_node("InspectionService/Adjudicate"));

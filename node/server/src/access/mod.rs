@@ -12,12 +12,14 @@
 //! | `greeting` | who is at the other end of a connection |
 //! | `shares` | how much of a node one caller may take |
 //! | `first` | the first administrator, and the way back in |
+//! | `monitor` | security events and alarms |
 //! | `sessions` | people who show a session instead of a certificate |
 
 mod first;
 mod greeting;
 mod guard;
 pub mod methods;
+mod monitor;
 mod sessions;
 mod shares;
 
@@ -35,10 +37,12 @@ use tonic::{Code, Status};
 
 pub use self::first::grant_first_administrator;
 pub use self::greeting::greeted;
+pub(crate) use self::greeting::greeted_and_monitored;
 pub use self::guard::{Guard, METRICS};
 use self::methods::Who;
+pub use self::monitor::Monitor;
 pub use self::sessions::SOURCE as LOGIN_SOURCE;
-use self::sessions::Sessions;
+use self::sessions::{Sessions, Shown};
 pub use self::shares::{Calls, Connections};
 use crate::clock::PortTime;
 pub use crate::peer::{Peer, Proof};
@@ -143,6 +147,7 @@ pub struct Access {
     /// Whether this node hears a majority of the others.
     quorum: watch::Receiver<bool>,
     said: Seldom,
+    monitor: Monitor,
 }
 
 impl std::fmt::Debug for Access {
@@ -167,18 +172,30 @@ impl Access {
             calls,
             quorum,
             said: Seldom::every(SAID_EVERY),
+            monitor: Monitor::default(),
         }
     }
 
-    /// Whether a call goes on. `from`: the node that it says to come from. `secret`: that of a session.
-    fn admit(&self, peer: &Peer, path: &str, from: Option<&str>, secret: Option<&str>) -> Result<Known, Status> {
-        let Some(secret) = secret else {
+    /// Reports what it refuses there.
+    #[must_use]
+    pub fn monitored_by(self, monitor: Monitor) -> Self {
+        Self { monitor, ..self }
+    }
+
+    /// Where security events go.
+    pub fn monitor(&self) -> &Monitor {
+        &self.monitor
+    }
+
+    /// Whether a call goes on. `from`: the node that it says to come from.
+    fn admit(&self, peer: &Peer, path: &str, from: Option<&str>, shown: Option<Shown<'_>>) -> Result<Known, Status> {
+        let Some(shown) = shown else {
             return self.admit_peer(peer, path, from).map(|()| Known {
                 proof: peer.proof.clone(),
                 session: None,
             });
         };
-        match self.sessions.of(peer, secret) {
+        match self.sessions.of(peer, shown) {
             Ok((name, session)) => {
                 let proof = Proof::Proved(name);
                 let peer = Peer {
@@ -197,6 +214,10 @@ impl Access {
             }
             Err(status) => {
                 self.calls.refused(peer);
+                // A page that is left open goes on refreshing itself for a moment.
+                if shown.is_use {
+                    self.monitor.authentication_failed(peer, status.message());
+                }
                 Err(status)
             }
         }
@@ -213,7 +234,7 @@ impl Access {
             Proof::Nobody => Err(status::denied(
                 Code::Unauthenticated,
                 "NO_CERTIFICATE",
-                "this node wants to know who calls: show a certificate or a session (`--identity FILE`; people: `portcullis login`)",
+                "this node wants to know who calls: show a certificate or a session (`--identity FILE`; people: `portcullis login`). A certificate of another trust domain, or one that tls.names does not map, counts as none",
             )),
             Proof::Proved(name) if path.starts_with(INTERNAL) => match (name.node(), from) {
                 (Some(node), Some(from)) if from != node.0.to_string() => Err(denied(&format!(
@@ -234,6 +255,13 @@ impl Access {
                     Proof::Proved(name) => format!("{name} from {from}"),
                     _ => from,
                 };
+                match status.code() {
+                    Code::Unauthenticated => self
+                        .monitor
+                        .authentication_failed(peer, &format!("no credentials for {path}")),
+                    Code::PermissionDenied => self.monitor.denied(peer, path),
+                    _ => {}
+                }
                 self.say(&who, path, status.message());
                 Err(status)
             }
@@ -371,6 +399,13 @@ impl Access {
             }
         });
         allowed.map_err(|why| {
+            self.monitor.denied(
+                &Peer {
+                    proof: caller.proof.clone(),
+                    ..Peer::default()
+                },
+                &why,
+            );
             self.say(&name.to_string(), "a command", &why);
             denied(&why)
         })

@@ -23,6 +23,14 @@ pub const SOURCE: &str = "login";
 /// Before it is tried again to put on record that a session is used.
 const AGAIN: Duration = Duration::from_secs(10);
 
+/// A session as a call shows it.
+#[derive(Clone, Copy)]
+pub(super) struct Shown<'a> {
+    pub(super) secret: &'a str,
+    /// A person made the call. A page that refreshes itself must not keep an unattended screen logged in.
+    pub(super) is_use: bool,
+}
+
 /// The sessions that this node meets. Clones are the same.
 #[derive(Clone)]
 pub(super) struct Sessions {
@@ -45,21 +53,21 @@ impl Sessions {
     ///
     /// # Errors
     /// For the caller, when it does not count.
-    pub(super) fn of(&self, peer: &Peer, secret: &str) -> Result<(Name, Digest), Status> {
+    pub(super) fn of(&self, peer: &Peer, shown: Shown<'_>) -> Result<(Name, Digest), Status> {
         let refuse = |reason: &str, why: &str| status::denied(Code::Unauthenticated, reason, why);
         if !peer.is_private() {
             let why = "a session must not travel where others can read it: use https://, and log in again because this one may be known";
             return Err(refuse("NOT_ENCRYPTED", why));
         }
         let now = self.port_time.now();
-        let session = digest_of_secret("authorization", secret).ok().and_then(|digest| {
+        let session = digest_of_secret("authorization", shown.secret).ok().and_then(|digest| {
             let found = self.consensus.peek(|ledger| ledger.session(&digest, now).cloned());
             Some((digest, found?))
         });
         let Some((digest, session)) = session else {
             return Err(ended());
         };
-        if session.wants_record(now) {
+        if shown.is_use && session.wants_record(now) {
             self.record(digest, &session);
         }
         Ok((session.name, digest))

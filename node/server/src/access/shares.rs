@@ -14,6 +14,8 @@ use super::{Peer, Proof};
 
 /// So many who take nothing any more are remembered before they are looked for.
 const REMEMBERED: usize = 1024;
+/// An address without a name has the connections of so many callers: an office of browsers shares one.
+const BEHIND_ONE_ADDRESS: usize = 8;
 /// So many refused calls a second empty what somebody may ask.
 const REFUSED_PER_SECOND: f64 = 20.0;
 
@@ -85,6 +87,7 @@ impl Calls {
 #[derive(Debug, Clone)]
 pub struct Connections {
     each: usize,
+    proxies: Arc<[IpAddr]>,
     open: Arc<Mutex<HashMap<Taker, Arc<Semaphore>>>>,
 }
 
@@ -93,7 +96,24 @@ impl Connections {
     pub fn new(each: usize) -> Self {
         Self {
             each,
+            proxies: Arc::default(),
             open: Arc::default(),
+        }
+    }
+
+    /// Without a limit for these reverse proxies, which speak for many.
+    #[must_use]
+    pub fn behind(self, proxies: &[IpAddr]) -> Self {
+        Self {
+            proxies: proxies.into(),
+            ..self
+        }
+    }
+
+    fn places_of(&self, taker: &Taker) -> usize {
+        match taker {
+            Taker::Named(_) => self.each,
+            Taker::From(_) => self.each * BEHIND_ONE_ADDRESS,
         }
     }
 
@@ -102,12 +122,17 @@ impl Connections {
     /// # Errors
     /// When the caller has all of them.
     pub fn take(&self, peer: &Peer) -> Result<Option<OwnedSemaphorePermit>, TooMany> {
-        let Some(taker) = Taker::of(peer) else { return Ok(None) };
+        let is_proxy =
+            |taker: &Taker| matches!(taker, Taker::From(address) if self.proxies.contains(&address.to_canonical()));
+        let Some(taker) = Taker::of(peer).filter(|taker| !is_proxy(taker)) else {
+            return Ok(None);
+        };
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
         if open.len() >= REMEMBERED && !open.contains_key(&taker) {
-            open.retain(|_, places| places.available_permits() < self.each);
+            open.retain(|taker, places| places.available_permits() < self.places_of(taker));
         }
-        let places = open.entry(taker).or_insert_with(|| Arc::new(Semaphore::new(self.each)));
+        let count = self.places_of(&taker);
+        let places = open.entry(taker).or_insert_with(|| Arc::new(Semaphore::new(count)));
         Arc::clone(places).try_acquire_owned().map(Some).map_err(|_| TooMany)
     }
 }

@@ -80,17 +80,17 @@ impl Heartbeats {
         }
     }
 
-    /// Hands leadership over, in a task of its own, when the cluster does not go by this node's clock.
-    pub(super) fn yield_if_clock_is_off(&self) {
-        let off = matches!(*self.inner.standing.borrow(), Standing::Off(_));
+    /// Hands leadership over, in a task of its own, when the cluster does not go by this node's clock or refuses its certificate.
+    pub(super) fn yield_if_unfit(&self) {
+        let off = matches!(*self.inner.standing.borrow(), Standing::Off(_)) || self.has_invalid_certificate();
         if !off || !self.inner.consensus.leads() || self.inner.yielding.swap(true, Ordering::Relaxed) {
             return;
         }
         let heartbeats = self.clone();
         tokio::spawn(async move {
-            let to = heartbeats.freshest().filter(|node| heartbeats.has_right_clock(*node));
+            let to = heartbeats.freshest().filter(|node| heartbeats.may_lead(*node));
             if let Some(to) = to {
-                tracing::warn!(%to, "leadership goes to a node whose clock is right");
+                tracing::warn!(%to, "leadership goes to a node whose clock is right and whose certificate is valid");
                 let moved = heartbeats.inner.consensus.transfer_leader(to.0, HAND_OVER).await;
                 if let Err(error) = moved {
                     tracing::warn!(%error, "leadership could not be handed over");

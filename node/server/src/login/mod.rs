@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use portcullis_config::{LoginSection, PortClock};
 
-pub use self::provider::{Begun, Failed, Finished, Provider};
+pub use self::provider::{Account, Begun, Failed, Finished, Provider};
 
 /// How people log in at this node. Clones are the same.
 #[derive(Debug, Clone)]

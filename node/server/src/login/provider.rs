@@ -7,19 +7,19 @@ use std::time::Duration;
 
 use anyhow::Context;
 use base64::Engine as _;
-use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use portcullis_config::ProviderSection;
 use portcullis_domain::access::Name;
+use portcullis_domain::account::account_id;
 use portcullis_domain::id::Digest;
 use portcullis_identity::files::read_secret;
-use portcullis_identity::web::Web;
 use portcullis_wire::login::encode_secret;
 use serde_json::Value;
 use tokio::time::Instant;
 use url::form_urlencoded::{Serializer, byte_serialize, parse};
 
 use super::claims::{Expected, name, of_token};
-use super::request::{Answer, ask};
+use super::request::{Answer, client, send};
 
 /// What a provider says about itself is asked for again after so long.
 const DESCRIBED_FOR: Duration = Duration::from_secs(600);
@@ -29,7 +29,7 @@ const DEVICE_GRANT: &str = "urn:ietf:params:oauth:grant-type:device_code";
 pub struct Provider {
     section: ProviderSection,
     secret: Option<String>,
-    web: Web,
+    http: reqwest::Client,
     described: Mutex<Option<(Instant, Value)>>,
 }
 
@@ -57,10 +57,23 @@ pub struct Begun {
 /// How a login stands.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Finished {
-    /// This is who it is.
-    Name(Name),
+    /// This account has logged in.
+    Account(Account),
     /// The person is still busy.
     NotYet,
+    /// The same, and the provider wants to be asked less often.
+    SlowDown,
+}
+
+/// An account at the provider.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Account {
+    /// Its id in the cluster, from issuer and subject.
+    pub id: Digest,
+    /// Its `sub` claim.
+    pub subject: String,
+    /// Its user name as the name of a person, or why it is none. It identifies nobody.
+    pub name: Result<Name, String>,
 }
 
 /// Why nobody logs in.
@@ -75,10 +88,9 @@ pub enum Failed {
 impl Provider {
     pub(super) fn new(section: ProviderSection) -> anyhow::Result<Self> {
         let secret = section.secret.as_ref().map(|path| read_secret(path));
-        let web = Web::believing(section.authorities.as_deref()).context("login.authorities")?;
         Ok(Self {
             secret: secret.transpose().context("login.secret")?,
-            web,
+            http: client(&section)?,
             described: Mutex::default(),
             section,
         })
@@ -135,8 +147,17 @@ impl Provider {
                 self.failed(why)
             })?,
         };
-        let asked = [("client_id", &*self.section.client), ("scope", &scope(&described))];
-        let answer = self.post(&described, &endpoint, &asked).await?;
+        // Providers that enforce PKCE for a client do so here, too; the others ignore it.
+        let verifier = encode_secret(rand::random());
+        let challenge = URL_SAFE_NO_PAD.encode(Digest::of(verifier.as_bytes()).0);
+        let (client, secret) = self.client(true);
+        let asked = [
+            ("client_id", client),
+            ("scope", &scope(&described)),
+            ("code_challenge", &challenge),
+            ("code_challenge_method", "S256"),
+        ];
+        let answer = self.post(&described, &endpoint, &asked, (client, secret)).await?;
         let text = |key: &str| answer.json[key].as_str().unwrap_or_default();
         let number = |key: &str, usual: u64| answer.json[key].as_u64().unwrap_or(usual).min(3600) as u32;
         if answer.status != 200 || text("device_code").is_empty() || text("user_code").is_empty() {
@@ -145,7 +166,7 @@ impl Provider {
         Ok(Begun {
             url: text("verification_uri").to_owned(),
             code: text("user_code").to_owned(),
-            pending: form(&[("device_code", text("device_code"))]),
+            pending: form(&[("device_code", text("device_code")), ("verifier", &verifier)]),
             interval_s: number("interval", 5).max(1),
             expires_s: number("expires_in", 600),
         })
@@ -164,7 +185,11 @@ impl Provider {
         let (redirect_uri, verifier) = (known("redirect_uri"), known("verifier"));
         let described = self.describe().await?;
         let asked = match device.is_empty() {
-            false => vec![("grant_type", DEVICE_GRANT), ("device_code", &device)],
+            false => vec![
+                ("grant_type", DEVICE_GRANT),
+                ("device_code", &device),
+                ("code_verifier", &verifier),
+            ],
             true if code.is_empty() || state.is_empty() || state != known("state") => {
                 return Err(Failed::Login(
                     "the browser comes from another login; begin again".to_owned(),
@@ -177,12 +202,13 @@ impl Provider {
                 ("code_verifier", &verifier),
             ],
         };
-        let asked = [asked, vec![("client_id", &*self.section.client)]].concat();
+        let client = self.client(!device.is_empty());
         let answer = self
-            .post(&described, &endpoint(&described, "token_endpoint")?, &asked)
+            .post(&described, &endpoint(&described, "token_endpoint")?, &asked, client)
             .await?;
         match answer.json["error"].as_str() {
-            Some("authorization_pending" | "slow_down") => return Ok(Finished::NotYet),
+            Some("authorization_pending") => return Ok(Finished::NotYet),
+            Some("slow_down") => return Ok(Finished::SlowDown),
             Some("invalid_client" | "unauthorized_client" | "unsupported_grant_type") => {
                 return Err(self.failed(&format!("it does not take this cluster: {}", said(&answer))));
             }
@@ -197,7 +223,7 @@ impl Provider {
         }
         let expected = Expected {
             issuer: &self.section.issuer,
-            client: &self.section.client,
+            client: client.0,
             nonce: &nonce,
             now_s,
         };
@@ -209,19 +235,39 @@ impl Provider {
         };
         let claims = match claims {
             Some(claims) if claims.get(&self.section.claim).is_some() => claims,
-            claims => self.more_claims(&described, &answer, claims.as_ref()).await?,
+            // The user name is only a suggestion, so the ID token is enough if there is no more.
+            Some(claims) => match self.more_claims(&described, &answer, Some(&claims)).await {
+                Err(Failed::Provider(_)) => claims,
+                more => more?,
+            },
+            None => self.more_claims(&described, &answer, None).await?,
         };
-        let name = name(&claims, &self.section.claim).map_err(|why| self.failed(&why))?;
-        Ok(Finished::Name(name))
+        let subject = claims["sub"].as_str().filter(|subject| !subject.is_empty());
+        let subject = subject.ok_or_else(|| self.failed("it names no subject (`sub`)"))?;
+        Ok(Finished::Account(Account {
+            id: account_id(&self.section.issuer, subject),
+            subject: subject.to_owned(),
+            name: name(&claims, &self.section.claim)
+                .map_err(|why| format!("the identity provider {}: {why}", self.section.issuer)),
+        }))
+    }
+
+    /// The client that a login uses, and its secret.
+    fn client(&self, for_device: bool) -> (&str, Option<&str>) {
+        match self.section.device_client.as_deref().filter(|_| for_device) {
+            Some(public) => (public, None),
+            None => (&self.section.client, self.secret.as_deref()),
+        }
     }
 
     /// What it says about the owner of an access token.
     async fn more_claims(&self, described: &Value, token: &Answer, known: Option<&Value>) -> Result<Value, Failed> {
         let url = endpoint(described, "userinfo_endpoint")?;
-        let bearer = format!("Bearer {}", token.json["access_token"].as_str().unwrap_or_default());
-        let answer = ask(&self.web, &url, None, Some(bearer))
-            .await
-            .map_err(|why| self.failed(&why))?;
+        let request = self
+            .http
+            .get(url)
+            .bearer_auth(token.json["access_token"].as_str().unwrap_or_default());
+        let answer = send(request).await.map_err(|why| self.failed(&why))?;
         if answer.status != 200 {
             return Err(self.failed(&format!("it does not say who has logged in: {}", said(&answer))));
         }
@@ -233,23 +279,30 @@ impl Provider {
         Ok(answer.json)
     }
 
-    async fn post(&self, described: &Value, url: &str, fields: &[(&str, &str)]) -> Result<Answer, Failed> {
+    async fn post(
+        &self,
+        described: &Value,
+        url: &str,
+        fields: &[(&str, &str)],
+        (client, secret): (&str, Option<&str>),
+    ) -> Result<Answer, Failed> {
         let methods = described["token_endpoint_auth_methods_supported"].as_array();
         let in_form = methods.is_some_and(|methods| {
             let has = |name: &str| methods.iter().any(|method| method == name);
             has("client_secret_post") && !has("client_secret_basic")
         });
         let coded = |text: &str| byte_serialize(text.as_bytes()).collect::<String>();
-        let (fields, authorization) = match &self.secret {
-            None => (form(fields), None),
-            Some(secret) if in_form => (form(&[fields, &[("client_secret", secret)]].concat()), None),
-            Some(secret) => {
-                let pair = format!("{}:{}", coded(&self.section.client), coded(secret));
-                (form(fields), Some(format!("Basic {}", STANDARD.encode(pair))))
+        let (mut request, mut fields) = (self.http.post(url), fields.to_vec());
+        match secret {
+            // With `client_id` in the body as well, Okta sees two credentials.
+            Some(secret) if !in_form => request = request.basic_auth(coded(client), Some(coded(secret))),
+            _ => {
+                fields.retain(|(name, _)| *name != "client_id");
+                fields.push(("client_id", client));
+                fields.extend(secret.map(|secret| ("client_secret", secret)));
             }
-        };
-        let answer = ask(&self.web, url, Some(fields), authorization).await;
-        answer.map_err(|why| self.failed(&why))
+        }
+        send(request.form(&fields)).await.map_err(|why| self.failed(&why))
     }
 
     /// What the provider says about itself.
@@ -261,9 +314,7 @@ impl Provider {
         }
         let issuer = &self.section.issuer;
         let url = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
-        let answer = ask(&self.web, &url, None, None)
-            .await
-            .map_err(|why| self.failed(&why))?;
+        let answer = send(self.http.get(&url)).await.map_err(|why| self.failed(&why))?;
         if answer.status != 200 || answer.json["issuer"] != **issuer {
             let says = answer.json["issuer"].as_str().unwrap_or("nothing");
             let why = format!(
@@ -321,5 +372,97 @@ fn said(answer: &Answer) -> String {
         (true, _) => format!("status {}", answer.status),
         (false, true) => error,
         (false, false) => format!("{error}, {more}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+    use std::sync::Arc;
+
+    use axum::http::{HeaderMap, Uri};
+    use portcullis_identity::authority::{Authority, write_secret};
+    use serde_json::json;
+
+    use super::*;
+
+    /// Nothing listens there: it is reached through the proxy alone.
+    const ISSUER: &str = "http://127.0.0.1:1";
+
+    /// The fields of each POST, with `authorization` among them.
+    type Posted = Arc<Mutex<Vec<BTreeMap<String, String>>>>;
+
+    /// A provider behind a proxy that answers every token request with `slow_down`.
+    async fn provider(device_client: Option<&str>) -> (Provider, Posted) {
+        let posted = Posted::default();
+        let seen = Arc::clone(&posted);
+        let answer = move |uri: Uri, headers: HeaderMap, body: String| async move {
+            let mut fields: BTreeMap<String, String> = parse(body.as_bytes()).into_owned().collect();
+            fields.extend(
+                headers
+                    .get("authorization")
+                    .map(|value| ("authorization".to_owned(), value.to_str().unwrap().to_owned())),
+            );
+            seen.lock().unwrap().extend((!body.is_empty()).then_some(fields));
+            let at = |path: &str| format!("{ISSUER}/{path}");
+            match uri.path() {
+                "/device" => json!({ "device_code": "d", "user_code": "u" }),
+                "/token" => json!({ "error": "slow_down" }),
+                _ => json!({ "issuer": ISSUER, "authorization_endpoint": at("auth"), "token_endpoint": at("token"), "device_authorization_endpoint": at("device") }),
+            }
+            .to_string()
+        };
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let proxy = format!("http://{}", listener.local_addr().unwrap());
+        let routes = tonic::service::Routes::from(axum::Router::new().fallback(answer));
+        let incoming = tokio_stream::wrappers::TcpListenerStream::new(listener);
+        tokio::spawn(
+            tonic::transport::Server::builder()
+                .accept_http1(true)
+                .add_routes(routes)
+                .serve_with_incoming(incoming),
+        );
+        let folder = tempfile::tempdir().unwrap();
+        Authority::found(folder.path(), "north").unwrap();
+        write_secret(&folder.path().join("secret"), "hush").unwrap();
+        let section = ProviderSection {
+            issuer: ISSUER.to_owned(),
+            client: "web".to_owned(),
+            secret: Some(folder.path().join("secret")),
+            claim: "upn".to_owned(),
+            authorities: Some(folder.path().join("authority.pem")),
+            device_endpoint: None,
+            device_client: device_client.map(str::to_owned),
+            proxy: Some(proxy),
+        };
+        (Provider::new(section).unwrap(), posted)
+    }
+
+    #[tokio::test]
+    async fn a_token_request_with_basic_authentication_names_the_client_once() {
+        let (provider, posted) = provider(Some("cli")).await;
+        provider.finish("state=s&verifier=v", "code", "s", 0).await.unwrap();
+        let request = &posted.lock().unwrap()[0];
+        assert_eq!(
+            (request["authorization"].as_str(), request.get("client_id")),
+            ("Basic d2ViOmh1c2g=", None)
+        );
+    }
+
+    #[tokio::test]
+    async fn a_device_logs_in_as_the_public_client_with_pkce_and_is_told_to_slow_down() {
+        let (provider, posted) = provider(Some("cli")).await;
+        let begun = provider.begin_elsewhere().await.unwrap();
+        assert_eq!(provider.finish(&begun.pending, "", "", 0).await, Ok(Finished::SlowDown));
+        let posted = posted.lock().unwrap();
+        assert!(
+            posted
+                .iter()
+                .all(|request| request["client_id"] == "cli" && !request.contains_key("authorization"))
+        );
+        assert_eq!(
+            posted[0]["code_challenge"],
+            URL_SAFE_NO_PAD.encode(Digest::of(posted[1]["code_verifier"].as_bytes()).0)
+        );
     }
 }

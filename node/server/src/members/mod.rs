@@ -7,6 +7,7 @@ mod founding;
 mod joining;
 mod lanes;
 mod steward;
+mod zone;
 
 pub use enrolling::enrol;
 pub use finding::find;
@@ -14,3 +15,4 @@ pub use founding::found;
 pub use joining::{Applicant, Taken, ask, join};
 pub use lanes::take_over_lanes;
 pub use steward::bring_in_line;
+pub use zone::report_zone;

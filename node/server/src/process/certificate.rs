@@ -4,10 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use portcullis_config::NodeConfig;
+use portcullis_config::{NodeConfig, TlsSection};
 use portcullis_consensus::Connector;
 use portcullis_domain::id::NodeId;
-use portcullis_identity::{Expected, Files, Identity, NameRule};
+use portcullis_identity::{Expected, FileError, Files, Identity, NameRule};
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::platform::Stream;
@@ -18,9 +19,8 @@ const LOOK: Duration = Duration::from_secs(2);
 /// Between two warnings that the certificate ends soon.
 const WARN_EVERY: Duration = Duration::from_secs(6 * 3600);
 
-/// Reads who this node is, if its file names a certificate. A node that joins gets the number that stands there.
-pub(super) fn identify(config: &mut NodeConfig) -> anyhow::Result<Option<Identity>> {
-    let Some(tls) = &config.tls else { return Ok(None) };
+/// Reads and validates the files of a `[tls]` section, as a node does at its start and at each reload.
+fn read_identity(tls: &TlsSection) -> Result<Identity, FileError> {
     let files = Files {
         certificate: tls.certificate.clone(),
         key: tls.key.clone(),
@@ -31,7 +31,16 @@ pub(super) fn identify(config: &mut NodeConfig) -> anyhow::Result<Option<Identit
         certificate: certificate.clone(),
         name: name.clone(),
     };
-    let identity = Identity::read(files, tls.names.iter().map(rule).collect()).context("tls")?;
+    Identity::read(files, tls.names.iter().map(rule).collect())
+}
+
+/// Reads who this node is, if its file names a certificate. A node that joins gets the number that stands there.
+///
+/// # Errors
+/// When the files cannot be used, or are another node's.
+pub fn identify(config: &mut NodeConfig) -> anyhow::Result<Option<Identity>> {
+    let Some(tls) = &config.tls else { return Ok(None) };
+    let identity = read_identity(tls).context("tls")?;
     let name = identity.name();
     let Some(node) = name.node() else {
         bail!("tls.certificate: it is that of {name}, and a node needs one for node/NUMBER");
@@ -91,15 +100,37 @@ pub(super) async fn reread(identity: Identity, stop: CancellationToken) {
                 }
             }
         }
-        if let Some(left) = identity.ends_soon()
-            && warned.is_none_or(|at: tokio::time::Instant| at.elapsed() >= WARN_EVERY)
+        let problems = warnings(&identity);
+        if !problems.is_empty()
+            && warned.is_none_or(|(at, count): (Instant, usize)| at.elapsed() >= WARN_EVERY || count != problems.len())
         {
-            let hours = left.as_secs() / 3600;
-            tracing::warn!(
-                hours,
-                "the certificate of this node ends soon; `portcullis pki renew` makes a new one"
-            );
-            warned = Some(tokio::time::Instant::now());
+            for problem in &problems {
+                tracing::warn!("{problem}");
+            }
+            warned = Some((Instant::now(), problems.len()));
         }
     }
+}
+
+/// What an operator has to see to about files that were accepted.
+pub fn warnings(identity: &Identity) -> Vec<String> {
+    let mut warnings = Vec::new();
+    if let Some(left) = identity.ends_soon() {
+        let whose = identity
+            .validity()
+            .authority
+            .map_or_else(|| "this node".to_owned(), |ca| format!("the CA {ca}"));
+        let hours = left.as_secs() / 3600;
+        warnings.push(format!(
+            "the certificate of {whose} expires in {hours} hours; `portcullis pki renew` makes a new one"
+        ));
+    }
+    if identity.is_invalid() {
+        warnings.push("the certificate of this node is expired or revoked, so the node is not ready".to_owned());
+    }
+    if identity.lists_due().is_some_and(|due| due.elapsed().is_ok()) {
+        warnings
+            .push("tls.revoked is past its nextUpdate and may lack revocations; get the CA's current list".to_owned());
+    }
+    warnings
 }

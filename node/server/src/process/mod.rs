@@ -17,14 +17,16 @@ use portcullis_actors::{Host, HostConfig, Identity, Ports};
 use portcullis_config::NodeConfig;
 use portcullis_consensus::{Consensus, Member, Settings, Timing};
 use portcullis_domain::id::{BootId, ClusterId};
+use portcullis_domain::readiness::NotReady;
 use portcullis_domain::version::Version;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use self::certificate::{identify, reread, tls_connector};
+pub use self::certificate::{identify, warnings as certificate_warnings};
+use self::certificate::{reread, tls_connector};
 use self::identity::{applicant, cluster_id, configured, places, settle_identity};
 use self::serving::{listen, report_health, serve};
-use crate::access::{Access, Calls, Guard, grant_first_administrator};
+use crate::access::{Access, Calls, Guard, Monitor, grant_first_administrator};
 use crate::actor_ports::{ByContract, Core, Majority};
 use crate::archive::Archive;
 use crate::clock::PortTime;
@@ -78,6 +80,8 @@ pub struct Process {
     stop: CancellationToken,
     streams: CancellationToken,
     server: tokio::task::JoinHandle<Result<(), tonic::transport::Error>>,
+    exporter: Option<Collector>,
+    readiness: watch::Receiver<Result<(), NotReady>>,
 }
 
 impl Process {
@@ -92,7 +96,8 @@ impl Process {
     ) -> anyhow::Result<Self> {
         let mut config = configs.borrow().clone();
         let identity = identify(&mut config)?;
-        let incoming = listen(&config, identity.as_ref(), platform).await?;
+        let monitor = Monitor::default();
+        let incoming = listen(&config, identity.as_ref(), &monitor, platform).await?;
         let connector = match &identity {
             Some(identity) => tls_connector(identity.clone(), &platform.faults),
             None => Arc::clone(&platform.connector),
@@ -130,6 +135,8 @@ impl Process {
         let neighbours = neighbours::follow(config.node.id, told, &consensus, &stop);
         let links = Links::start(me, neighbours.clone(), &connector, &stop);
         let attached = Arc::new(AtomicU32::new(0));
+        let archive = config.archive.clone();
+        let archive = archive.map(|section| Archive::new(section, Arc::clone(&platform.open_archive)));
         let sender = Sender {
             cluster,
             node: config.node.id,
@@ -143,17 +150,19 @@ impl Process {
             memory: platform.memory,
             space: space::watch(config.node.data_dir.clone(), platform, stop.clone()),
             devices: attached.clone(),
+            identity: identity.clone(),
+            archive: archive.clone(),
         };
         let heartbeats = Heartbeats::start(sender, neighbours, &connector, consensus.clone(), host.clone(), &stop);
-        let archive = config.archive.clone();
-        let archive = archive.map(|section| Archive::new(section, Arc::clone(&platform.open_archive)));
         let access = Access::new(
             consensus.clone(),
             config.administrator.clone(),
             Calls::new(config.limits.calls_per_second),
             port_time.clone(),
             heartbeats.quorum(),
-        );
+        )
+        .monitored_by(monitor.clone());
+        tokio::spawn(monitor.raise_alarms(consensus.clone(), stop.clone()));
         let (tell, told) = watch::channel(None);
         let traces = config.telemetry.as_ref().map(|section| Traces {
             cluster,
@@ -188,12 +197,21 @@ impl Process {
             counted: counted.clone(),
             last_hour,
             identity: identity.clone(),
+            disk: Arc::clone(&platform.disk),
             faults: platform.faults.clone(),
             stop: streams.clone(),
         });
+        let mut exporter = None;
         if let Some((section, traces)) = config.telemetry.as_ref().zip(traces) {
             let (figures, wall) = (gateway.clone(), Arc::clone(&platform.wall));
-            let collector = Collector::start(section, &config, move || figures.figures(), wall, stop.clone())?;
+            let collector = Collector::start(
+                section,
+                &config,
+                move || figures.figures(),
+                wall,
+                CancellationToken::new(),
+            )?;
+            exporter = Some(collector.clone());
             gateway.send_traces(traces, collector.clone());
             lines::send_to(traces, collector.clone());
             let following = journeys::follow(traces, collector, consensus.clone(), stop.clone());
@@ -206,7 +224,7 @@ impl Process {
             &config,
             &consensus,
             gateway,
-            Guard::new(access, calls),
+            Guard::new(access, calls).behind(&config.login.trusted_proxies),
             heartbeats.clone(),
             LinkServer::new(me, host.clone(), streams.clone()),
             health_service,
@@ -306,12 +324,14 @@ impl Process {
             heartbeats.clone(),
             stop.clone(),
         ));
-        tokio::spawn(report_health(
+        tokio::spawn(members::report_zone(
+            config.node.id,
+            config.node.zone.clone(),
             consensus.clone(),
-            heartbeats.quorum(),
-            health,
             stop.clone(),
         ));
+        let (ready, readiness) = watch::channel(Err(NotReady::Starting));
+        tokio::spawn(report_health(heartbeats.clone(), ready, health, stop.clone()));
         Ok(Self {
             config,
             told,
@@ -321,12 +341,25 @@ impl Process {
             stop,
             streams,
             server,
+            exporter,
+            readiness,
         })
     }
 
     /// The replicated core.
     pub fn consensus(&self) -> &Consensus {
         &self.consensus
+    }
+
+    /// Whether it can serve, as that changes. Ends with the process.
+    pub fn readiness(&self) -> watch::Receiver<Result<(), NotReady>> {
+        self.readiness.clone()
+    }
+
+    /// Whether it belongs to no cluster and waits for `cluster init`.
+    pub fn awaits_bootstrap(&self) -> bool {
+        let cluster = &self.config.cluster;
+        !cluster.bootstrap && cluster.join.is_empty() && self.consensus.members().is_empty()
     }
 
     /// Runs until `asked` resolves, or until the node must not or cannot go on; then stops in order.
@@ -386,6 +419,9 @@ impl Process {
         }
         self.consensus.shutdown().await;
         tracing::info!("node has stopped");
+        if let Some(exporter) = &self.exporter {
+            exporter.flush().await;
+        }
     }
 }
 

@@ -9,6 +9,7 @@ use axum::routing::get;
 use portcullis_actors::block_in_place;
 use portcullis_config::NodeConfig;
 use portcullis_consensus::Consensus;
+use portcullis_domain::readiness::NotReady;
 use portcullis_identity::Identity;
 use portcullis_proto::internal::v1::heartbeat_service_server::HeartbeatServiceServer;
 use portcullis_proto::internal::v1::link_service_server::LinkServiceServer;
@@ -35,7 +36,7 @@ use tonic_health::ServingStatus;
 use tower::Layer as _;
 use tower::util::BoxCloneSyncService;
 
-use crate::access::{Connections, Guard, METRICS, greeted};
+use crate::access::{Connections, Guard, METRICS, Monitor, greeted_and_monitored};
 use crate::heartbeat::Heartbeats;
 use crate::link::LinkServer;
 use crate::platform::{Incoming, Pages, Platform};
@@ -45,14 +46,15 @@ use crate::telemetry::figure;
 pub(super) async fn listen(
     config: &NodeConfig,
     identity: Option<&Identity>,
+    monitor: &Monitor,
     platform: &Platform,
 ) -> anyhow::Result<Incoming> {
     let address = config.node.listen;
     let plain = config.tls.as_ref().is_some_and(|tls| tls.plain_on_loopback);
-    let each = Connections::new(config.limits.connections_each);
+    let each = Connections::new(config.limits.connections_each).behind(&config.login.trusted_proxies);
     let listening = (platform.listen)(address).await;
     let greeted = |incoming| match identity {
-        Some(identity) => greeted(incoming, identity.clone(), plain, each.clone()),
+        Some(identity) => greeted_and_monitored(incoming, identity.clone(), plain, each.clone(), monitor.clone()),
         None => incoming,
     };
     listening.map(greeted).map_err(|error| match error.kind() {
@@ -170,10 +172,13 @@ const TOGETHER: [&str; 8] = [
     PolicyServiceServer::<Gateway>::NAME,
 ];
 
-/// A node is healthy when it knows a leader and hears a majority.
+/// Between two looks at whether the node is ready.
+const READY_EVERY: Duration = Duration::from_millis(100);
+
+/// Tells gRPC health checks and `ready` whether the node is ready.
 pub(super) async fn report_health(
-    consensus: Consensus,
-    mut quorum: watch::Receiver<bool>,
+    heartbeats: Heartbeats,
+    ready: watch::Sender<Result<(), NotReady>>,
     health: tonic_health::server::HealthReporter,
     stop: CancellationToken,
 ) {
@@ -187,14 +192,15 @@ pub(super) async fn report_health(
         }
     };
     say(&ALONE, true).await;
-    let mut leadership = consensus.leadership();
+    let mut said = None;
     loop {
-        let well = leadership.borrow_and_update().leader.is_some() && *quorum.borrow_and_update();
-        say(&TOGETHER, well).await;
-        tokio::select! {
-            () = stop.cancelled() => break,
-            changed = leadership.changed() => if changed.is_err() { break },
-            changed = quorum.changed() => if changed.is_err() { break },
+        let now = heartbeats.readiness();
+        if said.replace(now) != Some(now) {
+            say(&TOGETHER, now.is_ok()).await;
+            ready.send_modify(|known| *known = now);
+        }
+        if tokio::time::timeout(READY_EVERY, stop.cancelled()).await.is_ok() {
+            break;
         }
     }
     say(&ALONE, false).await;

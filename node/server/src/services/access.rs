@@ -12,6 +12,7 @@ use tonic::{Request, Response, Status};
 use super::{Asked, Gateway};
 use crate::access::methods::{self, Who};
 use crate::access::{Caller, Proof, missing};
+use crate::login::Provider;
 
 #[tonic::async_trait]
 impl AccessService for Gateway {
@@ -39,6 +40,22 @@ impl AccessService for Gateway {
         }))
     }
 
+    async fn bind_account(
+        &self,
+        request: Request<pb::BindAccountRequest>,
+    ) -> Result<Response<pb::BindAccountResponse>, Status> {
+        let asked = Asked::of(self, &request);
+        let command = portcullis_wire::access::decode_bind_account(
+            request.into_inner(),
+            self.inner.logins.provider().map(Provider::issuer),
+        )
+        .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
+        let applied = self.write(command, &asked).await?;
+        Ok(Response::new(pb::BindAccountResponse {
+            applied: Some(portcullis_wire::write::encode_applied(&applied)),
+        }))
+    }
+
     async fn list_grants(
         &self,
         request: Request<pb::ListGrantsRequest>,
@@ -49,7 +66,14 @@ impl AccessService for Gateway {
             let of = grants.filter(|(grant, _)| wanted.is_empty() || grant.name.to_string() == wanted);
             of.map(|(grant, since)| encode_grant_record(grant, since)).collect()
         });
-        Ok(Response::new(pb::ListGrantsResponse { grants }))
+        let accounts = self.inner.consensus.peek(|ledger| {
+            let all = ledger.accounts().map(|(name, account)| pb::BoundAccount {
+                name: name.to_string(),
+                account: account.0.to_vec().into(),
+            });
+            all.filter(|bound| wanted.is_empty() || bound.name == wanted).collect()
+        });
+        Ok(Response::new(pb::ListGrantsResponse { grants, accounts }))
     }
 
     async fn list_looks(

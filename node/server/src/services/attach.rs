@@ -256,6 +256,11 @@ impl Serving {
                 biased;
                 message = from_lane.recv() => {
                     let Some(message) = message else { break DeviceReason::LaneGaveUp };
+                    if let ToDevice::Refused { reason, .. } = &message
+                        && matches!(reason, DeviceReason::SignatureInvalid | DeviceReason::ReadingOfAnotherDevice | DeviceReason::ReadingReplayed)
+                    {
+                        inner.access.monitor().forged(self.hello.device.as_str(), reason.as_str());
+                    }
                     if matches!(message, ToDevice::PassReport(_)) && !self.hello.pass_reports {
                         continue;
                     }

@@ -263,10 +263,18 @@ impl Gateway {
             node.leaving = enrolment.removed;
         }
         node.voter = status.voters.contains_key(&id.0);
+        view.ledger.zone(id).clone_into(&mut node.zone);
         // Without a quorum the ledger cannot take down who is gone.
         let has_quorum = *inner.heartbeats.quorum().borrow();
         if !has_quorum {
             node.up = inner.heartbeats.answers(id);
+        }
+        if me {
+            // Known here even while the ledger has an earlier process of this node.
+            node.not_ready = heartbeat
+                .as_ref()
+                .map(|own| own.health.not_ready.clone())
+                .unwrap_or_default();
         }
         node.role = if me {
             role(&status.role)

@@ -1,21 +1,27 @@
 //! How this node, the cluster and the port are, as figures for whoever watches over them.
 
 use std::collections::BTreeMap;
-use std::time::UNIX_EPOCH;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::id::{InspectionNo, NodeId};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::placement::ActorKey;
+use portcullis_domain::readiness::NotReady;
+use portcullis_identity::Validity;
 
 use super::Gateway;
+use crate::backup;
 use crate::telemetry::figure::Figure;
 
 impl Gateway {
     /// Everything that is known now.
     pub fn figures(&self) -> Vec<Figure> {
         let mut figures = self.of_node();
+        figures.extend(self.of_certificates());
+        figures.extend(self.of_safekeeping());
+        figures.push(self.inner.access.monitor().figure());
         figures.extend(self.of_neighbours());
         figures.extend(self.inner.consensus.peek(|ledger| self.of_port(ledger)));
         figures.extend(self.inner.counted.figures());
@@ -25,15 +31,16 @@ impl Gateway {
 
     /// Whether clients and load balancers should come here, and else why not.
     pub fn is_ready(&self) -> Result<(), String> {
-        let status = self.inner.consensus.status();
-        if !*self.inner.heartbeats.quorum().borrow() {
-            return Err(self.no_majority().unwrap_or_else(|| "too few nodes answer".to_owned()));
+        if let Some(why) = self.inner.consensus.status().fatal {
+            return Err(format!("the node has to stop: {why}"));
         }
-        match (status.leader, status.fatal) {
-            (_, Some(why)) => Err(format!("the node has to stop: {why}")),
-            (None, None) => Err("no leader is known".to_owned()),
-            (Some(_), None) => Ok(()),
-        }
+        self.inner
+            .heartbeats
+            .readiness()
+            .map_err(|why| match (why, self.no_majority()) {
+                (NotReady::NoQuorum, Some(counted)) => counted,
+                _ => why.to_string(),
+            })
     }
 
     fn of_node(&self) -> Vec<Figure> {
@@ -52,8 +59,6 @@ impl Gateway {
         ];
         let stage = |name: &str| vec![("stage", name.to_owned())];
         let version = vec![("version", env!("CARGO_PKG_VERSION").to_owned())];
-        let ends = inner.identity.as_ref().map(|identity| identity.ends());
-        let ends = ends.and_then(|ends| ends.duration_since(UNIX_EPOCH).ok());
         let mut figures = vec![
             Figure::gauge("portcullis_build_info", "The program that runs.").at(version, 1.0),
             Figure::gauge("portcullis_uptime_seconds", "Time since the process started.")
@@ -64,6 +69,8 @@ impl Gateway {
                 "1 if a majority of the nodes answers this one.",
             )
             .is(u64::from(*inner.heartbeats.quorum().borrow())),
+            Figure::gauge("portcullis_ready", "1 if this node can serve, as /readyz says.")
+                .is(u64::from(own.health.not_ready.is_empty())),
             Figure::gauge("portcullis_raft_has_leader", "1 if this node knows a leader.").is(u64::from(has_leader)),
             Figure::gauge("portcullis_raft_is_leader", "1 if this node leads.").is(u64::from(inner.consensus.leads())),
             Figure::gauge("portcullis_raft_term", "The newest term: it grows with each election.").is(status.term),
@@ -103,7 +110,11 @@ impl Gateway {
             )
             .is(copies.missing),
             Figure::gauge("portcullis_readings_alone", "Raw readings that are on this node alone.").is(copies.alone),
-            Figure::gauge("portcullis_readings_lost", "Raw readings that are on no node any more.").is(copies.lost),
+            Figure::gauge(
+                "portcullis_readings_lost",
+                "Raw readings that are on no node any more. Each is counted by one node, so sum over the nodes.",
+            )
+            .is(copies.lost),
         ];
         if let Some((_, collector)) = inner.traced.get() {
             let figure = Figure::counter(
@@ -112,14 +123,71 @@ impl Gateway {
             );
             figures.push(figure.is(collector.dropped()));
         }
-        if let Some(ends) = ends {
-            let figure = Figure::gauge(
-                "portcullis_certificate_end_seconds",
-                "When this node's certificate ends, since 1970.",
-            );
-            figures.push(figure.in_unit("seconds").at(Vec::new(), ends.as_secs_f64()));
-        }
         figures
+    }
+
+    fn of_certificates(&self) -> Vec<Figure> {
+        let Some(identity) = &self.inner.identity else {
+            return Vec::new();
+        };
+        let seconds = |time: SystemTime| time.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
+        let gauge = |name, help| Figure::gauge(name, help).in_unit("seconds");
+        let (own, clients) = (identity.validity(), identity.clients());
+        let of_clients = |time: fn(&Validity) -> SystemTime| {
+            clients
+                .iter()
+                .map(move |(name, validity)| (vec![("name", name.to_string())], seconds(time(validity))))
+        };
+        vec![
+            gauge(
+                "portcullis_certificate_end_seconds",
+                "When the first certificate of this node's chain expires, since 1970.",
+            )
+            .at(Vec::new(), seconds(own.ends)),
+            gauge(
+                "portcullis_certificate_start_seconds",
+                "When that certificate became valid, since 1970.",
+            )
+            .at(Vec::new(), seconds(own.starts)),
+            gauge(
+                "portcullis_client_certificate_end_seconds",
+                "When the certificate that a client has shown expires, since 1970.",
+            )
+            .with(of_clients(|validity| validity.ends)),
+            gauge(
+                "portcullis_client_certificate_start_seconds",
+                "When that certificate became valid, since 1970.",
+            )
+            .with(of_clients(|validity| validity.starts)),
+            gauge(
+                "portcullis_crl_next_update_seconds",
+                "When the revocation lists are due to be replaced, since 1970.",
+            )
+            .with(identity.lists_due().map(|due| (Vec::new(), seconds(due)))),
+        ]
+    }
+
+    /// Backups and the archive.
+    fn of_safekeeping(&self) -> Vec<Figure> {
+        let inner = &self.inner;
+        let backed_up = backup::last_made_ms(&*inner.disk, &inner.config.node.data_dir).unwrap_or(0);
+        let fails = inner
+            .archive
+            .as_ref()
+            .map(|archive| (Vec::new(), f64::from(u8::from(archive.is_failing()))));
+        vec![
+            Figure::gauge(
+                "portcullis_backup_timestamp_seconds",
+                "When this node was last backed up without error, since 1970; 0 if never.",
+            )
+            .in_unit("seconds")
+            .at(Vec::new(), backed_up as f64 / 1000.0),
+            Figure::gauge(
+                "portcullis_archive_failing",
+                "1 if this node cannot write to the archive.",
+            )
+            .with(fails),
+        ]
     }
 
     /// The other nodes, as this one hears them.

@@ -197,6 +197,19 @@ impl InspectionService for Gateway {
         }))
     }
 
+    async fn authorize_removal(
+        &self,
+        request: Request<pb::AuthorizeRemovalRequest>,
+    ) -> Result<Response<pb::AuthorizeRemovalResponse>, Status> {
+        let asked = Asked::of(self, &request);
+        let command = portcullis_wire::access::decode_authorize_removal(request.into_inner())
+            .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
+        let applied = self.write(command, &asked).await?;
+        Ok(Response::new(pb::AuthorizeRemovalResponse {
+            applied: Some(portcullis_wire::write::encode_applied(&applied)),
+        }))
+    }
+
     async fn get_own_figures(
         &self,
         request: Request<pb::GetOwnFiguresRequest>,

@@ -1,9 +1,10 @@
 //! Logging in and out.
 
-use portcullis_domain::access::Role;
+use portcullis_domain::access::{Name, Role};
 use portcullis_domain::command::{CommandBody, ExternalBody, ExternalCommand};
 use portcullis_domain::id::{Digest, Principal, RequestId, SourceId};
 use portcullis_domain::session::Login;
+use portcullis_domain::version::Rule;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::begin_login_request::Way;
 use portcullis_proto::v1::finish_login_request::Login as Proved;
@@ -15,8 +16,8 @@ use portcullis_wire::{InvalidField, status};
 use tonic::{Code, Request, Response, Status};
 
 use super::{AGAIN_AFTER, Asked, Gateway, Viewed};
-use crate::access::{Caller, LOGIN_SOURCE, Proof};
-use crate::login::{Failed, Finished, Provider};
+use crate::access::{Caller, LOGIN_SOURCE, Peer, Proof};
+use crate::login::{Account, Failed, Finished, Provider};
 
 /// Who may know of and end the sessions of others.
 const ADMINISTRATORS: &[Role] = &[Role::Administrator];
@@ -74,6 +75,15 @@ impl LoginService for Gateway {
         request: Request<pb::FinishLoginRequest>,
     ) -> Result<Response<pb::FinishLoginResponse>, Status> {
         let asked = Asked::of(self, &request);
+        let peer = request.extensions().get::<Peer>().cloned().unwrap_or_default();
+        let refused = |status: &Status| {
+            if status.code() != Code::Unavailable {
+                self.inner
+                    .access
+                    .monitor()
+                    .authentication_failed(&peer, status.message());
+            }
+        };
         let request = request.into_inner();
         let invalid = |invalid: InvalidField| status::invalid(&invalid);
         let session = digest_of_secret("secret", &request.secret).map_err(invalid)?;
@@ -91,16 +101,13 @@ impl LoginService for Gateway {
             }
             Some(Proved::Provider(pb::ProviderLogin { pending, code, state })) => {
                 let now_s = self.inner.port_time.unix_ms() / 1000;
-                match self
-                    .provider()?
-                    .finish(&pending, &code, &state, now_s)
-                    .await
-                    .map_err(failed)?
-                {
-                    Finished::Name(name) => (Login::Provider(name.clone()), Some(name)),
-                    Finished::NotYet => {
+                let finished = self.provider()?.finish(&pending, &code, &state, now_s).await;
+                match finished.map_err(failed).inspect_err(refused)? {
+                    Finished::Account(account) => self.login_of(account).inspect_err(refused)?,
+                    waiting @ (Finished::NotYet | Finished::SlowDown) => {
                         return Ok(Response::new(pb::FinishLoginResponse {
                             waiting: true,
+                            slow_down: waiting == Finished::SlowDown,
                             ..Default::default()
                         }));
                     }
@@ -121,7 +128,9 @@ impl LoginService for Gateway {
                 idle_ms,
             },
         };
-        self.propose(CommandBody::External(command), &asked).await?;
+        self.propose(CommandBody::External(command), &asked)
+            .await
+            .inspect_err(refused)?;
         // The leader has it, and this node may apply it a moment later.
         self.view(pb::Consistency::Quorum.into(), &asked).await?;
         let ended = || {
@@ -217,6 +226,40 @@ impl Gateway {
         self.inner.logins.provider().ok_or_else(none)
     }
 
+    /// What an account logs in with, and as whom.
+    fn login_of(&self, account: Account) -> Result<(Login, Option<Name>), Status> {
+        let (by_account, bound) = self.inner.consensus.peek(|ledger| {
+            (
+                ledger.holds(Rule::AccountsAreBound),
+                ledger.person_of(&account.id).cloned(),
+            )
+        });
+        if !by_account {
+            let name = account.name.map_err(|why| failed(Failed::Provider(why)))?;
+            return Ok((Login::Provider(name.clone()), Some(name)));
+        }
+        if bound.is_some() {
+            return Ok((Login::Account(account.id), bound));
+        }
+        // The person copies this for an administrator to run, so nothing in it may mean anything to a shell.
+        let is_plain = |text: &String| {
+            text.chars()
+                .all(|c| c.is_ascii_alphanumeric() || "/@._-|:=+".contains(c))
+        };
+        let name = account
+            .name
+            .ok()
+            .map(|name| name.to_string().to_ascii_lowercase())
+            .filter(is_plain);
+        let subject = Some(account.subject).filter(is_plain);
+        let why = format!(
+            "your account is bound to no person yet. An administrator who knows you can run: portcullis access bind '{}' --subject='{}' --reason REASON",
+            name.as_deref().unwrap_or("person/NAME"),
+            subject.as_deref().unwrap_or("SUBJECT"),
+        );
+        Err(failed(Failed::Login(why)))
+    }
+
     /// A session that counts, as whoever has logged in is told of it.
     fn session(&self, session: &Digest) -> Option<Response<pb::FinishLoginResponse>> {
         let now = self.inner.port_time.now();
@@ -225,7 +268,7 @@ impl Gateway {
             Some(Response::new(pb::FinishLoginResponse {
                 name: session.name.to_string(),
                 ends_at_ms: session.ends.0,
-                waiting: false,
+                ..Default::default()
             }))
         })
     }

@@ -3,6 +3,9 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use portcullis_domain::access::NameKind;
+use portcullis_domain::id::InspectionNo;
+use portcullis_domain::inspection::Inspection;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::access_service_client::AccessServiceClient;
 use portcullis_wire::status;
@@ -30,6 +33,13 @@ impl Gateway {
         detail: String,
     ) -> Result<(), Status> {
         let Some(name) = caller.proved() else { return Ok(()) };
+        // A terminal's system reads every case as its work.
+        if name.kind == NameKind::Person || what == "readings" {
+            self.inner
+                .access
+                .monitor()
+                .read(&name.to_string(), self.inner.config.limits.bulk_reads);
+        }
         let look = Look {
             at_ms: self.inner.port_time.unix_ms(),
             name: name.to_string(),
@@ -44,12 +54,32 @@ impl Gateway {
         })
     }
 
+    async fn digests_of(&self, no: InspectionNo) -> Result<Vec<String>, Status> {
+        let digests = |case: &Inspection| {
+            case.evidence
+                .iter()
+                .map(|one| one.evidence.digest.to_string())
+                .collect()
+        };
+        let view = self.inner.consensus.view();
+        Ok(match view.ledger.inspection(no) {
+            Some(open) => digests(open),
+            None if no.0 == 0 => Vec::new(),
+            None => self
+                .closed(&view, no)
+                .await?
+                .map(|(closed, _)| digests(&closed))
+                .unwrap_or_default(),
+        })
+    }
+
     pub(super) async fn looks(&self, request: pb::ListLooksRequest) -> Result<pb::ListLooksResponse, Status> {
         let own = self.inner.config.node.id.0;
         let wanted = Wanted {
             name: request.name.clone(),
             inspection: request.inspection,
             since_ms: request.since_ms,
+            digests: self.digests_of(InspectionNo(request.inspection)).await?,
         };
         let here = self
             .inner

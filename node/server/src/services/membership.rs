@@ -328,6 +328,9 @@ impl Gateway {
             }
             self.quorum_without(node)?;
             self.log_without(node, deadline).await?;
+            if !message.force {
+                self.readings_without(node, deadline).await?;
+            }
             self.empty(node, &context, &asked, deadline).await?;
         }
         let applied = self

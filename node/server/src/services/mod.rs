@@ -7,6 +7,7 @@ mod attach;
 mod cases;
 mod closed;
 mod cluster;
+mod copies;
 mod drills;
 mod figures;
 mod forward;
@@ -31,7 +32,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use portcullis_config::NodeConfig;
-use portcullis_consensus::{Connector, Consensus, Consistency, ProposeError, ReadError, Reason, View};
+use portcullis_consensus::{Connector, Consensus, Consistency, Disk, ProposeError, ReadError, Reason, View};
 use portcullis_domain::command::{CommandBody, ExternalCommand};
 use portcullis_domain::id::{BootId, ClusterId};
 use portcullis_domain::outcome::{Applied, Outcome, Refusal, RefusalReason};
@@ -93,6 +94,7 @@ struct Inner {
     counted: Port,
     last_hour: LastHour,
     identity: Option<Identity>,
+    disk: Arc<dyn Disk>,
     faults: Faults,
     /// Which inspections have a trace, and where it goes.
     traced: OnceLock<(Traces, Collector)>,
@@ -143,6 +145,8 @@ pub struct Parts {
     pub last_hour: LastHour,
     /// Who this node is, if it has a certificate.
     pub identity: Option<Identity>,
+    /// Where its data directory is.
+    pub disk: Arc<dyn Disk>,
     /// What drills do to this node.
     pub faults: Faults,
     /// Ends every stream.
@@ -167,6 +171,7 @@ impl Gateway {
                 counted: parts.counted,
                 last_hour: parts.last_hour,
                 identity: parts.identity,
+                disk: parts.disk,
                 faults: parts.faults,
                 traced: OnceLock::new(),
                 cluster: parts.cluster,

@@ -18,7 +18,7 @@ use portcullis_wire::retention::{decode_set_retention, encode_retention_of};
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Request, Response, Status};
+use tonic::{Request, Response, Status, Streaming};
 
 use super::forward::forward;
 use super::{AGAIN_AFTER, Asked, Gateway, failed_read, full};
@@ -104,6 +104,7 @@ impl ReadingService for Gateway {
         });
         let mut response = pb::GetReadingCopiesResponse {
             log_size,
+            copies: u32::try_from(consensus.layout().copies()).unwrap_or(u32::MAX),
             ..Default::default()
         };
         for (node, copies) in join_all(asked).await {
@@ -120,6 +121,39 @@ impl ReadingService for Gateway {
             response.nodes.push(of);
         }
         Ok(Response::new(response))
+    }
+
+    async fn set_reading_copies(
+        &self,
+        request: Request<pb::SetReadingCopiesRequest>,
+    ) -> Result<Response<pb::SetReadingCopiesResponse>, Status> {
+        let asked = Asked::of(self, &request);
+        let command = portcullis_wire::retention::decode_set_reading_copies(request.into_inner())
+            .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
+        let applied = self.write(command, &asked).await?;
+        Ok(Response::new(pb::SetReadingCopiesResponse {
+            applied: Some(portcullis_wire::write::encode_applied(&applied)),
+        }))
+    }
+
+    async fn list_lost_readings(
+        &self,
+        request: Request<pb::ListLostReadingsRequest>,
+    ) -> Result<Response<pb::ListLostReadingsResponse>, Status> {
+        self.lost_readings(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn import_reading(
+        &self,
+        request: Request<Streaming<pb::ImportReadingRequest>>,
+    ) -> Result<Response<pb::ImportReadingResponse>, Status> {
+        let Ok(_place) = self.inner.readers.clone().try_acquire_owned() else {
+            return Err(full(
+                "TOO_MANY_READERS",
+                &format!("this node moves readings for {READERS} callers already; retry"),
+            ));
+        };
+        self.import(request.into_inner()).await.map(Response::new)
     }
 
     async fn get_retention(

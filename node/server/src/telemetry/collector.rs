@@ -1,53 +1,66 @@
-//! Sends steps, log lines and figures to a collector. What does not fit into the queue while it is away is dropped and counted.
+//! Exports spans, log lines and metrics over OTLP/gRPC. The exporters of `opentelemetry-otlp` send and retry; the queues before them
+//! are ours, so that what is dropped is counted.
 
+use std::collections::BTreeMap;
 use std::fmt;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::Context;
 use hyper_util::rt::TokioIo;
-use opentelemetry_proto::tonic::collector::logs::v1::logs_service_client::LogsServiceClient;
+use opentelemetry_otlp::{LogExporter, SpanExporter, WithTonicConfig as _};
 use opentelemetry_proto::tonic::collector::metrics::v1::metrics_service_client::MetricsServiceClient;
-use opentelemetry_proto::tonic::collector::trace::v1::trace_service_client::TraceServiceClient;
+use opentelemetry_sdk::logs::{LogBatch, LogExporter as _};
+use opentelemetry_sdk::trace::SpanExporter as _;
 use portcullis_config::{NodeConfig, TelemetrySection};
 use portcullis_identity::web::Web;
 use tokio::sync::mpsc;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
-use tonic::Code;
+use tokio_util::task::TaskTracker;
+use tonic::codec::CompressionEncoding;
 use tonic::codegen::http::Uri;
 use tonic::transport::{Channel, Endpoint};
 
+use super::environment::{Signal, metrics_interval};
 use super::figure::Figure;
 use super::line::Line;
-use super::otlp::{Process, Said};
+use super::otlp::{Process, Said, scope};
 use super::trace::Span;
 use crate::clock::WallClock;
 use crate::seldom::Seldom;
 
-/// Steps that wait, and as many lines.
+/// Spans that wait, and as many lines.
 const QUEUE: usize = 8192;
 /// What is sent at once, and how long the first one waits for others.
 const BATCH: usize = 512;
 const COLLECT: Duration = Duration::from_secs(1);
-/// How long a collector may take.
-const ANSWER: Duration = Duration::from_secs(5);
-/// Before it is tried again: twice as long each time, at most a minute.
-const AGAIN: Duration = Duration::from_secs(1);
-const AGAIN_MAX: Duration = Duration::from_secs(60);
-/// Between two sendings of figures.
-const FIGURES_EVERY: Duration = Duration::from_secs(15);
+/// How long a node that stops waits for the last exports.
+const FLUSH_WITHIN: Duration = Duration::from_secs(2);
 /// What goes wrong is told this often.
 const SAID_EVERY: Duration = Duration::from_secs(600);
 
-/// Where steps and log lines go. Clones are the same.
+/// Where spans and log lines go. Clones are the same.
 #[derive(Clone)]
 pub struct Collector {
-    steps: mpsc::Sender<Span>,
-    lines: mpsc::Sender<Said>,
-    dropped: Arc<AtomicU64>,
+    /// None for a signal that is switched off.
+    steps: Option<mpsc::Sender<Span>>,
+    lines: Option<mpsc::Sender<Said>>,
+    shared: Shared,
     wall: WallClock,
+}
+
+/// What the exporting tasks have in common.
+#[derive(Clone)]
+struct Shared {
+    dropped: Arc<AtomicU64>,
+    said: Seldom,
+    tasks: TaskTracker,
+    /// Has them send what is left at once, and end.
+    flushing: CancellationToken,
+    stop: CancellationToken,
 }
 
 impl fmt::Debug for Collector {
@@ -57,10 +70,10 @@ impl fmt::Debug for Collector {
 }
 
 impl Collector {
-    /// Begins to send, until `stop`. `figures`: what they are now.
+    /// Begins to send, until `stop` or [`flush`](Self::flush). `figures`: what they are now.
     ///
     /// # Errors
-    /// When the address cannot be one, or nobody vouches for the collector.
+    /// When the address or an `OTEL_*` variable cannot be used, or nobody vouches for the collector.
     pub fn start(
         section: &TelemetrySection,
         config: &NodeConfig,
@@ -68,41 +81,31 @@ impl Collector {
         wall: WallClock,
         stop: CancellationToken,
     ) -> anyhow::Result<Self> {
-        let channel = connect(section).context("telemetry.collector")?;
-        let process = Process {
-            cluster: config.cluster.name.clone(),
-            node: config.node.id,
+        let process = Process::new(&config.cluster.name, config.node.id);
+        let shared = Shared {
+            dropped: Arc::default(),
+            said: Seldom::every(SAID_EVERY),
+            tasks: TaskTracker::new(),
+            flushing: CancellationToken::new(),
+            stop: stop.child_token(),
         };
-        let said = Seldom::every(SAID_EVERY);
-        let dropped: Arc<AtomicU64> = Arc::default();
-        let ((steps, spans), (lines, records)) = (mpsc::channel(QUEUE), mpsc::channel(QUEUE));
-        let to = (process.clone(), TraceServiceClient::new(channel.clone()));
-        let sending = send_all(spans, said.clone(), Arc::clone(&dropped), move |spans| {
-            let (process, mut client) = to.clone();
-            async move { client.export(process.traces(spans)).await.map(drop) }
-        });
-        tokio::spawn(stop.clone().run_until_cancelled_owned(sending));
-        let to = (process.clone(), LogsServiceClient::new(channel.clone()));
-        let sending = send_all(records, said.clone(), Arc::clone(&dropped), move |lines| {
-            let (process, mut client) = to.clone();
-            async move { client.export(process.logs(lines)).await.map(drop) }
-        });
-        tokio::spawn(stop.clone().run_until_cancelled_owned(sending));
-        let clock = Arc::clone(&wall);
-        tokio::spawn(stop.run_until_cancelled_owned(async move {
-            let mut client = MetricsServiceClient::new(channel);
-            let started = clock() * 1_000_000;
-            loop {
-                sleep(FIGURES_EVERY).await;
-                let request = process.metrics(figures(), started, clock() * 1_000_000);
-                let sent = timeout(ANSWER, client.export(request)).await;
-                tell(&said, sent.map(|sent| sent.map(drop)));
-            }
-        }));
+        let channel = |signal: Signal| -> anyhow::Result<Option<Channel>> {
+            let Some((address, authorities)) = signal.destination(section)? else {
+                return Ok(None);
+            };
+            connect(&address, authorities, signal.timeout()?)
+                .context("telemetry.collector")
+                .map(Some)
+        };
+        let steps = channel(Signal::Traces)?.map(|channel| shared.export_spans(channel, process.clone()));
+        let lines = channel(Signal::Logs)?.map(|channel| shared.export_lines(channel, process.clone()));
+        if let Some(channel) = channel(Signal::Metrics)? {
+            shared.export_metrics(channel, process, figures, Arc::clone(&wall))?;
+        }
         Ok(Self {
-            steps,
-            lines,
-            dropped,
+            steps: steps.transpose()?,
+            lines: lines.transpose()?,
+            shared,
             wall,
         })
     }
@@ -114,98 +117,144 @@ impl Collector {
 
     /// Sends a step as soon as the collector takes it. Never waits.
     pub fn send(&self, span: Span) {
-        self.count(self.steps.try_send(span).is_ok());
+        let full = self.steps.as_ref().is_some_and(|steps| steps.try_send(span).is_err());
+        self.count_dropped(u64::from(full));
     }
 
     /// The same with a line of the log.
     pub fn tell(&self, line: Line, trace: Option<[u8; 16]>) {
-        self.count(self.lines.try_send((line, self.now(), trace)).is_ok());
+        let full = self
+            .lines
+            .as_ref()
+            .is_some_and(|lines| lines.try_send((line, self.now(), trace)).is_err());
+        self.count_dropped(u64::from(full));
     }
 
     /// Steps and lines that nobody got.
     pub fn dropped(&self) -> u64 {
-        self.dropped.load(Ordering::Relaxed)
+        self.shared.dropped.load(Ordering::Relaxed)
     }
 
-    fn count(&self, taken: bool) {
-        self.dropped.fetch_add(u64::from(!taken), Ordering::Relaxed);
+    pub(super) fn count_dropped(&self, count: u64) {
+        self.shared.dropped.fetch_add(count, Ordering::Relaxed);
+    }
+
+    /// Sends what is left, for two seconds at most, and ends the export.
+    pub async fn flush(&self) {
+        self.shared.flushing.cancel();
+        self.shared.tasks.close();
+        let _ = timeout(FLUSH_WITHIN, self.shared.tasks.wait()).await;
+        self.shared.stop.cancel();
     }
 }
 
-/// Sends what comes, many at once, and each until it was taken or refused for good.
-async fn send_all<T: Clone, F: Future<Output = Result<(), tonic::Status>>>(
-    mut waiting: mpsc::Receiver<T>,
-    said: Seldom,
-    dropped: Arc<AtomicU64>,
-    export: impl Fn(Vec<T>) -> F,
-) {
-    let mut batch = Vec::with_capacity(BATCH);
-    while waiting.recv_many(&mut batch, BATCH).await > 0 {
-        let end = Instant::now() + COLLECT;
-        while batch.len() < BATCH {
-            match tokio::time::timeout_at(end, waiting.recv()).await {
-                Ok(Some(one)) => batch.push(one),
-                _ => break,
-            }
+impl Shared {
+    fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(task));
+    }
+
+    /// The next batch; none once everything is flushed.
+    async fn next<T>(&self, waiting: &mut mpsc::Receiver<T>) -> Option<Vec<T>> {
+        let mut batch = Vec::new();
+        self.flushing
+            .run_until_cancelled(waiting.recv_many(&mut batch, BATCH))
+            .await;
+        if batch.len() < BATCH {
+            let _ = timeout(COLLECT, self.flushing.cancelled()).await;
         }
-        let mut pause = AGAIN;
-        loop {
-            let sent = timeout(ANSWER, export(batch.clone())).await;
-            let taken = matches!(sent, Ok(Ok(())));
-            let refused = matches!(&sent, Ok(Err(status)) if !is_passing(status.code()));
-            tell(&said, sent);
-            if refused {
-                dropped.fetch_add(batch.len() as u64, Ordering::Relaxed);
-            }
-            if taken || refused {
-                break;
-            }
-            sleep(pause).await;
-            pause = (pause * 2).min(AGAIN_MAX);
+        let room = BATCH - batch.len();
+        batch.extend(std::iter::from_fn(|| waiting.try_recv().ok()).take(room));
+        (!batch.is_empty()).then_some(batch)
+    }
+
+    /// Counts and reports an export of `count` spans or lines that has failed for good.
+    fn settle(&self, count: usize, sent: Result<(), impl fmt::Display>) {
+        let Err(why) = sent else { return };
+        self.dropped.fetch_add(count as u64, Ordering::Relaxed);
+        if let Some(more) = self.said.now() {
+            tracing::warn!(%why, more, "the collector of telemetry does not take it; everything else goes on");
         }
-        batch.clear();
+    }
+
+    fn export_spans(&self, channel: Channel, process: Process) -> anyhow::Result<mpsc::Sender<Span>> {
+        let mut exporter = SpanExporter::builder()
+            .with_tonic()
+            .with_channel(channel)
+            .build()
+            .context("exporting traces")?;
+        let ((sender, mut waiting), shared) = (mpsc::channel::<Span>(QUEUE), self.clone());
+        self.spawn(async move {
+            while let Some(batch) = shared.next(&mut waiting).await {
+                // Each span goes under the node that did its step.
+                let mut by_node: BTreeMap<_, Vec<_>> = BTreeMap::new();
+                for span in batch {
+                    by_node.entry(span.node).or_default().push(Process::span(span));
+                }
+                for (node, spans) in by_node {
+                    exporter.set_resource(&process.resource(node));
+                    let count = spans.len();
+                    shared.settle(count, exporter.export(spans).await);
+                }
+            }
+        });
+        Ok(sender)
+    }
+
+    fn export_lines(&self, channel: Channel, process: Process) -> anyhow::Result<mpsc::Sender<Said>> {
+        let mut exporter = LogExporter::builder()
+            .with_tonic()
+            .with_channel(channel)
+            .build()
+            .context("exporting logs")?;
+        exporter.set_resource(&process.resource(None));
+        let ((sender, mut waiting), shared) = (mpsc::channel::<Said>(QUEUE), self.clone());
+        self.spawn(async move {
+            let scope = scope();
+            while let Some(batch) = shared.next(&mut waiting).await {
+                let records: Vec<_> = batch.into_iter().map(|said| process.record(said)).collect();
+                let scoped: Vec<_> = records.iter().map(|record| (record, &scope)).collect();
+                shared.settle(records.len(), exporter.export(LogBatch::new(&scoped)).await);
+            }
+        });
+        Ok(sender)
+    }
+
+    /// Metrics are cumulative, so the next export makes up for one that fails.
+    fn export_metrics(
+        &self,
+        channel: Channel,
+        process: Process,
+        figures: impl Fn() -> Vec<Figure> + Send + 'static,
+        wall: WallClock,
+    ) -> anyhow::Result<()> {
+        let (headers, every, shared) = (Signal::Metrics.headers()?, metrics_interval()?, self.clone());
+        let mut client = MetricsServiceClient::new(channel);
+        if Signal::Metrics.is_compressed() {
+            client = client.send_compressed(CompressionEncoding::Gzip);
+        }
+        self.spawn(async move {
+            let started = wall() * 1_000_000;
+            let mut last = false;
+            while !last {
+                last = timeout(every, shared.flushing.cancelled()).await.is_ok();
+                let mut request = tonic::Request::new(process.metrics(figures(), started, wall() * 1_000_000));
+                *request.metadata_mut() = headers.clone();
+                shared.settle(0, client.export(request).await.map(drop));
+            }
+        });
+        Ok(())
     }
 }
 
-/// Whether the same may be taken later, as OTLP has it.
-fn is_passing(code: Code) -> bool {
-    matches!(
-        code,
-        Code::Cancelled
-            | Code::DeadlineExceeded
-            | Code::ResourceExhausted
-            | Code::Aborted
-            | Code::OutOfRange
-            | Code::Unavailable
-            | Code::DataLoss
-            // A connection that cannot be made.
-            | Code::Unknown
-    )
-}
-
-fn tell(said: &Seldom, sent: Result<Result<(), tonic::Status>, tokio::time::error::Elapsed>) {
-    let why = match sent {
-        Ok(Ok(())) => return,
-        Ok(Err(status)) => status.to_string(),
-        Err(_) => "no answer in time".to_owned(),
-    };
-    if let Some(more) = said.now() {
-        tracing::warn!(
-            why,
-            more,
-            "the collector of telemetry does not take it; everything else goes on"
-        );
-    }
-}
-
-fn connect(section: &TelemetrySection) -> anyhow::Result<Channel> {
-    let address = section.collector.trim_end_matches('/');
+fn connect(address: &str, authorities: Option<PathBuf>, limit: Duration) -> anyhow::Result<Channel> {
+    let address = address.trim_end_matches('/');
+    let limited = |endpoint: Endpoint| endpoint.timeout(limit).connect_timeout(limit);
     let Some(place) = address.strip_prefix("https://") else {
-        return Ok(Endpoint::from_shared(address.to_owned())?.connect_lazy());
+        return Ok(limited(Endpoint::from_shared(address.to_owned())?).connect_lazy());
     };
-    let web = Web::believing(section.authorities.as_deref())?.speaking_http2();
+    let web = Web::believing(authorities.as_deref())?.speaking_http2();
     // Encryption is ours, and tonic is not told of it.
-    let endpoint = Endpoint::from_shared(format!("http://{place}"))?;
+    let endpoint = limited(Endpoint::from_shared(format!("http://{place}"))?).origin(address.parse()?);
     Ok(endpoint.connect_with_connector_lazy(tower::service_fn(move |uri: Uri| {
         let web = web.clone();
         async move {
@@ -213,44 +262,4 @@ fn connect(section: &TelemetrySection) -> anyhow::Result<Channel> {
             web.dial(host.trim_matches(['[', ']']), port).await.map(TokioIo::new)
         }
     })))
-}
-
-#[cfg(test)]
-mod tests {
-    use tonic::Status;
-
-    use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn what_a_collector_refuses_for_good_holds_nothing_up_and_is_counted() {
-        let (steps, waiting) = mpsc::channel(QUEUE);
-        let dropped: Arc<AtomicU64> = Arc::default();
-        let (tries, seen) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicU64::new(0)));
-        let (asked, taken) = (Arc::clone(&tries), Arc::clone(&seen));
-        let sending = send_all(
-            waiting,
-            Seldom::every(SAID_EVERY),
-            Arc::clone(&dropped),
-            move |batch: Vec<u8>| {
-                let answer = match asked.fetch_add(1, Ordering::Relaxed) {
-                    0 => Err(Status::invalid_argument("odd")),
-                    1 => Err(Status::unavailable("away")),
-                    _ => {
-                        taken.fetch_add(batch.len() as u64, Ordering::Relaxed);
-                        Ok(())
-                    }
-                };
-                async move { answer }
-            },
-        );
-        let giving = async {
-            for _ in 0..2 * BATCH {
-                steps.send(0).await.unwrap();
-            }
-            drop(steps);
-        };
-        tokio::join!(sending, giving);
-        let counts = [&tries, &dropped, &seen].map(|count| count.load(Ordering::Relaxed));
-        assert_eq!(counts, [3, BATCH as u64, BATCH as u64]);
-    }
 }

@@ -9,10 +9,11 @@
 //! | `calls` | how long calls take |
 //! | `port` | what happens in the port, counted from the decision log |
 //! | `trace`, `journeys` | the trace of each inspection, made from the decision log |
-//! | `collector`, `otlp` | sending all of it to a collector |
+//! | `collector`, `otlp`, `environment` | exporting all of it with the OpenTelemetry SDK |
 
 pub mod calls;
 pub mod collector;
+mod environment;
 pub mod figure;
 pub mod journeys;
 pub mod line;
@@ -23,4 +24,5 @@ pub mod recent;
 mod repeats;
 pub mod trace;
 
+pub use self::environment::with_environment;
 pub use self::lines::{Lines, start, start_quiet};

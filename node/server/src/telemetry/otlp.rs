@@ -1,29 +1,30 @@
-//! Figures, steps and log lines as messages of OTLP.
+//! Spans and log lines as the SDK's types, and metrics as OTLP messages: the SDK takes no histograms that are already aggregated.
 
-use std::collections::BTreeMap;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use opentelemetry_proto::tonic::collector::logs::v1::ExportLogsServiceRequest;
+use opentelemetry::logs::{LogRecord as _, Logger as _, LoggerProvider as _, Severity};
+use opentelemetry::trace::{Link, SpanContext, SpanId, SpanKind, Status, TraceFlags, TraceId, TraceState};
+use opentelemetry::{InstrumentationScope, KeyValue};
 use opentelemetry_proto::tonic::collector::metrics::v1::ExportMetricsServiceRequest;
-use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
-use opentelemetry_proto::tonic::common::v1::any_value::Value as AnyValueOf;
-use opentelemetry_proto::tonic::common::v1::{AnyValue, InstrumentationScope, KeyValue};
-use opentelemetry_proto::tonic::logs::v1::{LogRecord, ResourceLogs, ScopeLogs, SeverityNumber};
+use opentelemetry_proto::tonic::common::v1 as common;
 use opentelemetry_proto::tonic::metrics::v1::metric::Data;
 use opentelemetry_proto::tonic::metrics::v1::number_data_point::Value as NumberOf;
 use opentelemetry_proto::tonic::metrics::v1::{
     AggregationTemporality, Gauge, Histogram, HistogramDataPoint, Metric, NumberDataPoint, ResourceMetrics,
     ScopeMetrics, Sum,
 };
-use opentelemetry_proto::tonic::resource::v1::Resource;
-use opentelemetry_proto::tonic::trace::v1::span::{Link, SpanKind};
-use opentelemetry_proto::tonic::trace::v1::status::StatusCode;
-use opentelemetry_proto::tonic::trace::v1::{ResourceSpans, ScopeSpans, Span as Encoded, Status};
+use opentelemetry_sdk::Resource;
+use opentelemetry_sdk::logs::{SdkLogRecord, SdkLogger, SdkLoggerProvider};
+use opentelemetry_sdk::resource::{EnvResourceDetector, TelemetryResourceDetector};
+use opentelemetry_sdk::trace::{SpanData, SpanEvents, SpanLinks};
 use portcullis_domain::id::NodeId;
 use tracing::Level;
 
 use super::figure::{Figure, Kind, Point, Value};
 use super::line::Line;
 use super::trace::Span;
+
+const NAME: &str = "portcullis";
 
 /// A log line with when it was said, nanoseconds since 1970, and the trace that it belongs to.
 pub(super) type Said = (Line, u64, Option<[u8; 16]>);
@@ -32,73 +33,113 @@ pub(super) type Said = (Line, u64, Option<[u8; 16]>);
 #[derive(Debug, Clone)]
 pub(super) struct Process {
     /// The cluster's name.
-    pub(super) cluster: String,
-    /// This node.
-    pub(super) node: NodeId,
+    cluster: String,
+    node: NodeId,
+    /// Makes log records, and sends none.
+    logger: SdkLogger,
 }
 
 impl Process {
-    fn resource(&self, node: NodeId) -> Option<Resource> {
-        let about = [
-            ("service.name", "portcullis".to_owned()),
-            ("service.namespace", self.cluster.clone()),
-            ("service.instance.id", node.to_string()),
-            ("service.version", env!("CARGO_PKG_VERSION").to_owned()),
-        ];
-        Some(Resource {
-            attributes: about.into_iter().map(pair).collect(),
-            ..Resource::default()
-        })
+    pub(super) fn new(cluster: &str, node: NodeId) -> Self {
+        Self {
+            cluster: cluster.to_owned(),
+            node,
+            logger: SdkLoggerProvider::builder().build().logger(NAME),
+        }
     }
 
-    /// Steps, each under the node that did it.
-    pub(super) fn traces(&self, spans: Vec<Span>) -> ExportTraceServiceRequest {
-        let mut by_node: BTreeMap<NodeId, Vec<Encoded>> = BTreeMap::new();
-        for span in spans {
-            by_node
-                .entry(span.node.unwrap_or(self.node))
-                .or_default()
-                .push(encode(span));
+    /// That of a node, by default this one. `OTEL_RESOURCE_ATTRIBUTES` and `OTEL_SERVICE_NAME` go over our own attributes.
+    pub(super) fn resource(&self, node: Option<NodeId>) -> Resource {
+        let resource = Resource::builder_empty()
+            .with_service_name(NAME)
+            .with_attributes([
+                KeyValue::new("service.namespace", self.cluster.clone()),
+                KeyValue::new("service.instance.id", node.unwrap_or(self.node).to_string()),
+                KeyValue::new("service.version", env!("CARGO_PKG_VERSION")),
+            ])
+            .with_detector(Box::new(TelemetryResourceDetector))
+            .with_detector(Box::new(EnvResourceDetector::new()));
+        match std::env::var("OTEL_SERVICE_NAME") {
+            Ok(name) if !name.is_empty() => resource.with_service_name(name).build(),
+            _ => resource.build(),
         }
-        let of_node = |(node, spans)| ResourceSpans {
-            resource: self.resource(node),
-            scope_spans: vec![ScopeSpans {
-                scope: scope(),
-                spans,
-                ..ScopeSpans::default()
-            }],
-            ..ResourceSpans::default()
+    }
+
+    pub(super) fn span(span: Span) -> SpanData {
+        let context = |(trace, id): ([u8; 16], [u8; 8])| {
+            SpanContext::new(
+                TraceId::from_bytes(trace),
+                SpanId::from_bytes(id),
+                TraceFlags::SAMPLED,
+                false,
+                TraceState::NONE,
+            )
         };
-        ExportTraceServiceRequest {
-            resource_spans: by_node.into_iter().map(of_node).collect(),
+        let mut links = SpanLinks::default();
+        links
+            .links
+            .extend(span.links.into_iter().map(|link| Link::with_context(context(link))));
+        SpanData {
+            span_context: context(span.id),
+            parent_span_id: span.parent.map_or(SpanId::INVALID, SpanId::from_bytes),
+            parent_span_is_remote: false,
+            span_kind: SpanKind::Internal,
+            name: span.name.into(),
+            start_time: time(span.begin),
+            end_time: time(span.end.max(span.begin)),
+            attributes: span
+                .about
+                .into_iter()
+                .map(|(key, value)| KeyValue::new(key, value))
+                .collect(),
+            dropped_attributes_count: 0,
+            events: SpanEvents::default(),
+            links,
+            status: span.failed.map_or(Status::Unset, Status::error),
+            instrumentation_scope: scope(),
         }
     }
 
-    /// Lines of the log.
-    pub(super) fn logs(&self, lines: Vec<Said>) -> ExportLogsServiceRequest {
-        ExportLogsServiceRequest {
-            resource_logs: vec![ResourceLogs {
-                resource: self.resource(self.node),
-                scope_logs: vec![ScopeLogs {
-                    scope: scope(),
-                    log_records: lines.into_iter().map(record).collect(),
-                    ..ScopeLogs::default()
-                }],
-                ..ResourceLogs::default()
-            }],
+    pub(super) fn record(&self, (line, at, trace): Said) -> SdkLogRecord {
+        let mut record = self.logger.create_log_record();
+        record.set_timestamp(time(at));
+        record.set_observed_timestamp(time(at));
+        record.set_severity_number(match line.level {
+            Level::ERROR => Severity::Error,
+            Level::WARN => Severity::Warn,
+            Level::INFO => Severity::Info,
+            Level::DEBUG => Severity::Debug,
+            Level::TRACE => Severity::Trace,
+        });
+        record.set_severity_text(line.level.as_str());
+        record.set_body(line.message.into());
+        record.add_attribute("code.module.name", line.target);
+        record.add_attributes(line.about);
+        if let Some(trace) = trace {
+            record.set_trace_context(TraceId::from_bytes(trace), SpanId::INVALID, None);
         }
+        record
     }
 
     /// Figures as they are now. Times: nanoseconds since 1970.
     pub(super) fn metrics(&self, figures: Vec<Figure>, started: u64, now: u64) -> ExportMetricsServiceRequest {
         let metrics = figures.into_iter().filter(|figure| !figure.points.is_empty());
-        let metrics = metrics.map(|figure| metric(figure, started, now)).collect();
+        let resource = self.resource(None);
+        let attributes = resource
+            .iter()
+            .map(|(key, value)| pair((key.as_str(), value.to_string())));
         ExportMetricsServiceRequest {
             resource_metrics: vec![ResourceMetrics {
-                resource: self.resource(self.node),
+                resource: Some(opentelemetry_proto::tonic::resource::v1::Resource {
+                    attributes: attributes.collect(),
+                    ..Default::default()
+                }),
                 scope_metrics: vec![ScopeMetrics {
-                    scope: scope(),
-                    metrics,
+                    scope: Some(common::InstrumentationScope {
+                        name: NAME.to_owned(),
+                        ..Default::default()
+                    }),
+                    metrics: metrics.map(|figure| metric(figure, started, now)).collect(),
                     ..ScopeMetrics::default()
                 }],
                 ..ResourceMetrics::default()
@@ -107,69 +148,21 @@ impl Process {
     }
 }
 
-fn scope() -> Option<InstrumentationScope> {
-    Some(InstrumentationScope {
-        name: "portcullis".to_owned(),
-        ..InstrumentationScope::default()
-    })
+pub(super) fn scope() -> InstrumentationScope {
+    InstrumentationScope::builder(NAME).build()
 }
 
-fn pair((key, value): (&str, String)) -> KeyValue {
-    KeyValue {
+fn time(nanoseconds: u64) -> SystemTime {
+    UNIX_EPOCH + Duration::from_nanos(nanoseconds)
+}
+
+fn pair((key, value): (&str, String)) -> common::KeyValue {
+    common::KeyValue {
         key: key.to_owned(),
-        value: Some(AnyValue {
-            value: Some(AnyValueOf::StringValue(value)),
+        value: Some(common::AnyValue {
+            value: Some(common::any_value::Value::StringValue(value)),
         }),
-        ..KeyValue::default()
-    }
-}
-
-fn record((line, at, trace): Said) -> LogRecord {
-    let severity = match line.level {
-        Level::ERROR => SeverityNumber::Error,
-        Level::WARN => SeverityNumber::Warn,
-        Level::INFO => SeverityNumber::Info,
-        Level::DEBUG => SeverityNumber::Debug,
-        Level::TRACE => SeverityNumber::Trace,
-    };
-    let target = ("code.module.name", line.target.to_owned());
-    LogRecord {
-        time_unix_nano: at,
-        observed_time_unix_nano: at,
-        severity_number: severity.into(),
-        severity_text: line.level.to_string(),
-        body: Some(AnyValue {
-            value: Some(AnyValueOf::StringValue(line.message)),
-        }),
-        attributes: std::iter::once(target).chain(line.about).map(pair).collect(),
-        trace_id: trace.map(|trace| trace.to_vec()).unwrap_or_default(),
-        ..LogRecord::default()
-    }
-}
-
-fn encode(span: Span) -> Encoded {
-    let link = |(trace, id): ([u8; 16], [u8; 8])| Link {
-        trace_id: trace.to_vec(),
-        span_id: id.to_vec(),
-        ..Link::default()
-    };
-    Encoded {
-        trace_id: span.id.0.to_vec(),
-        span_id: span.id.1.to_vec(),
-        parent_span_id: span.parent.map(|parent| parent.to_vec()).unwrap_or_default(),
-        // Sampled.
-        flags: 1,
-        name: span.name.to_owned(),
-        kind: SpanKind::Internal.into(),
-        start_time_unix_nano: span.begin,
-        end_time_unix_nano: span.end.max(span.begin),
-        attributes: span.about.into_iter().map(pair).collect(),
-        links: span.links.into_iter().map(link).collect(),
-        status: span.failed.map(|message| Status {
-            message,
-            code: StatusCode::Error.into(),
-        }),
-        ..Encoded::default()
+        ..Default::default()
     }
 }
 
@@ -204,7 +197,8 @@ fn metric(figure: Figure, started: u64, now: u64) -> Metric {
     let unit = match figure.unit {
         "seconds" => "s",
         "bytes" => "By",
-        _ => "1",
+        // With the unit "1", a collector appends `_ratio` to the name that the alerts look for.
+        _ => "",
     };
     Metric {
         name: figure.name.to_owned(),

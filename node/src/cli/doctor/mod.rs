@@ -5,7 +5,6 @@ mod network;
 
 use std::path::PathBuf;
 
-use portcullis_client::identity::{Speaker, identify};
 use portcullis_config::{NodeConfig, environment};
 use serde_json::json;
 
@@ -73,18 +72,14 @@ impl Finding {
 pub(super) async fn run(output: &mut Output, args: &DoctorArgs) -> Result<Exit, Failure> {
     let mut found = vec![machine::memory(), machine::files()];
     match NodeConfig::load(Some(&args.config), environment(), &args.set) {
-        Ok(config) => {
+        Ok(mut config) => {
             found.insert(
                 0,
                 Finding::good("configuration", "can be read, and every value is possible"),
             );
             found.extend(machine::folder(&config.node.data_dir));
-            if let Some(tls) = &config.tls {
-                found.push(network::certificate(&tls.certificate, config.node.id));
-                // Other nodes are asked as this one would ask them.
-                if let Ok(speaker) = Speaker::read(&tls.certificate) {
-                    identify(speaker);
-                }
+            if config.tls.is_some() {
+                found.push(network::certificate(&mut config, &args.config));
             }
             found.extend(network::look(&config).await);
         }

@@ -6,11 +6,12 @@ use std::time::{Duration, SystemTime};
 
 use portcullis_client::call::call;
 use portcullis_client::channel::channel;
+use portcullis_client::identity::{Speaker, identify};
 use portcullis_config::{NodeConfig, PortClock};
 use portcullis_domain::condition::CLOCK_OFF_MS;
-use portcullis_domain::id::{NodeId, Timestamp};
-use portcullis_identity::describe;
+use portcullis_domain::id::Timestamp;
 use portcullis_proto::v1;
+use portcullis_server::process;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Instant, timeout};
 use tonic::codegen::http::Uri;
@@ -18,33 +19,56 @@ use tonic::codegen::http::Uri;
 use super::Finding;
 use crate::cli::span::show_span;
 use crate::cli::time;
+use crate::ownership::{Owner, SERVICE_USER};
+use crate::setup::CONFIG_DIR;
 
 /// How long anybody may take to answer.
 const ANSWER: Duration = Duration::from_secs(2);
-/// A certificate that ends sooner should have been renewed.
-const SOON: Duration = Duration::from_secs(7 * 86400);
-
-pub(super) fn certificate(file: &Path, node: NodeId) -> Finding {
+/// Validates the certificates with the code of a node that starts. Other nodes are asked with them from then on.
+pub(super) fn certificate(config: &mut NodeConfig, file: &Path) -> Finding {
     let about = "certificate";
-    let (name, ends) = match describe(file) {
-        Ok(described) => described,
-        Err(error) => return Finding::bad(about, error.to_string(), "correct tls.certificate"),
+    let identity = match process::identify(config) {
+        Ok(Some(identity)) => identity,
+        Ok(None) => return Finding::good(about, "there is none"),
+        Err(error) => {
+            return Finding::bad(
+                about,
+                format!("{error:#}"),
+                "correct [tls] or its files; the node does not start like this",
+            );
+        }
     };
-    if name.node() != Some(node) {
+    identify(Speaker::Certificate(identity.clone()));
+    let files = config
+        .tls
+        .iter()
+        .flat_map(|tls| {
+            [
+                Some(&tls.certificate),
+                tls.key.as_ref(),
+                tls.authorities.as_ref(),
+                tls.revoked.as_ref(),
+            ]
+        })
+        .flatten();
+    let service = Owner::service().filter(|_| std::path::absolute(file).is_ok_and(|file| file.starts_with(CONFIG_DIR)));
+    if let Some(closed) = service.and_then(|service| files.into_iter().find(|file| !service.can_read(file))) {
+        let closed = closed.display();
         return Finding::bad(
             about,
-            format!("{} is for {name}", file.display()),
-            format!("take one for node/{}, or correct node.id", node.0),
+            format!("the user {SERVICE_USER} cannot read {closed}"),
+            format!("chgrp {SERVICE_USER} {closed} && chmod 640 {closed}"),
         );
     }
-    let renew = format!(
-        "`portcullis pki renew`, or the port's authority; the node reads the new file by itself: {}",
-        file.display()
+    let (warnings, replace) = (
+        process::certificate_warnings(&identity).join("; "),
+        "replace the file; the node reloads it by itself",
     );
-    match ends.duration_since(SystemTime::now()) {
-        Err(_) => Finding::bad(about, "has ended", renew),
-        Ok(left) if left < SOON => Finding::doubtful(about, format!("ends in {}", span(left)), renew),
-        Ok(left) => Finding::good(about, format!("is for {name} and ends in {}", span(left))),
+    let left = identity.ends().duration_since(SystemTime::now()).unwrap_or_default();
+    match warnings.is_empty() {
+        _ if identity.is_invalid() => Finding::bad(about, warnings, replace),
+        false => Finding::doubtful(about, warnings, replace),
+        true => Finding::good(about, format!("is for {} and ends in {}", identity.name(), span(left))),
     }
 }
 

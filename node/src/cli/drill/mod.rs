@@ -27,6 +27,7 @@ mod marks;
 mod members;
 mod page;
 mod plan;
+mod readiness;
 mod recovery;
 mod report;
 mod run;

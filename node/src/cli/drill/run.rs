@@ -20,6 +20,7 @@ use super::lanes::Lanes;
 use super::marks::{Marks, Writers};
 use super::members::Members;
 use super::plan::refused;
+use super::readiness::Readiness;
 use super::recovery::{Alarms, alarms, all_back, new_alarms};
 use super::report::{Report, Writes};
 use super::standstill::Standstill;
@@ -91,12 +92,14 @@ impl Run {
             None
         };
         let mut standstill = Standstill::default();
+        let mut readiness = Readiness::default();
         let bearable = Duration::from_secs((drill.holds.lane_stands_at_most_s + drill.guards.patience_s).into());
         seen.aborted = tokio::select! {
             unsteady = course => unsteady,
             () = asked => Some(guards::STOPPED.to_owned()),
             why = guards::broken(drill, &faults, &writers) => Some(why),
             why = standstill.watch(&faults, bearable) => Some(why),
+            never = readiness.watch(members) => match never {},
         };
         seen.expected.extend(standstill.check(&drill.holds));
         let watched = ms(begun.elapsed());
@@ -123,6 +126,7 @@ impl Run {
         let silence = marks.longest_silence(watched);
         seen.expected.insert(0, judge::answering(drill, silence));
         let alarms = self.look_back(&mut seen, &faults, &marks, &before).await;
+        seen.promises.extend(readiness.check());
         let (verdict, reason) = seen.verdict();
         if let Err(why) = end(members, &self.context, Some(entry), verdict, &reason).await {
             remark(format!(

@@ -50,7 +50,7 @@ impl FromStr for DeviceKey {
 
 /// What a device is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct DeviceKindArg(DeviceKind);
+pub struct DeviceKindArg(pub(super) DeviceKind);
 
 impl FromStr for DeviceKindArg {
     type Err = String;
@@ -67,7 +67,7 @@ impl FromStr for DeviceKindArg {
 }
 
 /// The definitions that hold, by number.
-async fn current(cluster: &Cluster) -> Result<Vec<LaneSpec>, Failure> {
+pub(super) async fn current(cluster: &Cluster) -> Result<Vec<LaneSpec>, Failure> {
     let request = v1::ListLanesRequest {
         terminal: String::new(),
         consistency: v1::Consistency::Quorum.into(),
@@ -212,7 +212,11 @@ async fn change_device(
     report(output, applied, &context, more, done)
 }
 
-async fn send(cluster: &Cluster, context: &Context, spec: &LaneSpec) -> Result<Option<v1::Applied>, Failure> {
+pub(super) async fn send(
+    cluster: &Cluster,
+    context: &Context,
+    spec: &LaneSpec,
+) -> Result<Option<v1::Applied>, Failure> {
     let request = v1::DefineLaneRequest {
         context: encode(context),
         definition: Some(encode_lane_spec(spec)),

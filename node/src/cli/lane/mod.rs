@@ -6,6 +6,7 @@
 //! | `list` | `ls` |
 //! | `define` | `show`, `define` and the devices of a lane |
 
+mod add;
 mod define;
 mod list;
 
@@ -79,6 +80,14 @@ Example:
         #[command(flatten)]
         options: RequestOptions,
     },
+    /// Add a lane, with a new signing key for each of its devices.
+    ///
+    /// Writes DEVICE.key for each device. Bring it to the device and delete it here. For a key that the device makes itself, use
+    /// `lane set-device`.
+    #[command(after_help = "\
+Example:
+  portcullis lane add 1 --terminal T1 --device l1-radiation=radiation --device l1-xray=radiography")]
+    Add(add::AddArgs),
     /// Remove a device from a lane. The lane must be empty.
     RemoveDevice {
         /// Lane ID, such as 3.
@@ -129,6 +138,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: LaneCom
         LaneCommand::Show { lanes } => define::show(cluster, output, &lanes).await,
         LaneCommand::Define { file, options } => define::define(cluster, output, &file, &options).await,
         LaneCommand::Remove { lane, options } => remove(cluster, output, lane, &options).await,
+        LaneCommand::Add(args) => add::add(cluster, output, &args).await,
         LaneCommand::SetDevice {
             lane,
             device,

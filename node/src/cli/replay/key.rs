@@ -28,7 +28,7 @@ pub(super) fn directory_of(given: &Path) -> &Path {
 }
 
 /// Reads a key, which `option` can name.
-pub(super) fn load(path: &Path, option: &str) -> Result<SigningKey, Failure> {
+pub(in crate::cli) fn load(path: &Path, option: &str) -> Result<SigningKey, Failure> {
     let text = std::fs::read_to_string(path).map_err(|error| {
         Failure::new(Exit::Error, format!("cannot read the device's key: {error}"))
             .field(path.display().to_string())

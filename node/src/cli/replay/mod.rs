@@ -1,6 +1,6 @@
 //! `portcullis lane replay`: acts as a lane's radiation portal and X-ray scanner and plays recorded files, as the real devices would.
 
-mod key;
+pub(super) mod key;
 mod player;
 mod port_clock;
 

@@ -1,0 +1,54 @@
+//! Which account at the identity provider logs in as which person.
+
+use super::external::check_reason;
+use super::sessions::is_person;
+use super::{Decision, Ledger};
+use crate::access::Name;
+use crate::event::Event;
+use crate::id::Digest;
+use crate::outcome::{Answer, Refusal, RefusalReason};
+
+/// As many as there may be grants.
+const ACCOUNTS_MAX: usize = 10_000;
+
+impl Ledger {
+    /// Every person who has an account, with its id.
+    pub fn accounts(&self) -> impl Iterator<Item = (&Name, &Digest)> {
+        self.accounts.iter()
+    }
+
+    /// The person that an account is bound to.
+    pub fn person_of(&self, account: &Digest) -> Option<&Name> {
+        self.accounts()
+            .find(|(_, known)| *known == account)
+            .map(|(name, _)| name)
+    }
+
+    pub(super) fn bind_account(
+        &self,
+        name: Name,
+        account: Option<Digest>,
+        reason: String,
+    ) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        is_person(&name)?;
+        let refuse = |why: String| Err(Refusal::new(RefusalReason::InvalidArgument, "account", why));
+        match (self.accounts.get(&name), &account) {
+            (known, wanted) if known == wanted.as_ref() => return Decision::nothing_new(Answer::Done),
+            (Some(_), Some(_)) => {
+                return refuse(format!("{name} has another account; run `access unbind {name}` first"));
+            }
+            _ => {}
+        }
+        if let Some(other) = account.as_ref().and_then(|account| self.person_of(account)) {
+            return refuse(format!(
+                "this account is bound to {other}; run `access unbind {other}` first"
+            ));
+        }
+        if account.is_some() && self.accounts.len() >= ACCOUNTS_MAX {
+            let why = format!("{ACCOUNTS_MAX} accounts are bound already; unbind some");
+            return Err(Refusal::new(RefusalReason::TooMany, "account", why));
+        }
+        Decision::event(Event::AccountBound { name, account, reason })
+    }
+}

@@ -1,0 +1,46 @@
+//! The zones of nodes, and on how many nodes each raw reading is kept.
+
+use super::external::check_reason;
+use super::{Decision, Ledger};
+use crate::event::Event;
+use crate::id::NodeId;
+use crate::keeping::{COPIES, COPIES_MAX, check_zone};
+use crate::outcome::{Answer, Refusal, RefusalReason};
+
+impl Ledger {
+    /// The zone of a node; empty if it has none.
+    pub fn zone(&self, node: NodeId) -> &str {
+        self.zones.get(&node).map_or("", String::as_str)
+    }
+
+    /// On how many nodes each raw reading is kept, if there are as many.
+    pub fn copies(&self) -> usize {
+        self.copies.map_or(COPIES, usize::from)
+    }
+
+    pub(super) fn set_zone(&self, node: NodeId, zone: &str) -> Result<Decision, Refusal> {
+        self.enrolled(node)?;
+        if !zone.is_empty() {
+            check_zone(zone).map_err(|why| Refusal::new(RefusalReason::InvalidArgument, "zone", why))?;
+        }
+        match self.zone(node) == zone {
+            true => Decision::nothing_new(Answer::Done),
+            false => Decision::event(Event::NodeZoneSet {
+                node,
+                zone: zone.to_owned(),
+            }),
+        }
+    }
+
+    pub(super) fn set_copies(&self, copies: u8, reason: String) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        if !(COPIES..=COPIES_MAX).contains(&usize::from(copies)) {
+            let why = format!("expected {COPIES} to {COPIES_MAX}: every reading has to survive the loss of a node");
+            return Err(Refusal::new(RefusalReason::InvalidArgument, "copies", why));
+        }
+        match self.copies() == usize::from(copies) {
+            true => Decision::nothing_new(Answer::Done),
+            false => Decision::event(Event::CopiesSet { copies, reason }),
+        }
+    }
+}

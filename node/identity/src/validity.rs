@@ -1,0 +1,104 @@
+//! From when to when a certificate chain is valid.
+
+use std::time::{Duration, SystemTime};
+
+use rustls::pki_types::CertificateDer;
+use x509_cert::Certificate;
+use x509_cert::der::Decode as _;
+
+/// The longest warning before a certificate expires.
+const WARN_BEFORE: Duration = Duration::from_secs(14 * 24 * 3600);
+/// No chain is followed further.
+const DEPTH_MAX: usize = 8;
+
+/// The validity period of the certificate of a chain that expires first.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Validity {
+    /// Its `notBefore`.
+    pub starts: SystemTime,
+    /// Its `notAfter`.
+    pub ends: SystemTime,
+    /// Its subject, if it is a CA's and not the first of the chain.
+    pub authority: Option<String>,
+}
+
+impl Validity {
+    /// Follows a certificate's issuers through `others`. Of several with one name, the one that lasts longest counts.
+    pub(crate) fn of<'a>(
+        first: &CertificateDer<'_>,
+        others: impl Iterator<Item = &'a CertificateDer<'a>>,
+    ) -> Result<Self, String> {
+        let first = Certificate::from_der(first).map_err(|error| format!("the certificate cannot be read: {error}"))?;
+        let others: Vec<Certificate> = others.filter_map(|other| Certificate::from_der(other).ok()).collect();
+        let period = |certificate: &Certificate, authority| {
+            let validity = certificate.tbs_certificate().validity();
+            Self {
+                starts: validity.not_before.to_system_time(),
+                ends: validity.not_after.to_system_time(),
+                authority,
+            }
+        };
+        let (mut shortest, mut at) = (period(&first, None), &first);
+        for _ in 0..DEPTH_MAX {
+            let issuers = others
+                .iter()
+                .filter(|other| other.tbs_certificate().subject() == at.tbs_certificate().issuer());
+            let Some(issuer) = issuers.max_by_key(|issuer| period(issuer, None).ends) else {
+                break;
+            };
+            let of_issuer = period(issuer, Some(issuer.tbs_certificate().subject().to_string()));
+            if of_issuer.ends < shortest.ends {
+                shortest = of_issuer;
+            }
+            at = issuer;
+        }
+        Ok(shortest)
+    }
+
+    /// Whether it is over.
+    pub fn is_expired(&self) -> bool {
+        SystemTime::now() > self.ends
+    }
+
+    /// The time that is left, if that is under two weeks and under a quarter of the period. Short-lived certificates are renewed
+    /// before their last quarter.
+    pub fn ends_soon(&self) -> Option<Duration> {
+        let left = self.ends.duration_since(SystemTime::now()).unwrap_or_default();
+        let period = self.ends.duration_since(self.starts).unwrap_or_default();
+        (left <= WARN_BEFORE.min(period / 4)).then_some(left)
+    }
+
+    /// Fails if it is over.
+    pub(crate) fn check(&self) -> Result<(), String> {
+        let when = time::OffsetDateTime::from(self.ends).date();
+        match &self.authority {
+            _ if !self.is_expired() => Ok(()),
+            None => Err(format!("the certificate expired on {when}; renew it")),
+            Some(authority) => Err(format!(
+                "the certificate of its CA {authority} expired on {when}; get a current chain"
+            )),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_short_lived_certificate_is_no_reason_to_warn_until_its_last_quarter() {
+        let hours = |count: u64| Duration::from_secs(count * 3600);
+        let warns = |gone, left| {
+            let now = SystemTime::now();
+            Validity {
+                starts: now - hours(gone),
+                ends: now + hours(left),
+                authority: None,
+            }
+            .ends_soon()
+            .is_some()
+        };
+        assert!(!warns(12, 12) && warns(20, 4));
+        assert!(!warns(75 * 24, 15 * 24) && warns(77 * 24, 13 * 24));
+    }
+}

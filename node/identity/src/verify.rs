@@ -1,0 +1,163 @@
+//! The checks of a certificate chain. A node's own chain gets the same ones that its peers will apply.
+
+use std::sync::Arc;
+
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, verify_tls13_signature};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
+use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme};
+use webpki::{EndEntityCert, KeyUsage};
+
+use crate::revoked::Revocations;
+
+/// Accepts every chain that leads to a trusted CA, is in its time and is not revoked. It looks at no host name: the name in the
+/// certificate is checked after the handshake, before anything is sent.
+#[derive(Debug)]
+pub(crate) struct Verifier {
+    roots: RootCertStore,
+    subjects: Vec<DistinguishedName>,
+    revoked: Arc<Revocations>,
+    algorithms: WebPkiSupportedAlgorithms,
+}
+
+impl Verifier {
+    pub(crate) fn new(
+        authorities: &[CertificateDer<'static>],
+        revoked: Arc<Revocations>,
+        provider: &CryptoProvider,
+    ) -> Result<Self, Error> {
+        let mut roots = RootCertStore::empty();
+        authorities.iter().try_for_each(|root| roots.add(root.clone()))?;
+        Ok(Self {
+            subjects: roots.subjects(),
+            roots,
+            revoked,
+            algorithms: provider.signature_verification_algorithms,
+        })
+    }
+
+    fn path(
+        &self,
+        first: &CertificateDer<'_>,
+        more: &[CertificateDer<'_>],
+        now: UnixTime,
+        usage: KeyUsage,
+    ) -> Result<(), webpki::Error> {
+        let first = EndEntityCert::try_from(first)?;
+        first
+            .verify_for_usage(self.algorithms.all, &self.roots.roots, more, now, usage, None, None)
+            .map(drop)
+    }
+
+    fn peer(
+        &self,
+        first: &CertificateDer<'_>,
+        more: &[CertificateDer<'_>],
+        now: UnixTime,
+        usage: KeyUsage,
+    ) -> Result<(), Error> {
+        self.path(first, more, now, usage).map_err(bad_certificate)?;
+        match self.revoked.any(more.iter().chain([first])) {
+            true => Err(Error::InvalidCertificate(CertificateError::Revoked)),
+            false => Ok(()),
+        }
+    }
+
+    /// Checks a node's own chain in both of its roles, and says what to do if a peer would refuse it.
+    pub(crate) fn own(&self, first: &CertificateDer<'_>, more: &[CertificateDer<'_>]) -> Result<(), String> {
+        for (usage, word) in [
+            (KeyUsage::server_auth(), "serverAuth"),
+            (KeyUsage::client_auth(), "clientAuth"),
+        ] {
+            self.path(first, more, UnixTime::now(), usage).map_err(|error| match error {
+                webpki::Error::RequiredEkuNotFoundContext(_) => {
+                    format!("its extended key usage lacks {word}; a node needs both serverAuth and clientAuth")
+                }
+                webpki::Error::CertNotValidYet { .. } => "it is not valid yet; check this machine's clock".to_owned(),
+                webpki::Error::CertExpired { .. } => "a certificate of its chain has expired; renew it".to_owned(),
+                webpki::Error::UnknownIssuer | webpki::Error::InvalidSignatureForPublicKey => {
+                    "no trusted CA has issued it; add the intermediate certificates to this file, or its CA to tls.authorities".to_owned()
+                }
+                other => format!("its chain is not valid: {other}"),
+            })?;
+        }
+        Ok(())
+    }
+}
+
+/// The methods that both of rustls's verifier traits have.
+macro_rules! signatures {
+    () => {
+        fn verify_tls12_signature(
+            &self,
+            _: &[u8],
+            _: &CertificateDer<'_>,
+            _: &DigitallySignedStruct,
+        ) -> Result<HandshakeSignatureValid, Error> {
+            Err(Error::General("TLS 1.2 is not supported".to_owned()))
+        }
+
+        fn verify_tls13_signature(
+            &self,
+            message: &[u8],
+            certificate: &CertificateDer<'_>,
+            signature: &DigitallySignedStruct,
+        ) -> Result<HandshakeSignatureValid, Error> {
+            verify_tls13_signature(message, certificate, signature, &self.algorithms)
+        }
+
+        fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+            self.algorithms.supported_schemes()
+        }
+    };
+}
+
+impl ServerCertVerifier for Verifier {
+    fn verify_server_cert(
+        &self,
+        first: &CertificateDer<'_>,
+        more: &[CertificateDer<'_>],
+        _: &ServerName<'_>,
+        _: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        self.peer(first, more, now, KeyUsage::server_auth())
+            .map(|()| ServerCertVerified::assertion())
+    }
+
+    signatures!();
+}
+
+impl ClientCertVerifier for Verifier {
+    /// People log in without a certificate.
+    fn client_auth_mandatory(&self) -> bool {
+        false
+    }
+
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        &self.subjects
+    }
+
+    fn verify_client_cert(
+        &self,
+        first: &CertificateDer<'_>,
+        more: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        self.peer(first, more, now, KeyUsage::client_auth())
+            .map(|()| ClientCertVerified::assertion())
+    }
+
+    signatures!();
+}
+
+fn bad_certificate(error: webpki::Error) -> Error {
+    Error::InvalidCertificate(match error {
+        webpki::Error::CertExpired { .. } => CertificateError::Expired,
+        webpki::Error::CertNotValidYet { .. } => CertificateError::NotValidYet,
+        webpki::Error::UnknownIssuer => CertificateError::UnknownIssuer,
+        webpki::Error::RequiredEkuNotFoundContext(_) => CertificateError::InvalidPurpose,
+        other => CertificateError::Other(rustls::OtherError(Arc::new(other))),
+    })
+}

@@ -1,0 +1,193 @@
+//! Security monitoring: structured log events for a SIEM, a counter of each kind, and an alarm when one subject repeats itself.
+//!
+//! There is one alarm a kind and not one a subject, so that an attacker with many addresses cannot fill the list of alarms.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use portcullis_consensus::Consensus;
+use portcullis_domain::alarm::{AlarmKey, Threat};
+use portcullis_domain::command::{ClusterCommand, CommandBody};
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use super::{Peer, Proof};
+use crate::actor_ports::unstamped;
+use crate::telemetry::figure::Figure;
+
+/// The target of the log events.
+const TARGET: &str = "portcullis::security";
+/// Events of one subject are counted over this long.
+const WINDOW: Duration = Duration::from_secs(600);
+/// Subjects that are counted apart. Further ones are counted together.
+const SUBJECTS_MAX: usize = 4096;
+/// Between two attempts to raise the alarms that are due.
+const RAISE_EVERY: Duration = Duration::from_millis(500);
+/// Characters of a detail, which may come from a caller.
+const DETAIL_MAX: usize = 200;
+
+/// Events within [`WINDOW`] that raise an alarm. Mistyped commands and expired sessions stay below them.
+const AUTHENTICATION_FAILURES: u32 = 20;
+const DENIED_CALLS: u32 = 20;
+const FORGED_READINGS: u32 = 3;
+
+/// Watches for attacks and misuse on one node. Clones are the same.
+#[derive(Debug, Clone, Default)]
+pub struct Monitor(Arc<Mutex<State>>);
+
+#[derive(Debug, Default)]
+struct State {
+    /// When each subject's window began, and its events since.
+    windows: HashMap<(Threat, String), (Instant, u32)>,
+    totals: BTreeMap<Threat, u64>,
+    /// Alarms that are not in the ledger yet.
+    due: BTreeMap<Threat, String>,
+}
+
+impl Monitor {
+    /// A certificate, session or login was refused.
+    pub fn authentication_failed(&self, peer: &Peer, why: &str) {
+        self.note(
+            Threat::Authentication,
+            &address(peer),
+            &address(peer),
+            why,
+            AUTHENTICATION_FAILURES,
+        );
+    }
+
+    /// A caller lacks the role for something.
+    pub fn denied(&self, peer: &Peer, what: &str) {
+        let subject = match &peer.proof {
+            Proof::Proved(name) => name.to_string(),
+            Proof::Claimed | Proof::Nobody => address(peer),
+        };
+        self.note(Threat::Denied, &subject, &address(peer), what, DENIED_CALLS);
+    }
+
+    /// A reading that came in a device's name was not signed by it, or was replayed.
+    pub fn forged(&self, device: &str, why: &str) {
+        self.note(Threat::Forgery, &format!("device/{device}"), "", why, FORGED_READINGS);
+    }
+
+    /// Somebody has read a case or raw readings. `limit` of them raise the alarm.
+    pub fn read(&self, name: &str, limit: u32) {
+        self.note(Threat::BulkRead, name, "", "", limit);
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn note(&self, threat: Threat, subject: &str, source: &str, detail: &str, limit: u32) {
+        let count = self.state().count(threat, subject);
+        let event = threat.as_str();
+        // Single reads are in the access log. Beyond the limit only the counter goes on, so that nobody floods the log.
+        if count <= limit && threat != Threat::BulkRead {
+            let detail: String = detail.chars().take(DETAIL_MAX).collect();
+            tracing::info!(target: TARGET, event, subject, source, detail, "security event");
+        }
+        if count == limit {
+            let what = match threat {
+                Threat::Authentication => "authentication failures",
+                Threat::Denied => "denied calls",
+                Threat::Forgery => "forged or replayed readings",
+                Threat::BulkRead => "cases or raw readings read",
+            };
+            let detail = format!("{subject}: {count} {what} within {} minutes", WINDOW.as_secs() / 60);
+            tracing::warn!(target: TARGET, event, subject, source, count, "security alarm: {detail}");
+            self.state().due.entry(threat).or_insert(detail);
+        }
+    }
+
+    /// The events of each kind since the start.
+    pub fn figure(&self) -> Figure {
+        let totals = self.state().totals.clone();
+        let of = |threat: Threat| {
+            (
+                vec![("event", threat.as_str().to_owned())],
+                totals.get(&threat).copied().unwrap_or(0) as f64,
+            )
+        };
+        let help = "Authentication failures, denied calls, forged readings, and reads that count towards a bulk read.";
+        Figure::counter("portcullis_security_events", help).with(Threat::ALL.map(of))
+    }
+
+    /// Puts the alarms that are due into the ledger until `stop`. They wait while there is no quorum.
+    pub async fn raise_alarms(self, consensus: Consensus, stop: CancellationToken) {
+        while tokio::time::timeout(RAISE_EVERY, stop.cancelled()).await.is_err() {
+            let due = self.state().due.clone();
+            for (threat, detail) in due {
+                let alarm = AlarmKey::Security(threat);
+                // Before cluster version 3 there are only the log events.
+                if consensus.peek(|ledger| ledger.version() >= alarm.since().number()) {
+                    let command = unstamped(
+                        CommandBody::Cluster(ClusterCommand::RaiseAlarm { alarm, detail }),
+                        String::new(),
+                    );
+                    if !matches!(consensus.propose(vec![command]).await.pop(), Some(Ok(_))) {
+                        continue;
+                    }
+                }
+                self.state().due.remove(&threat);
+            }
+        }
+    }
+}
+
+impl State {
+    /// Counts an event, and returns how many its subject has in the current window.
+    fn count(&mut self, threat: Threat, subject: &str) -> u32 {
+        *self.totals.entry(threat).or_default() += 1;
+        let mut key = (threat, subject.to_owned());
+        if self.windows.len() >= SUBJECTS_MAX && !self.windows.contains_key(&key) {
+            self.windows.retain(|_, (began, _)| began.elapsed() < WINDOW);
+            if self.windows.len() >= SUBJECTS_MAX {
+                key.1.clear();
+            }
+        }
+        let window = self.windows.entry(key).or_insert((Instant::now(), 0));
+        if window.0.elapsed() >= WINDOW {
+            *window = (Instant::now(), 0);
+        }
+        window.1 = window.1.saturating_add(1);
+        window.1
+    }
+}
+
+fn address(peer: &Peer) -> String {
+    peer.address
+        .map(|address| address.ip().to_canonical().to_string())
+        .unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn only_one_subject_that_repeats_itself_within_the_window_is_an_alarm() {
+        let monitor = Monitor::default();
+        for _ in 0..3 {
+            for name in ["person/ana", "person/ben"] {
+                (0..4).for_each(|_| monitor.read(name, 5));
+            }
+            tokio::time::advance(WINDOW).await;
+        }
+        assert!(monitor.state().due.is_empty());
+        (0..5).for_each(|_| monitor.read("person/eve", 5));
+        assert_eq!(
+            monitor.state().due[&Threat::BulkRead],
+            "person/eve: 5 cases or raw readings read within 10 minutes"
+        );
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn many_subjects_take_bounded_memory_and_raise_the_alarm_together() {
+        let monitor = Monitor::default();
+        (0..2 * SUBJECTS_MAX).for_each(|number| monitor.forged(&number.to_string(), "signature"));
+        let state = monitor.state();
+        assert!(state.windows.len() <= SUBJECTS_MAX + 1 && state.due.contains_key(&Threat::Forgery));
+    }
+}

@@ -1,0 +1,67 @@
+//! A new cluster from the data folder of the last node, after the quorum is lost for good.
+
+use std::path::Path;
+
+use anyhow::{Context as _, ensure};
+use portcullis_consensus::{Disk as _, StdDisk};
+use portcullis_domain::id::{ClusterId, NodeId};
+
+use super::{
+    Backup, bring_to_the_end, copy, is_free, make_private, names, open, owner, restore, settings, write_manifest,
+};
+
+/// Writes the data folder of the first node of a new cluster from that of a stopped node, which stays as it is. `work`: an empty
+/// folder on the same disk.
+///
+/// Every entry of the node's Raft log is applied. It cannot know which of the last ones were committed; the others were never
+/// answered, and an unanswered write may take effect.
+///
+/// # Errors
+/// When the node runs, its folder is damaged, or `to` is not empty.
+pub async fn recover(
+    data_dir: &Path,
+    work: &Path,
+    to: &Path,
+    cluster: ClusterId,
+    address: &str,
+) -> anyhow::Result<(NodeId, Backup)> {
+    let (former, node) = owner(data_dir)?;
+    ensure!(is_free(to)?, "{} is not empty; move it away", to.display());
+    let lock = StdDisk.lock(&data_dir.join("LOCK"));
+    let _lock = lock.with_context(|| format!("{} is in use; stop the node first", data_dir.display()))?;
+    let (replayed, backup) = (work.join("replayed"), work.join("backup"));
+    for folder in ["meta", "raft", "snap"] {
+        for name in names(&data_dir.join(folder))? {
+            let path = format!("{folder}/{name}");
+            copy(&data_dir.join(&path), &replayed, &path)?;
+        }
+    }
+    link_all(data_dir, &replayed, "tlog")?;
+    let mut whole = settings(&replayed, former, node);
+    whole.commit_whole_log = true;
+    bring_to_the_end(whole).await?;
+
+    make_private(&backup)?;
+    super::copy_state(&replayed, &backup, false).await?;
+    link_all(data_dir, &backup, "blobs")?;
+    write_manifest(&backup, &open(&backup)?, former, node)?;
+    let restored = restore(&backup, to, cluster, node, address)?;
+    // Who has seen what is kept with the node.
+    for name in names(&data_dir.join("looks"))? {
+        let path = format!("looks/{name}");
+        copy(&data_dir.join(&path), to, &path)?;
+    }
+    Ok((node, restored))
+}
+
+/// Shares the files of a folder, which are never changed, or copies them where the disk cannot.
+fn link_all(from: &Path, to: &Path, folder: &str) -> anyhow::Result<()> {
+    make_private(&to.join(folder))?;
+    for name in names(&from.join(folder))? {
+        let path = format!("{folder}/{name}");
+        if std::fs::hard_link(from.join(&path), to.join(&path)).is_err() {
+            copy(&from.join(&path), to, &path)?;
+        }
+    }
+    Ok(())
+}

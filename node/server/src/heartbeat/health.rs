@@ -1,0 +1,130 @@
+//! Whether this node can serve, by what heartbeats tell. The rule is [`Vitals::readiness`].
+
+use std::time::UNIX_EPOCH;
+
+use portcullis_domain::id::{CommandNo, NodeId};
+use portcullis_domain::readiness::{Leader, NotReady, Vitals};
+use portcullis_identity::Identity;
+use portcullis_wire::heartbeat::NodeHealth;
+use tokio::time::Instant;
+
+use super::Heartbeats;
+use crate::archive::Archive;
+
+/// Measures in time how far this node is behind the leader: a count of entries would mean something else at every load.
+#[derive(Debug, Default)]
+pub(super) struct Lag {
+    /// The oldest report of the leader that this node has not reached yet.
+    target: Option<(CommandNo, Instant)>,
+    /// When the leader was where this node has been since.
+    level_at: Option<Instant>,
+}
+
+impl Lag {
+    /// The leader reports what it has applied.
+    pub(super) fn leader_at(&mut self, leader: CommandNo, own: CommandNo) {
+        self.applied(own);
+        match own >= leader {
+            true => (self.target, self.level_at) = (None, Some(Instant::now())),
+            false => drop(self.target.get_or_insert((leader, Instant::now()))),
+        }
+    }
+
+    /// Returns how long ago the leader was where this node is now, milliseconds.
+    fn applied(&mut self, own: CommandNo) -> Option<u64> {
+        if let Some((_, at)) = self.target.take_if(|(target, _)| own >= *target) {
+            self.level_at = Some(at);
+        }
+        self.level_at
+            .map(|at| u64::try_from(at.elapsed().as_millis()).unwrap_or(u64::MAX))
+    }
+}
+
+impl Heartbeats {
+    /// Whether this node can serve. One that cannot stops saying so within `liveness.down_ms`.
+    ///
+    /// # Errors
+    /// Why not.
+    pub fn readiness(&self) -> Result<(), NotReady> {
+        let inner = &self.inner;
+        let (applied, registered) = inner.consensus.peek(|ledger| {
+            let record = ledger.node(inner.node);
+            (
+                ledger.number(),
+                record.is_some_and(|record| record.up && record.boot == inner.boot),
+            )
+        });
+        let leader = inner.consensus.leadership().borrow().leader.map(NodeId);
+        let (answering, voters) = self.voters_that_answer();
+        let vitals = Vitals {
+            certificate_invalid: self.has_invalid_certificate(),
+            has_quorum: 2 * answering > voters,
+            leader: match leader {
+                None => Leader::Unknown,
+                Some(node) if node == inner.node => Leader::Itself,
+                Some(node) => {
+                    let behind_ms = self.table().lag.applied(applied);
+                    Leader::Other {
+                        node,
+                        answers: self.answers(node),
+                        behind_ms,
+                    }
+                }
+            },
+            registered,
+        };
+        vitals.readiness(u64::try_from(inner.timing.down.as_millis()).unwrap_or(u64::MAX))
+    }
+
+    pub(super) fn has_invalid_certificate(&self) -> bool {
+        self.inner.identity.as_ref().is_some_and(Identity::is_invalid)
+    }
+
+    /// Whether another node's last heartbeat gives no reason against making it the leader. One that only lags catches up first.
+    pub(super) fn may_lead(&self, node: NodeId) -> bool {
+        let invalid = NotReady::Certificate.to_string();
+        self.has_right_clock(node)
+            && self
+                .heard(node)
+                .is_none_or(|heard| heard.heartbeat.health.not_ready != invalid)
+    }
+
+    pub(super) fn health(&self) -> NodeHealth {
+        let inner = &self.inner;
+        let expires = inner
+            .identity
+            .as_ref()
+            .and_then(|identity| identity.ends().duration_since(UNIX_EPOCH).ok());
+        NodeHealth {
+            program: env!("CARGO_PKG_VERSION").to_owned(),
+            not_ready: self.readiness().err().map(|why| why.to_string()).unwrap_or_default(),
+            certificate_expires_ms: expires.and_then(|since| u64::try_from(since.as_millis()).ok()),
+            readings_lost: inner.consensus.copies().lost,
+            archive_fails: inner.archive.as_ref().is_some_and(Archive::is_failing),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_follower_that_trails_a_busy_leader_is_level_and_one_that_stands_still_falls_behind() {
+        let mut lag = Lag::default();
+        let mut beat = async |leader, own| {
+            tokio::time::advance(Duration::from_millis(250)).await;
+            lag.leader_at(CommandNo(leader), CommandNo(own));
+            lag.applied(CommandNo(own))
+        };
+        assert_eq!(beat(1_000, 900).await, None);
+        for round in 2..20 {
+            assert_eq!(beat(round * 1_000, round * 1_000 - 100).await, Some(250));
+        }
+        assert_eq!(beat(20_000, 18_900).await, Some(500));
+        assert_eq!(beat(21_000, 18_900).await, Some(750));
+        assert_eq!(beat(21_000, 21_000).await, Some(0));
+    }
+}

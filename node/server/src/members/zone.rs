@@ -1,0 +1,36 @@
+//! A member tells the cluster which zone its configuration names.
+
+use std::time::Duration;
+
+use portcullis_consensus::Consensus;
+use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::id::NodeId;
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::version::Rule;
+use tokio_util::sync::CancellationToken;
+
+use crate::actor_ports::unstamped;
+
+/// Between two comparisons with the ledger.
+const LOOK: Duration = Duration::from_millis(200);
+
+/// Keeps this node's zone in the ledger until `stop`.
+pub async fn report_zone(node: NodeId, zone: Option<String>, consensus: Consensus, stop: CancellationToken) {
+    let zone = zone.unwrap_or_default();
+    let differs = |ledger: &Ledger| {
+        let member = ledger.enrolment(node).is_some_and(|known| !known.removed);
+        member && ledger.holds(Rule::CopiesSpanZones) && ledger.zone(node) != zone
+    };
+    while tokio::time::timeout(LOOK, stop.cancelled()).await.is_err() {
+        if consensus.peek(differs) {
+            let command = ClusterCommand::SetZone {
+                node,
+                zone: zone.clone(),
+            };
+            // Retried with the next look.
+            let _ = consensus
+                .propose(vec![unstamped(CommandBody::Cluster(command), String::new())])
+                .await;
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! Readings at risk: refusing a removal that may lose some, and taking lost ones back.
+
+use std::time::Duration;
+
+use bytes::BytesMut;
+use futures::future::join_all;
+use portcullis_consensus::BLOB_BYTES;
+use portcullis_domain::id::{Digest, InspectionNo, NodeId};
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::outcome::{Refusal, RefusalReason};
+use portcullis_proto::v1 as pb;
+use portcullis_wire::{InvalidField, status};
+use tokio::time::{Instant, sleep};
+use tonic::{Status, Streaming};
+
+use super::{AGAIN_AFTER, Gateway, absent, failed_read};
+use crate::closed::deletion;
+
+/// How long another node may take to say how far it is.
+const ANSWER: Duration = Duration::from_secs(1);
+/// Between two looks at nodes that are still copying.
+const LOOK: Duration = Duration::from_millis(250);
+/// A node that has checked all but so many entries is up to date: new readings get all their copies before they are recorded.
+const CHECK_LAG: u64 = 2_048;
+
+impl Gateway {
+    /// Refuses to remove a node that is down while some reading may be on no node that is up. One that is up gives its readings away
+    /// before it leaves.
+    pub(super) async fn readings_without(&self, node: NodeId, deadline: Instant) -> Result<(), Status> {
+        let (consensus, heartbeats) = (&self.inner.consensus, &self.inner.heartbeats);
+        let refuse = |why: String| {
+            let next = "Start the nodes that are down, or wait. If they are lost for good, use --force, and then \
+                        `portcullis cluster import-readings` with a disk or backup that has the readings";
+            Err(status::refused(&Refusal::new(
+                RefusalReason::ReadingsAtRisk,
+                "node",
+                format!("{why}. {next}"),
+            )))
+        };
+        // A node that never came up has none.
+        while !heartbeats.is_up(node) && consensus.peek(|ledger| ledger.node(node).is_some()) {
+            let layout = consensus.layout();
+            let (up, down): (Vec<NodeId>, Vec<NodeId>) =
+                layout.nodes().into_iter().partition(|node| heartbeats.is_up(*node));
+            if layout.can_hold_all_copies(&down) {
+                let names: Vec<String> = down.iter().map(ToString::to_string).collect();
+                let copies = layout.copies();
+                return refuse(format!(
+                    "{} are down and readings have {copies} copies, so some may be on no other node",
+                    names.join(", ")
+                ));
+            }
+            let checked = consensus.peek(|ledger| ledger.log().size()).saturating_sub(CHECK_LAG);
+            let reports = join_all(up.iter().map(|node| consensus.copies_of(*node, ANSWER))).await;
+            let (mut missing, mut settled) = (0, true);
+            for report in reports {
+                match report {
+                    Ok(Some(copies)) if copies.keepers == layout.nodes() && copies.checked >= checked => {
+                        missing += copies.missing
+                    }
+                    // Its binary keeps no copies.
+                    Ok(None) => {}
+                    _ => settled = false,
+                }
+            }
+            if settled && missing == 0 {
+                break;
+            }
+            if Instant::now() + ANSWER + LOOK >= deadline {
+                return refuse(match missing {
+                    0 => "the other nodes are still checking which readings they lack".to_owned(),
+                    _ => {
+                        format!("the other nodes still lack {missing} copies of readings, which may be on {node} alone")
+                    }
+                });
+            }
+            sleep(LOOK).await;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn lost_readings(
+        &self,
+        request: pb::ListLostReadingsRequest,
+    ) -> Result<pb::ListLostReadingsResponse, Status> {
+        let after = match request.after[..].try_into() {
+            Ok(digest) => Some(Digest(digest)),
+            Err(_) if request.after.is_empty() => None,
+            Err(_) => {
+                return Err(status::invalid(&InvalidField::new(
+                    "after",
+                    "expected 32 bytes, or none",
+                )));
+            }
+        };
+        let lost = self.inner.consensus.lost_readings(after, ANSWER).await;
+        let lost = lost.map_err(|why| status::unavailable("READING_AWAY", &why, AGAIN_AFTER))?;
+        let encode = |(digest, inspection): (Digest, InspectionNo)| pb::LostReading {
+            digest: digest.0.to_vec().into(),
+            inspection: inspection.0,
+        };
+        Ok(pb::ListLostReadingsResponse {
+            readings: lost.into_iter().map(encode).collect(),
+        })
+    }
+
+    pub(super) async fn import(
+        &self,
+        mut parts: Streaming<pb::ImportReadingRequest>,
+    ) -> Result<pb::ImportReadingResponse, Status> {
+        let invalid = |field: &str, why: String| status::invalid(&InvalidField::new(field, why));
+        let (mut inspection, mut content) = (None, BytesMut::new());
+        while let Some(part) = parts.message().await? {
+            inspection.get_or_insert(InspectionNo(part.inspection));
+            if content.len() + part.data.len() > BLOB_BYTES {
+                return Err(invalid("data", format!("a reading has at most {BLOB_BYTES} bytes")));
+            }
+            content.extend_from_slice(&part.data);
+        }
+        let no = inspection.ok_or_else(|| status::invalid(&InvalidField::missing("inspection")))?;
+        let digest = Digest::of(&content);
+        let names = |case: &Inspection| {
+            case.evidence
+                .iter()
+                .any(|one| one.evidence.digest == digest && one.evidence.readings.is_some())
+        };
+        let view = self.inner.consensus.view();
+        let named = match view.ledger.inspection(no) {
+            Some(open) => names(open),
+            None => match self.closed(&view, no).await? {
+                Some((_, course)) if deletion(&course).is_some() => {
+                    return Err(invalid(
+                        "inspection",
+                        format!("the port's retention rules have deleted the readings of {no}"),
+                    ));
+                }
+                Some((closed, _)) => names(&closed),
+                None => {
+                    return Err(absent(
+                        RefusalReason::UnknownInspection,
+                        "inspection",
+                        format!("there is no {no}"),
+                    ));
+                }
+            },
+        };
+        if !named {
+            return Err(invalid("data", format!("no evidence of {no} has the digest {digest}")));
+        }
+        let kept = self
+            .inner
+            .consensus
+            .keep_readings(no, vec![(digest, content.freeze())])
+            .await;
+        kept.map_err(|error| failed_read(&error))?;
+        Ok(pb::ImportReadingResponse {
+            digest: digest.0.to_vec().into(),
+        })
+    }
+}

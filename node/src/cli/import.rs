@@ -1,0 +1,143 @@
+//! `portcullis cluster import-readings`: lost raw readings, back from wherever they still are.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use portcullis_client::channel::within;
+use portcullis_consensus::{StdDisk, StoredReadings};
+use portcullis_domain::id::{Digest, InspectionNo};
+use portcullis_proto::v1;
+use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
+use portcullis_server::backup::store::{Store, Stored};
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+use tonic::Status;
+
+use super::backup::{failed, store_url};
+use super::client::Cluster;
+use super::failure::{CallKind, Exit, Failure};
+use super::output::Output;
+use super::readings;
+
+/// Bytes in one message.
+const PART_BYTES: usize = 32 << 10;
+const LOOK_EVERY: Duration = Duration::from_millis(250);
+
+enum Source {
+    Directory(StoredReadings),
+    /// With one backup of each cluster in it.
+    Store(Store, Vec<Stored>),
+}
+
+impl Source {
+    async fn open(from: &Path) -> anyhow::Result<Self> {
+        let Some(url) = store_url(from) else {
+            anyhow::ensure!(
+                from.join("blobs").is_dir(),
+                "--from: {} has no directory `blobs`; name a data directory or a backup with readings",
+                from.display()
+            );
+            return Ok(Self::Directory(StoredReadings::open(Arc::new(StdDisk), from)?));
+        };
+        let store = Store::open(url)?;
+        let mut backups = store.list().await?;
+        anyhow::ensure!(!backups.is_empty(), "--from: {url} holds no backup");
+        backups.dedup_by(|one, other| one.cluster == other.cluster);
+        Ok(Self::Store(store, backups))
+    }
+
+    async fn get(&self, inspection: InspectionNo, digest: Digest) -> anyhow::Result<Option<Bytes>> {
+        let (store, backups) = match self {
+            Self::Directory(readings) => return Ok(readings.get(digest)?),
+            Self::Store(store, backups) => (store, backups),
+        };
+        for backup in backups.iter().rev() {
+            if let Some(content) = store.reading(backup, inspection, digest).await? {
+                return Ok(Some(content));
+            }
+        }
+        Ok(None)
+    }
+}
+
+pub(super) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) -> Result<Exit, Failure> {
+    let source = Source::open(from).await.map_err(|error| failed(&error))?;
+    // After a removal or a restore, the nodes need a moment to find out what is lost.
+    let copies = readings::copies_after_a_change(cluster).await;
+    let (mut imported, mut absent, mut after) = (0_u64, 0_u64, Bytes::new());
+    loop {
+        let page = cluster.ask(&v1::ListLostReadingsRequest { after }).await?.readings;
+        let Some(last) = page.last() else { break };
+        after = last.digest.clone();
+        for lost in &page {
+            let digest = Digest(lost.digest[..].try_into().unwrap_or_default());
+            match source
+                .get(InspectionNo(lost.inspection), digest)
+                .await
+                .map_err(|error| failed(&error))?
+            {
+                Some(content) => {
+                    let sent = send(cluster, lost.inspection, &content).await;
+                    sent.map_err(|status| {
+                        Failure::of_status(&status, CallKind::Read)
+                            .next(format!("{imported} are imported; run the command again for the rest"))
+                    })?;
+                    imported += 1;
+                }
+                None => absent += 1,
+            }
+        }
+    }
+    let end = Instant::now() + cluster.timeout();
+    while readings::copies(cluster)
+        .await
+        .is_some_and(|copies| copies.lost > absent)
+        && Instant::now() < end
+    {
+        sleep(LOOK_EVERY).await;
+    }
+    let complete = copies.is_some_and(|copies| readings::is_checked(&copies) && copies.missing == 0);
+    output.document(
+        || json!({ "imported": imported, "still_lost": absent, "complete": complete }),
+        |_| {
+            let more = if complete {
+                ""
+            } else {
+                ". The nodes are still checking what they lack: run this again when they are done"
+            };
+            format!(
+                "Imported {imported} readings; {absent} lost ones are not in {}{more}",
+                from.display()
+            )
+        },
+    )?;
+    Ok(if absent == 0 && complete {
+        Exit::Ok
+    } else {
+        Exit::Degraded
+    })
+}
+
+/// Gives one reading to the first node that takes it.
+async fn send(cluster: &Cluster, inspection: u64, content: &Bytes) -> Result<(), Status> {
+    let mut last = Status::unavailable("no node was asked");
+    for number in 0..cluster.size() {
+        let part = |data: &[u8]| v1::ImportReadingRequest {
+            inspection,
+            data: content.slice_ref(data),
+        };
+        let parts = futures::stream::iter(content.chunks(PART_BYTES).map(part).collect::<Vec<_>>());
+        let sent = async {
+            ReadingServiceClient::new(cluster.connect(number).await?.0)
+                .import_reading(within(parts, cluster.timeout()))
+                .await
+        };
+        match sent.await {
+            Ok(_) => return Ok(()),
+            Err(status) => last = status,
+        }
+    }
+    Err(last)
+}

@@ -1,0 +1,98 @@
+//! `portcullis lane add`: a new lane and the keys of its devices in one step.
+
+use std::path::PathBuf;
+
+use ed25519_dalek::SigningKey;
+use portcullis_domain::id::{DeviceId, LaneId, TerminalId};
+use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
+use portcullis_identity::authority::write_secret;
+use serde_json::json;
+
+use super::define::{DeviceKindArg, current, send};
+use crate::cli::args::RequestOptions;
+use crate::cli::client::Cluster;
+use crate::cli::failure::{Exit, Failure};
+use crate::cli::output::Output;
+use crate::cli::replay::key;
+use crate::cli::request::{context, report};
+
+/// Seconds that a pass usually takes, as in a configuration that does not say.
+const USUAL_PASS_S: u32 = 120;
+
+/// `portcullis lane add`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct AddArgs {
+    /// Lane number, such as 1.
+    lane: LaneId,
+    /// Its terminal.
+    #[arg(long)]
+    terminal: TerminalId,
+    /// A device and what it is, such as l1-radiation=radiation. Repeatable.
+    #[arg(long = "device", value_name = "ID=KIND", required = true, value_parser = parse_device)]
+    devices: Vec<(DeviceId, DeviceKind)>,
+    /// The scheduler calls no container up to it; trucks come by themselves.
+    #[arg(long)]
+    unscheduled: bool,
+    /// Directory for the keys. A key that is there already is used.
+    #[arg(long, value_name = "DIR", default_value = ".")]
+    keys: PathBuf,
+    /// Who asks.
+    #[command(flatten)]
+    options: RequestOptions,
+}
+
+fn parse_device(text: &str) -> Result<(DeviceId, DeviceKind), String> {
+    let (id, kind) = text
+        .split_once('=')
+        .ok_or("expected ID=KIND, such as l1-radiation=radiation")?;
+    if id.contains('/') {
+        return Err("the ID names the file of its key, so it cannot have a /".to_owned());
+    }
+    Ok((
+        DeviceId::new(id).map_err(|error| error.to_string())?,
+        kind.parse::<DeviceKindArg>()?.0,
+    ))
+}
+
+pub(super) async fn add(cluster: &Cluster, output: &mut Output, args: &AddArgs) -> Result<Exit, Failure> {
+    let context = context(&args.options, None)?;
+    if current(cluster).await?.iter().any(|known| known.id == args.lane) {
+        let failure = Failure::new(Exit::Precondition, format!("{} exists already", args.lane));
+        return Err(failure.next("change it with `portcullis lane set-device` or `lane define`"));
+    }
+    let (mut devices, mut files) = (Vec::new(), Vec::new());
+    for (id, kind) in &args.devices {
+        let file = args.keys.join(format!("{id}.key"));
+        if !file.exists() {
+            write_secret(&file, &format!("{}\n", hex::encode(rand::random::<[u8; 32]>())))?;
+        }
+        let key: SigningKey = key::load(&file, "--keys")?;
+        devices.push(DeviceSpec {
+            id: id.clone(),
+            kind: *kind,
+            public_key: key.verifying_key().to_bytes(),
+        });
+        files.push(file.display().to_string());
+    }
+    let spec = LaneSpec {
+        id: args.lane,
+        terminal: args.terminal.clone(),
+        devices,
+        nodes: Vec::new(),
+        usual_pass_s: USUAL_PASS_S,
+        scheduled: !args.unscheduled,
+    };
+    let applied = send(cluster, &context, &spec).await?;
+    let done = format!(
+        "{} is added; bring each device its key: {}",
+        args.lane,
+        files.join(", ")
+    );
+    report(
+        output,
+        applied,
+        &context,
+        json!({ "lane": args.lane.0, "keys": files }),
+        &done,
+    )
+}

@@ -1,0 +1,119 @@
+//! `portcullis pki cluster`: the certificates or tokens of a whole new cluster.
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use portcullis_domain::access::{Name, NameKind};
+use portcullis_identity::authority::{Authority, REVOKED, write_secret};
+use serde_json::json;
+
+use crate::cli::failure::{Exit, Failure};
+use crate::cli::files;
+use crate::cli::output::Output;
+use crate::invitation::{Invitation, listen_at};
+
+/// The cluster that is wanted.
+pub(super) struct Plan {
+    /// Their addresses, in the order of their numbers.
+    pub(super) nodes: Vec<String>,
+    pub(super) administrator: Option<Name>,
+    pub(super) lives: Duration,
+    pub(super) tokens: bool,
+    pub(super) zones: Vec<String>,
+    /// Further addresses in every node's certificate.
+    pub(super) addresses: Vec<String>,
+}
+
+/// Writes the files that are not there yet.
+pub(super) fn make(output: &mut Output, dir: &Path, plan: &Plan, to: &Path) -> Result<(), Failure> {
+    if !plan.zones.is_empty() && plan.zones.len() != plan.nodes.len() {
+        let why = format!(
+            "{} zones for {} nodes; give one for each",
+            plan.zones.len(),
+            plan.nodes.len()
+        );
+        return Err(Failure::usage("--zones", why));
+    }
+    let listens: anyhow::Result<Vec<SocketAddr>> = plan
+        .nodes
+        .iter()
+        .filter(|_| plan.tokens)
+        .map(|node| listen_at(node))
+        .collect();
+    let listens = listens.map_err(|error| Failure::usage("--nodes", error.to_string()))?;
+    if listens
+        .iter()
+        .enumerate()
+        .any(|(at, listen)| listens[..at].contains(listen))
+    {
+        return Err(Failure::usage("--nodes", "an address is there twice"));
+    }
+    let authority = match Authority::exists(dir) {
+        true => Authority::open(dir)?,
+        false => Authority::found(dir, "port")?,
+    };
+    std::fs::create_dir_all(to)
+        .map_err(|error| Failure::new(Exit::Error, error.to_string()).field(to.display().to_string()))?;
+    let mut written: Vec<PathBuf> = Vec::new();
+    for (at, host) in plan.nodes.iter().enumerate() {
+        let node = at as u64 + 1;
+        let file = to.join(format!("node-{node}.{}", if plan.tokens { "token" } else { "pem" }));
+        written.push(file.clone());
+        if file.exists() {
+            continue;
+        }
+        let name = Name::new(NameKind::Node, &node.to_string())
+            .map_err(|error| Failure::usage("--nodes", error.to_string()))?;
+        let host = listens
+            .get(at)
+            .map_or_else(|| host.clone(), |listen| listen.ip().to_string());
+        let certificate = authority
+            .issue(&name, &[vec![host], plan.addresses.clone()].concat(), plan.lives)?
+            .pem;
+        let content = match listens.get(at) {
+            None => certificate,
+            Some(listen) => Invitation {
+                node,
+                listen: *listen,
+                // A single node has only itself to name.
+                join: listens
+                    .iter()
+                    .filter(|other| *other != listen || listens.len() == 1)
+                    .map(ToString::to_string)
+                    .collect(),
+                certificate,
+                revoked: files::read_text(&dir.join(REVOKED))?,
+                zone: plan.zones.get(at).cloned(),
+                administrator: plan.administrator.as_ref().map(ToString::to_string),
+                first: at == 0,
+            }
+            .encode(),
+        };
+        write_secret(&file, &content)?;
+    }
+    if let Some(name) = &plan.administrator {
+        let file = to.join(format!("person-{}.pem", name.id));
+        if !file.exists() {
+            write_secret(&file, &authority.issue(name, &[], plan.lives)?.pem)?;
+        }
+        written.push(file);
+    }
+    let next = match plan.tokens {
+        true => {
+            "bring each machine its token and no other one, and install node 1 first: PORTCULLIS_TOKEN=/PATH/node-1.token apt install ./portcullis.deb"
+        }
+        false => "bring each node its file (tls.certificate), and no other one",
+    };
+    output.document(
+        || json!({ "dir": dir, "files": written }),
+        |_| {
+            let files: Vec<_> = written.iter().map(|file| file.display().to_string()).collect();
+            format!(
+                "{}\nNext: {next}\nKeep {} off the nodes, and back it up.",
+                files.join("\n"),
+                dir.display()
+            )
+        },
+    )
+}

@@ -1,0 +1,61 @@
+//! `portcullis pki ls`: what an authority has issued, and when it expires.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use portcullis_identity::Validity;
+use portcullis_identity::authority::{Authority, Record};
+use serde_json::json;
+
+use crate::cli::failure::Failure;
+use crate::cli::output::Output;
+use crate::cli::screen::{Column, or_dash};
+
+const COLUMNS: [Column<'_>; 5] = [
+    Column::key("NAME"),
+    Column::key("STATE"),
+    Column::key("EXPIRES"),
+    Column::main("ADDRESSES"),
+    Column::extra("SERIAL"),
+];
+
+pub(super) fn list(output: &mut Output, dir: &Path, all: bool) -> Result<(), Failure> {
+    let mut records = Authority::open(dir)?.records()?;
+    records.reverse();
+    let mut seen = BTreeSet::new();
+    records.retain(|record| seen.insert(record.name.clone()) || all);
+    records.sort_by_key(|record| (record.revoked, record.ends));
+    let ends_ms = |record: &Record| Some(record.ends?.duration_since(UNIX_EPOCH).ok()?.as_millis() as u64);
+    output.document(
+        || {
+            let one = |record: &Record| {
+                json!({ "name": record.name, "state": state(record), "ends_at_ms": ends_ms(record), "addresses": record.hosts, "serial": record.serial })
+            };
+            json!({ "certificates": records.iter().map(one).collect::<Vec<_>>() })
+        },
+        |screen| {
+            let row = |record: &Record| {
+                let ends = or_dash(ends_ms(record).map(|ms| screen.time(ms)));
+                vec![record.name.clone(), state(record).to_owned(), ends, record.hosts.join(", "), record.serial.clone()]
+            };
+            screen.table(&COLUMNS, records.iter().map(row).collect())
+        },
+    )
+}
+
+fn state(record: &Record) -> &'static str {
+    let period = |ends: SystemTime| Validity {
+        starts: ends.checked_sub(record.lifetime).unwrap_or(UNIX_EPOCH),
+        ends,
+        authority: None,
+    };
+    match record.ends.map(period) {
+        _ if record.revoked => "revoked",
+        // Issued by 0.2.0; `pki show` reads it from the file.
+        None => "unknown",
+        Some(period) if period.is_expired() => "expired",
+        Some(period) if period.ends_soon().is_some() => "expiring",
+        Some(_) => "valid",
+    }
+}

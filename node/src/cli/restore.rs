@@ -1,0 +1,230 @@
+//! `portcullis cluster restore` and `recover`: the first node of a new cluster, from a backup or from the last node of the old one.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use portcullis_config::NodeConfig;
+use portcullis_domain::id::{ClusterId, NodeId};
+use portcullis_server::backup::{self, Backup};
+use serde_json::json;
+
+use super::backup::{SourceArgs, counted, failed, work_directory, write_privately};
+use super::failure::{Exit, Failure};
+use super::output::Output;
+use super::this_node;
+use crate::ownership::Owner;
+
+/// `portcullis cluster restore`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct RestoreArgs {
+    #[command(flatten)]
+    source: SourceArgs,
+    /// Configuration of the new node. It gives the data directory, the ID and the address.
+    #[arg(short, long, value_name = "FILE", conflicts_with_all = ["data_dir", "node_id", "address"])]
+    config: Option<PathBuf>,
+    /// Data directory to create.
+    #[arg(long, value_name = "DIR", required_unless_present = "config")]
+    data_dir: Option<PathBuf>,
+    /// ID of the node. With TLS, it is the one in its certificate.
+    #[arg(long, value_name = "ID", required_unless_present = "config")]
+    node_id: Option<NodeId>,
+    /// Address that the node will listen on.
+    #[arg(long, value_name = "HOST:PORT", required_unless_present = "config")]
+    address: Option<String>,
+    /// ID of the new cluster; random by default.
+    #[arg(long, value_name = "ID")]
+    cluster_id: Option<ClusterId>,
+}
+
+/// `portcullis cluster recover`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct RecoverArgs {
+    /// Configuration of the node that is left.
+    #[arg(short, long, value_name = "FILE")]
+    config: PathBuf,
+    /// Write the new data directory here and leave the old one in place, as it must be if it is a mount point.
+    #[arg(long, value_name = "DIR")]
+    to: Option<PathBuf>,
+}
+
+/// The first node of the new cluster.
+struct Restored {
+    backup: Backup,
+    cluster: ClusterId,
+    node: NodeId,
+    data_dir: PathBuf,
+    /// What the operator does next.
+    next: Vec<String>,
+    /// A configuration file for the node, if it has none.
+    settings: Option<String>,
+}
+
+pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<Exit, Failure> {
+    let config = args.config.as_deref().map(this_node::load).transpose()?;
+    let (data_dir, node, address) = match &config {
+        Some(config) => (config.node.data_dir.clone(), config.node.id, this_node::address(config)),
+        None => (
+            args.data_dir.clone().unwrap_or_default(),
+            args.node_id.unwrap_or(NodeId::NONE),
+            args.address.clone().unwrap_or_default(),
+        ),
+    };
+    if node == NodeId::NONE {
+        return Err(Failure::usage(
+            if config.is_some() { "node.id" } else { "--node-id" },
+            "node IDs start at 1",
+        ));
+    }
+    if !address.contains(':') {
+        return Err(Failure::usage(
+            "--address",
+            "expected HOST:PORT, such as 127.0.0.1:7401",
+        ));
+    }
+    write_privately();
+    let owner = config.as_ref().and_then(|_| Owner::of(&data_dir));
+    let cluster = args.cluster_id.unwrap_or_else(|| ClusterId(rand::random()));
+    let fetched = args.source.fetch(&parent_of(&data_dir)).await?;
+    let restored = backup::restore(&fetched.directory, &data_dir, cluster, node, &address).and_then(|backup| {
+        owner.map(|owner| owner.take_over(&data_dir)).transpose()?;
+        Ok(backup)
+    });
+    let backup = restored.map_err(|error| failed(&error))?;
+    let mut next = match &config {
+        Some(config) => start_with(config, cluster),
+        None => vec![format!(
+            "Off loopback the node needs [tls] with a certificate for node/{0}: portcullis pki issue --dir DIR node {0} --address HOST",
+            node.0
+        )],
+    };
+    next.push("Roles that were revoked after the backup are valid again: check `portcullis access ls`.".to_owned());
+    let settings = config.is_none().then(|| {
+        format!(
+            "[cluster]\nid = \"{cluster}\"\n\n[node]\nid = {}\ndata_dir = {data_dir:?}\nlisten = {address:?}",
+            node.0
+        )
+    });
+    report(
+        output,
+        Restored {
+            backup,
+            cluster,
+            node,
+            data_dir,
+            next,
+            settings,
+        },
+    )
+}
+
+pub(super) async fn recover(output: &mut Output, args: &RecoverArgs) -> Result<Exit, Failure> {
+    let config = this_node::load(&args.config)?;
+    write_privately();
+    let restored = recovered(&config, args.to.as_deref()).await;
+    report(output, restored.map_err(|error| failed(&error))?)
+}
+
+async fn recovered(config: &NodeConfig, to: Option<&Path>) -> anyhow::Result<Restored> {
+    let old = std::fs::canonicalize(&config.node.data_dir)
+        .with_context(|| format!("node.data_dir: {}", config.node.data_dir.display()))?;
+    let data_dir = to.unwrap_or(&old).to_owned();
+    let work = work_directory(&parent_of(&data_dir))?;
+    let new = to.map_or_else(|| work.path().join("new"), Path::to_owned);
+    let cluster = ClusterId(rand::random());
+    let (node, backup) = backup::recover(&old, work.path(), &new, cluster, &this_node::address(config)).await?;
+    Owner::of(&old).map(|owner| owner.take_over(&new)).transpose()?;
+    let mut next = start_with(config, cluster);
+    match to {
+        Some(to) => next.insert(0, format!("Set node.data_dir = {to:?}.")),
+        None => {
+            let mut kept = old.clone().into_os_string();
+            kept.push(format!(".of-cluster-{}", backup.manifest.cluster));
+            let kept = PathBuf::from(kept);
+            std::fs::rename(&old, &kept)
+                .with_context(|| format!("{} cannot be renamed; name a new directory with --to", old.display()))?;
+            if let Err(error) = std::fs::rename(&new, &old) {
+                std::fs::rename(&kept, &old)
+                    .with_context(|| format!("the old data directory is now {}; rename it back", kept.display()))?;
+                return Err(error).context("nothing was changed; name a new directory with --to");
+            }
+            next.push(format!("The old data directory is kept as {}.", kept.display()));
+        }
+    }
+    Ok(Restored {
+        backup,
+        cluster,
+        node,
+        data_dir,
+        next,
+        settings: None,
+    })
+}
+
+fn parent_of(directory: &Path) -> PathBuf {
+    directory
+        .parent()
+        .filter(|parent| !parent.as_os_str().is_empty())
+        .unwrap_or(Path::new("."))
+        .to_owned()
+}
+
+/// How the node of a configuration is started as the first of a new cluster.
+fn start_with(config: &NodeConfig, cluster: ClusterId) -> Vec<String> {
+    let mut steps = Vec::new();
+    if config.cluster.id.is_some_and(|id| id != cluster) {
+        steps.push(format!("Set cluster.id = \"{cluster}\"."));
+    }
+    if config.others().next().is_some() {
+        steps.push("Remove the other nodes from [[cluster.peers]].".to_owned());
+    }
+    steps.push("Start the node.".to_owned());
+    steps
+}
+
+fn report(output: &mut Output, restored: Restored) -> Result<Exit, Failure> {
+    let Restored {
+        backup: Backup { manifest, readings, .. },
+        cluster,
+        node,
+        data_dir,
+        mut next,
+        settings,
+    } = restored;
+    next.push(
+        "Add nodes under IDs that the old cluster never had: `portcullis pki invite`, or without TLS `cluster join`."
+            .to_owned(),
+    );
+    next.push("Never start another node of the old cluster; with TLS, revoke their certificates.".to_owned());
+    if !readings.missing.is_empty() {
+        next.push(
+            "Bring the missing readings back from other disks or backups: `portcullis cluster import-readings`."
+                .to_owned(),
+        );
+    }
+    next.push("Set the retention rules again, if there were any: `portcullis retention set`.".to_owned());
+    output.document(
+        || {
+            json!({
+                "cluster_id": cluster.to_string(), "former_cluster_id": manifest.cluster.to_string(), "node": node.0,
+                "log_size": manifest.size, "log_root": manifest.root.to_string(),
+                "readings": readings.count, "readings_missing": readings.missing.len(), "next": next,
+            })
+        },
+        |screen| {
+            let facts = screen.facts(&[
+                ("data directory", data_dir.display().to_string()),
+                ("cluster", format!("{cluster}, new")),
+                (
+                    "restored from",
+                    format!("{} of cluster {}", manifest.node, manifest.cluster),
+                ),
+                ("log", format!("{} entries, verified", manifest.size)),
+                ("raw readings", counted(&readings)),
+            ]);
+            let mut parts = vec![facts, screen.section("Next", |screen| screen.bullets(&next))];
+            parts.extend(settings.map(|settings| screen.section("Start the node with these settings:", |_| settings)));
+            parts.join("\n")
+        },
+    )?;
+    Ok(Exit::Ok)
+}

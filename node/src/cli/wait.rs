@@ -1,0 +1,196 @@
+//! `portcullis cluster wait`: the gate between two steps of a rolling upgrade.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use portcullis_domain::id::NodeId;
+use portcullis_proto::v1;
+use serde_json::json;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::args::GlobalOptions;
+use super::failure::{Exit, Failure};
+use super::output::Output;
+use super::{status, this_node};
+
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+
+/// `portcullis cluster wait`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct WaitArgs {
+    /// Also wait until this node is a member. Repeatable.
+    #[arg(long = "node", value_name = "ID")]
+    nodes: Vec<NodeId>,
+    /// Also wait until those nodes, or without --node all nodes, run this version, 0.3.0 or later.
+    #[arg(long, value_name = "VERSION")]
+    runs: Option<String>,
+    /// Take endpoint and identity from the configuration of this machine's node.
+    #[arg(short, long, value_name = "FILE")]
+    config: Option<PathBuf>,
+}
+
+/// What every node has to reach, and since when.
+#[derive(Debug, Clone, Copy)]
+struct Mark {
+    applied: u64,
+    age: Duration,
+}
+
+pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &WaitArgs) -> Result<Exit, Failure> {
+    let config = args.config.as_deref().map(this_node::load).transpose()?;
+    let cluster = this_node::cluster(global, config.as_ref())?;
+    let began = Instant::now();
+    let end = began + cluster.timeout();
+    let mut target = None;
+    let mut reasons = vec!["no node has answered".to_owned()];
+    while Instant::now() < end {
+        let asked = began.elapsed();
+        match timeout_at(end, status::get(&cluster)).await {
+            Ok(Ok(status)) => {
+                let newest = status.nodes.iter().map(|node| node.applied_command).max().unwrap_or(0);
+                reasons = obstacles(
+                    &status,
+                    Mark {
+                        applied: *target.get_or_insert(newest),
+                        age: asked,
+                    },
+                    args,
+                );
+                if reasons.is_empty() {
+                    let (nodes, waited_ms) = (
+                        status.nodes.iter().filter(|node| !node.leaving).count(),
+                        began.elapsed().as_millis() as u64,
+                    );
+                    output.document(
+                        || json!({ "ready": true, "nodes": nodes, "waited_ms": waited_ms }),
+                        |_| format!("All {nodes} nodes are ready"),
+                    )?;
+                    return Ok(Exit::Ok);
+                }
+            }
+            // A new cluster has no roles for a moment, and a node that starts does not listen yet.
+            Ok(Err(failure)) if failure.exit == Exit::Usage => return Err(failure),
+            Ok(Err(failure)) => reasons = vec![failure.what],
+            Err(_) => break,
+        }
+        sleep(LOOK_EVERY).await;
+    }
+    let what = format!(
+        "The cluster is not ready after {} s: {}",
+        cluster.timeout().as_secs(),
+        reasons.join("; ")
+    );
+    Err(Failure::new(Exit::Unreachable, what)
+        .next("stop no other node; see the log of these, or wait longer with --timeout"))
+}
+
+/// Why it is not safe yet to stop the next node.
+fn obstacles(status: &v1::GetStatusResponse, mark: Mark, args: &WaitArgs) -> Vec<String> {
+    let mut reasons = Vec::new();
+    if !status.has_quorum || status.leader.is_none() {
+        reasons.push("there is no leader".to_owned());
+    }
+    let members = || status.nodes.iter().filter(|node| !node.leaving);
+    let absent = args
+        .nodes
+        .iter()
+        .filter(|wanted| members().all(|node| node.id != wanted.0));
+    reasons.extend(absent.map(|node| format!("{node} is not a member")));
+    for node in members() {
+        let heard = node.id == status.answering_node
+            || node
+                .heartbeat_age_ms
+                .is_some_and(|age| Duration::from_millis(age + 1) < mark.age);
+        let named = args.nodes.is_empty() || args.nodes.contains(&NodeId(node.id));
+        let why = match args
+            .runs
+            .as_ref()
+            .filter(|wanted| named && **wanted != node.program_version)
+        {
+            _ if !node.up => "is down".to_owned(),
+            _ if !heard => "has sent no heartbeat".to_owned(),
+            _ if !node.not_ready.is_empty() => format!("is not ready: {}", node.not_ready),
+            _ if node.applied_command < mark.applied.max(1) => "has not caught up".to_owned(),
+            _ if !node.voter => "has no vote yet".to_owned(),
+            Some(wanted) => format!("does not run {wanted}"),
+            None => continue,
+        };
+        reasons.push(format!("node-{} {why}", node.id));
+    }
+    reasons
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_that_the_ledger_still_has_as_up_passes_only_with_a_new_heartbeat_and_the_whole_log() {
+        let well = v1::Node {
+            id: 2,
+            up: true,
+            voter: true,
+            applied_command: 50,
+            heartbeat_age_ms: Some(100),
+            program_version: "0.3.0".to_owned(),
+            ..Default::default()
+        };
+        let args = WaitArgs {
+            nodes: vec![NodeId(2)],
+            runs: Some("0.3.0".to_owned()),
+            config: None,
+        };
+        let of = |node: v1::Node| {
+            let status = v1::GetStatusResponse {
+                has_quorum: true,
+                leader: Some(1),
+                answering_node: 1,
+                nodes: vec![node],
+                ..Default::default()
+            };
+            obstacles(
+                &status,
+                Mark {
+                    applied: 50,
+                    age: Duration::from_millis(300),
+                },
+                &args,
+            )
+            .join("; ")
+        };
+        assert_eq!(of(well.clone()), "");
+        for (node, why) in [
+            (
+                v1::Node {
+                    heartbeat_age_ms: Some(400),
+                    ..well.clone()
+                },
+                "node-2 has sent no heartbeat",
+            ),
+            (
+                v1::Node {
+                    applied_command: 49,
+                    ..well.clone()
+                },
+                "node-2 has not caught up",
+            ),
+            (
+                v1::Node {
+                    not_ready: "it lags".to_owned(),
+                    ..well.clone()
+                },
+                "node-2 is not ready: it lags",
+            ),
+            (
+                v1::Node {
+                    program_version: String::new(),
+                    ..well.clone()
+                },
+                "node-2 does not run 0.3.0",
+            ),
+            (v1::Node { id: 3, ..well.clone() }, "node-2 is not a member"),
+        ] {
+            assert_eq!(of(node), why);
+        }
+    }
+}

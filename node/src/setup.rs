@@ -1,0 +1,61 @@
+//! `portcullis node setup`: makes a machine with the package a member of a cluster, from a token.
+
+use std::os::unix::fs::{PermissionsExt as _, chown};
+use std::path::Path;
+
+use anyhow::{Context as _, bail};
+use serde_json::json;
+
+use crate::cli::{GlobalOptions, NodeSetupArgs, print_document};
+use crate::invitation::Invitation;
+use crate::ownership::Owner;
+
+/// Where the package's service reads its configuration.
+pub(crate) const CONFIG_DIR: &str = "/etc/portcullis";
+/// The configuration that the package writes without a token. It is the only one that may be replaced.
+const PACKAGED: &str = include_str!("../../deploy/debian/node.toml");
+
+pub(crate) fn run(global: &GlobalOptions, args: &NodeSetupArgs) -> anyhow::Result<()> {
+    let invitation = Invitation::read(&args.token)?;
+    let config = args.config_dir.join("node.toml");
+    if std::fs::read(&config).is_ok_and(|known| known != PACKAGED.as_bytes()) {
+        bail!(
+            "{} is this machine's configuration already; move it away to make the machine another node",
+            config.display()
+        );
+    }
+    let owner = Owner::service();
+    if let Some(parent) = args
+        .data_dir
+        .parent()
+        .filter(|parent| !parent.as_os_str().is_empty() && !parent.exists())
+    {
+        std::fs::create_dir_all(parent).with_context(|| format!("making {}", parent.display()))?;
+        owner.map(|owner| owner.take_over(parent)).transpose()?;
+    }
+    let files = invitation.install(&args.config_dir, &args.data_dir)?;
+    if let Some(owner) = owner {
+        files.iter().try_for_each(|file| {
+            share(file, owner).with_context(|| format!("letting the service read {}", file.display()))
+        })?;
+        if args.data_dir.exists() {
+            owner.take_over(&args.data_dir)?;
+        }
+    }
+    print_document(
+        global,
+        || json!({ "node": invitation.node, "config": config, "data_dir": args.data_dir }),
+        |_| {
+            format!(
+                "This machine is node {}. Delete the token, which holds its key.\nNext: systemctl restart portcullis",
+                invitation.node
+            )
+        },
+    )
+}
+
+/// Lets the service read a file, and only root change it.
+fn share(file: &Path, owner: Owner) -> std::io::Result<()> {
+    chown(file, None, Some(owner.group))?;
+    std::fs::set_permissions(file, std::fs::Permissions::from_mode(0o640))
+}

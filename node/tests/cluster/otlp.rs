@@ -1,0 +1,142 @@
+//! Export to a collector that is named, and authenticated to, by the standard variables.
+
+use std::sync::{Arc, Mutex};
+
+use opentelemetry_proto::tonic::collector::logs::v1::logs_service_server::{LogsService, LogsServiceServer};
+use opentelemetry_proto::tonic::collector::logs::v1::{
+    ExportLogsPartialSuccess, ExportLogsServiceRequest, ExportLogsServiceResponse,
+};
+use opentelemetry_proto::tonic::collector::metrics::v1::metrics_service_server::{
+    MetricsService, MetricsServiceServer,
+};
+use opentelemetry_proto::tonic::collector::metrics::v1::{ExportMetricsServiceRequest, ExportMetricsServiceResponse};
+use rustix::process::{Pid, Signal, kill_process};
+use tonic::{Request, Response, Status};
+
+use crate::monitoring::get;
+use crate::support::{eventually, free_port, program};
+
+/// Refuses the first batch of lines for good, rejects 1,000 of the second, and takes the rest.
+#[derive(Clone, Default)]
+struct Collector {
+    lines: Arc<Mutex<Vec<String>>>,
+    metrics: Arc<Mutex<Vec<ExportMetricsServiceRequest>>>,
+}
+
+fn authenticate<T>(request: &Request<T>) -> Result<(), Status> {
+    let known = request
+        .metadata()
+        .get("authorization")
+        .is_some_and(|value| value == "Bearer secret");
+    known.then_some(()).ok_or_else(|| Status::unauthenticated("no token"))
+}
+
+#[tonic::async_trait]
+impl LogsService for Collector {
+    async fn export(
+        &self,
+        request: Request<ExportLogsServiceRequest>,
+    ) -> Result<Response<ExportLogsServiceResponse>, Status> {
+        authenticate(&request)?;
+        let mut batches = self.lines.lock().unwrap();
+        batches.push(format!("{:?}", request.get_ref()));
+        let partial_success = match batches.len() {
+            1 => return Err(Status::resource_exhausted("without RetryInfo, so for good")),
+            2 => Some(ExportLogsPartialSuccess {
+                rejected_log_records: 1_000,
+                error_message: "too old".to_owned(),
+            }),
+            _ => None,
+        };
+        Ok(Response::new(ExportLogsServiceResponse { partial_success }))
+    }
+}
+
+#[tonic::async_trait]
+impl MetricsService for Collector {
+    async fn export(
+        &self,
+        request: Request<ExportMetricsServiceRequest>,
+    ) -> Result<Response<ExportMetricsServiceResponse>, Status> {
+        authenticate(&request)?;
+        self.metrics.lock().unwrap().push(request.into_inner());
+        Ok(Response::new(ExportMetricsServiceResponse::default()))
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_standard_variables_are_used_refusals_are_final_and_the_last_lines_are_flushed() {
+    let (collector, at, address) = (
+        Collector::default(),
+        free_port().unwrap(),
+        free_port().unwrap().to_string(),
+    );
+    let services = tonic::transport::Server::builder().add_service(LogsServiceServer::new(collector.clone()));
+    tokio::spawn(
+        services
+            .add_service(MetricsServiceServer::new(collector.clone()))
+            .serve(at),
+    );
+    let folder = tempfile::tempdir().unwrap();
+    let config = format!("[cluster]\nbootstrap = true\n[node]\nid = 1\ndata_dir = \"data\"\nlisten = {address:?}\n");
+    std::fs::write(folder.path().join("node.toml"), config).unwrap();
+    let command = |protocol: &str| {
+        let mut command = program();
+        command
+            .args(["node", "run", "--config", "node.toml"])
+            .current_dir(folder.path())
+            .envs([
+                ("OTEL_EXPORTER_OTLP_ENDPOINT", format!("http://{at}").as_str()),
+                ("OTEL_EXPORTER_OTLP_HEADERS", "authorization=Bearer%20secret"),
+                ("OTEL_EXPORTER_OTLP_PROTOCOL", protocol),
+                ("OTEL_SERVICE_NAME", "gatehouse"),
+                ("OTEL_RESOURCE_ATTRIBUTES", "deployment.environment.name=trial"),
+            ]);
+        command
+    };
+    let refused = command("http/json").output().await.unwrap();
+    assert!(
+        String::from_utf8_lossy(&refused.stderr).contains("OTEL_EXPORTER_OTLP_PROTOCOL"),
+        "{refused:?}"
+    );
+
+    let mut node = command("grpc").stderr(std::process::Stdio::null()).spawn().unwrap();
+    eventually("refused and rejected lines are counted", async || {
+        let (_, metrics) = get(&address, "/metrics").await?;
+        let dropped = metrics.lines().find_map(|line| {
+            line.strip_prefix("portcullis_telemetry_dropped_total ")?
+                .parse::<f64>()
+                .ok()
+        });
+        dropped
+            .filter(|dropped| *dropped > 1_000.0)
+            .ok_or(format!("{dropped:?}"))
+    })
+    .await;
+    kill_process(
+        Pid::from_raw(node.id().unwrap().try_into().unwrap()).unwrap(),
+        Signal::TERM,
+    )
+    .unwrap();
+    assert!(node.wait().await.unwrap().success());
+
+    let lines = collector.lines.lock().unwrap();
+    assert_ne!(lines[0], lines[1], "a refused batch is not sent again");
+    let last = lines.last().unwrap();
+    assert!(
+        ["node has stopped", "gatehouse", "trial"]
+            .iter()
+            .all(|word| last.contains(word)),
+        "{last}"
+    );
+    let sent = collector.metrics.lock().unwrap();
+    let metrics = &sent.last().unwrap().resource_metrics[0].scope_metrics[0].metrics;
+    let has_leader = metrics
+        .iter()
+        .find(|metric| metric.name == "portcullis_raft_has_leader");
+    assert_eq!(
+        has_leader.unwrap().unit,
+        "",
+        "a collector would append _ratio for the unit 1"
+    );
+}

@@ -1,0 +1,322 @@
+//! Security monitoring, certificates that expire, sessions that idle, and the console behind nginx.
+
+use std::path::Path;
+use std::time::Duration;
+
+use portcullis_identity::authority::{Authority, replace};
+use tokio::process::Command;
+
+use crate::certified::{Port, refused, run};
+use crate::monitoring::get;
+use crate::support::{eventually, free_port};
+
+async fn alarm(port: &Port, name: &str) {
+    eventually(name, async || {
+        let alarms = port.by("person-ana", &["alarm", "ls"]).await.stdout;
+        alarms.contains(name).then_some(()).ok_or(alarms)
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn repeated_refusals_and_bulk_reads_raise_alarms_and_structured_events() {
+    let port = Port::found_with("[log]\nformat = \"json\"\n[limits]\nbulk_reads = 5\n").await;
+    for role in ["operator", "device", "auditor"] {
+        port.grant("person/ana", role, &[]).await;
+    }
+    assert!(
+        !port
+            .by("person-ana", &["alarm", "ls"])
+            .await
+            .stdout
+            .contains("security")
+    );
+    let ana = async |line: &str| port.by("person-ana", &line.split(' ').collect::<Vec<_>>()).await;
+
+    for _ in 0..20 {
+        refused(&port.by("person-ben", &["access", "ls"]).await, "NOT_PERMITTED");
+        refused(
+            &run(&["cluster", "status", "--endpoint", &port.addresses[0]]).await,
+            "NO_CERTIFICATE",
+        );
+    }
+    alarm(&port, "security:denied").await;
+    alarm(&port, "security:authentication").await;
+    let log = std::fs::read_to_string(port.path("log-1")).unwrap();
+    let events = log
+        .lines()
+        .filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
+    let denied: Vec<String> = events
+        .filter(|line| line["target"] == "portcullis::security")
+        .map(|line| line.to_string())
+        .collect();
+    let of_ben = |line: &&String| {
+        line.contains(r#""event":"denied""#) && line.contains(r#""subject":"person/ben""#) && line.contains("127.0.0.1")
+    };
+    assert_eq!(
+        denied.iter().filter(of_ben).count(),
+        21,
+        "each call and the alarm: {denied:?}"
+    );
+
+    let (keys, scan) = (
+        port.path(""),
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/samples/quiet.n42"),
+    );
+    ana(&format!(
+        "lane add 1 --terminal T1 --device portal=radiation --unscheduled --keys {keys}"
+    ))
+    .await
+    .good();
+    ana("announce --equipment MSKU1234565 --goods pipes --terminal T1")
+        .await
+        .good();
+    ana(&format!(
+        "lane replay --lane 1 --container MSKU1234565 --key {keys} --fast --n42 {}",
+        scan.display()
+    ))
+    .await
+    .good();
+    ana(&format!("inspection readings MSKU1234565 --to {}", port.path("saved")))
+        .await
+        .good();
+    let number = ana("inspection ls").await.good()["inspections"][0]["number"].clone();
+    let looks = ana(&format!("access looks --inspection {number}")).await.stdout;
+    assert!(
+        looks.contains(r#""what":"readings""#),
+        "a download by digest is listed under its inspection: {looks}"
+    );
+    for _ in 0..5 {
+        ana("inspection show MSKU1234565").await.good();
+    }
+    alarm(&port, "security:bulk-read").await;
+    ana("alarm ack security:bulk-read --reason audit").await.good();
+    assert!(!ana("alarm ls").await.stdout.contains("bulk-read"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_whose_certificate_expires_is_not_ready_gives_way_and_recovers_by_renewal() {
+    let port = Port::found().await;
+    port.by("person-ana", &["cluster", "wait", "--timeout", "30s"])
+        .await
+        .good();
+    port.by("person-ana", &["cluster", "transfer-leader", "3"]).await.good();
+    let authority = Authority::open(Path::new(&port.path("pki"))).unwrap();
+    let brief = authority
+        .issue(&"node/3".parse().unwrap(), &[], Duration::from_secs(10))
+        .unwrap();
+    replace(Path::new(&port.path("node-3.pem")), &brief.pem).unwrap();
+    eventually("the cluster says so, and another node leads", async || {
+        let status = port.by("person-ana", &["cluster", "status"]).await;
+        let said = status.code == Some(11)
+            && status
+                .stdout
+                .contains("node-3 is not ready: its certificate is expired");
+        (said && status.json()["leader"] != 3)
+            .then_some(())
+            .ok_or(format!("{status:?}"))
+    })
+    .await;
+    assert_eq!(get(&port.addresses[2], "/readyz").await.unwrap().0, 503);
+    // A certificate is valid throughout its last second.
+    eventually("a client says why it refuses the node", async || {
+        let direct = run(&[
+            "cluster",
+            "status",
+            "--identity",
+            &port.path("person-ana.pem"),
+            "--endpoint",
+            &port.addresses[2],
+        ])
+        .await;
+        direct
+            .stderr
+            .contains("The node's certificate has expired")
+            .then_some(())
+            .ok_or(direct.stderr)
+    })
+    .await;
+    let listed = run(&["pki", "ls", "--dir", &port.path("pki")]).await.good();
+    assert_eq!(
+        (&listed["certificates"][0]["name"], &listed["certificates"][0]["state"]),
+        (&"node/3".into(), &"expired".into())
+    );
+
+    run(&[
+        "pki",
+        "renew",
+        "--dir",
+        &port.path("pki"),
+        &port.path("node-3.pem"),
+        "--days",
+        "30",
+    ])
+    .await
+    .good();
+    port.by("person-ana", &["cluster", "wait", "--timeout", "30s"])
+        .await
+        .good();
+}
+
+/// Status, headers and body of an answer, through curl with a jar of cookies.
+async fn curl(port: &Port, words: &[&str]) -> String {
+    let jar = port.path("cookies");
+    let options = [
+        "--silent",
+        "--include",
+        "--noproxy",
+        "*",
+        "--max-time",
+        "20",
+        "--cookie",
+        &jar,
+        "--cookie-jar",
+        &jar,
+    ];
+    let answer = Command::new("curl")
+        .args(options)
+        .args(["--cacert", &port.path("authorities.pem")])
+        .args(words)
+        .output()
+        .await
+        .unwrap();
+    String::from_utf8_lossy(&answer.stdout).into_owned()
+}
+
+async fn has(program: &str) -> bool {
+    let found = Command::new("sh")
+        .args(["-c", &format!("command -v {program}")])
+        .output()
+        .await
+        .unwrap()
+        .status
+        .success();
+    if !found {
+        eprintln!("skipped: needs the program `{program}`");
+    }
+    found
+}
+
+/// Logs a person in at a console. The form has an `Origin` and no `Sec-Fetch-Site`, as from an older browser.
+async fn log_in(port: &Port, name: &str, base: &str) -> String {
+    let made = port
+        .by(
+            "person-ana",
+            &["access", "link", name, "--reason", "test", "--base-url", base],
+        )
+        .await
+        .good();
+    let secret = made["link"]
+        .as_str()
+        .unwrap()
+        .strip_prefix(&format!("{base}/login?link="))
+        .unwrap()
+        .to_owned();
+    curl(
+        port,
+        &[
+            "--header",
+            &format!("Origin: {base}"),
+            "--data",
+            &format!("link={secret}"),
+            &format!("{base}/login"),
+        ],
+    )
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_console_works_behind_nginx_with_the_shipped_configuration() {
+    if !has("nginx").await || !has("curl").await {
+        return;
+    }
+    let mut port = Port::prepare().await;
+    let authority = Authority::open(Path::new(&port.path("pki"))).unwrap();
+    for node in [1, 2, 3, 9] {
+        let hosts = ["127.0.0.1", "customs.port.example"].map(str::to_owned);
+        let issued = authority
+            .issue(
+                &format!("node/{node}").parse().unwrap(),
+                &hosts,
+                Duration::from_secs(86_400),
+            )
+            .unwrap();
+        replace(Path::new(&port.path(&format!("node-{node}.pem"))), &issued.pem).unwrap();
+    }
+    port.more = "[login]\ntrusted_proxies = [\"127.0.0.1\"]\n".to_owned();
+    port.start(true);
+    port.init(&["--identity", &port.path("person-ana.pem")]).await;
+    port.administered().await;
+
+    let public = free_port().unwrap();
+    let mut site =
+        std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy/nginx/portcullis.conf")).unwrap();
+    for (shipped, here) in [
+        ("10.0.0.1:7401", port.addresses[0].clone()),
+        ("10.0.0.2:7401", port.addresses[1].clone()),
+        ("10.0.0.3:7401", port.addresses[2].clone()),
+        ("listen 443", format!("listen {public}")),
+        ("/etc/nginx/customs.pem", port.path("node-9.pem")),
+        ("/etc/nginx/customs.key", port.path("node-9.pem")),
+        ("/etc/nginx/portcullis-authority.pem", port.path("authorities.pem")),
+    ] {
+        assert!(site.contains(shipped), "{shipped}");
+        site = site.replace(shipped, &here);
+    }
+    let places: String = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+        .map(|kind| format!("{kind}_temp_path {};", port.path(kind)))
+        .concat();
+    let config = format!(
+        "daemon off; master_process off; pid {}; events {{}} http {{ access_log off; {places} {site} }}",
+        port.path("pid")
+    );
+    std::fs::write(port.path("nginx.conf"), config).unwrap();
+    let _nginx = Command::new("nginx")
+        .args(["-e", "stderr", "-c", &port.path("nginx.conf")])
+        .kill_on_drop(true)
+        .spawn()
+        .unwrap();
+    let base = format!("https://{public}");
+    eventually("nginx serves the login", async || {
+        Some(curl(&port, &[&format!("{base}/login")]).await)
+            .filter(|page| page.starts_with("HTTP/1.1 200"))
+            .ok_or("not yet".to_owned())
+    })
+    .await;
+
+    port.grant("person/ben", "monitor", &[]).await;
+    let logged_in = log_in(&port, "person/ben", &base).await;
+    assert!(
+        logged_in.starts_with("HTTP/1.1 303") && logged_in.contains("; Secure") && logged_in.contains("same-origin"),
+        "{logged_in}"
+    );
+    let page = async |status: &str| {
+        eventually(status, async || {
+            let page = curl(&port, &[&format!("{base}/queue")]).await;
+            page.starts_with(&format!("HTTP/1.1 {status}"))
+                .then_some(())
+                .ok_or(page)
+        })
+        .await;
+    };
+    page("403").await;
+    port.grant("person/ben", "observer", &[]).await;
+    page("200").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_page_that_only_refreshes_itself_lets_its_session_expire() {
+    if !has("curl").await {
+        return;
+    }
+    let port = Port::found_with("[login]\nidle_minutes = 1\n").await;
+    port.grant("person/ben", "viewer", &[]).await;
+    let base = format!("https://{}", port.addresses[0]);
+    log_in(&port, "person/ben", &base).await;
+    let began = tokio::time::Instant::now();
+    while curl(&port, &[&format!("{base}/live/queue")]).await.contains(" 200") {
+        assert!(began.elapsed() < Duration::from_secs(120), "the session is still alive");
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+    assert!(began.elapsed() > Duration::from_secs(30), "it worked until then");
+}
