@@ -1,193 +1,265 @@
-//! The commands of `docs/first-cluster.md`, each on the machine that the page says: network namespaces on one bridge. Needs root and
-//! `ip`.
-
-#![allow(clippy::unwrap_used, reason = "a test")]
+//! The commands of the pages on installation, certificates and backups, with the package on machines that run systemd.
+//!
+//! Each machine is a container of `systemd-nspawn` in a network namespace of its own. They share `/root`, which stands for bringing
+//! files from one to another.
+#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-const PAGE: &str = include_str!("../../docs/first-cluster.md");
-/// Machines of the page and the ends of their addresses.
-const MACHINES: [(&str, u8); 6] = [
+const INSTALLING: &str = include_str!("../../docs/first-cluster.md");
+const CERTIFICATES: &str = include_str!("../../docs/certificates.md");
+const BACKUP: &str = include_str!("../../docs/backup.md");
+
+/// Each with the end of its address.
+const MACHINES: [(&str, u8); 5] = [
     ("node-1", 1),
     ("node-2", 2),
     ("node-3", 3),
+    ("node-4", 4),
     ("office", 10),
-    ("terminal", 11),
-    ("lane", 12),
 ];
+/// Where the hierarchies of control groups may be mounted that systemd needs.
+const HIERARCHIES: &str = "/sys/fs/cgroup /sys/fs/cgroup/unified /sys/fs/cgroup/systemd";
+
+/// What a command prints; an error with all that it said if it fails.
+fn run(command: &mut Command) -> Result<String, String> {
+    let ended = command
+        .stdin(Stdio::null())
+        .output()
+        .map_err(|error| error.to_string())?;
+    let told = String::from_utf8_lossy(&ended.stdout).into_owned();
+    match ended.status.success() {
+        true => Ok(told),
+        false => Err(format!("{told}{}", String::from_utf8_lossy(&ended.stderr))),
+    }
+}
+
+fn sh(script: &str) -> Result<String, String> {
+    run(Command::new("sh").args(["-ec", script]))
+}
+
+fn eventually<T>(what: &str, mut probe: impl FnMut() -> Result<T, String>) -> T {
+    let end = Instant::now() + Duration::from_secs(90);
+    loop {
+        match probe() {
+            Ok(found) => return found,
+            Err(why) => assert!(Instant::now() < end, "{what}: {why}"),
+        }
+        std::thread::sleep(Duration::from_millis(200));
+    }
+}
 
 /// Machines on one network, as long as it lives.
-struct Network {
+struct Site {
     name: String,
     folder: tempfile::TempDir,
     /// What each machine's shell was told to keep.
     exports: BTreeMap<String, String>,
-    nodes: Vec<Child>,
+    running: BTreeMap<String, Child>,
 }
 
-fn ip(words: &str) -> Output {
-    Command::new("ip").args(words.split(' ')).output().unwrap()
-}
-
-impl Network {
-    /// `None` where namespaces cannot be made.
+impl Site {
+    /// `None` where such machines cannot be made.
     fn make() -> Option<Self> {
         let name = format!("pc{}", std::process::id());
-        let made = Command::new("ip")
-            .args(["netns", "add", &format!("{name}-net")])
-            .output()
-            .ok()?;
-        if !made.status.success() {
-            return None;
-        }
-        let network = Self {
+        sh(&format!(
+            "for tool in mmdebstrap systemd-nspawn nsenter dh; do command -v $tool; done; ip netns add {name}-net"
+        ))
+        .ok()?;
+        let mut site = Self {
             name,
             folder: tempfile::tempdir().unwrap(),
             exports: BTreeMap::new(),
-            nodes: Vec::new(),
+            running: BTreeMap::new(),
         };
-        let name = &network.name;
-        let net = format!("-n {name}-net");
-        let mut all = vec![
-            format!("{net} link add bridge type bridge"),
-            format!("{net} link set bridge up"),
-        ];
+        let (name, at) = (site.name.clone(), site.folder.path().display().to_string());
+        let program = Path::new(env!("CARGO_BIN_EXE_portcullis-chaos")).with_file_name("portcullis");
+        let build = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../deploy/debian/build");
+        sh(&format!(
+            "mkdir {at}/shared; mv \"$(DEB_COMPRESSION=-Znone {} {} {at})\" {at}/shared/portcullis.deb
+             . /etc/os-release; mmdebstrap --quiet --variant=minbase --include=systemd $VERSION_CODENAME {at}/root
+             ip -n {name}-net link add bridge type bridge; ip -n {name}-net link set bridge up",
+            build.display(),
+            program.display()
+        ))
+        .unwrap();
         for (machine, end) in MACHINES {
-            all.extend([
-                format!("netns add {name}-{machine}"),
-                format!("{net} link add {machine} type veth peer name eth0 netns {name}-{machine}"),
-                format!("{net} link set {machine} master bridge up"),
-                format!("-n {name}-{machine} address add 10.0.0.{end}/24 dev eth0"),
-                format!("-n {name}-{machine} link set eth0 up"),
-                format!("-n {name}-{machine} link set lo up"),
-            ]);
-            std::fs::create_dir(network.folder.path().join(machine)).unwrap();
+            let own = format!("{name}-{machine}");
+            sh(&format!(
+                "ip netns add {own}; ip -n {name}-net link add {machine} type veth peer name eth0 netns {own}
+                 ip -n {name}-net link set {machine} master bridge up; ip -n {own} address add 10.0.0.{end}/24 dev eth0
+                 ip -n {own} link set eth0 up; ip -n {own} link set lo up"
+            ))
+            .unwrap();
+            let boot = format!(
+                "for h in {HIERARCHIES}; do if [ -f $h/cgroup.procs ]; then mkdir $h/{own}; echo $$ > $h/{own}/cgroup.procs; fi; done
+                 exec systemd-nspawn --quiet --boot --register=no --keep-unit --console=passive --kill-signal=KILL --machine {own} \
+                 --directory {at}/root --volatile=overlay --bind {at}/shared:/root --network-namespace-path /run/netns/{own}"
+            );
+            let booted = Command::new("sh")
+                .args(["-ec", &boot])
+                .stdin(Stdio::null())
+                .stdout(Stdio::null())
+                .spawn();
+            site.running.insert(machine.to_owned(), booted.unwrap());
         }
-        for words in all {
-            let done = ip(&words);
-            assert!(done.status.success(), "ip {words}: {done:?}");
+        for (machine, _) in MACHINES {
+            eventually(machine, || site.on(machine, "systemctl is-active multi-user.target"));
         }
-        Some(network)
+        Some(site)
     }
 
-    fn at(&self, machine: &str) -> PathBuf {
-        self.folder.path().join(machine)
-    }
-
-    fn command(&self, machine: &str) -> Command {
-        let program = Path::new(env!("CARGO_BIN_EXE_portcullis-chaos")).parent().unwrap();
-        let path = format!("{}:{}", program.display(), std::env::var("PATH").unwrap());
-        let mut command = Command::new("ip");
-        command
-            .args(["netns", "exec", &format!("{}-{machine}", self.name), "env", "-i"])
-            .args([format!("PATH={path}"), "HOME=/".to_owned(), "USER=test".to_owned()])
-            .current_dir(self.at(machine));
-        command
-    }
-
-    /// Runs a block of the page in a shell on a machine, until it succeeds or the time is over.
-    fn run(&mut self, machine: &str, block: &str) {
-        self.carry();
-        let exports = self.exports.entry(machine.to_owned()).or_default();
-        for line in block.lines().filter(|line| line.starts_with("export ")) {
-            exports.push_str(line);
-            exports.push('\n');
+    /// Runs commands in a shell on a machine.
+    fn on(&self, machine: &str, block: &str) -> Result<String, String> {
+        let nspawn = self.running[machine].id();
+        let children = std::fs::read_to_string(format!("/proc/{nspawn}/task/{nspawn}/children")).unwrap_or_default();
+        let init = children.split_whitespace().next().ok_or("it has not booted")?;
+        // Until then, its root is still this machine's.
+        if !std::fs::read_to_string(format!("/proc/{init}/comm")).is_ok_and(|name| name == "systemd\n") {
+            return Err("it has not booted".to_owned());
         }
-        let script = format!("set -ex\n{exports}{block}");
-        let done = self.command(machine).args(["sh", "-c", &script]).output().unwrap();
-        let said = String::from_utf8_lossy(&done.stderr);
-        assert!(done.status.success(), "on {machine}:\n{said}");
+        let exports = self.exports.get(machine).map_or("", String::as_str);
+        run(Command::new("timeout")
+            .args([
+                "180",
+                "nsenter",
+                "--all",
+                "--target",
+                init,
+                "env",
+                "-i",
+                "PATH=/usr/sbin:/usr/bin:/sbin:/bin",
+                "USER=root",
+                "HOME=/root",
+            ])
+            .args(["sh", "-exc", &format!("cd /root\n{exports}{block}")]))
     }
 
-    /// What the page says to bring from one machine to another.
-    fn carry(&self) {
-        for (from, to, file) in [
-            ("office/pki", "node-1", "revoked.pem"),
-            ("office/pki", "node-2", "revoked.pem"),
-            ("office/pki", "node-3", "revoked.pem"),
-            ("office", "node-1", "node-1.pem"),
-            ("office", "node-2", "node-2.pem"),
-            ("office", "node-3", "node-3.pem"),
-            ("office", "terminal", "system-tos-1.pem"),
-            ("office", "lane", "system-lane-1.pem"),
-            ("lane", "office", "l1-radiation.pub.pem"),
-        ] {
-            let file_there = self.at(from).join(file);
-            if file_there.exists() {
-                std::fs::copy(file_there, self.at(to).join(file)).unwrap();
+    /// Runs the blocks of a page that are marked `sh MACHINE`, and those with this further word. Returns them.
+    fn follow(&mut self, page: &'static str, word: Option<&str>) -> Vec<&'static str> {
+        let mut ran = Vec::new();
+        for (kind, block) in page
+            .split("```")
+            .skip(1)
+            .step_by(2)
+            .filter_map(|part| part.split_once('\n'))
+        {
+            let words: Vec<&str> = kind.split(' ').collect();
+            let machines = match words[..] {
+                ["sh", ..] if words.get(2).copied() != word => continue,
+                ["sh", "nodes", ..] => vec!["node-1", "node-2", "node-3"],
+                ["sh", machine, ..] => vec![machine],
+                _ => continue,
+            };
+            for machine in machines {
+                if let Err(said) = self.on(machine, block) {
+                    panic!(
+                        "on {machine}:\n{said}\n{:?}",
+                        self.on(machine, "journalctl --no-pager --lines 30")
+                    );
+                }
+                let exports = block
+                    .lines()
+                    .filter(|line| line.starts_with("export "))
+                    .map(|line| format!("{line}\n"));
+                self.exports.entry(machine.to_owned()).or_default().extend(exports);
             }
+            ran.push(block);
         }
+        ran
     }
 
-    fn start_nodes(&mut self, file: &str, command: &str) {
-        self.carry();
-        for node in 1..=3 {
-            let machine = format!("node-{node}");
-            let own = file
-                .replace("id = 1", &format!("id = {node}"))
-                .replace("10.0.0.1", &format!("10.0.0.{node}"))
-                .replace("node-1.pem", &format!("node-{node}.pem"));
-            std::fs::write(self.at(&machine).join("node.toml"), own).unwrap();
-            let log = std::fs::File::create(self.at(&machine).join("log")).unwrap();
-            let mut running = self.command(&machine);
-            running.args(["sh", "-c", &format!("exec {command}")]);
-            self.nodes
-                .push(running.stdin(Stdio::null()).stderr(log).spawn().unwrap());
-        }
-        let end = Instant::now() + Duration::from_secs(30);
-        let listens = |node: u8| {
-            let port = ip(&format!("netns exec {}-node-{node} ss -ltnH", self.name));
-            String::from_utf8_lossy(&port.stdout).contains(":7401")
-        };
-        while !(1..=3).all(listens) {
-            assert!(Instant::now() < end, "the nodes do not listen");
-            std::thread::sleep(Duration::from_millis(100));
+    /// Takes a machine's power away.
+    fn lose(&mut self, machine: &str) {
+        if let Some(mut nspawn) = self.running.remove(machine) {
+            // It passes this on to the machine as SIGKILL.
+            let _ = sh(&format!("kill -TERM {}", nspawn.id()));
+            let _ = nspawn.wait();
         }
     }
 }
 
-impl Drop for Network {
+impl Drop for Site {
     fn drop(&mut self) {
-        for node in &mut self.nodes {
-            let _ = node.kill();
-            let _ = node.wait();
+        for (machine, _) in MACHINES {
+            self.lose(machine);
         }
         for machine in MACHINES.map(|(machine, _)| machine).into_iter().chain(["net"]) {
-            ip(&format!("netns delete {}-{machine}", self.name));
+            let own = format!("{}-{machine}", self.name);
+            let _ = sh(&format!(
+                "ip netns delete {own}; for h in {HIERARCHIES}; do find $h/{own} -depth -type d -delete || true; done"
+            ));
         }
     }
-}
-
-/// The blocks of the page: what they are for, and their text.
-fn blocks() -> Vec<(&'static str, &'static str)> {
-    let parts = PAGE.split("```").skip(1).step_by(2);
-    parts.filter_map(|part| part.split_once('\n')).collect()
 }
 
 #[test]
-fn the_page_builds_a_cluster_of_three_machines_that_screens_a_container() {
-    let scan = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../docs/samples/quiet.n42");
-    let Some(mut network) = Network::make() else {
-        eprintln!("skipped: network namespaces cannot be made here; run as root, with `ip`");
+fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
+    let Some(mut site) = Site::make() else {
+        eprintln!("skipped: needs root, network namespaces, mmdebstrap, debhelper and systemd-container");
         return;
     };
-    std::fs::copy(scan, network.at("lane").join("quiet.n42")).unwrap();
-    let mut node_file = "";
-    let mut ran = 0;
-    for (kind, text) in blocks() {
-        match kind.split_once(' ') {
-            Some(("toml", "node")) => node_file = text,
-            Some(("toml", "lane")) => std::fs::write(network.at("office").join("lane.toml"), text).unwrap(),
-            Some(("sh", "node")) => network.start_nodes(node_file, text.trim()),
-            Some(("sh", machine)) => {
-                network.run(machine, text);
-                ran += 1;
-            }
-            _ => {}
-        }
+    let ran = site.follow(INSTALLING, None);
+    let commands: Vec<&str> = ran
+        .iter()
+        .flat_map(|block| block.lines())
+        .filter(|line| !line.starts_with("export "))
+        .collect();
+    assert!(commands.iter().position(|line| line.contains("lane replay")).unwrap() < 10);
+
+    site.follow(CERTIFICATES, None);
+    for node in 1..=3 {
+        eventually("the revoked certificate is refused", || {
+            let asked = site.on(
+                "office",
+                &format!("portcullis --identity system-tos-1.pem --endpoint 10.0.0.{node}:7401 cluster status"),
+            );
+            asked
+                .err()
+                .filter(|said| said.contains("CERTIFICATE_REFUSED"))
+                .ok_or("it is accepted".to_owned())
+        });
     }
-    assert!(ran >= 8, "{ran} blocks of commands");
+    site.follow(BACKUP, None);
+    site.on(
+        "node-3",
+        "systemctl is-enabled portcullis-backup.timer; ! find /var/lib/portcullis-backup -perm /077 | grep .",
+    )
+    .unwrap();
+
+    // After the backup, so that only the survivor has it.
+    site.on(
+        "office",
+        "portcullis access revoke person/ben --reason gone; portcullis cluster wait",
+    )
+    .unwrap();
+    let head = |site: &Site| {
+        let told = site
+            .on("office", "portcullis log head --endpoint 10.0.0.3:7401")
+            .unwrap();
+        serde_json::from_str::<serde_json::Value>(&told).unwrap()["size"]
+            .as_u64()
+            .unwrap()
+    };
+    let last = format!(
+        "portcullis log entry {} --endpoint 10.0.0.3:7401 | grep -o '\"leaf_hash\":\"[^\"]*\"'",
+        head(&site) - 1
+    );
+    let held = site.on("office", &last).unwrap();
+    site.lose("node-1");
+    site.lose("node-2");
+    assert_eq!(site.follow(BACKUP, Some("survivor")).len(), 1);
+    assert_eq!(site.on("office", &last).unwrap(), held);
+    let after = "export PORTCULLIS_ENDPOINT=10.0.0.3:7401; portcullis cluster wait; portcullis announce --equipment TCLU1234568 --goods tea --terminal T1; portcullis access ls";
+    assert!(!site.on("office", after).unwrap().contains("person/ben"));
+
+    // Removing and installing again keeps data and configuration, and brings the units back.
+    let again = "apt remove --yes portcullis; apt install --yes ./portcullis.deb; systemctl is-active portcullis portcullis-backup.timer
+                 grep -q 'Permission is hereby granted' /usr/share/doc/portcullis/copyright; grep -q '^== openraft' /usr/share/doc/portcullis/copyright
+                 portcullis cluster wait --config /etc/portcullis/node.toml
+                 apt purge --yes portcullis; test -d /var/lib/portcullis/data/tlog; ! test -e /etc/portcullis/node.pem";
+    site.on("node-3", again).unwrap();
 }

@@ -2,7 +2,9 @@
 #
 #   docker compose up --detach
 #   docker compose exec node-1 portcullis cluster status
-#   docker compose exec node-1 portcullis access link admin      a link for the browser
+#   docker compose exec node-1 portcullis access link person/admin --reason trial --base-url https://127.0.0.1:7401
+#
+# The browser does not know the CA of this cluster and warns. To import it: docker compose cp certificates:/authority/authority.pem .
 #
 # On machines of their own, give each node its own certificate and keep the authority elsewhere: docs/first-cluster.md.
 x-node: &node
@@ -16,7 +18,7 @@ x-node: &node
 services:
   certificates:
     image: ${PORTCULLIS_IMAGE:-portcullis:0.3.0}
-    command: pki cluster --dir /authority --to /certificates --nodes node-1,node-2,node-3 --administrator admin
+    command: pki cluster --dir /authority --to /certificates --nodes node-1,node-2,node-3 --address 127.0.0.1 --address localhost --administrator admin
     volumes:
       - authority:/authority
       - certificates:/certificates

@@ -13,7 +13,7 @@ spec:
     - name: portcullis
       port: 7401
 ---
-# For clients: any node that knows a leader.
+# For clients: any node that is ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -51,15 +51,13 @@ spec:
     start: 1
   # Nobody becomes ready alone.
   podManagementPolicy: Parallel
+  # A rollout waits until the DNS caches of the other nodes have the new pod's address.
+  minReadySeconds: 35
   selector:
     matchLabels: *labels
   template:
     metadata:
       labels: *labels
-      annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/scheme: https
-        prometheus.io/port: "7401"
     spec:
       automountServiceAccountToken: false
       # A node hands its work over within seconds; a disk that hangs must not keep it.
@@ -88,8 +86,13 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
-            - name: PORTCULLIS_TLS__CERTIFICATE
-              value: /certificates/node-$(PORTCULLIS_NODE__ID).pem
+            # A node tells the others where it listens, so they find it before DNS does. With IPv6, write "[$(POD_IP)]:7401".
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
+            - name: PORTCULLIS_NODE__LISTEN
+              value: $(POD_IP):7401
           ports:
             - name: portcullis
               containerPort: 7401
@@ -119,8 +122,12 @@ spec:
               mountPath: /data
             - name: configuration
               mountPath: /etc/portcullis
+            # Its own key and no other. Kubernetes does not update such a file: restart the pods after a renewal.
             - name: certificates
-              mountPath: /certificates
+              mountPath: /certificates/node.pem
+              subPathExpr: node-$(PORTCULLIS_NODE__ID).pem
+            - name: revoked
+              mountPath: /revoked
       volumes:
         - name: configuration
           configMap:
@@ -129,6 +136,9 @@ spec:
           secret:
             secretName: portcullis-nodes
             defaultMode: 0440
+        - name: revoked
+          configMap:
+            name: portcullis-revoked
   volumeClaimTemplates:
     - metadata:
         name: data

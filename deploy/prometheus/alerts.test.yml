@@ -175,3 +175,139 @@ tests:
           - { labels: 'ALERTS{alertname="PortcullisDrill",alertstate="firing",severity="info",drill="leader-lost"}', value: 1 }
       - expr: ALERTS{alertstate="firing"}
         eval_time: 3m
+  - interval: 5m
+    input_series:
+      - series: 'portcullis_ready{instance="a"}'
+        values: '1 0 0'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: PortcullisNodeNotReady
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: PortcullisNodeNotReady
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: "a" }
+            exp_annotations:
+              summary: "A node runs and cannot serve: a"
+              description: "It is partitioned from the others, lags, or has an invalid certificate."
+              runbook_url: docs/runbook.md#portcullisnodenotready
+  - interval: 5m
+    input_series:
+      - series: 'portcullis_peer_answers{instance="a",peer="3"}'
+        values: '1 0 0'
+      - series: 'portcullis_peer_answers{instance="b",peer="3"}'
+        values: '1 1 1'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: PortcullisPartition
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: PortcullisPartition
+        exp_alerts:
+          - exp_labels: { severity: warning, peer: "3" }
+            exp_annotations:
+              summary: "Node 3 does not answer another node"
+              description: "It is down, or the network between them is."
+              runbook_url: docs/runbook.md#portcullispartition
+  - interval: 5m
+    input_series:
+      - series: 'portcullis_backup_timestamp_seconds{instance="a"}'
+        values: '60x400'
+      - series: 'portcullis_backup_timestamp_seconds{instance="b"}'
+        values: '0x400'
+    alert_rule_test:
+      - eval_time: 25h
+        alertname: PortcullisBackupOld
+        exp_alerts: []
+      - eval_time: 27h
+        alertname: PortcullisBackupOld
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "There is no recent backup"
+              description: "No node was backed up without error in the last 26 hours."
+              runbook_url: docs/runbook.md#portcullisbackupold
+  - interval: 5m
+    input_series:
+      - series: 'portcullis_backup_timestamp_seconds'
+        values: '0x400'
+      - series: 'portcullis_uptime_seconds'
+        values: '0+300x400'
+    alert_rule_test:
+      - eval_time: 25h
+        alertname: PortcullisBackupOld
+        exp_alerts: []
+      - eval_time: 27h
+        alertname: PortcullisBackupOld
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "There is no recent backup"
+              description: "No node was backed up without error in the last 26 hours."
+              runbook_url: docs/runbook.md#portcullisbackupold
+  - interval: 5m
+    input_series:
+      - series: 'portcullis_archive_failing'
+        values: '0 1x4'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: PortcullisArchiveFailing
+        exp_alerts: []
+      - eval_time: 20m
+        alertname: PortcullisArchiveFailing
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "The archive takes no readings"
+              description: "They stay on the nodes' disks, which fill up."
+              runbook_url: docs/runbook.md#portcullisarchivefailing
+  - interval: 5m
+    input_series:
+      - series: 'portcullis_client_certificate_start_seconds{name="system/tos-1"}'
+        values: '0x50'
+      - series: 'portcullis_client_certificate_end_seconds{name="system/tos-1"}'
+        values: '14400x50'
+    alert_rule_test:
+      - eval_time: 2h
+        alertname: PortcullisClientCertificateEnds
+        exp_alerts: []
+      - eval_time: 200m
+        alertname: PortcullisClientCertificateEnds
+        exp_alerts:
+          - exp_labels: { severity: warning, name: "system/tos-1" }
+            exp_annotations:
+              summary: "The certificate of system/tos-1 expires soon"
+              description: "Then the nodes refuse this client."
+              runbook_url: docs/runbook.md#portcullisclientcertificateends
+  - interval: 5m
+    input_series:
+      - series: 'portcullis_crl_next_update_seconds{instance="a"}'
+        values: '3600x50'
+    alert_rule_test:
+      - eval_time: 90m
+        alertname: PortcullisRevocationListStale
+        exp_alerts: []
+      - eval_time: 150m
+        alertname: PortcullisRevocationListStale
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: "a" }
+            exp_annotations:
+              summary: "A revocation list is out of date: a"
+              description: "Certificates that were revoked since still work there."
+              runbook_url: docs/runbook.md#portcullisrevocationliststale
+  - interval: 5m
+    input_series:
+      - series: 'portcullis_alarms{about="security"}'
+        values: '0 1'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: PortcullisSecurity
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: PortcullisSecurity
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "Signs of an attack or of misuse"
+              description: "Repeated authentication failures, denied calls, forged readings or bulk reads."
+              runbook_url: docs/runbook.md#portcullissecurity

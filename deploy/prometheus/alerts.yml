@@ -20,6 +20,24 @@ groups:
           summary: "A node does not answer: {{ $labels.instance }}"
           description: "The others carry its work. Another loss may stop the port."
           runbook_url: docs/runbook.md#portcullisnodedown
+      - alert: PortcullisNodeNotReady
+        expr: portcullis_ready == 0 or portcullis_has_quorum == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A node runs and cannot serve: {{ $labels.instance }}"
+          description: "It is partitioned from the others, lags, or has an invalid certificate."
+          runbook_url: docs/runbook.md#portcullisnodenotready
+      - alert: PortcullisPartition
+        expr: min by (peer) (portcullis_peer_answers) == 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.peer }} does not answer another node"
+          description: "It is down, or the network between them is."
+          runbook_url: docs/runbook.md#portcullispartition
       - alert: PortcullisLeaderChanges
         expr: max(changes(portcullis_raft_term[15m])) >= 4
         for: 0m
@@ -120,7 +138,7 @@ groups:
           description: "{{ $value }} readings would be lost with one more disk."
           runbook_url: docs/runbook.md#portcullisreadingsatrisk
       - alert: PortcullisReadingsLost
-        expr: max(portcullis_readings_lost) > 0
+        expr: sum(portcullis_readings_lost) > 0
         for: 0m
         labels:
           severity: critical
@@ -129,14 +147,59 @@ groups:
           description: "{{ $value }} readings that decisions rest on are on no node any more."
           runbook_url: docs/runbook.md#portcullisreadingslost
       - alert: PortcullisCertificateEnds
-        expr: portcullis_certificate_end_seconds - time() < 7 * 86400
-        for: 1h
+        expr: portcullis_certificate_end_seconds - time() < 7 * 86400 unless portcullis_certificate_end_seconds - time() > (portcullis_certificate_end_seconds - portcullis_certificate_start_seconds) / 4
+        for: 5m
         labels:
           severity: warning
         annotations:
           summary: "A certificate ends soon: {{ $labels.instance }}"
           description: "It ends in {{ $value | humanizeDuration }}. Then the other nodes do not speak to this one."
           runbook_url: docs/runbook.md#portculliscertificateends
+      - alert: PortcullisClientCertificateEnds
+        expr: max by (name) (portcullis_client_certificate_end_seconds) - time() < 7 * 86400 unless max by (name) (portcullis_client_certificate_end_seconds) - time() > max by (name) (portcullis_client_certificate_end_seconds - portcullis_client_certificate_start_seconds) / 4
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The certificate of {{ $labels.name }} expires soon"
+          description: "Then the nodes refuse this client."
+          runbook_url: docs/runbook.md#portcullisclientcertificateends
+      - alert: PortcullisRevocationListStale
+        expr: portcullis_crl_next_update_seconds < time()
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "A revocation list is out of date: {{ $labels.instance }}"
+          description: "Certificates that were revoked since still work there."
+          runbook_url: docs/runbook.md#portcullisrevocationliststale
+      - alert: PortcullisBackupOld
+        expr: time() - max(portcullis_backup_timestamp_seconds) > 26 * 3600 and on() max(portcullis_uptime_seconds) > 26 * 3600 or time() - (max(portcullis_backup_timestamp_seconds) > 0) > 26 * 3600
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "There is no recent backup"
+          description: "No node was backed up without error in the last 26 hours."
+          runbook_url: docs/runbook.md#portcullisbackupold
+      - alert: PortcullisArchiveFailing
+        expr: max(portcullis_archive_failing) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The archive takes no readings"
+          description: "They stay on the nodes' disks, which fill up."
+          runbook_url: docs/runbook.md#portcullisarchivefailing
+      - alert: PortcullisSecurity
+        expr: max(portcullis_alarms{about="security"}) > 0
+        for: 0m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Signs of an attack or of misuse"
+          description: "Repeated authentication failures, denied calls, forged readings or bulk reads."
+          runbook_url: docs/runbook.md#portcullissecurity
       - alert: PortcullisDrill
         expr: max by (drill) (portcullis_drill) > 0
         for: 0m

@@ -9,7 +9,7 @@ scrape_configs:
   - job_name: portcullis
     static_configs:
       - targets: ["127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403"]
-    # With certificates: `portcullis pki issue --dir pki system prometheus`, and the role `viewer`. The same file three times, because it holds
+    # With certificates: `portcullis pki issue --dir pki system prometheus`, and the role `monitor`. The same file three times, because it holds
     # key, certificate and authority.
     # scheme: https
     # tls_config:
