@@ -103,6 +103,7 @@ impl Site {
                 .args(["-ec", &boot])
                 .stdin(Stdio::null())
                 .stdout(Stdio::null())
+                .stderr(Stdio::null())
                 .spawn();
             site.running.insert(machine.to_owned(), booted.unwrap());
         }

@@ -396,5 +396,12 @@ pub(super) fn counted(readings: &NamedReadings) -> String {
 }
 
 pub(super) fn failed(error: &anyhow::Error) -> Failure {
-    Failure::new(Exit::Error, format!("{error:#}"))
+    // A store's errors already quote their causes.
+    let mut message = error.to_string();
+    for cause in error.chain().skip(1).map(ToString::to_string) {
+        if !message.contains(&cause) {
+            message = format!("{message}: {cause}");
+        }
+    }
+    Failure::new(Exit::Error, message)
 }

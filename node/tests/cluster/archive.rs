@@ -154,9 +154,16 @@ pub(crate) async fn s3_server(server: &Path) -> (tokio::process::Child, u16, tem
         .kill_on_drop(true)
         .spawn()
         .unwrap();
-    eventually("the store listens", async || {
-        let connected = tokio::net::TcpStream::connect(("127.0.0.1", port)).await;
-        connected.map(drop).map_err(|error| error.to_string())
+    // It listens before it has made the bucket.
+    eventually("the bucket can be listed", async || {
+        let mut list = crate::support::program();
+        list.args(["cluster", "list-backups", "--from", "s3://readings/empty"]);
+        let ended = list
+            .env("AWS_ENDPOINT_URL", format!("http://127.0.0.1:{port}"))
+            .output()
+            .await
+            .unwrap();
+        ended.status.success().then_some(()).ok_or(format!("{ended:?}"))
     })
     .await;
     (store, port, folder)

@@ -224,7 +224,9 @@ async fn the_cluster_serves_without_a_whole_zone_and_is_restored_from_the_store_
         0
     );
 
-    cluster.kill_all().await;
+    for id in 1..=3 {
+        cluster.node(id).kill().await;
+    }
     for node in cluster.nodes.values() {
         std::fs::remove_dir_all(node.data()).unwrap();
     }
