@@ -80,7 +80,7 @@ impl Site {
         let build = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../deploy/debian/build");
         sh(&format!(
             "mkdir {at}/shared; mv \"$(DEB_COMPRESSION=-Znone {} {} {at})\" {at}/shared/portcullis.deb
-             . /etc/os-release; mmdebstrap --quiet --variant=minbase --include=systemd $VERSION_CODENAME {at}/root
+             . /etc/os-release; mmdebstrap --quiet --variant=minbase --include=systemd,libnss-systemd $VERSION_CODENAME {at}/root
              ip -n {name}-net link add bridge type bridge; ip -n {name}-net link set bridge up",
             build.display(),
             program.display()
@@ -203,7 +203,17 @@ fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
         eprintln!("skipped: needs root, network namespaces, mmdebstrap, debhelper and systemd-container");
         return;
     };
+    // As on a machine that runs 0.2.0.
+    let dynamic = "printf '[Service]\\nDynamicUser=yes\\nUser=portcullis\\nExecStart=sleep infinity\\n' > /run/systemd/system/old.service
+                   systemctl start old; until getent passwd portcullis; do sleep 0.1; done";
+    site.on("office", dynamic).unwrap();
     let ran = site.follow(INSTALLING, None);
+    site.on("office", "grep ^portcullis: /etc/passwd").unwrap();
+    let again = site.on(
+        "office",
+        "portcullis node setup node-1.token --config-dir /tmp/again --data-dir /tmp/again/data",
+    );
+    assert!(again.unwrap_err().contains("would start a second cluster"));
     let commands: Vec<&str> = ran
         .iter()
         .flat_map(|block| block.lines())

@@ -1,8 +1,9 @@
 //! A token that brings a new machine into a cluster: whatever its node needs in one line, certificate and key included.
 
 use std::io::Read as _;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context, bail};
 use base64::Engine as _;
@@ -86,6 +87,14 @@ impl Invitation {
         Ok(config)
     }
 
+    /// Another node of the cluster that accepts connections. One that still waits to join does not.
+    fn member_that_listens(&self) -> Option<SocketAddr> {
+        let mut addresses = self.join.iter().filter_map(|address| address.parse().ok());
+        addresses.find(|address| {
+            *address != self.listen && TcpStream::connect_timeout(address, Duration::from_secs(2)).is_ok()
+        })
+    }
+
     /// Writes certificate, revocation list and configuration into `dir`, and returns their paths. For the first node it also writes
     /// the data directory of a new cluster.
     pub(crate) fn install(&self, dir: &Path, data_dir: &Path) -> anyhow::Result<[PathBuf; 3]> {
@@ -93,6 +102,13 @@ impl Invitation {
             bail!(
                 "{} is not empty; a new node needs an empty data directory",
                 data_dir.display()
+            );
+        }
+        if let Some(other) = self.first.then(|| self.member_that_listens()).flatten() {
+            bail!(
+                "a node already runs at {other}, and this token of the first node would start a second cluster; to replace node {}, \
+                 invite a new one with `portcullis pki invite`",
+                self.node
             );
         }
         std::fs::create_dir_all(dir).with_context(|| format!("making {}", dir.display()))?;

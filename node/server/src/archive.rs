@@ -126,7 +126,7 @@ impl Archive {
     }
 
     /// Fails for a folder without the marker that [`Archive::check`] wrote. Writing would succeed there, beneath the mount point.
-    async fn mounted(&self) -> Result<(), String> {
+    pub(crate) async fn mounted(&self) -> Result<(), String> {
         if !Url::parse(self.url()).is_ok_and(|url| url.scheme() == "file") {
             return Ok(());
         }

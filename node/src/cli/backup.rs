@@ -59,7 +59,7 @@ pub(super) struct SourceArgs {
     /// Directory of the backup, or the URL of a store. A backup in a store is downloaded first.
     #[arg(long, value_name = "DIR|URL")]
     from: PathBuf,
-    /// ID of a backup in the store; by default the newest.
+    /// ID of a backup in the store; by default the newest. A restore needs it if the store holds several clusters.
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
 }
@@ -73,6 +73,28 @@ pub(super) struct Fetched {
 }
 
 impl SourceArgs {
+    /// Refuses to choose between clusters: the one that was backed up last may be a rehearsal, or a lost node that came back.
+    pub(super) async fn check_one_cluster(&self) -> Result<(), Failure> {
+        let Some(url) = store_url(&self.from).filter(|_| self.backup.is_none()) else {
+            return Ok(());
+        };
+        let listed = async { Store::open(url)?.list().await };
+        let backups = listed.await.map_err(|error| failed(&error))?;
+        let clusters = backups.chunk_by(|one, other| one.cluster == other.cluster);
+        let newest: Vec<String> = clusters
+            .filter_map(<[_]>::last)
+            .map(|last| format!("{} (cluster {}, {} entries)", last.id, last.cluster, last.log_size))
+            .collect();
+        if newest.len() > 1 {
+            let why = format!(
+                "{url} holds backups of several clusters; the newest of each: {}",
+                newest.join(", ")
+            );
+            return Err(Failure::usage("--backup", why).next("name the backup of the cluster that served last"));
+        }
+        Ok(())
+    }
+
     /// Downloads the backup into `scratch` if it is in a store.
     pub(super) async fn fetch(&self, scratch: &Path) -> Result<Fetched, Failure> {
         let Some(url) = store_url(&self.from) else {

@@ -103,6 +103,9 @@ Example:
         /// IP address at which it listens; its port is 7401 unless you give one.
         #[arg(long, value_name = "HOST")]
         address: String,
+        /// A further host name in its certificate, such as that of a load balancer. Repeatable.
+        #[arg(long = "name", value_name = "HOST")]
+        names: Vec<String>,
         /// Nodes of the cluster. Repeat or separate with commas.
         #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', required = true)]
         join: Vec<String>,
@@ -260,6 +263,7 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             dir,
             node,
             address,
+            names,
             join,
             zone,
             days,
@@ -271,7 +275,7 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             let to = to.unwrap_or_else(|| PathBuf::from(format!("node-{node}.token")));
             let lives = lifetime(days);
             let authority = Authority::open(&dir)?;
-            let issued = authority.issue(&name, &[listen.ip().to_string()], lives)?;
+            let issued = authority.issue(&name, &[vec![listen.ip().to_string()], names].concat(), lives)?;
             let invitation = Invitation {
                 node,
                 listen,

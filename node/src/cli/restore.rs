@@ -84,6 +84,7 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
     write_privately();
     let owner = config.as_ref().and_then(|_| Owner::of(&data_dir));
     let cluster = args.cluster_id.unwrap_or_else(|| ClusterId(rand::random()));
+    args.source.check_one_cluster().await?;
     let fetched = args.source.fetch(&parent_of(&data_dir)).await?;
     let restored = backup::restore(&fetched.directory, &data_dir, cluster, node, &address).and_then(|backup| {
         owner.map(|owner| owner.take_over(&data_dir)).transpose()?;
@@ -134,6 +135,13 @@ async fn recovered(config: &NodeConfig, to: Option<&Path>) -> anyhow::Result<Res
     let (node, backup) = backup::recover(&old, work.path(), &new, cluster, &this_node::address(config)).await?;
     Owner::of(&old).map(|owner| owner.take_over(&new)).transpose()?;
     let mut next = start_with(config, cluster);
+    next.insert(
+        0,
+        format!(
+            "If a backup has more than {} entries (`portcullis cluster list-backups`), restore that instead.",
+            backup.manifest.size
+        ),
+    );
     match to {
         Some(to) => next.insert(0, format!("Set node.data_dir = {to:?}.")),
         None => {

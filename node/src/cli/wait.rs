@@ -38,7 +38,8 @@ struct Mark {
 
 pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &WaitArgs) -> Result<Exit, Failure> {
     let config = args.config.as_deref().map(this_node::load).transpose()?;
-    let cluster = this_node::cluster(global, config.as_ref())?;
+    let mut asking = global.clone();
+    let mut cluster = this_node::cluster(&asking, config.as_ref())?;
     let began = Instant::now();
     let end = began + cluster.timeout();
     let mut target = None;
@@ -66,6 +67,11 @@ pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &Wai
                         |_| format!("All {nodes} nodes are ready"),
                     )?;
                     return Ok(Exit::Ok);
+                }
+                // A node of 0.2.0 reports nobody's version, so ask the next.
+                if asking.endpoints.len() > 1 && status.nodes.iter().all(|node| node.program_version.is_empty()) {
+                    asking.endpoints.rotate_left(1);
+                    cluster = this_node::cluster(&asking, config.as_ref())?;
                 }
             }
             // A new cluster has no roles for a moment, and a node that starts does not listen yet.

@@ -240,6 +240,15 @@ async fn the_cluster_serves_without_a_whole_zone_and_is_restored_from_the_store_
     cluster.node(1).start();
     at(&cluster, 1, &["cluster", "wait"]).await.good();
     assert_readable(&cluster, 1, &cases).await;
+
+    with_store(&backup).await;
+    let mut again = program();
+    again.args(["cluster", "restore", "--config", text(&config), "--from", &url]);
+    let refused = again.env("AWS_ENDPOINT_URL", &endpoint).output().await.unwrap();
+    assert!(
+        String::from_utf8_lossy(&refused.stderr).contains("several clusters"),
+        "{refused:?}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

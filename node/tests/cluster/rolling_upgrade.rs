@@ -12,7 +12,7 @@ use crate::certified::run;
 use crate::support::{Cluster, PROGRAM, announce};
 use crate::upgrade::release;
 
-/// Runs the script over three nodes. Its command asks this test to restart a node, and returns at once like `systemctl restart` of a
+/// Runs the script over three nodes, the first endpoint last. Its command asks this test to restart a node, and returns at once like `systemctl restart` of a
 /// simple service. Returns the nodes that were restarted, and what the script said if it failed.
 async fn upgrade(cluster: &mut Cluster, wait: &str, broken: Option<u64>) -> (Vec<u64>, Result<(), String>) {
     let folder = tempfile::tempdir().unwrap();
@@ -21,9 +21,9 @@ async fn upgrade(cluster: &mut Cluster, wait: &str, broken: Option<u64>) -> (Vec
         .args([
             env!("CARGO_PKG_VERSION"),
             "touch asked-$NODE; until [ -e done-$NODE ]; do sleep 0.01; done",
-            "1",
-            "2",
             "3",
+            "2",
+            "1",
         ])
         .env(
             "PATH",
@@ -42,7 +42,7 @@ async fn upgrade(cluster: &mut Cluster, wait: &str, broken: Option<u64>) -> (Vec
             let said = String::from_utf8_lossy(&ended.stderr).into_owned();
             return (restarted, ended.status.success().then_some(()).ok_or(said));
         }
-        let next = restarted.len() as u64 + 1;
+        let next = 3 - restarted.len() as u64;
         if folder.path().join(format!("asked-{next}")).exists() {
             let node = cluster.node(next);
             node.stop().await;
@@ -81,7 +81,7 @@ async fn the_script_upgrades_from_the_last_release_under_load_and_every_write_is
     let upgrading = async {
         let _ends_the_load = over.clone().drop_guard();
         let (restarted, ended) = upgrade(&mut cluster, "60s", None).await;
-        assert_eq!((restarted, ended), (vec![1, 2, 3], Ok(())));
+        assert_eq!((restarted, ended), (vec![3, 2, 1], Ok(())));
         run(&["cluster", "upgrade", "finish", "--endpoint", &endpoints.join(",")])
             .await
             .good();
@@ -98,9 +98,9 @@ async fn the_script_upgrades_from_the_last_release_under_load_and_every_write_is
 async fn the_script_stops_at_a_node_that_does_not_start_and_the_cluster_keeps_its_quorum() {
     // Of the same version, so that only readiness can stop it.
     let mut cluster = Cluster::start(3, Vec::new()).await;
-    let (restarted, ended) = upgrade(&mut cluster, "12s", Some(1)).await;
-    assert_eq!(restarted, [1]);
+    let (restarted, ended) = upgrade(&mut cluster, "12s", Some(3)).await;
+    assert_eq!(restarted, [3]);
     let said = ended.unwrap_err();
-    assert!(said.contains("node-1 is down"), "{said}");
+    assert!(said.contains("node-3 is down"), "{said}");
     cluster.announce(&announce("after", "MSKU1234565", "T9")).await;
 }

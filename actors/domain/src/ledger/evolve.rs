@@ -240,20 +240,21 @@ impl Ledger {
             }
             Event::Departed { inspection, equipment } => {
                 let counts = self.cases.get(inspection).is_some_and(|case| !case.is_simulated());
-                let unauthorized = self
-                    .cases
-                    .get(inspection)
-                    .is_some_and(|case| self.awaits_removal_order(case));
+                let seizer = self.seizer_of(inspection);
                 self.close(inspection, counts);
                 if self.holds(Rule::AlarmsStand) && counts {
                     let key = AlarmKey::Exit(equipment.clone());
-                    match unauthorized {
-                        true => {
+                    match seizer {
+                        Some(seizer) => {
                             let detail =
                                 format!("{equipment} ({inspection}) was seized and left without an authorized removal");
-                            self.alarms.raise(key, entry, at, detail);
+                            self.alarms.raise(key.clone(), entry, at, detail);
+                            self.involve(key, &[&seizer]);
                         }
-                        false => self.alarms.clear(&key, at),
+                        None => {
+                            self.alarms.clear(&key, at);
+                            self.forget_involved(&key);
+                        }
                     }
                     self.departures.add(equipment, inspection, at);
                 }
@@ -275,6 +276,9 @@ impl Ledger {
                     gate => format!("{what}; gate {gate}"),
                 };
                 self.alarms.raise(AlarmKey::Exit(equipment.clone()), entry, at, detail);
+                if let Some(seizer) = inspection.and_then(|no| self.seizer_of(no)) {
+                    self.involve(AlarmKey::Exit(equipment.clone()), &[&seizer]);
+                }
                 if let Some(no) = inspection {
                     self.follow(spot, no, &actor, event);
                 }

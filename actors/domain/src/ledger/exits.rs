@@ -84,6 +84,12 @@ impl Ledger {
         seized && self.holds(Rule::RemovalsAreAuthorized) && !self.removals.contains_key(&case.no)
     }
 
+    /// The officer who seized a case whose removal nobody has authorized.
+    pub(super) fn seizer_of(&self, no: InspectionNo) -> Option<Principal> {
+        let case = self.cases.get(no).filter(|case| self.awaits_removal_order(case))?;
+        case.adjudications.last().map(|ruling| ruling.by.clone())
+    }
+
     /// Somebody other than the officer who seized it has to: else one officer could seize any held container and let it go.
     pub(super) fn authorize_removal(
         &self,

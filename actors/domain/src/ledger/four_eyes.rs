@@ -23,8 +23,8 @@ const REMEMBERED_MS: u64 = 2 * WAITS_MS;
 /// Who stood behind recent logins, and who is involved in standing alarms.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct Origins {
-    /// Who made each unused link.
-    link_makers: OrdMap<Digest, String>,
+    /// Who made each unused link, and who stood behind that name.
+    link_makers: OrdMap<Digest, Vec<String>>,
     /// A name, a link maker or account that logged in under it, and until when that matters.
     logins: OrdMap<(String, String), Timestamp>,
     /// Everybody who may not close an alarm.
@@ -70,23 +70,26 @@ impl Ledger {
         if self.holds(Rule::FourEyesAreIndependent) {
             let makers = std::mem::take(&mut self.origins.link_makers).into_iter();
             self.origins.link_makers = makers.filter(|(link, _)| self.sessions.link(link).is_some()).collect();
-            self.origins.link_makers.insert(link, maker.to_string());
+            let origins = self.origins_of(maker);
+            self.origins.link_makers.insert(link, origins);
         }
     }
 
     pub(super) fn note_login(&mut self, name: &Name, link: Option<Digest>, ends: Timestamp) {
-        let origin = match link {
+        let origins = match link {
             Some(link) => self.origins.link_makers.remove(&link),
             None => self
                 .accounts
                 .get(name)
-                .map(|id| format!("account {:.16}", id.to_string())),
+                .map(|id| vec![format!("account {:.16}", id.to_string())]),
         };
-        let Some(origin) = origin else { return };
+        let Some(origins) = origins else { return };
         let logins = std::mem::take(&mut self.origins.logins).into_iter();
         self.origins.logins = logins.filter(|(_, until)| self.now < *until).collect();
-        let until = self.origins.logins.entry((name.to_string(), origin)).or_insert(ends);
-        *until = ends.plus_millis(REMEMBERED_MS).max(*until);
+        for origin in origins {
+            let until = self.origins.logins.entry((name.to_string(), origin)).or_insert(ends);
+            *until = ends.plus_millis(REMEMBERED_MS).max(*until);
+        }
     }
 
     /// Raises the alarm about a ruling that lacks an independent second officer.
@@ -97,6 +100,11 @@ impl Ledger {
         }
         self.alarms
             .raise(key.clone(), spot.entry, spot.at, format!("{equipment}: {what}"));
+        self.involve(key, officers);
+    }
+
+    /// Keeps these officers from answering a standing alarm.
+    pub(super) fn involve(&mut self, key: AlarmKey, officers: &[&Principal]) {
         if self.alarms.get(&key).is_some() {
             let origins: Vec<String> = officers.iter().flat_map(|officer| self.origins_of(officer)).collect();
             let involved = self.origins.involved.entry(key).or_default();

@@ -508,6 +508,17 @@ mod tests {
     }
 
     #[test]
+    fn an_administrator_who_logs_in_as_another_one_is_still_one_person() {
+        let mut port = Port::new();
+        port.link("person/root", "person/kim");
+        port.link("person/root", "person/ana");
+        port.link("person/kim", "person/ben");
+        port.decide("person/ana", 1, Ruling::Release).unwrap();
+        port.decide("person/ben", 1, Ruling::Release).unwrap();
+        assert_eq!(port.alarms(), [ALONE]);
+    }
+
+    #[test]
     fn links_of_two_administrators_are_two_people() {
         let mut port = Port::new();
         port.link("person/root", "person/ana");
@@ -545,6 +556,11 @@ mod tests {
                     !authorized,
                     "{leaves:?}"
                 );
+                if !authorized {
+                    let answer = || acknowledge("exit:MSKU1234565");
+                    assert_eq!(port.ask("ana", 2, answer()), Err(RefusalReason::OwnRuling));
+                    port.ask("ben", 2, answer()).unwrap();
+                }
             }
         }
     }

@@ -63,7 +63,7 @@ pub(crate) struct Substance {
     second_looks: Vec<(InspectionNo, Option<SecondLook>)>,
     drills: Drills,
     accounts: OrdMap<Name, Digest>,
-    link_makers: OrdMap<Digest, String>,
+    link_makers: OrdMap<Digest, Vec<String>>,
     logins: OrdMap<(String, String), Timestamp>,
     involved: OrdMap<AlarmKey, Vec<String>>,
     removals: OrdMap<InspectionNo, EntryNo>,

@@ -280,7 +280,7 @@ impl Inner {
             );
         }
         Ok(PackContents {
-            file: self.disk.open(&path).map_err(failed)?,
+            file: self.disk.open_to_read(&path).map_err(failed)?,
             extents: scanned.extents,
             own: false,
         })

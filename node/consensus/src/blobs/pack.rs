@@ -100,7 +100,7 @@ pub(super) struct Scanned {
 /// # Errors
 /// When the file cannot be opened, or another version of the program wrote it.
 pub(super) fn scan(disk: &dyn Disk, path: &Path, number: u64) -> io::Result<Scanned> {
-    let file = disk.open(path)?;
+    let file = disk.open_to_read(path)?;
     let mut scanned = Scanned {
         length: disk.len(path)?,
         ..Scanned::default()

@@ -67,6 +67,7 @@ impl Readings {
         let mut saved = (Instant::now(), progress.told());
         let mut failed = None;
         let mut lost_checked = None;
+        let mut rescan_until = 0;
         loop {
             let since = Instant::now();
             let layout = self.layout();
@@ -76,6 +77,7 @@ impl Readings {
                 tracing::info!(keepers = ?layout.nodes(), "looking for the readings that belong on this node");
                 progress = progress.with(layout);
                 self.lost().clear();
+                rescan_until = replica.ledger.checkpoint().log_size;
                 inventory = self.inventory().await;
             }
             let busy = load.busy(replica.ledger.checkpoint().log_size);
@@ -92,6 +94,9 @@ impl Readings {
             let looked = self.look_on(&mut progress, &mut inventory).await;
             let copied = self.copy_some(&mut progress).await;
             lost_checked = self.forget_found(&mut progress, lost_checked).await;
+            if progress.checked >= rescan_until && progress.missing.is_empty() {
+                progress.lost_before = 0;
+            }
             let told = progress.told();
             if saved.0.elapsed() >= SAVE_AFTER && saved.1 != told {
                 self.save(&progress).await;

@@ -25,6 +25,8 @@ pub(super) struct Progress {
     pub(super) alone: u64,
     /// Readings that are on no node any more.
     pub(super) lost: u64,
+    /// Those that were lost before the log was begun again. They are reported until it has been looked through.
+    pub(super) lost_before: u64,
     /// Readings that belong here and are not here yet.
     pub(super) missing: VecDeque<(InspectionNo, Digest)>,
 }
@@ -38,6 +40,7 @@ impl Progress {
         Self {
             layout,
             deleted: self.deleted,
+            lost_before: self.lost.max(self.lost_before),
             ..Self::default()
         }
     }
@@ -50,7 +53,7 @@ impl Progress {
             deleted: self.deleted,
             missing: self.missing.len() as u64,
             alone: self.alone,
-            lost: self.lost,
+            lost: self.lost.max(self.lost_before),
         }
     }
 
@@ -70,7 +73,7 @@ impl Progress {
         let missing = self.missing.iter().copied().collect();
         let stored: Stored = (
             (self.layout.nodes(), (self.checked, self.deleted)),
-            ((self.alone, self.lost), missing),
+            ((self.alone, self.told().lost), missing),
         );
         let mut content = to_bytes(&stored);
         // Only what cluster version 3 adds, so that 0.2.0 reads the file until then.
@@ -99,6 +102,7 @@ impl Progress {
             deleted,
             alone,
             lost,
+            lost_before: 0,
             missing: missing.into(),
         })
     }
@@ -110,6 +114,18 @@ mod tests {
     use crate::model::ModelDisk;
 
     #[test]
+    fn a_loss_is_still_reported_and_saved_while_the_log_is_checked_again() {
+        let before = Progress {
+            lost: 8,
+            checked: 900,
+            ..Progress::default()
+        };
+        let again = before.with(Layout::without_zones(vec![NodeId(1)]));
+        assert_eq!((again.told().checked, again.told().lost), (0, 8));
+        assert_eq!(Progress::decode(&again.encode()).unwrap().lost, 8);
+    }
+
+    #[test]
     fn progress_reads_back_and_a_damaged_file_means_the_beginning() {
         let progress = Progress {
             layout: Layout::without_zones(vec![NodeId(1), NodeId(4)]),
@@ -117,6 +133,7 @@ mod tests {
             deleted: 800,
             alone: 3,
             lost: 1,
+            lost_before: 0,
             missing: [(InspectionNo(7), Digest([8; 32]))].into(),
         };
         let disk = ModelDisk::default();

@@ -32,6 +32,10 @@ pub trait Disk: fmt::Debug + Send + Sync + 'static {
     fn create(&self, path: &Path) -> io::Result<Box<dyn DiskFile>>;
     /// Opens a file for reading and writing in place; an empty one is made when there is none.
     fn open(&self, path: &Path) -> io::Result<Arc<dyn RandomAccess>>;
+    /// Opens a file that is there, also on a disk that is mounted read-only.
+    fn open_to_read(&self, path: &Path) -> io::Result<Arc<dyn RandomAccess>> {
+        self.open(path)
+    }
     /// Opens a file, as [`open`](Disk::open) does, that has so many zeros; the file system need not look for room later.
     fn zeros(&self, path: &Path, length: u64) -> io::Result<Arc<dyn RandomAccess>> {
         let file = self.open(path)?;
@@ -209,6 +213,10 @@ impl Disk for StdDisk {
             .truncate(false)
             .open(path)?;
         Ok(Arc::new(file))
+    }
+
+    fn open_to_read(&self, path: &Path) -> io::Result<Arc<dyn RandomAccess>> {
+        Ok(Arc::new(File::open(path)?))
     }
 
     /// Past the page cache where the file system can do that: copying zeros into it takes more time than a busy log has to spare.

@@ -25,7 +25,7 @@ const CHECK_LAG: u64 = 2_048;
 
 impl Gateway {
     /// Refuses to remove a node that is down while some reading may be on no node that is up. One that is up gives its readings away
-    /// before it leaves.
+    /// before it leaves, and only one does so at a time: two that are switched off early could take both copies with them.
     pub(super) async fn readings_without(&self, node: NodeId, deadline: Instant) -> Result<(), Status> {
         let (consensus, heartbeats) = (&self.inner.consensus, &self.inner.heartbeats);
         let refuse = |why: String| {
@@ -37,6 +37,19 @@ impl Gateway {
                 format!("{why}. {next}"),
             )))
         };
+        let leaving = || {
+            let members = consensus.membership().borrow().clone();
+            consensus.peek(|ledger| {
+                let mut removed = ledger.roster().filter(|(_, enrolment)| enrolment.removed);
+                removed.find_map(|(other, _)| members.get(other.0).map(|_| other))
+            })
+        };
+        while let Some(other) = leaving() {
+            if Instant::now() + ANSWER + LOOK >= deadline {
+                return refuse(format!("{other} is still leaving and giving its readings away"));
+            }
+            sleep(LOOK).await;
+        }
         // A node that never came up has none.
         while !heartbeats.is_up(node) && consensus.peek(|ledger| ledger.node(node).is_some()) {
             let layout = consensus.layout();

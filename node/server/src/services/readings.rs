@@ -208,6 +208,14 @@ impl Gateway {
             let why = "this node's configuration names no archive: set archive.url on every node and start it again";
             return Err(refuse(why.to_owned()));
         };
+        // The check writes the marker, which must not land beneath the mount point of an archive in use.
+        let in_use = self
+            .inner
+            .consensus
+            .peek(|ledger| ledger.former().is_some() || ledger.retention().0.archive);
+        if in_use {
+            archive.mounted().await.map_err(refuse)?;
+        }
         archive.check().await.map_err(refuse)
     }
 
