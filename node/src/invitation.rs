@@ -1,6 +1,6 @@
 //! A token that brings a new machine into a cluster: whatever its node needs in one line, certificate and key included.
 
-use std::io::Read as _;
+use std::io::{Read as _, Write as _};
 use std::net::{IpAddr, SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -17,6 +17,9 @@ use serde::{Deserialize, Serialize};
 const PREFIX: &str = "portcullis-node-1.";
 /// No token is longer, bytes.
 const LONGEST: usize = 64 << 10;
+
+/// How long another node may take to respond before a cluster is started without it.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// What a new node needs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,12 +90,16 @@ impl Invitation {
         Ok(config)
     }
 
-    /// Another node of the cluster that accepts connections. One that still waits to join does not.
-    fn member_that_listens(&self) -> Option<SocketAddr> {
+    /// Another node of the cluster that responds. One that still waits to join has its port open, and is silent.
+    fn member_that_responds(&self) -> Option<SocketAddr> {
+        let probe = |address: &SocketAddr| {
+            let mut stream = TcpStream::connect_timeout(address, PROBE_TIMEOUT)?;
+            stream.set_read_timeout(Some(PROBE_TIMEOUT))?;
+            stream.write_all(b"GET /readyz HTTP/1.0\r\n\r\n")?;
+            stream.read_exact(&mut [0])
+        };
         let mut addresses = self.join.iter().filter_map(|address| address.parse().ok());
-        addresses.find(|address| {
-            *address != self.listen && TcpStream::connect_timeout(address, Duration::from_secs(2)).is_ok()
-        })
+        addresses.find(|address| *address != self.listen && probe(address).is_ok())
     }
 
     /// Writes certificate, revocation list and configuration into `dir`, and returns their paths. For the first node it also writes
@@ -104,7 +111,7 @@ impl Invitation {
                 data_dir.display()
             );
         }
-        if let Some(other) = self.first.then(|| self.member_that_listens()).flatten() {
+        if let Some(other) = self.first.then(|| self.member_that_responds()).flatten() {
             bail!(
                 "a node already runs at {other}, and this token of the first node would start a second cluster; to replace node {}, \
                  invite a new one with `portcullis pki invite`",

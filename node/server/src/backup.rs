@@ -172,8 +172,12 @@ pub async fn make(data_dir: &Path, to: &Path, with_readings: bool, nodes: &dyn R
 }
 
 fn owner(data_dir: &Path) -> anyhow::Result<(ClusterId, NodeId)> {
-    owner_of(&StdDisk, data_dir)
-        .with_context(|| format!("--data-dir: {} is not the data folder of a node", data_dir.display()))
+    owner_of(&StdDisk, data_dir).with_context(|| {
+        format!(
+            "{} is not the data directory of a node; check --data-dir or node.data_dir",
+            data_dir.display()
+        )
+    })
 }
 
 /// Brings the snapshot in a data folder up to now. Returns whether its node runs.
