@@ -311,3 +311,29 @@ tests:
               summary: "Signs of an attack or of misuse"
               description: "Repeated authentication failures, denied calls, forged readings or bulk reads."
               runbook_url: docs/runbook.md#portcullissecurity
+  - interval: 1m
+    input_series:
+      - series: 'portcullis_task_panics_total{instance="a",task="retention"}'
+        values: '0x20 1x30'
+      - series: 'portcullis_projection_lag_entries{instance="a",task="traces"}'
+        values: '0 5000 0x28 500x20'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: PortcullisTaskFailing
+        exp_alerts: []
+      - eval_time: 22m
+        alertname: PortcullisTaskFailing
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, task: retention }
+            exp_annotations:
+              summary: "The background task retention fails: a"
+              description: "It has panicked, or cannot keep up with the decision log."
+              runbook_url: docs/runbook.md#portcullistaskfailing
+      - eval_time: 45m
+        alertname: PortcullisTaskFailing
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, task: traces }
+            exp_annotations:
+              summary: "The background task traces fails: a"
+              description: "It has panicked, or cannot keep up with the decision log."
+              runbook_url: docs/runbook.md#portcullistaskfailing

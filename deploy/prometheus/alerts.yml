@@ -191,6 +191,15 @@ groups:
           summary: "The archive takes no readings"
           description: "They stay on the nodes' disks, which fill up."
           runbook_url: docs/runbook.md#portcullisarchivefailing
+      - alert: PortcullisTaskFailing
+        expr: increase(portcullis_task_panics_total[10m]) > 0 or min_over_time(portcullis_projection_lag_entries[10m]) > 100
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The background task {{ $labels.task }} fails: {{ $labels.instance }}"
+          description: "It has panicked, or cannot keep up with the decision log."
+          runbook_url: docs/runbook.md#portcullistaskfailing
       - alert: PortcullisSecurity
         expr: max(portcullis_alarms{about="security"}) > 0
         for: 0m

@@ -35,6 +35,7 @@ use crate::link::HostSlot;
 use crate::neighbours::{Neighbours, PerNeighbour};
 use crate::platform::Space;
 use crate::stamps::{Shown, Stamps, Standing};
+use crate::tasks::Tasks;
 
 /// What the last heartbeat of a node said.
 #[derive(Debug, Clone)]
@@ -93,6 +94,7 @@ struct Inner {
     yielding: AtomicBool,
     identity: Option<Identity>,
     archive: Option<Archive>,
+    tasks: Tasks,
 }
 
 /// Who this node is, for its heartbeats.
@@ -165,6 +167,7 @@ impl Heartbeats {
                 yielding: AtomicBool::new(false),
                 identity: me.identity,
                 archive: me.archive,
+                tasks: Tasks::default(),
             }),
         };
         tokio::spawn(

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use futures::StreamExt as _;
 use portcullis_consensus::Consensus;
-use portcullis_domain::codec;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::finding::is_exercise;
-use portcullis_domain::id::{InspectionNo, LaneId, Timestamp};
+use portcullis_domain::id::{EntryNo, InspectionNo, LaneId, Timestamp};
 use tokio_util::sync::CancellationToken;
+
+use crate::projection::{self, Projection};
 
 const MINUTE_MS: u64 = 60_000;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
@@ -32,6 +32,12 @@ struct Counted {
     scanned: BTreeMap<(u64, LaneId), u32>,
     /// When a container was called up, to which lane, and how long it had waited, milliseconds.
     waits: VecDeque<(Timestamp, LaneId, u64)>,
+}
+
+impl Projection for LastHour {
+    async fn apply(&mut self, _: EntryNo, leaf: &Leaf) {
+        self.lock().take_in(leaf);
+    }
 }
 
 impl LastHour {
@@ -61,14 +67,7 @@ impl LastHour {
             let mut counted = self.lock();
             (counted.exercises, counted.queued) = (exercises, queued);
         }
-        let mut leaves = std::pin::pin!(consensus.follow(from).take_until(stop.cancelled_owned()));
-        while let Some(leaf) = leaves.next().await {
-            // What cannot be read now is missing in a figure, and nowhere else.
-            let Ok((_, bytes)) = leaf else { continue };
-            if let Ok(leaf) = codec::from_bytes::<Leaf>(&bytes) {
-                self.lock().take_in(&leaf);
-            }
-        }
+        projection::follow(self, &consensus, from, &stop).await;
     }
 
     /// Containers that the lane has scanned. Exercises are not counted.

@@ -52,9 +52,11 @@ pub mod peer;
 #[allow(clippy::disallowed_methods, reason = "a real machine")]
 pub mod platform;
 pub mod process;
+mod projection;
 pub mod retention;
 pub mod seldom;
 pub mod services;
 pub mod stamps;
 pub mod taken;
+mod tasks;
 pub mod telemetry;

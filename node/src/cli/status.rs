@@ -94,6 +94,14 @@ fn health(status: &v1::GetStatusResponse, lost: u64) -> (Exit, Vec<String>) {
             exit = Exit::Degraded;
             troubles.push(format!("node-{} is not ready: {}", node.id, node.not_ready));
         }
+        if node.up && !node.failing_tasks.is_empty() {
+            exit = Exit::Degraded;
+            let tasks = node.failing_tasks.join(", ");
+            troubles.push(format!(
+                "node-{} has background tasks that panicked ({tasks}); see its log",
+                node.id
+            ));
+        }
         let doubts = doubts(node);
         if !doubts.is_empty() {
             exit = Exit::Degraded;
@@ -453,6 +461,14 @@ Actors (--placements lists each fusion shard)
         assert_eq!((exit, troubles), (Exit::Degraded, vec!["node-2 is down".to_owned()]));
         let text = text(&status, "", 0, false, Screen::endless());
         assert!(text.starts_with("health       DEGRADED: node-2 is down\n"), "{text}");
+    }
+
+    #[test]
+    fn a_task_that_panicked_degrades_it_and_is_named() {
+        let mut status = status();
+        status.nodes[1].failing_tasks = vec!["retention".to_owned()];
+        let said = "node-2 has background tasks that panicked (retention); see its log";
+        assert_eq!(health(&status, 0), (Exit::Degraded, vec![said.to_owned()]));
     }
 
     #[test]

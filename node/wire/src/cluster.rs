@@ -86,6 +86,7 @@ pub fn encode_node(node: NodeId, record: &NodeRecord, heartbeat: Option<&Heartbe
         zone: String::new(),
         not_ready: health.not_ready,
         certificate_expires_ms: health.certificate_expires_ms,
+        failing_tasks: health.failing_tasks.clone(),
     }
 }
 

@@ -69,6 +69,8 @@ pub struct NodeHealth {
     pub readings_lost: u64,
     /// Its last write to the archive failed.
     pub archive_fails: bool,
+    /// Background tasks that have panicked lately.
+    pub failing_tasks: Vec<String>,
 }
 
 /// The decision log at a size.
@@ -146,6 +148,7 @@ pub fn decode_heartbeat(heartbeat: pb::BeatRequest) -> Result<Heartbeat, Invalid
             certificate_expires_ms: heartbeat.certificate_expires_ms,
             readings_lost: heartbeat.readings_lost,
             archive_fails: heartbeat.archive_fails,
+            failing_tasks: heartbeat.failing_tasks,
         },
     })
 }
@@ -188,6 +191,7 @@ pub fn encode_heartbeat(heartbeat: &Heartbeat) -> pb::BeatRequest {
         certificate_expires_ms: heartbeat.health.certificate_expires_ms,
         readings_lost: heartbeat.health.readings_lost,
         archive_fails: heartbeat.health.archive_fails,
+        failing_tasks: heartbeat.health.failing_tasks.clone(),
     }
 }
 

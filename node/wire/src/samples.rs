@@ -591,6 +591,7 @@ pub(crate) fn heartbeat() -> Heartbeat {
             certificate_expires_ms: Some(1_800_000_000_000),
             readings_lost: 3,
             archive_fails: true,
+            failing_tasks: vec!["retention".to_owned()],
         },
     }
 }

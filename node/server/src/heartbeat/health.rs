@@ -10,6 +10,7 @@ use tokio::time::Instant;
 
 use super::Heartbeats;
 use crate::archive::Archive;
+use crate::tasks::Tasks;
 
 /// Measures in time how far this node is behind the leader: a count of entries would mean something else at every load.
 #[derive(Debug, Default)]
@@ -76,6 +77,11 @@ impl Heartbeats {
         vitals.readiness(u64::try_from(inner.timing.down.as_millis()).unwrap_or(u64::MAX))
     }
 
+    /// The background tasks whose failures the heartbeats report.
+    pub(crate) fn tasks(&self) -> &Tasks {
+        &self.inner.tasks
+    }
+
     pub(super) fn has_invalid_certificate(&self) -> bool {
         self.inner.identity.as_ref().is_some_and(Identity::is_invalid)
     }
@@ -101,6 +107,7 @@ impl Heartbeats {
             certificate_expires_ms: expires.and_then(|since| u64::try_from(since.as_millis()).ok()),
             readings_lost: inner.consensus.copies().lost,
             archive_fails: inner.archive.as_ref().is_some_and(Archive::is_failing),
+            failing_tasks: inner.tasks.failing(),
         }
     }
 }

@@ -38,6 +38,7 @@ use crate::looks::Looks;
 use crate::platform::Platform;
 use crate::services::{Gateway, Parts};
 use crate::stamps::{AgreedClock, Stamps};
+use crate::tasks::supervise;
 use crate::telemetry::calls::Durations;
 use crate::telemetry::collector::Collector;
 use crate::telemetry::port::Port;
@@ -162,7 +163,14 @@ impl Process {
             heartbeats.quorum(),
         )
         .monitored_by(monitor.clone());
-        tokio::spawn(monitor.raise_alarms(consensus.clone(), stop.clone()));
+        let tasks = heartbeats.tasks().clone();
+        supervise!(
+            tasks,
+            "security-alarms",
+            stop,
+            [monitor, consensus],
+            monitor.raise_alarms(consensus, stop)
+        );
         let (tell, told) = watch::channel(None);
         let traces = config.telemetry.as_ref().map(|section| Traces {
             cluster,
@@ -170,12 +178,21 @@ impl Process {
             releases_percent: section.releases_percent,
         });
         let (calls, counted) = (Durations::default(), Port::new(traces));
-        tokio::spawn(counted.clone().follow(consensus.clone(), stop.clone()));
+        supervise!(
+            tasks,
+            "port-metrics",
+            stop,
+            [counted, consensus],
+            counted.follow(consensus, stop)
+        );
         let last_hour = LastHour::default();
-        let following = last_hour
-            .clone()
-            .follow(consensus.clone(), port_time.now(), stop.clone());
-        tokio::spawn(following);
+        supervise!(
+            tasks,
+            "lane-statistics",
+            stop,
+            [last_hour, consensus, port_time],
+            last_hour.follow(consensus, port_time.now(), stop)
+        );
         let gateway = Gateway::new(Parts {
             cluster,
             tell,
@@ -214,8 +231,13 @@ impl Process {
             exporter = Some(collector.clone());
             gateway.send_traces(traces, collector.clone());
             lines::send_to(traces, collector.clone());
-            let following = journeys::follow(traces, collector, consensus.clone(), stop.clone());
-            tokio::spawn(following);
+            supervise!(
+                tasks,
+                "traces",
+                stop,
+                [collector, consensus],
+                journeys::follow(traces, collector, consensus, stop)
+            );
         }
         let (health, health_service) = tonic_health::server::health_reporter();
         let server = serve(
@@ -268,70 +290,103 @@ impl Process {
         host_config.capture_off_ms = host_config.capture_off_ms.max(outrun_ms as u64);
         let running = Host::start(host_config, ports).await.context("starting the actors")?;
         host.store(Some(Arc::new(running.clone())));
-        tokio::spawn(follow_leadership(consensus.clone(), running, stop.clone()));
-        tokio::spawn(members::found(
-            cluster,
-            consensus.clone(),
-            heartbeats.clone(),
-            stop.clone(),
-        ));
-        tokio::spawn(members::take_over_lanes(
-            configs,
-            consensus.clone(),
-            platform.clone(),
-            stop.clone(),
-        ));
-        tokio::spawn(members::find(
-            cluster,
-            places(&config),
-            consensus.clone(),
-            heartbeats.clone(),
-            Arc::clone(&connector),
-            stop.clone(),
-        ));
-        tokio::spawn(members::enrol(
-            config.node.id,
-            cluster,
-            address,
-            consensus.clone(),
-            connector,
-            stop.clone(),
-        ));
-        if let Some(name) = config.administrator.clone() {
-            tokio::spawn(grant_first_administrator(
-                name,
-                config.node.id,
-                config.node.data_dir.clone(),
-                consensus.clone(),
-                platform.clone(),
-                stop.clone(),
-            ));
-        }
-        if let Some(identity) = identity {
-            tokio::spawn(reread(identity, stop.clone()));
-        }
-        tokio::spawn(platform.faults.clone().follow(consensus.clone(), stop.clone()));
-        tokio::spawn(alarms::watch(consensus.clone(), heartbeats.clone(), stop.clone()));
-        tokio::spawn(retention::watch(
-            consensus.clone(),
-            heartbeats.clone(),
-            archive,
-            stop.clone(),
-        ));
-        tokio::spawn(members::bring_in_line(
-            config.node.id,
-            consensus.clone(),
-            heartbeats.clone(),
-            stop.clone(),
-        ));
-        tokio::spawn(members::report_zone(
+        let (node, zone, places, data_dir) = (
             config.node.id,
             config.node.zone.clone(),
-            consensus.clone(),
-            stop.clone(),
-        ));
+            places(&config),
+            config.node.data_dir.clone(),
+        );
+        supervise!(
+            tasks,
+            "leadership",
+            stop,
+            [consensus, running],
+            follow_leadership(consensus, running, stop)
+        );
+        supervise!(
+            tasks,
+            "bootstrap",
+            stop,
+            [consensus, heartbeats],
+            members::found(cluster, consensus, heartbeats, stop)
+        );
+        supervise!(
+            tasks,
+            "configured-lanes",
+            stop,
+            [configs, consensus, platform],
+            members::take_over_lanes(configs, consensus, platform, stop)
+        );
+        supervise!(
+            tasks,
+            "discovery",
+            stop,
+            [places, consensus, heartbeats, connector],
+            members::find(cluster, places, consensus, heartbeats, connector, stop)
+        );
+        supervise!(
+            tasks,
+            "enrolment",
+            stop,
+            [address, consensus, connector],
+            members::enrol(node, cluster, address, consensus, connector, stop)
+        );
+        if let Some(name) = &config.administrator {
+            supervise!(
+                tasks,
+                "first-administrator",
+                stop,
+                [name, data_dir, consensus, platform],
+                grant_first_administrator(name, node, data_dir, consensus, platform, stop)
+            );
+        }
+        if let Some(identity) = identity {
+            supervise!(tasks, "certificate-reload", stop, [identity], reread(identity, stop));
+        }
+        let faults = &platform.faults;
+        supervise!(
+            tasks,
+            "drill-faults",
+            stop,
+            [faults, consensus],
+            faults.follow(consensus, stop)
+        );
+        supervise!(
+            tasks,
+            "alarms",
+            stop,
+            [consensus, heartbeats],
+            alarms::watch(consensus, heartbeats, stop)
+        );
+        supervise!(
+            tasks,
+            "retention",
+            stop,
+            [consensus, heartbeats, archive],
+            retention::watch(consensus, heartbeats, archive, stop)
+        );
+        supervise!(
+            tasks,
+            "membership",
+            stop,
+            [consensus, heartbeats],
+            members::bring_in_line(node, consensus, heartbeats, stop)
+        );
+        supervise!(
+            tasks,
+            "zone",
+            stop,
+            [zone, consensus],
+            members::report_zone(node, zone, consensus, stop)
+        );
         let (ready, readiness) = watch::channel(Err(NotReady::Starting));
-        tokio::spawn(report_health(heartbeats.clone(), ready, health, stop.clone()));
+        supervise!(
+            tasks,
+            "readiness",
+            stop,
+            [heartbeats, ready, health],
+            report_health(heartbeats, ready, health, stop)
+        );
         Ok(Self {
             config,
             told,

@@ -21,6 +21,7 @@ impl Gateway {
         let mut figures = self.of_node();
         figures.extend(self.of_certificates());
         figures.extend(self.of_safekeeping());
+        figures.extend(self.of_tasks());
         figures.push(self.inner.access.monitor().figure());
         figures.extend(self.of_neighbours());
         figures.extend(self.inner.consensus.peek(|ledger| self.of_port(ledger)));
@@ -164,6 +165,25 @@ impl Gateway {
                 "When the revocation lists are due to be replaced, since 1970.",
             )
             .with(identity.lists_due().map(|due| (Vec::new(), seconds(due)))),
+        ]
+    }
+
+    /// Background tasks and projections.
+    fn of_tasks(&self) -> Vec<Figure> {
+        let size = self.inner.consensus.peek(|ledger| ledger.log().size());
+        let records = self.inner.heartbeats.tasks().records();
+        let point = |task: &str, value: u64| (vec![("task", task.to_owned())], value as f64);
+        let panics = records.iter().map(|(task, record)| point(task, record.panics));
+        let lags = records
+            .iter()
+            .filter_map(|(task, record)| Some(point(task, size.saturating_sub(record.cursor?))));
+        vec![
+            Figure::counter("portcullis_task_panics", "Panics of a background task.").with(panics),
+            Figure::gauge(
+                "portcullis_projection_lag_entries",
+                "Entries of the decision log that a projection has not processed yet.",
+            )
+            .with(lags),
         ]
     }
 

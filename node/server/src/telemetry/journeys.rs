@@ -1,7 +1,6 @@
 //! Follows the decision log, and has the trace of each inspection sent that this node has concluded. Every node adds when it had the
 //! conclusion; what a person decides later is sent by the leader.
 
-use futures::StreamExt as _;
 use portcullis_consensus::Consensus;
 use portcullis_domain::codec;
 use portcullis_domain::event::{Actor, Event, Leaf};
@@ -12,31 +11,49 @@ use tokio_util::sync::CancellationToken;
 use super::collector::Collector;
 use super::trace::{Homes, Traces};
 use crate::closed;
+use crate::projection::{self, Projection};
 
 /// Homes that actors had before their last ones are remembered up to this number.
 const HOMES_MAX: usize = 10_000;
 
 /// Sends traces until `stop`.
 pub async fn follow(traces: Traces, collector: Collector, consensus: Consensus, stop: CancellationToken) {
-    let me = NodeId(consensus.node());
-    let (mut homes, from) = consensus.peek(|ledger| {
+    let (homes, from) = consensus.peek(|ledger| {
         let homes: Homes = ledger
             .placements()
             .map(|(_, placement)| (placement.epoch, placement.node))
             .collect();
         (homes, ledger.log().size())
     });
-    let mut leaves = std::pin::pin!(consensus.follow(from).take_until(stop.cancelled_owned()));
-    while let Some(leaf) = leaves.next().await {
-        let Ok((entry, bytes)) = leaf else { continue };
-        let Ok(leaf) = codec::from_bytes::<Leaf>(&bytes) else {
-            continue;
-        };
-        let entry = EntryNo(entry);
+    let journeys = Journeys {
+        traces,
+        collector,
+        consensus: consensus.clone(),
+        homes,
+    };
+    projection::follow(journeys, &consensus, from, &stop).await;
+}
+
+struct Journeys {
+    traces: Traces,
+    collector: Collector,
+    consensus: Consensus,
+    homes: Homes,
+}
+
+impl Projection for Journeys {
+    async fn apply(&mut self, entry: EntryNo, leaf: &Leaf) {
+        let Self {
+            traces,
+            collector,
+            consensus,
+            homes,
+        } = self;
+        let me = NodeId(consensus.node());
         match &leaf.event {
             Event::Placed { epoch, node, .. } => {
                 if homes.len() >= HOMES_MAX {
-                    homes = consensus.peek(|ledger| {
+                    *homes = consensus.peek(|ledger| {
                         let now = ledger.placements();
                         now.map(|(_, placement)| (placement.epoch, placement.node)).collect()
                     });
@@ -48,7 +65,7 @@ pub async fn follow(traces: Traces, collector: Collector, consensus: Consensus, 
             } if traces.keeps(*inspection, verdict.tier == Tier::Release) => {
                 collector.send(traces.commit(*inspection, entry, leaf.at, me, collector.now()));
                 if matches!(&leaf.actor, Actor::Placed { epoch, .. } if homes.get(epoch) == Some(&me)) {
-                    send(&traces, &collector, &consensus, *inspection, &homes).await;
+                    send(traces, collector, consensus, *inspection, homes).await;
                 }
             }
             Event::Adjudicated { inspection, .. }
@@ -57,7 +74,7 @@ pub async fn follow(traces: Traces, collector: Collector, consensus: Consensus, 
                 if consensus.leads() =>
             {
                 if traces.keeps(*inspection, matches!(leaf.event, Event::Departed { .. }))
-                    && let Some(span) = traces.later(*inspection, entry, &leaf)
+                    && let Some(span) = traces.later(*inspection, entry, leaf)
                 {
                     collector.send(span);
                 }

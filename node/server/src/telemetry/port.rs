@@ -3,18 +3,17 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use futures::StreamExt as _;
 use portcullis_consensus::Consensus;
-use portcullis_domain::codec;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::finding::is_exercise;
-use portcullis_domain::id::{InspectionNo, Timestamp};
+use portcullis_domain::id::{EntryNo, InspectionNo, Timestamp};
 use portcullis_domain::inspection::Ruling;
 use portcullis_domain::policy::Tier;
 use tokio_util::sync::CancellationToken;
 
 use super::figure::{Figure, Kind, Spread};
 use super::trace::Traces;
+use crate::projection::{self, Projection};
 
 /// From seconds to days.
 const BOUNDS: &[f64] = &[
@@ -50,6 +49,12 @@ struct Counted {
     wait: Spread,
     screening: Spread,
     turn: Spread,
+}
+
+impl Projection for Port {
+    async fn apply(&mut self, _: EntryNo, leaf: &Leaf) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).count(leaf);
+    }
 }
 
 impl Port {
@@ -91,14 +96,7 @@ impl Port {
             self.0.lock().unwrap_or_else(PoisonError::into_inner).open = open.collect();
             ledger.log().size()
         });
-        let mut leaves = std::pin::pin!(consensus.follow(from).take_until(stop.cancelled_owned()));
-        while let Some(leaf) = leaves.next().await {
-            // What cannot be read now is missing in a figure, and nowhere else.
-            let Ok((_, bytes)) = leaf else { continue };
-            if let Ok(leaf) = codec::from_bytes::<Leaf>(&bytes) {
-                self.0.lock().unwrap_or_else(PoisonError::into_inner).count(&leaf);
-            }
-        }
+        projection::follow(self, &consensus, from, &stop).await;
     }
 
     /// All that was counted.
