@@ -2,7 +2,7 @@
 
 use super::external::check_reason;
 use super::{Decision, Ledger};
-use crate::alarm::Alarm;
+use crate::alarm::{Alarm, AlarmKey};
 use crate::drill::{
     APPROVALS_MAX, APPROVED_MS, Drill, DrillVerdict, Drills, LASTS_MAX_MS, NAME_MAX, PLAN_MAX, plan_digest,
 };
@@ -33,7 +33,12 @@ impl Ledger {
         }
         let open =
             |alarm: &Alarm| alarm.returned_at.is_none() && alarm.acknowledged.is_none() && !alarm.is_shelved(now);
-        if let Some((key, _)) = self.alarms.iter().find(|(_, alarm)| open(alarm)) {
+        // A security alarm takes no margin away, and a drill with a forging detector raises one itself.
+        let mut blocking = self
+            .alarms
+            .iter()
+            .filter(|(key, _)| !matches!(key, AlarmKey::Security(_)));
+        if let Some((key, _)) = blocking.find(|(_, alarm)| open(alarm)) {
             return Some(format!("the alarm {key} is open; see to it first (`alarm ls`)"));
         }
         let runs = |lane| self.placement(&ActorKey::Lane(lane)).is_some_and(|home| home.live);
@@ -241,6 +246,20 @@ mod tests {
         assert_eq!(ledger.drill(Timestamp(now + 60_001)), None);
         let (reason, _) = ask(&mut ledger, now + 60_001, ExternalBody::MarkDrill { mark: 2 }).unwrap_err();
         assert_eq!(reason, RefusalReason::DrillNotNow);
+    }
+
+    #[test]
+    fn the_security_alarm_of_one_drill_does_not_block_the_next() {
+        let mut ledger = cluster(3);
+        for (alarm, blocks) in [("security:forgery", false), ("lost:3", true)] {
+            let (alarm, detail) = (alarm.parse().unwrap(), "seen".to_owned());
+            apply(
+                &mut ledger,
+                CommandBody::Cluster(ClusterCommand::RaiseAlarm { alarm, detail }),
+            );
+            assert_eq!(ledger.keeps_from_drills(ledger.now()).is_some(), blocks);
+        }
+        assert_eq!(ledger.alarms().iter().count(), 2);
     }
 
     #[test]
