@@ -221,6 +221,12 @@ fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
         .collect();
     assert!(commands.iter().position(|line| line.contains("lane replay")).unwrap() < 10);
 
+    let version = site.on("node-1", "portcullis --version").unwrap();
+    assert_eq!(version.trim(), format!("portcullis {}", env!("CARGO_PKG_VERSION")));
+    let shipped = "test -e /usr/share/man/man1/portcullis-cluster-status.1.gz; test -e /usr/share/bash-completion/completions/portcullis
+                   portcullis config check --config /etc/portcullis/node.toml";
+    site.on("office", shipped).unwrap();
+
     site.follow(CERTIFICATES, None);
     for node in 1..=3 {
         eventually("the revoked certificate is refused", || {
@@ -271,6 +277,6 @@ fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
     let again = "apt remove --yes portcullis; apt install --yes ./portcullis.deb; systemctl is-active portcullis portcullis-backup.timer
                  grep -q 'Permission is hereby granted' /usr/share/doc/portcullis/copyright; grep -q '^== openraft' /usr/share/doc/portcullis/copyright
                  portcullis cluster wait --config /etc/portcullis/node.toml
-                 apt purge --yes portcullis; test -d /var/lib/portcullis/data/tlog; ! test -e /etc/portcullis/node.pem";
+                 apt purge --yes portcullis; test ! -e /usr/bin/portcullis; test -d /var/lib/portcullis/data/tlog; ! test -e /etc/portcullis/node.pem";
     site.on("node-3", again).unwrap();
 }

@@ -57,7 +57,9 @@ pub(crate) fn from_environment(
         let Some(name) = variable.strip_prefix(PREFIX) else {
             continue;
         };
-        if OTHER_VARIABLES.contains(&variable.as_str()) {
+        // Compose's is a port number; the one that Kubernetes adds is an address.
+        let from_kubernetes = name == "PORT" && text.parse::<u16>().is_err();
+        if OTHER_VARIABLES.contains(&variable.as_str()) && !from_kubernetes {
             continue;
         }
         let key = name.to_ascii_lowercase().replace("__", ".");

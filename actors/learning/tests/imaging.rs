@@ -36,17 +36,25 @@ fn has(result: &Interpretation, code: FindingCode) -> bool {
     result.findings.iter().any(|finding| finding.code == code)
 }
 
+/// A number in a table of the shipped policy.
+fn policy_value(table: &str, key: &str) -> i64 {
+    let policy = include_str!("../../../cluster-config/policies/all-detectors.toml");
+    let (_, rest) = policy.split_once(&format!("\n[{table}]\n")).unwrap();
+    let (_, value) = rest
+        .lines()
+        .filter_map(|line| line.split_once(" = "))
+        .find(|(name, _)| *name == key)
+        .unwrap();
+    value.parse().unwrap()
+}
+
 /// Whether the image alone would send a container to review, at the thresholds of the shipped policy.
 fn is_held(result: &Interpretation) -> bool {
-    let review = |family| match family {
-        ThreatFamily::Undeclared => 3_550,
-        ThreatFamily::Nuclear => 8_940,
-        ThreatFamily::Narcotics => 11_870,
-        ThreatFamily::People => 16_210,
-        ThreatFamily::Weapons => 16_920,
-        ThreatFamily::Explosives => 21_050,
+    let coefficient = policy_value("coefficients", "radiography");
+    let suspected = |family: &ThreatFamily| {
+        let of = |key| policy_value(&format!("families.{family}"), key);
+        of("prior") + i64::from(result.weights.of(*family)) * coefficient / 1000 >= of("review")
     };
-    let suspected = |family: &ThreatFamily| result.weights.of(*family) >= review(*family);
     result.ability == Ability::Shielded
         || has(result, FindingCode::LoadInEmpty)
         || ThreatFamily::ALL.iter().any(suspected)

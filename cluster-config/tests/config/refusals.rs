@@ -120,6 +120,7 @@ fn a_variable_in_small_letters_is_refused() {
 fn the_variables_that_kubernetes_adds_are_refused_with_the_remedy() {
     for name in [
         "PORTCULLIS_SERVICE_HOST",
+        "PORTCULLIS_PORT",
         "PORTCULLIS_PORT_7401_TCP",
         "PORTCULLIS_API_PORT_7401_TCP_ADDR",
     ] {

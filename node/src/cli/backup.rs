@@ -251,7 +251,7 @@ async fn into_store(
     )?;
     if with_readings && !stored.missing.is_empty() && !loss_is_acknowledged(cluster, stored.missing.len()).await {
         remark(format!(
-            "The backup lacks {} raw readings that no node gave; the next one asks again. See `portcullis cluster status`.",
+            "The backup lacks {} raw readings that no node gave; the next one retries. See `portcullis cluster status`.",
             stored.missing.len()
         ));
         return Ok(Exit::Error);

@@ -20,12 +20,13 @@ use super::words;
 pub(super) async fn show(cluster: &Cluster, output: &mut Output, placements: bool) -> Result<Exit, Failure> {
     let status = get(cluster).await?;
     let copies = readings::copies(cluster).await;
-    let lost = copies.as_ref().map_or(0, |copies| copies.lost);
-    let lost = if lost > 0 && acknowledged_loss(cluster).await == Some(lost) {
-        0
-    } else {
-        lost
+    let counted = copies.as_ref().map_or(0, |copies| copies.lost);
+    let complete = copies.as_ref().is_some_and(readings::is_checked);
+    let alarms = match counted > 0 || (!complete && status.has_quorum) {
+        true => loss_alarms(cluster).await,
+        false => Vec::new(),
     };
+    let lost = unacknowledged_loss(counted, complete, &alarms);
     let (exit, troubles) = health(&status, lost);
     output.document(
         || {
@@ -50,17 +51,43 @@ pub(super) async fn get(cluster: &Cluster) -> Result<v1::GetStatusResponse, Fail
     cluster.ask(&v1::GetStatusRequest {}).await
 }
 
-/// The most lost readings whose alarm somebody has acknowledged.
-pub(super) async fn acknowledged_loss(cluster: &Cluster) -> Option<u64> {
+/// The alarms about lost readings, each with its count. Empty if they cannot be listed.
+async fn loss_alarms(cluster: &Cluster) -> Vec<(u64, v1::Alarm)> {
     let request = v1::ListAlarmsRequest {
         with_shelved: true,
         ..Default::default()
     };
-    let alarms = cluster.ask(&request).await.ok()?.alarms;
-    let acknowledged = alarms.iter().filter(|alarm| alarm.acknowledged.is_some());
-    acknowledged
-        .filter_map(|alarm| alarm.name.strip_prefix("lost:")?.parse().ok())
+    let alarms = cluster
+        .ask(&request)
+        .await
+        .map(|listed| listed.alarms)
+        .unwrap_or_default();
+    let with_count = |alarm: v1::Alarm| Some((alarm.name.strip_prefix("lost:")?.parse().ok()?, alarm));
+    alarms.into_iter().filter_map(with_count).collect()
+}
+
+/// The most lost readings whose alarm somebody has acknowledged.
+pub(super) async fn acknowledged_loss(cluster: &Cluster) -> Option<u64> {
+    most_acknowledged(&loss_alarms(cluster).await)
+}
+
+fn most_acknowledged(alarms: &[(u64, v1::Alarm)]) -> Option<u64> {
+    alarms
+        .iter()
+        .filter(|(_, alarm)| alarm.acknowledged.is_some())
+        .map(|(count, _)| *count)
         .max()
+}
+
+/// Lost readings that nobody has acknowledged. An incomplete count may lack the node that knows of a loss, so an open alarm counts, too.
+fn unacknowledged_loss(counted: u64, complete: bool, alarms: &[(u64, v1::Alarm)]) -> u64 {
+    let is_open = |alarm: &v1::Alarm| alarm.acknowledged.is_none() && alarm.returned_at_ms.is_none();
+    let open = alarms
+        .iter()
+        .filter(|(_, alarm)| !complete && is_open(alarm))
+        .map(|(count, _)| *count);
+    let counted = Some(counted).filter(|count| most_acknowledged(alarms) != Some(*count));
+    open.chain(counted).max().unwrap_or(0)
 }
 
 fn word(health: Exit) -> &'static str {
@@ -461,6 +488,26 @@ Actors (--placements lists each fusion shard)
         assert_eq!((exit, troubles), (Exit::Degraded, vec!["node-2 is down".to_owned()]));
         let text = text(&status, "", 0, false, Screen::endless());
         assert!(text.starts_with("health       DEGRADED: node-2 is down\n"), "{text}");
+    }
+
+    #[test]
+    fn a_count_of_lost_readings_that_is_missing_is_not_taken_for_zero() {
+        let open = [(8, v1::Alarm::default())];
+        let acknowledged = [(
+            8,
+            v1::Alarm {
+                acknowledged: Some(Default::default()),
+                ..Default::default()
+            },
+        )];
+        assert_eq!(unacknowledged_loss(0, false, &open), 8);
+        assert_eq!(
+            unacknowledged_loss(0, true, &open),
+            0,
+            "imported; the alarm is about to clear"
+        );
+        assert_eq!(unacknowledged_loss(8, false, &acknowledged), 0);
+        assert_eq!(unacknowledged_loss(9, true, &acknowledged), 9);
     }
 
     #[test]
