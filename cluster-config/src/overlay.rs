@@ -19,7 +19,6 @@ pub const OTHER_VARIABLES: &[&str] = &[
     "PORTCULLIS_IMAGE",
     "PORTCULLIS_LOG",
     "PORTCULLIS_OUTPUT",
-    "PORTCULLIS_PORT",
     "PORTCULLIS_PRINCIPAL",
     "PORTCULLIS_SERVER_NAME",
     "PORTCULLIS_SOURCE",
@@ -58,8 +57,8 @@ pub(crate) fn from_environment(
             continue;
         };
         // Compose's is a port number; the one that Kubernetes adds is an address.
-        let from_kubernetes = name == "PORT" && text.parse::<u16>().is_err();
-        if OTHER_VARIABLES.contains(&variable.as_str()) && !from_kubernetes {
+        let of_compose = name == "PORT" && text.parse::<u16>().is_ok();
+        if OTHER_VARIABLES.contains(&variable.as_str()) || of_compose {
             continue;
         }
         let key = name.to_ascii_lowercase().replace("__", ".");

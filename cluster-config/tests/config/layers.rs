@@ -98,6 +98,7 @@ fn lists_are_set_as_toml_and_replace_those_of_the_file() {
 fn variables_of_others_and_of_the_command_line_are_left_alone() {
     let mut env: Vec<_> = OTHER_VARIABLES.iter().map(|name| (*name, "anything")).collect();
     env.extend([("PATH", "/bin"), ("PORTCULLISX", "1"), ("portcullis_node__id", "9")]);
+    env.push(("PORTCULLIS_PORT", "7501"));
     assert_eq!(
         load(LEAST, &env, &[]).unwrap().config,
         load(LEAST, &[], &[]).unwrap().config
