@@ -27,7 +27,7 @@ pub(crate) fn read(path: &Path) -> Result<Fields, ConfigError> {
     if u64::try_from(bytes.len()).is_ok_and(|length| length > LONGEST) {
         return Err(failed(io::Error::new(
             io::ErrorKind::InvalidData,
-            "it is longer than 1 MiB, which no configuration is: is it the right file?",
+            "the file exceeds the limit of 1 MiB: check that it is a configuration file",
         )));
     }
     let text = text_file::decode(&bytes).map_err(|error| failed(io::Error::new(io::ErrorKind::InvalidData, error)))?;

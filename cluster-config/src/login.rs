@@ -110,7 +110,7 @@ impl LoginShape {
                 ("login.proxy", self.proxy.is_some()),
             ];
             return match more.into_iter().find(|(_, given)| *given) {
-                Some((key, _)) => Err((key, "needs login.issuer: which identity provider")),
+                Some((key, _)) => Err((key, "needs login.issuer: the identity provider's URL")),
                 None => Ok(section),
             };
         };
@@ -119,12 +119,12 @@ impl LoginShape {
             ("login.device_endpoint", self.device_endpoint.as_ref()),
         ] {
             if !url.is_none_or(|url| is_safe(url)) {
-                return Err((key, "expected https://HOST/PATH, or http:// on this machine, 127.0.0.1"));
+                return Err((key, "expected https://HOST/PATH, or http:// on loopback (127.0.0.1)"));
             }
         }
         let client = self.client.ok_or((
             "login.issuer",
-            "needs login.client: the name under which the provider knows this cluster",
+            "needs login.client: the cluster's client id at the provider",
         ))?;
         Ok(LoginSection {
             provider: Some(ProviderSection {

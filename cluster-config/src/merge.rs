@@ -77,7 +77,7 @@ pub(crate) fn complete(
                 let what = match whole {
                     Some(_) => format!("required in each {}: expected {expected}", table.heading()),
                     None => format!(
-                        "required, and nobody set it: expected {expected}. Set it in {} of the file, as {}, or with \
+                        "required but not set: expected {expected}. Set it in {} of the file, as {}, or with \
                          --set {path}=...",
                         table.heading(),
                         variable_of(&path)

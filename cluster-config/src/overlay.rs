@@ -84,7 +84,7 @@ pub(crate) fn from_environment(
 fn misnamed(name: &str) -> Option<String> {
     if name.chars().any(|c| c.is_ascii_lowercase()) {
         return Some(format!(
-            "not a key: variables are written in capitals, {PREFIX}{}",
+            "not a key: variable names must be upper case, as in {PREFIX}{}",
             name.to_ascii_uppercase()
         ));
     }
@@ -182,7 +182,7 @@ fn value_at(
         }
         Kind::Table(inner) => value_at(inner, &path, below, text, origin, others),
         Kind::Tables(_) if !below.is_empty() => Err(refuse(format!(
-            "is a list and set as a whole: {}='[{{ id = 1, ... }}]'",
+            "is a list and must be set as a whole: {}='[{{ id = 1, ... }}]'",
             origin.spell(&path)
         ))),
         _ if !below.is_empty() => Err(refuse("is a value and has no keys of its own".to_owned())),

@@ -11,7 +11,11 @@ use crate::schema::{FILE, Kind, Preset, Table};
 pub fn reference() -> String {
     let mut text = String::from(INTRODUCTION);
     let others: Vec<_> = OTHER_VARIABLES.iter().map(|name| format!("`{name}`")).collect();
-    let _ = writeln!(text, "belong to the command line and the tests: {}.", others.join(", "));
+    let _ = writeln!(
+        text,
+        "are used by the command line and the tests: {}.",
+        others.join(", ")
+    );
     for table in FILE.all().into_iter().skip(1) {
         section(table, &mut text);
     }
@@ -19,27 +23,27 @@ pub fn reference() -> String {
 }
 
 const INTRODUCTION: &str = "\
-<!-- Made from src/schema.rs; a test compares. Make it anew with: UPDATE_REFERENCE=1 cargo test -p portcullis-config reference -->
+<!-- Generated from src/schema.rs and checked by a test. Regenerate with: UPDATE_REFERENCE=1 cargo test -p portcullis-config reference -->
 # Configuration of a node
 
-A node reads one TOML file; `examples/` has files to start from. Four layers, each over the one before:
+A node reads one TOML file; `examples/` has templates. There are four layers, and each overrides the previous one:
 
 1. the defaults below;
 2. the file;
-3. environment variables: `PORTCULLIS_`, then the key in capitals with two underscores between the levels:
+3. environment variables: `PORTCULLIS_`, then the key in upper case, with two underscores between the levels:
    `PORTCULLIS_RAFT__HEARTBEAT_MS=100`;
-4. flags: `--set raft.heartbeat_ms=100`, as often as needed.
+4. flags: `--set raft.heartbeat_ms=100`, which may be repeated.
 
-Texts may stand without quotes in the environment and in flags. Lists are set as a whole, as TOML:
+Strings need no quotes in environment variables and flags. Lists are set as a whole, as TOML:
 `PORTCULLIS_CLUSTER__PEERS='[{ id = 1, address = \"127.0.0.1:7401\" }]'`.
-Unknown keys are refused in every layer. Durations are whole numbers with their unit in the name of the key.
-`portcullis config check` shows each value in force and the layer that it comes from.
+Unknown keys are refused in every layer. Durations are integers, with the unit in the key's name.
+`portcullis config check` shows each effective value and the layer that it comes from.
 
-These variables are not keys; they ";
+These variables are not configuration keys; they ";
 
 fn section(table: &Table, text: &mut String) {
     let _ = write!(text, "\n## `{}`\n\n{}\n\n", table.heading(), table.about);
-    text.push_str("| key | value | default | meaning, and why |\n|---|---|---|---|\n");
+    text.push_str("| key | value | default | description |\n|---|---|---|---|\n");
     for key in table.keys {
         let default = match key.preset {
             Preset::Required => "required".to_owned(),
@@ -58,6 +62,6 @@ fn section(table: &Table, text: &mut String) {
             .first()
             .map(|key| variable_of(&table.path_of(key.name)))
             .unwrap_or_default();
-        let _ = writeln!(text, "\nIn the environment: `{first}` and so on.");
+        let _ = writeln!(text, "\nEnvironment variables: `{first}` and so on.");
     }
 }

@@ -89,14 +89,14 @@ impl Kind {
     /// What is expected, for messages and the reference.
     pub(crate) fn expected(self) -> String {
         match self {
-            Self::Text => "text that is not empty".to_owned(),
+            Self::Text => "a non-empty string".to_owned(),
             Self::Word(words) => format!("one of {}", quoted(words)),
             Self::Bool => "true or false".to_owned(),
             Self::Integer(min, i64::MAX) => format!("an integer from {min}"),
             Self::Integer(min, max) => format!("an integer from {min} to {max}"),
             Self::Factor(max) => format!("a number above 0 and at most {max}"),
             Self::Numbers => "a list of integers from 1, such as [1, 2]".to_owned(),
-            Self::Texts => "a list of texts, such as [\"127.0.0.1:7401\"]".to_owned(),
+            Self::Texts => "a list of strings, such as [\"127.0.0.1:7401\"]".to_owned(),
             Self::Table(_) => "a table".to_owned(),
             Self::Tables(_) => "a list of tables".to_owned(),
         }
@@ -166,55 +166,55 @@ static CLUSTER: Table = Table {
             "name",
             Kind::Text,
             Value("\"portcullis\""),
-            "Shown to people; 1 to 64 letters, digits, `-`, `_` or `.`. It identifies nothing: the id does.",
+            "Display name: 1 to 64 letters, digits, `-`, `_` or `.`. The cluster is identified by `id`, not by this \
+             name.",
         ),
         key(
             "id",
             Kind::Text,
-            Absent("drawn at random by a node that founds a cluster, learned by the others"),
-            "Cluster id, 16 bytes in hex. Required with several `peers`, the same on each: they must know each other before there is \
-             a cluster. A node refuses a cluster, or a data directory, of another id.",
+            Absent("generated at random on bootstrap; other nodes receive it"),
+            "Cluster id, 16 bytes in hex. Required with several `peers`, and the same on each, so that they recognise \
+             each other before bootstrap. A node refuses a cluster or data directory with a different id.",
         ),
         key(
             "bootstrap",
             Kind::Bool,
             Value("false"),
-            "True on exactly one node: it founds the cluster when its data directory is empty, and is a node like any \
-             other afterwards. Two founders would make two clusters, so that nobody is one by default.",
+            "True on exactly one node, which bootstraps the cluster if its data directory is empty and is an ordinary \
+             node afterwards. Off by default, because two such nodes would create two clusters.",
         ),
         key(
             "peers",
             Kind::Tables(&PEERS),
-            Absent("a cluster of this node alone, at `node.listen`"),
-            "The nodes that found the cluster, this one included. From then on the cluster itself knows its members: nodes \
-             that join or leave later are not written here.",
+            Absent("a single-node cluster at `node.listen`"),
+            "The initial members, including this node. After bootstrap the cluster tracks its own membership: do not \
+             update this list when nodes join or leave.",
         ),
         key(
             "join",
             Kind::Texts,
             Value("[]"),
-            "Addresses of nodes of a running cluster that this new node asks to be taken in. One that answers is enough. \
-             Leave out `peers` then, and `node.id` too: the cluster grants one. Not used any more once the node belongs to \
-             the cluster.",
+            "Addresses of nodes in a running cluster for this new node to join. One reachable node is enough. Omit \
+             `peers`, and also `node.id`, which the cluster assigns. Ignored once the node is a member.",
         ),
     ],
 };
 
 static PEERS: Table = Table {
     path: "cluster.peers",
-    about: "One for each node of the cluster, this one included. Ids and addresses must not repeat.",
+    about: "One table for each node of the cluster, including this one. Ids and addresses must be unique.",
     keys: &[
         key(
             "id",
             Kind::Integer(1, i64::MAX),
             Required,
-            "Number of the node. Never give it to another machine later.",
+            "Node id. Never reuse it for another machine.",
         ),
         key(
             "address",
             Kind::Text,
             Required,
-            "Where its gRPC is reached: `host:port`, an IPv6 address in brackets.",
+            "The node's gRPC address as `host:port`, with an IPv6 address in brackets.",
         ),
     ],
 };
@@ -226,291 +226,304 @@ static NODE: Table = Table {
         key(
             "id",
             Kind::Integer(1, i64::MAX),
-            Absent("granted by the cluster that the node joins"),
-            "Number of this node, one of `cluster.peers`. A node that founds a cluster must have one; one that joins gets \
-             a number that no node ever had, unless it names a free one here.",
+            Absent("assigned by the cluster that the node joins"),
+            "Id of this node, one of `cluster.peers`. Required for an initial member. A joining node is assigned an \
+             id that was never used, unless it sets a free one here.",
         ),
         key(
             "data_dir",
             Kind::Text,
             Required,
-            "Directory of log, snapshots, decision log and indexes; made if it does not exist. A relative path starts \
-             where the node was started. There is no default: a node that finds an empty directory has forgotten its \
-             votes.",
+            "Data directory for the Raft log, snapshots, decision log and indexes; created if missing. A relative \
+             path is resolved from the working directory. There is no default, because a node that starts with an \
+             empty directory has lost its Raft votes.",
         ),
         key(
             "listen",
             Kind::Text,
             Value("\"127.0.0.1:7401\""),
-            "IP address, or `localhost`, and port of gRPC. Without `[tls]` only loopback addresses are taken. Others reach the node \
-             there, unless `cluster.peers` names another address for it.",
+            "gRPC listen address: an IP address or `localhost`, and a port. Without `[tls]`, only loopback addresses \
+             are allowed. Also the advertised address, unless `cluster.peers` gives another one for this node.",
         ),
         key(
             "capacity",
             Kind::Integer(0, 10_000),
             Value("100"),
-            "How much this node carries, relative to the others: one of 200 gets twice the actors of one of 100, one \
-             of 0 gets none and only votes.",
+            "Relative share of the work: a node with 200 runs twice as many actors as one with 100. A node with 0 \
+             runs none and only votes.",
         ),
         key(
             "zone",
             Kind::Text,
             Absent("a zone of its own"),
-            "The site, room or availability zone that fails together with this node; 1 to 64 letters, digits, `-`, `_` or `.`. Copies of a \
-             raw reading go to different zones. Takes effect from cluster version 3 on.",
+            "The node's failure domain, such as a site, room or availability zone: 1 to 64 letters, digits, `-`, `_` \
+             or `.`. Replicas of a raw reading go to different zones. Takes effect from cluster version 3 on.",
         ),
     ],
 };
 
 static RAFT: Table = Table {
     path: "raft",
-    about: "Agreement between the nodes. The same on every node. Real time, whatever the speed of the port's clock.",
+    about: "Raft consensus. The same on every node. Durations are real time, regardless of the speed of the port's \
+            clock.",
     keys: &[
         key(
             "heartbeat_ms",
             Kind::Integer(10, 10_000),
             Value("30"),
-            "The leader shows itself this often, milliseconds. 30 suits machines of their own on one local network; 100 \
-             leaves room for machines that are shared with other work.",
+            "The leader's heartbeat interval, milliseconds. 30 suits dedicated machines on one local network; use 100 \
+             on machines shared with other workloads.",
         ),
         key(
             "election_min_ms",
             Kind::Integer(20, 60_000),
             Value("100"),
-            "Once the lease of a silent leader has run out, a node waits at least this long before it calls an election, \
-             milliseconds. More than twice `heartbeat_ms`, so that one lost heartbeat is no election. 400 on shared machines.",
+            "Minimum election timeout, milliseconds, counted from the expiry of an unresponsive leader's lease. More \
+             than twice `heartbeat_ms`, so that one lost heartbeat does not trigger an election. Use 400 on shared \
+             machines.",
         ),
         key(
             "election_max_ms",
             Kind::Integer(20, 60_000),
             Value("150"),
-            "And at most this long, milliseconds: each node draws its moment in between. Also the lease of a leader: for this \
-             time after its last sign nobody elects another. Above `election_min_ms`; the wider, the rarer two candidates \
-             split the votes; the shorter, the faster a dead leader is replaced: with 100 and 150 after about 0.3 s, with 400 \
-             and 600 (shared machines) after about 1.1 s.",
+            "Maximum election timeout, milliseconds; each node picks a random value in the range. Also the leader \
+             lease: no new leader is elected for this long after the last heartbeat. Above `election_min_ms`. A wider \
+             range makes split votes rarer, and shorter timeouts speed up failover: about 0.3 s with 100 and 150, \
+             about 1.1 s with 400 and 600 (shared machines).",
         ),
         key(
             "snapshot_every",
             Kind::Integer(10, 100_000_000),
             Value("10000"),
-            "Log entries between snapshots: about what a node applies again after a restart. Beside a busy log a snapshot \
-             waits for a lull, until ten times as many. The busiest port writes 10,000 in a quarter of an hour.",
+            "Log entries between snapshots, which is roughly what a node replays after a restart. Under load a \
+             snapshot is deferred until a lull, for up to ten times as many entries. The busiest port writes 10,000 \
+             in 15 minutes.",
         ),
     ],
 };
 
 static LIVENESS: Table = Table {
     path: "liveness",
-    about: "When a node counts as gone, for the work it carries. The same on every node. Real time. These timers only \
-            decide how soon work moves; that a node which lost its work cannot act is guaranteed by epochs.",
+    about: "Failure detection. The same on every node. Durations are real time. These timeouts only determine how \
+            soon work fails over; fencing by epoch guarantees that a node cannot act on work that it has lost.",
     keys: &[
         key(
             "beat_ms",
             Kind::Integer(10, TIMER_MAX_MS),
             Value("250"),
-            "A node reports its load this often, milliseconds.",
+            "Interval between a node's load reports, milliseconds.",
         ),
         key(
             "suspect_ms",
             Kind::Integer(20, TIMER_MAX_MS),
             Value("1000"),
-            "After this silence a node gets no new work, milliseconds. At least twice `beat_ms`; 1000 is four missed \
-             reports.",
+            "Timeout after which a silent node gets no new work, milliseconds. At least twice `beat_ms`; 1000 is four \
+             missed reports.",
         ),
         key(
             "down_ms",
             Kind::Integer(30, TIMER_MAX_MS),
             Value("3000"),
-            "After this silence its actors are placed elsewhere, milliseconds. Above `suspect_ms` and `suspend_ms`. A \
-             pass that breaks off is driven again, so that haste costs more than it brings: 3000 outlasts an election \
-             and a short stall.",
+            "Timeout after which a silent node's actors fail over to other nodes, milliseconds. Above `suspect_ms` \
+             and `suspend_ms`. An aborted pass must be repeated, so a premature failover is costly: 3000 outlasts an \
+             election and a short stall.",
         ),
         key(
             "suspend_ms",
             Kind::Integer(30, TIMER_MAX_MS),
             Value("2000"),
-            "A node without a quorum for this long suspends its actors, milliseconds. Above `raft.election_max_ms`, so \
-             that an ordinary election suspends nobody, and below `down_ms`, so that the old owner has usually stopped \
-             before the new one begins.",
+            "Timeout after which a node without a quorum suspends its actors, milliseconds. Above \
+             `raft.election_max_ms`, so that a normal election suspends nothing, and below `down_ms`, so that the old \
+             owner has usually stopped before the new one starts.",
         ),
     ],
 };
 
 static LIMITS: Table = Table {
     path: "limits",
-    about: "Everything that waits is bounded. Whoever meets a limit is told so and may try again.",
+    about: "Timeouts, rate limits and queue sizes. Every queue is bounded. A client that hits a limit is told so and \
+            may retry.",
     keys: &[
         key(
             "message_bytes",
             Kind::Integer(65_536, 67_108_864),
             Value("4194304"),
-            "Largest gRPC message, bytes. 4 MiB is gRPC's usual limit, so that clients of any language agree.",
+            "Maximum gRPC message size, bytes. 4 MiB matches the usual default of gRPC clients in all languages.",
         ),
         key(
             "call_ms",
             Kind::Integer(10, 600_000),
             Value("10000"),
-            "Longest time of a call whose client set no deadline or a later one, milliseconds. 10 s outlasts the loss \
-             of a leader several times over.",
+            "Call timeout, milliseconds, if the client set no deadline or a later one. 10 s covers several leader \
+             failovers.",
         ),
         key(
             "stream_idle_ms",
             Kind::Integer(100, TIMER_MAX_MS),
             Value("30000"),
-            "Whoever watches, or gets readings, and takes nothing for this long loses the place, and so does a device whose lane does not take what it \
-             says, milliseconds. A device that is silent loses its place after 5 s, whatever stands here.",
+            "Idle timeout of streams, milliseconds. Disconnects a client that stops reading events or raw readings, \
+             and a device whose lane stops accepting its messages. A silent device is always disconnected after 5 s.",
         ),
         key(
             "proposals",
             Kind::Integer(1, QUEUE_MAX),
             Value("16384"),
-            "Commands that wait for their outcome at once; one counts again for each 4 KiB that it has. Beyond it unary callers are told to come again and streams are made to wait. Long enough that a stream of batches keeps the log busy while it waits for disks.",
+            "Maximum number of commands in flight; a command counts once more for each 4 KiB of its size. Beyond it, \
+             unary calls are told to retry and streams get backpressure. The default lets a stream of batches keep \
+             the log busy while it waits for disks.",
         ),
         key(
             "mailbox",
             Kind::Integer(1, QUEUE_MAX),
             Value("256"),
-            "Messages that wait for one actor. More than a whole pass has steps of evidence (240), so that a full mailbox means an actor that is stuck.",
+            "Maximum number of queued messages per actor. The default exceeds the evidence steps of a whole pass \
+             (240), so a full mailbox indicates a stuck actor.",
         ),
         key(
             "watchers",
             Kind::Integer(1, QUEUE_MAX),
             Value("256"),
-            "Clients that follow events on this node. Each holds a position and a buffer; 256 consoles and systems are \
-             a large port.",
+            "Maximum number of event streams on this node. Each holds a position and a buffer; 256 consoles and \
+             systems are enough for a large port.",
         ),
         key(
             "attached_devices",
             Kind::Integer(1, QUEUE_MAX),
             Value("1024"),
-            "Devices attached to this node: 32 lanes of 32 devices, should all of them come to one node.",
+            "Maximum number of devices attached to this node. The default allows 32 lanes of 32 devices on one node.",
         ),
         key(
             "calls_per_second",
             Kind::Integer(10, 1_000_000),
             Value("500"),
-            "Calls that this node takes from one name each second, once there are certificates. What goes over a stream is not counted; a refused \
-             call counts for many. The busiest port announces three containers a second.",
+            "Rate limit per authenticated name on this node, in calls per second; applies with mTLS. Stream messages \
+             are not counted, and a denied call counts as many calls. The busiest port announces three containers a \
+             second.",
         ),
         key(
             "connections_each",
             Kind::Integer(1, QUEUE_MAX),
             Value("128"),
-            "Connections that one name may have to this node, once there are certificates. One is enough for most programs. An address \
-             without a certificate may have eight times as many, because browsers share addresses.",
+            "Connection limit per authenticated name on this node; applies with mTLS. Most clients need one. An \
+             address without a certificate may have eight times as many, because browsers share addresses.",
         ),
         key(
             "bulk_reads",
             Kind::Integer(1, 1_000_000),
             Value("500"),
-            "Cases and raw readings that one person reads on this node within ten minutes before that raises a security alarm; for a \
-             system, raw readings alone. Nothing is refused. An officer at work reads under a hundred.",
+            "Number of cases and raw readings that one person may read on this node within ten minutes before a \
+             security alarm is raised; for a system, only raw readings count. No read is refused. A working officer \
+             reads fewer than 100.",
         ),
     ],
 };
 
 static CLOCK: Table = Table {
     path: "clock",
-    about: "The port's clock. The same on every node. For a port that is simulated, port time = `origin_ms` + (real time - \
-            `epoch_ms`) x `speed`; leave these three out for a real port, whose time is real time.",
+    about: "The port's clock. The same on every node. In a simulated port, port time = `origin_ms` + (real time - \
+            `epoch_ms`) x `speed`. Omit these three keys for a real port, which uses real time.",
     keys: &[
         key(
             "origin_ms",
             Kind::Integer(0, i64::MAX),
             Absent("port time is real time"),
-            "What the port's clock showed at `epoch_ms`, milliseconds since 1970. Set both or neither.",
+            "Port time at `epoch_ms`, milliseconds since 1970. Set both or neither.",
         ),
         key(
             "epoch_ms",
             Kind::Integer(0, i64::MAX),
             Absent("port time is real time"),
-            "Real time when it showed that, milliseconds since 1970.",
+            "Real time at which the port's clock showed `origin_ms`, milliseconds since 1970.",
         ),
         key(
             "speed",
             Kind::Factor(10_000.0),
             Value("1.0"),
-            "Port seconds that pass in a real second. Other than 1 needs `origin_ms` and `epoch_ms`, or the port would \
-             live centuries away.",
+            "Port seconds per real second. A value other than 1 needs `origin_ms` and `epoch_ms`; otherwise port time \
+             would be off by centuries.",
         ),
         key(
             "time_zone",
             Kind::Text,
             Value("\"UTC\""),
-            "Where the port is, by a name of the IANA time zone database such as `Europe/Berlin`: pages show its time \
-             beside UTC. Everything else is in UTC.",
+            "The port's IANA time zone, such as `Europe/Berlin`. The web console shows local time next to UTC; \
+             everything else is in UTC.",
         ),
     ],
 };
 
 static LOG: Table = Table {
     path: "log",
-    about: "What the node writes about itself, to stderr. Not the decision log.",
+    about: "The node's diagnostic logging to stderr. Not the decision log.",
     keys: &[
         key(
             "format",
             Kind::Word(&["text", "json"]),
             Value("\"text\""),
-            "Text for people, json for collectors.",
+            "`text` for people, `json` for log collectors.",
         ),
         key(
             "filter",
             Kind::Text,
             Value("\"info\""),
-            "What is written: a level, or targets with levels such as `info,portcullis_consensus=debug`. At info a \
-             container is a handful of lines. The library `openraft` is silent unless it is named.",
+            "A log level, or targets with levels such as `info,portcullis_consensus=debug`. At info, a container \
+             produces a few lines. The `openraft` library logs nothing unless it is named.",
         ),
     ],
 };
 
 static TELEMETRY: Table = Table {
     path: "telemetry",
-    about: "Where the node sends figures and traces, by OTLP over gRPC. Without it they are at `/metrics` all the same. A collector that is away \
-            changes nothing: what does not fit into the queue is dropped and counted.",
+    about: "OpenTelemetry export of metrics and traces, by OTLP over gRPC. Metrics are always available at \
+            `/metrics`. An unreachable collector does not affect the node: data that overflows the queue is dropped \
+            and counted.",
     keys: &[
         key(
             "collector",
             Kind::Text,
-            Absent("nowhere"),
+            Absent("no export"),
             "Address of the collector, such as `http://127.0.0.1:4317` or `https://collector.port.example:4317`.",
         ),
         key(
             "authorities",
             Kind::Text,
-            Absent("those that this machine believes"),
-            "PEM file with the authorities that vouch for the collector.",
+            Absent("the system trust store"),
+            "PEM file with the CA certificates that verify the collector.",
         ),
         key(
             "releases_percent",
             Kind::Integer(0, 100),
             Value("1"),
-            "Of released containers so many in a hundred have a trace; all others have one. The same on every node.",
+            "Trace sampling rate for released containers, in percent; all other containers are always traced. The \
+             same on every node.",
         ),
     ],
 };
 
 static TLS: Table = Table {
     path: "tls",
-    about: "Who this node is, by certificate. With one it listens on any address, speaks TLS 1.3 alone, and wants a certificate of everybody. \
-            Files are read again when they change.",
+    about: "Mutual TLS (mTLS). With a certificate, the node may listen on any address, accepts only TLS 1.3, and \
+            requests client certificates. The files are reloaded when they change.",
     keys: &[
         key(
             "certificate",
             Kind::Text,
-            Absent("no encryption; everybody is who they say, on loopback alone"),
-            "PEM file with the node's certificate. The one that `portcullis pki issue` writes holds everything else, too.",
+            Absent("no encryption or authentication; loopback only"),
+            "PEM file with the node's certificate. A file from `portcullis pki issue` also contains the key and the \
+             CA certificates.",
         ),
         key(
             "key",
             Kind::Text,
             Absent("in the same file"),
-            "PEM file with its private key, which nobody but the node may read.",
+            "PEM file with the private key, which must be readable only by the node.",
         ),
         key(
             "authorities",
             Kind::Text,
-            Absent("those that follow the certificate in its file"),
-            "PEM file with the certificates of the authorities that are believed. To exchange one, name both for a while.",
+            Absent("the CA certificates that follow the node's certificate in its file"),
+            "PEM file with the trusted CA certificates. To rotate a CA, list both the old and the new one for a \
+             while.",
         ),
         key(
             "revoked",
@@ -522,91 +535,95 @@ static TLS: Table = Table {
             "plain_on_loopback",
             Kind::Bool,
             Value("false"),
-            "Whether processes on this machine may go on without certificates, under whatever name they claim. For the time in which a \
-             cluster moves to certificates: everybody with an account on the machine may do everything then.",
+            "Allows local processes to connect without a certificate, under any name that they claim. Use it only \
+             while migrating a cluster to mTLS: every user of the machine then has full access.",
         ),
         key(
             "names",
             Kind::Tables(&TLS_NAMES),
-            Absent("names as `portcullis pki` and SPIFFE have them, such as spiffe://north/node/3"),
-            "Which names of another authority stand for which of the cluster.",
+            Absent("the naming of `portcullis pki` and SPIFFE, such as spiffe://north/node/3"),
+            "Maps names in certificates from another CA to the cluster's names.",
         ),
     ],
 };
 
 static TLS_NAMES: Table = Table {
     path: "tls.names",
-    about: "A name, or many that differ in one part, written `*` in both. The same on every node.",
+    about: "Maps one name, or a pattern with the wildcard `*` in both keys. The same on every node.",
     keys: &[
         key(
             "certificate",
             Kind::Text,
             Required,
-            "As certificates have it: a URI such as `spiffe://corp/ns/port/sa/node-*`, or `dns:` and a host name.",
+            "The name in the certificate: a URI such as `spiffe://corp/ns/port/sa/node-*`, or `dns:` and a host name.",
         ),
         key(
             "name",
             Kind::Text,
             Required,
-            "As the cluster calls it: `node/3`, `device/ID`, `system/ID` or `person/ID`, with `*` where the certificate has it.",
+            "The name in the cluster: `node/3`, `device/ID`, `system/ID` or `person/ID`, with `*` if `certificate` \
+             has one.",
         ),
     ],
 };
 
 static ACCESS: Table = Table {
     path: "access",
-    about: "What people and systems may do is granted by command (`portcullis access`). Needs `[tls]`.",
+    about: "Role-based access control (RBAC). Roles are granted with `portcullis access`. Needs `[tls]`.",
     keys: &[key(
         "administrator",
         Kind::Text,
-        Absent("nobody"),
-        "Who is made an administrator when this node reads the name for the first time, such as `person/ana`: the first one of a cluster, or \
-         the way back in when the last one is lost. The decision log says that it came from here.",
+        Absent("none"),
+        "A name, such as `person/ana`, that is granted the administrator role when this node first reads it. Use it \
+         for a cluster's first administrator, or to recover access after the last one is lost. The decision log \
+         records that the grant came from the configuration.",
     )],
 };
 
 static LOGIN: Table = Table {
     path: "login",
-    about: "How people log in who have no certificate: by a link that an administrator makes (`portcullis access link`), or through the port's \
-            identity provider, which speaks OpenID Connect. The same on every node.",
+    about: "Authentication for people without a certificate: a login link from an administrator (`portcullis access \
+            link`), or single sign-on through the port's OpenID Connect identity provider. The same on every node.",
     keys: &[
         key(
             "issuer",
             Kind::Text,
             Absent("no identity provider"),
-            "URL of the provider, such as `https://login.port.example/realms/port`. It has to know `https://NODE/login/done` of each node as a \
-             redirect URI.",
+            "Issuer URL of the provider, such as `https://login.port.example/realms/port`. Register \
+             `https://NODE/login/done` of each node there as a redirect URI.",
         ),
         key(
             "client",
             Kind::Text,
             Absent("required with `issuer`"),
-            "Name under which the provider knows this cluster.",
+            "The cluster's client id at the provider.",
         ),
         key(
             "secret",
             Kind::Text,
             Absent("a public client"),
-            "File with the secret that the provider has given to that client, which nobody but the node may read.",
+            "File with the client secret, which must be readable only by the node.",
         ),
         key(
             "claim",
             Kind::Text,
             Value("\"preferred_username\""),
-            "The claim with the user name. It is suggested as the person's name when an account is not bound yet; ADFS has it in `upn`. Up to \
-             cluster version 2 it is that name, so choose one that people cannot change.",
+            "The claim that contains the user name (`upn` in ADFS). It is suggested as the person's name for an \
+             unbound account. Up to cluster version 2 it is used as that name, so choose a claim that people cannot \
+             change.",
         ),
         key(
             "authorities",
             Kind::Text,
-            Absent("those that this machine believes"),
-            "PEM file with the authorities that vouch for the provider.",
+            Absent("the system trust store"),
+            "PEM file with the CA certificates that verify the provider.",
         ),
         key(
             "device_endpoint",
             Kind::Text,
-            Absent("as the provider says"),
-            "Where logins from a command line begin, for providers that have such a place and do not name it.",
+            Absent("from the provider's metadata"),
+            "Device authorization endpoint for command-line logins, if the provider has one but does not advertise \
+             it.",
         ),
         key(
             "device_client",
@@ -618,26 +635,27 @@ static LOGIN: Table = Table {
             "proxy",
             Kind::Text,
             Absent("`HTTPS_PROXY` and `NO_PROXY` of the environment"),
-            "HTTP proxy through which the provider is reached, such as `http://proxy.port.example:3128`.",
+            "HTTP proxy for connections to the provider, such as `http://proxy.port.example:3128`.",
         ),
         key(
             "trusted_proxies",
             Kind::Texts,
             Absent("none"),
-            "IP addresses of reverse proxies in front of the console. Their `X-Forwarded-For` and `X-Forwarded-Proto` count, and their \
-             connections are not limited.",
+            "IP addresses of reverse proxies in front of the console. Their `X-Forwarded-For` and `X-Forwarded-Proto` \
+             headers are trusted, and they are exempt from the connection limit.",
         ),
         key(
             "hours",
             Kind::Integer(1, 168),
             Value("12"),
-            "Hours after which somebody has to log in again. Longer than a shift.",
+            "Maximum session lifetime, hours. The default is longer than a shift.",
         ),
         key(
             "idle_minutes",
             Kind::Integer(1, 1440),
             Value("30"),
-            "Minutes without any call after which a session ends, or up to a third less. A page that refreshes itself does not count.",
+            "Idle timeout of a session, minutes; it may expire up to a third earlier. Automatic page refreshes do not \
+             count as activity.",
         ),
     ],
 };
@@ -652,13 +670,14 @@ static ARCHIVE: Table = Table {
             "url",
             Kind::Text,
             Absent("no archive"),
-            "`file:///srv/readings` for a folder, which must be there; `s3://bucket/path`, `az://container/path` or `gs://bucket/path`.",
+            "`file:///srv/readings` for an existing directory, `s3://bucket/path`, `az://container/path` or \
+             `gs://bucket/path`.",
         ),
         key(
             "endpoint",
             Kind::Text,
-            Absent("Amazon"),
-            "Where a store that speaks like Amazon S3 is reached, such as `https://objects.port.example:9000`.",
+            Absent("Amazon S3"),
+            "Endpoint of an S3-compatible store, such as `https://objects.port.example:9000`.",
         ),
         key("region", Kind::Text, Absent("us-east-1"), "The region of an S3 bucket."),
     ],
@@ -666,44 +685,46 @@ static ARCHIVE: Table = Table {
 
 static LANES: Table = Table {
     path: "lanes",
-    about: "The screening lanes, one table each. A node tells the cluster of them when its file has changed; from then on the \
-            cluster's own definitions hold (`portcullis lane`).",
+    about: "The screening lanes, one table each. A node submits them to the cluster when its file has changed; after \
+            that, the cluster's own definitions apply (`portcullis lane`).",
     keys: &[
         key(
             "id",
             Kind::Integer(1, 4_294_967_295),
             Required,
-            "Number of the lane, once in the cluster.",
+            "Lane number, unique in the cluster.",
         ),
         key(
             "terminal",
             Kind::Text,
             Required,
-            "The terminal it stands in: 1 to 64 visible ASCII characters. Each terminal has a scheduler of its own.",
+            "The lane's terminal: 1 to 64 visible ASCII characters. Each terminal has its own scheduler.",
         ),
         key(
             "nodes",
             Kind::Numbers,
             Value("[]"),
-            "Nodes wired to its hardware, preferred as its home. Any node will do if empty, and if none of them is up.",
+            "Nodes wired to the lane's hardware, which are preferred for running it. Any node runs it if the list is \
+             empty or none of them is up.",
         ),
         key(
             "usual_pass_s",
             Kind::Integer(1, 86_400),
             Value("120"),
-            "How long a pass usually takes, seconds of the port's clock. The scheduler's first guess.",
+            "Typical duration of a pass, seconds of the port's clock. The scheduler's initial estimate.",
         ),
         key(
             "scheduled",
             Kind::Bool,
             Value("true"),
-            "Containers are called up to it. False for a lane that only takes what stands before it.",
+            "The scheduler calls containers up to this lane. If false, the lane only claims containers that arrive at \
+             it.",
         ),
         key(
             "devices",
             Kind::Tables(&DEVICES),
-            Absent("a lane without devices of its own"),
-            "Its detectors and its controller, at most 32.",
+            Absent("no devices"),
+            "The lane's detectors and controller, at most 32.",
         ),
     ],
 };
@@ -713,25 +734,26 @@ pub(crate) const DEVICE_KINDS: &[&str] = &DeviceKind::WORDS;
 
 static DEVICES: Table = Table {
     path: "lanes.devices",
-    about: "The devices of the lane before it, one table each.",
+    about: "The devices of the preceding lane, one table each.",
     keys: &[
         key(
             "id",
             Kind::Text,
             Required,
-            "What the device calls itself: 1 to 64 visible ASCII characters, once in the cluster.",
+            "The id that the device reports: 1 to 64 visible ASCII characters, unique in the cluster.",
         ),
         key(
             "kind",
             Kind::Word(DEVICE_KINDS),
             Required,
-            "What it measures, or `controller` for what shows the call-up, reports the truck and moves the barrier.",
+            "The modality that it measures, or `controller` for the device that shows the call-up, reports the truck \
+             and moves the barrier.",
         ),
         key(
             "public_key",
             Kind::Text,
             Required,
-            "Its Ed25519 public key, 32 bytes in hex. Readings that it does not verify are refused.",
+            "The device's Ed25519 public key, 32 bytes in hex. Readings whose signature does not verify are refused.",
         ),
     ],
 };

@@ -23,7 +23,7 @@ pub(crate) fn unknown(table: &'static Table, path: &str, name: &str, origin: &Or
         origin: Some(origin.clone()),
         key: join(path, name),
         value: None,
-        what: format!("{hint} Known in {} are {}", table.heading(), known.join(", ")),
+        what: format!("{hint} Valid keys in {}: {}", table.heading(), known.join(", ")),
     }
 }
 

@@ -37,7 +37,7 @@ impl TelemetryShape {
             return match self.authorities {
                 Some(_) => Err((
                     "telemetry.authorities",
-                    "needs telemetry.collector: where figures and traces go",
+                    "needs telemetry.collector: the OTLP endpoint for metrics and traces",
                 )),
                 None => Ok(None),
             };

@@ -43,10 +43,10 @@ impl Value {
     /// What it is, for messages.
     pub(crate) fn kind(&self) -> &'static str {
         match self {
-            Self::Text(_) => "text",
+            Self::Text(_) => "a string",
             Self::Integer(_) => "an integer",
-            Self::Float(_) => "a number with a fraction",
-            Self::Bool(_) => "true or false",
+            Self::Float(_) => "a floating-point number",
+            Self::Bool(_) => "a boolean",
             Self::Other(kind, _) => kind,
             Self::List(_) => "a list",
             Self::Table(_) => "a table",
@@ -120,7 +120,7 @@ pub(crate) fn locate(value: &Spanned<DeValue<'_>>, place: &dyn Fn(Range<usize>) 
         },
         DeValue::Float(number) => match number.as_str().parse() {
             Ok(number) => Value::Float(number),
-            Err(_) => Value::Other("an odd number", number.to_string()),
+            Err(_) => Value::Other("an invalid number", number.to_string()),
         },
         DeValue::Boolean(value) => Value::Bool(*value),
         DeValue::Datetime(date) => Value::Other("a date", date.to_string()),

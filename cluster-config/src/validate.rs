@@ -128,14 +128,14 @@ impl Checks<'_> {
         if !has_certificate && !listen.ip().to_canonical().is_loopback() {
             self.refuse(
                 KEY,
-                "without tls.certificate only loopback addresses such as 127.0.0.1 are taken: anyone on a network could act as \
-                 a node or an officer. `portcullis pki` makes certificates",
+                "without tls.certificate only loopback addresses such as 127.0.0.1 are allowed, because anyone on the \
+                 network could impersonate a node or an officer. Create certificates with `portcullis pki`",
             );
         }
         if listen.port() == 0 {
             self.refuse(
                 KEY,
-                "port 0 stands for any port, and the peers must know which: name one from 1 to 65535",
+                "port 0 is not allowed, because peers need a fixed port: choose one from 1 to 65535",
             );
         }
         if let Some(Err(why)) = shape.zone.as_deref().map(check_zone) {
@@ -172,8 +172,8 @@ impl Checks<'_> {
         if shape.id.is_none() && shape.peers.len() > 1 {
             self.refuse(
                 "cluster.id",
-                "required with several cluster.peers, and the same on each of them: 16 bytes in hex, drawn once at random, such as \
-                 from: openssl rand -hex 16",
+                "required with several cluster.peers, and the same on each of them: 16 random bytes in hex. Generate \
+                 it once with: openssl rand -hex 16",
             );
         }
         let this_id = this.id.unwrap_or(NodeId::NONE.0);
@@ -182,7 +182,8 @@ impl Checks<'_> {
             if listen.ip().is_unspecified() && !self.problems.iter().any(|problem| problem.key == "node.listen") {
                 self.refuse(
                     "node.listen",
-                    "others reach the node at this address unless cluster.peers names it: give one of this machine's, not all of them",
+                    "a wildcard address cannot be advertised to other nodes: use a specific address of this machine, \
+                     or list this node in cluster.peers",
                 );
             }
             // A name stays one: it may resolve to something else later.
@@ -216,7 +217,7 @@ impl Checks<'_> {
             if this.id.is_none() {
                 self.refuse(
                     "node.id",
-                    "required unless the node joins a cluster, which grants one. Set it in [node] of the file, as \
+                    "required unless the node joins a cluster, which assigns one. Set it in [node] of the file, as \
                      PORTCULLIS_NODE__ID, or with --set node.id=...",
                 );
             }
@@ -226,7 +227,7 @@ impl Checks<'_> {
             self.refuse(
                 KEY,
                 format!(
-                    "cannot go with {}: a node joins a cluster or founds one",
+                    "conflicts with {}: a node either joins or bootstraps a cluster",
                     self.cite("cluster.bootstrap")
                 ),
             );
@@ -234,7 +235,7 @@ impl Checks<'_> {
         if !shape.peers.is_empty() {
             self.refuse(
                 KEY,
-                "cannot go with cluster.peers: who joins learns the members from the cluster",
+                "conflicts with cluster.peers: remove that key, because a joining node gets the members from the cluster",
             );
         }
         let mut join = Vec::new();
@@ -268,7 +269,7 @@ impl Checks<'_> {
     }
 
     fn twice(&mut self, key: &str, first: &str) {
-        self.refuse(key, format!("is there already: {}", self.cite(first)));
+        self.refuse(key, format!("duplicate of {}", self.cite(first)));
     }
 
     fn raft(&mut self, shape: &RaftShape) -> RaftSection {
@@ -332,7 +333,10 @@ impl Checks<'_> {
                     speed: shape.speed,
                 };
             }
-            (Some(_), None) => self.refuse("clock.origin_ms", "needs clock.epoch_ms: the real time when it holds"),
+            (Some(_), None) => self.refuse(
+                "clock.origin_ms",
+                "needs clock.epoch_ms: the real time that corresponds to this port time",
+            ),
             (None, Some(_)) => self.refuse(
                 "clock.epoch_ms",
                 "needs clock.origin_ms: the port's time at that moment",
@@ -410,7 +414,7 @@ impl Checks<'_> {
                 ("tls.plain_on_loopback", shape.plain_on_loopback),
             ];
             for (key, _) in files.into_iter().filter(|(_, given)| *given) {
-                self.refuse(key, "needs tls.certificate: who this node is");
+                self.refuse(key, "needs tls.certificate: set it to this node's certificate file");
             }
             return None;
         };
@@ -424,7 +428,10 @@ impl Checks<'_> {
                 );
             }
             if stars(&name.certificate) > 1 || stars(&name.certificate) != stars(&name.name) {
-                self.refuse(&key("name"), "expected one * in both, or none");
+                self.refuse(
+                    &key("name"),
+                    "expected one * in both certificate and name, or in neither",
+                );
             }
             // Any number will do for the star.
             self.take(&key("name"), name.name.replacen('*', "1", 1).parse::<Name>());
@@ -447,10 +454,7 @@ impl Checks<'_> {
         const KEY: &str = "access.administrator";
         let name = self.take(KEY, shape.administrator?.parse::<Name>())?;
         if !has_certificate {
-            self.refuse(
-                KEY,
-                "needs tls.certificate: without certificates everybody may do everything",
-            );
+            self.refuse(KEY, "needs tls.certificate: access control is off without certificates");
         }
         if !matches!(name.kind, NameKind::Person | NameKind::System) {
             self.refuse(KEY, "expected person/ID or system/ID");
@@ -463,27 +467,27 @@ impl Checks<'_> {
         let s3 = [("archive.endpoint", &shape.endpoint), ("archive.region", &shape.region)];
         let Some(url) = shape.url else {
             for (key, _) in s3.iter().filter(|(_, value)| value.is_some()) {
-                self.refuse(key, "needs archive.url: which store");
+                self.refuse(key, "needs archive.url: set it to the URL of the object store");
             }
             return None;
         };
         if !SCHEMES.iter().any(|scheme| url.starts_with(scheme)) {
             self.refuse(
                 "archive.url",
-                "expected file:///folder, s3://bucket/path, az://container/path or gs://bucket/path",
+                "expected file:///directory, s3://bucket/path, az://container/path or gs://bucket/path",
             );
         }
         for (key, _) in s3
             .iter()
             .filter(|(_, value)| value.is_some() && !url.starts_with("s3://"))
         {
-            self.refuse(key, "is for s3:// alone");
+            self.refuse(key, "applies only to an s3:// archive.url");
         }
         let http = |endpoint: &String| endpoint.starts_with("http://") || endpoint.starts_with("https://");
         if shape.endpoint.as_ref().is_some_and(|endpoint| !http(endpoint)) {
             self.refuse(
                 "archive.endpoint",
-                "expected https://host:port, or http:// on a network that nobody else is on",
+                "expected https://host:port, or http:// on a trusted network",
             );
         }
         Some(ArchiveSection {
@@ -498,7 +502,7 @@ impl Checks<'_> {
             let count = lane.devices.len();
             self.refuse(
                 &format!("{lane_key}.id"),
-                format!("the lane has {count} devices, at most {DEVICES_MAX} are taken"),
+                format!("the lane has {count} devices, at most {DEVICES_MAX} are allowed"),
             );
         }
         let mut devices = Vec::new();

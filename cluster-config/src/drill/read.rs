@@ -105,7 +105,7 @@ pub fn drill_from_toml(bytes: &(impl AsRef<[u8]> + ?Sized)) -> Result<DrillFile,
     };
     if text.len() > PLAN_MAX {
         let why = format!(
-            "it has {} bytes; at most {PLAN_MAX} go into the decision log",
+            "has {} bytes, but the decision log stores at most {PLAN_MAX}",
             text.len()
         );
         return Err(bad("the file", why));
@@ -117,7 +117,7 @@ pub fn drill_from_toml(bytes: &(impl AsRef<[u8]> + ?Sized)) -> Result<DrillFile,
         return Err(bad("name", why));
     }
     if shape.faults.len() > FAULTS_MAX || (shape.faults.is_empty() && shape.lanes.is_none()) {
-        return Err(bad("faults", format!("expected 1 to {FAULTS_MAX} of them, or [lanes]")));
+        return Err(bad("faults", format!("expected 1 to {FAULTS_MAX} faults, or [lanes]")));
     }
     let lanes = shape
         .lanes
@@ -151,20 +151,20 @@ fn check(shape: &Shape) -> Result<(), (&'static str, String)> {
     if on_lanes && shape.lanes.is_none() {
         return Err((
             "lanes",
-            "it is missing: `lane-host` and `during` are about simulated lanes".to_owned(),
+            "required, because `lane-host` and `during` need simulated lanes".to_owned(),
         ));
     }
     if moments.len() > 1 {
-        return Err(("faults", "only one of them may have `during`".to_owned()));
+        return Err(("faults", "only one fault may have `during`".to_owned()));
     }
     if moments == [Moment::Ruling] && shape.lanes.as_ref().is_some_and(|lanes| !lanes.officer) {
         return Err((
             "lanes.officer",
-            "a fault waits for a ruling, so it has to be true".to_owned(),
+            "must be true, because a fault waits for a ruling".to_owned(),
         ));
     }
     if shape.faults.iter().filter(|fault| fault.does == Word::ClockOff).count() > 1 {
-        let why = "only one may be clock-off: wrong clocks that agree would put the log into the wrong time";
+        let why = "only one fault may be clock-off: equally skewed clocks would give the log wrong timestamps";
         return Err(("faults", why.to_owned()));
     }
     if let Some(kind) = shape
@@ -200,25 +200,30 @@ fn check(shape: &Shape) -> Result<(), (&'static str, String)> {
         .into_iter()
         .find(|(_, value, least, most)| value < least || value > most)
     {
-        Some((key, value, least, most)) => Err((key, format!("{value} is not within {least} to {most}"))),
+        Some((key, value, least, most)) => Err((key, format!("{value} is not in the range {least} to {most}"))),
         None => Ok(()),
     }
 }
 
 fn simulated(lanes: &LanesShape) -> Result<SimulatedLanes, (&'static str, String)> {
     if !(1..=CONTAINERS_MAX).contains(&lanes.containers) {
-        let why = format!("{} is not within 1 to {CONTAINERS_MAX}", lanes.containers);
+        let why = format!("{} is not in the range 1 to {CONTAINERS_MAX}", lanes.containers);
         return Err(("containers", why));
     }
     let wrong = match (&lanes.detector, lanes.does) {
         (None, None) => None,
-        (None, Some(_)) => return Err(("detector", "it is missing: which one?".to_owned())),
-        (Some(_), None) => return Err(("does", "it is missing: what does the detector do wrong?".to_owned())),
+        (None, Some(_)) => return Err(("detector", "required with `does`: name the faulty detector".to_owned())),
+        (Some(_), None) => return Err(("does", "required with `detector`: name the detector's fault".to_owned())),
         (Some(detector), Some(does)) => {
             let known = Modality::ALL
                 .into_iter()
                 .find(|one| one.as_str() == detector && one.is_measured());
-            let known = known.ok_or_else(|| ("detector", format!("{detector:?} is no detector, such as radiation")))?;
+            let known = known.ok_or_else(|| {
+                (
+                    "detector",
+                    format!("{detector:?} is not a detector; expected a modality such as radiation"),
+                )
+            })?;
             Some((known, does))
         }
     };
@@ -232,10 +237,12 @@ fn simulated(lanes: &LanesShape) -> Result<SimulatedLanes, (&'static str, String
 fn planned(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String)> {
     let within = |field, value: i64, longest: i64| match (1..=longest).contains(&value) {
         true => Ok(()),
-        false => Err((field, format!("{value} is not within 1 to {longest}"))),
+        false => Err((field, format!("{value} is not in the range 1 to {longest}"))),
     };
     let by = |longest: i32| {
-        let by = fault.by_ms.ok_or(("by_ms", "it is missing: by how much?".to_owned()))?;
+        let by = fault
+            .by_ms
+            .ok_or(("by_ms", "required: set the delay in milliseconds".to_owned()))?;
         within("by_ms", i64::from(by), i64::from(longest)).map(|()| by.unsigned_abs())
     };
     let lasts_max = match fault.does {
@@ -248,17 +255,17 @@ fn planned(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String)> {
         (Some(_), 0) => {
             return Err((
                 "lasts_s",
-                "whoever ends comes back when its supervisor starts it".to_owned(),
+                "not allowed for this fault: the node is down until its supervisor restarts it".to_owned(),
             ));
         }
-        (None, _) => return Err(("lasts_s", "it is missing: for how long?".to_owned())),
+        (None, _) => return Err(("lasts_s", "required: set the duration in seconds".to_owned())),
         (Some(lasts), longest) => within("lasts_s", i64::from(lasts), longest).map(|()| lasts)?,
     };
     if fault.after_s > SECONDS_MAX {
         return Err(("after_s", format!("at most {SECONDS_MAX} is allowed")));
     }
     if fault.does == Word::ClockOff && matches!(fault.on, On::EveryNode | On::EachNode) {
-        let why = "clocks that agree are right for the log, and it would go on in the wrong time; choose one node";
+        let why = "equally skewed clocks would give the log wrong timestamps; choose one node";
         return Err(("on", why.to_owned()));
     }
     let does = match fault.does {
@@ -273,7 +280,7 @@ fn planned(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String)> {
                 ));
             }
         },
-        _ if fault.by_ms.is_some() => return Err(("by_ms", "this fault has no such thing".to_owned())),
+        _ if fault.by_ms.is_some() => return Err(("by_ms", "not allowed for this fault".to_owned())),
         Word::End => Does::End,
         Word::Stop => Does::Stop,
         Word::FailingDisk => Does::FailingDisk,
@@ -323,11 +330,11 @@ mod tests {
             ),
             (
                 "does = \"stall\"\non = \"leader\"\nafter_s = 1\nlasts_s = 300",
-                "faults[0].lasts_s: 300 is not within 1 to 20",
+                "faults[0].lasts_s: 300 is not in the range 1 to 20",
             ),
             (
                 "does = \"slow-disk\"\non = \"leader\"\nafter_s = 1\nlasts_s = 3",
-                "faults[0].by_ms: it is missing",
+                "faults[0].by_ms: required",
             ),
             (
                 "does = \"mute\"\non = \"leader\"\nafter_s = 1\nlasts_s = 3\nby_ms = 3",

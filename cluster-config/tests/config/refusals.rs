@@ -47,7 +47,7 @@ fn an_unknown_key_of_the_file_gets_its_place_the_nearest_key_and_all_keys_of_its
     assert_eq!(
         problem_after_least("[raft]\nhartbeat_ms = 100\n"),
         "node.toml:4:1: raft.hartbeat_ms: unknown key; did you mean raft.heartbeat_ms? \
-         Known in [raft] are heartbeat_ms, election_min_ms, election_max_ms, snapshot_every"
+         Valid keys in [raft]: heartbeat_ms, election_min_ms, election_max_ms, snapshot_every"
     );
 }
 
@@ -55,7 +55,7 @@ fn an_unknown_key_of_the_file_gets_its_place_the_nearest_key_and_all_keys_of_its
 fn an_unknown_key_that_resembles_nothing_gets_no_suggestion() {
     assert_eq!(
         problem_after_least("[log]\ncolour = \"ü\"\n"),
-        "node.toml:4:1: log.colour: unknown key. Known in [log] are format, filter"
+        "node.toml:4:1: log.colour: unknown key. Valid keys in [log]: format, filter"
     );
 }
 
@@ -70,7 +70,7 @@ fn an_unknown_table_gets_the_nearest_table() {
     assert_eq!(
         problem_after_least("[raff]\nheartbeat_ms = 100\n"),
         "node.toml:3:2: raff: unknown table; did you mean raft? \
-         Known in the file are cluster, node, raft, liveness, limits, clock, log, telemetry, tls, access, login, archive, lanes"
+         Valid keys in the file: cluster, node, raft, liveness, limits, clock, log, telemetry, tls, access, login, archive, lanes"
     );
 }
 
@@ -79,7 +79,7 @@ fn a_key_under_the_wrong_heading_is_sent_to_the_right_one() {
     assert_eq!(
         problem_after_least("[cluster]\nheartbeat_ms = 100\n"),
         "node.toml:4:1: cluster.heartbeat_ms: unknown key; did you mean raft.heartbeat_ms? \
-         Known in [cluster] are name, id, bootstrap, peers, join"
+         Valid keys in [cluster]: name, id, bootstrap, peers, join"
     );
 }
 
@@ -88,7 +88,7 @@ fn an_unknown_key_of_a_list_names_the_item() {
     assert_eq!(
         problem_after_least("[[lanes]]\nid = 1\nterminal = \"t\"\n[[lanes.devices]]\nid = \"d\"\npubkey = 2\n"),
         "node.toml:8:1: lanes[0].devices[0].pubkey: unknown key; did you mean lanes[0].devices[0].public_key? \
-         Known in [[lanes.devices]] are id, kind, public_key"
+         Valid keys in [[lanes.devices]]: id, kind, public_key"
     );
 }
 
@@ -99,7 +99,7 @@ fn a_variable_of_no_key_is_refused_with_the_name_of_the_variable_that_was_meant(
         [
             "environment PORTCULLIS_RAFT__HEARTBEET_MS: raft.heartbeet_ms: unknown key; \
           did you mean PORTCULLIS_RAFT__HEARTBEAT_MS? \
-          Known in [raft] are heartbeat_ms, election_min_ms, election_max_ms, snapshot_every"
+          Valid keys in [raft]: heartbeat_ms, election_min_ms, election_max_ms, snapshot_every"
         ]
     );
     let found = problems(LEAST, &[("PORTCULLIS_ENDPIONT", "x")], &[]);
@@ -112,7 +112,7 @@ fn a_variable_of_no_key_is_refused_with_the_name_of_the_variable_that_was_meant(
 fn a_variable_in_small_letters_is_refused() {
     assert_eq!(
         problems(LEAST, &[("PORTCULLIS_node__id", "2")], &[]),
-        ["environment PORTCULLIS_node__id: not a key: variables are written in capitals, PORTCULLIS_NODE__ID"]
+        ["environment PORTCULLIS_node__id: not a key: variable names must be upper case, as in PORTCULLIS_NODE__ID"]
     );
 }
 
@@ -135,7 +135,7 @@ fn an_override_of_no_key_or_no_form_is_refused() {
         problems(LEAST, &[], &["node.idd=2", "quiet"]),
         [
             "--set node.idd: node.idd: unknown key; did you mean node.id? \
-             Known in [node] are id, data_dir, listen, capacity, zone",
+             Valid keys in [node]: id, data_dir, listen, capacity, zone",
             "--set quiet: expected KEY=VALUE, such as raft.heartbeat_ms=100",
         ]
     );
@@ -152,7 +152,7 @@ fn tables_are_set_key_by_key_and_lists_as_a_whole() {
         [
             "environment PORTCULLIS_LOG__FILTER__X: log.filter: is a value and has no keys of its own",
             "--set log: log: is a table; set one of log.format, log.filter",
-            "--set cluster.peers.0.id: cluster.peers: is a list and set as a whole: cluster.peers='[{ id = 1, ... }]'",
+            "--set cluster.peers.0.id: cluster.peers: is a list and must be set as a whole: cluster.peers='[{ id = 1, ... }]'",
         ]
     );
 }
@@ -167,10 +167,10 @@ fn a_wrong_type_names_key_value_expectation_and_origin_in_every_layer() {
             &["cluster.bootstrap=yes"]
         ),
         [
-            "node.toml:3:21: raft.heartbeat_ms = \"fast\": expected an integer from 10 to 10000, found text",
+            "node.toml:3:21: raft.heartbeat_ms = \"fast\": expected an integer from 10 to 10000, found a string",
             "environment PORTCULLIS_NODE__CAPACITY: node.capacity = \"much\": \
-             expected an integer from 0 to 10000, found text",
-            "--set cluster.bootstrap: cluster.bootstrap = \"yes\": expected true or false, found text",
+             expected an integer from 0 to 10000, found a string",
+            "--set cluster.bootstrap: cluster.bootstrap = \"yes\": expected true or false, found a string",
         ]
     );
 }
@@ -180,7 +180,7 @@ fn other_wrong_types_say_what_was_found() {
     for (text, said) in [
         (
             "raft.heartbeat_ms = 1.5",
-            "1.5: expected an integer from 10 to 10000, found a number with a fraction",
+            "1.5: expected an integer from 10 to 10000, found a floating-point number",
         ),
         (
             "raft.heartbeat_ms = 99999999999999999999",
@@ -198,7 +198,7 @@ fn other_wrong_types_say_what_was_found() {
         ),
         (
             "cluster.name = \" \"",
-            "cluster.name = \" \": expected text that is not empty",
+            "cluster.name = \" \": expected a non-empty string",
         ),
         (
             "log.format = \"xml\"",
@@ -206,7 +206,7 @@ fn other_wrong_types_say_what_was_found() {
         ),
         (
             "clock.speed = true",
-            "clock.speed = true: expected a number above 0 and at most 10000, found true or false",
+            "clock.speed = true: expected a number above 0 and at most 10000, found a boolean",
         ),
     ] {
         let found = problem_after_least(text);
@@ -267,14 +267,12 @@ fn values_out_of_range_name_the_range() {
 fn what_is_required_says_how_to_set_it() {
     assert_eq!(
         problems("", &[], &[]),
-        [
-            "node.data_dir: required, and nobody set it: expected text that is not empty. \
-             Set it in [node] of the file, as PORTCULLIS_NODE__DATA_DIR, or with --set node.data_dir=..."
-        ]
+        ["node.data_dir: required but not set: expected a non-empty string. \
+             Set it in [node] of the file, as PORTCULLIS_NODE__DATA_DIR, or with --set node.data_dir=..."]
     );
     assert_eq!(
         problem("[node]\ndata_dir = \"d\"\n"),
-        "node.id: required unless the node joins a cluster, which grants one. \
+        "node.id: required unless the node joins a cluster, which assigns one. \
          Set it in [node] of the file, as PORTCULLIS_NODE__ID, or with --set node.id=..."
     );
 }
@@ -289,9 +287,9 @@ fn a_node_that_joins_needs_no_id_and_names_no_peers() {
     assert_eq!(again, config);
 
     let found = problem(&format!("{joining}bootstrap = true\n"));
-    assert!(found.contains("a node joins a cluster or founds one"), "{found}");
+    assert!(found.contains("either joins or bootstraps a cluster"), "{found}");
     let found = problem(&format!("{joining}peers = [{{ id = 1, address = \"a:1\" }}]\n"));
-    assert!(found.contains("cannot go with cluster.peers"), "{found}");
+    assert!(found.contains("conflicts with cluster.peers"), "{found}");
     let found = problem(&joining.replace("127.0.0.1:7402", "http://a"));
     assert!(
         found.contains("cluster.join[0]") && found.contains("host:port"),
@@ -303,7 +301,7 @@ fn a_node_that_joins_needs_no_id_and_names_no_peers() {
 fn what_is_required_of_an_item_names_the_item() {
     assert_eq!(
         problem_after_least("[[cluster.peers]]\nid = 1\naddress = \"a:1\"\n[[cluster.peers]]\nid = 2\n"),
-        "node.toml:6:1: cluster.peers[1].address: required in each [[cluster.peers]]: expected text that is not empty"
+        "node.toml:6:1: cluster.peers[1].address: required in each [[cluster.peers]]: expected a non-empty string"
     );
 }
 
@@ -320,7 +318,8 @@ fn without_certificates_listeners_refuse_any_address_but_loopback() {
     assert_eq!(
         problem_after_least("node.listen = \"0.0.0.0:7401\""),
         "node.toml:3:15: node.listen = \"0.0.0.0:7401\": without tls.certificate only loopback addresses \
-         such as 127.0.0.1 are taken: anyone on a network could act as a node or an officer. `portcullis pki` makes certificates"
+         such as 127.0.0.1 are allowed, because anyone on the network could impersonate a node or an officer. \
+         Create certificates with `portcullis pki`"
     );
     for good in ["127.0.0.1:1", "127.1.2.3:7401", "[::1]:7401", "[::ffff:127.0.0.1]:7401"] {
         load(&format!("{LEAST}node.listen = \"{good}\""), &[], &[]).unwrap();
@@ -336,7 +335,7 @@ fn without_certificates_listeners_refuse_any_address_but_loopback() {
         "others look it up"
     );
     assert!(problem_after_least("node.listen = \"127.0.0.1\"").contains("expected an IP address and a port"));
-    assert!(problem_after_least("node.listen = \"127.0.0.1:0\"").contains("port 0 stands for any port"));
+    assert!(problem_after_least("node.listen = \"127.0.0.1:0\"").contains("port 0 is not allowed"));
 }
 
 #[test]
@@ -344,11 +343,11 @@ fn peers_must_not_repeat_and_must_include_this_node() {
     let peers = |peers: &str| problem_after_least(&format!("cluster.peers = [{peers}]\ncluster.id = \"{CLUSTER}\""));
     assert_eq!(
         peers("{ id = 1, address = \"a:1\" }, { id = 1, address = \"b:1\" }"),
-        "node.toml:3:54: cluster.peers[1].id = 1: is there already: cluster.peers[0].id = 1 (node.toml:3:25)"
+        "node.toml:3:54: cluster.peers[1].id = 1: duplicate of cluster.peers[0].id = 1 (node.toml:3:25)"
     );
     assert!(
         peers("{ id = 1, address = \"a:1\" }, { id = 2, address = \"a:1\" }")
-            .contains("cluster.peers[1].address = \"a:1\": is there already: cluster.peers[0].address = \"a:1\"")
+            .contains("cluster.peers[1].address = \"a:1\": duplicate of cluster.peers[0].address = \"a:1\"")
     );
     assert_eq!(
         peers("{ id = 2, address = \"a:1\" }, { id = 3, address = \"b:1\" }"),
@@ -440,11 +439,11 @@ fn lanes_and_devices_are_checked_across_the_cluster() {
     for (text, said) in [
         (
             lane(1, "") + &lane(1, ""),
-            "lanes[1].id = 1: is there already: lanes[0].id = 1",
+            "lanes[1].id = 1: duplicate of lanes[0].id = 1",
         ),
         (
             lane(1, &good) + &lane(2, &good),
-            "lanes[1].devices[0].id = \"d\": is there already: lanes[0].devices[0].id",
+            "lanes[1].devices[0].id = \"d\": duplicate of lanes[0].devices[0].id",
         ),
         (
             lane(1, &device("a b", "ocr", KEY)),
@@ -477,7 +476,9 @@ fn lanes_and_devices_are_checked_across_the_cluster() {
     let many: Vec<_> = (0..33)
         .map(|number| device(&format!("d{number}"), "ocr", KEY))
         .collect();
-    assert!(problem_after_least(&lane(1, &many.join(", "))).contains("the lane has 33 devices, at most 32 are taken"));
+    assert!(
+        problem_after_least(&lane(1, &many.join(", "))).contains("the lane has 33 devices, at most 32 are allowed")
+    );
 }
 
 #[test]
