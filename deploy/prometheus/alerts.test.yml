@@ -1,4 +1,4 @@
-# promtool test rules alerts.test.yml: a port that is well is silent, and each alert fires for its own reason alone.
+# promtool test rules alerts.test.yml: a healthy port raises no alert, and each alert fires only for its own cause.
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:
@@ -188,8 +188,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: "a" }
             exp_annotations:
-              summary: "A node runs and cannot serve: a"
-              description: "It is partitioned from the others, lags, or has an invalid certificate."
+              summary: "A node is running but not ready: a"
+              description: "It is partitioned from the other nodes, is lagging, or has an invalid certificate."
               runbook_url: docs/runbook.md#portcullisnodenotready
   - interval: 5m
     input_series:
@@ -206,8 +206,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, peer: "3" }
             exp_annotations:
-              summary: "Node 3 does not answer another node"
-              description: "It is down, or the network between them is."
+              summary: "Node 3 does not respond to a peer"
+              description: "The node is down, or there is a network partition."
               runbook_url: docs/runbook.md#portcullispartition
   - interval: 5m
     input_series:
@@ -225,7 +225,7 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: "There is no recent backup"
-              description: "No node was backed up without error in the last 26 hours."
+              description: "No node has completed a successful backup in the last 26 hours."
               runbook_url: docs/runbook.md#portcullisbackupold
   - interval: 5m
     input_series:
@@ -243,7 +243,7 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: "There is no recent backup"
-              description: "No node was backed up without error in the last 26 hours."
+              description: "No node has completed a successful backup in the last 26 hours."
               runbook_url: docs/runbook.md#portcullisbackupold
   - interval: 5m
     input_series:
@@ -258,8 +258,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations:
-              summary: "The archive takes no readings"
-              description: "They stay on the nodes' disks, which fill up."
+              summary: "Uploads to the archive are failing"
+              description: "Readings stay on the nodes' disks, which will fill up."
               runbook_url: docs/runbook.md#portcullisarchivefailing
   - interval: 5m
     input_series:
@@ -277,7 +277,7 @@ tests:
           - exp_labels: { severity: warning, name: "system/tos-1" }
             exp_annotations:
               summary: "The certificate of system/tos-1 expires soon"
-              description: "Then the nodes refuse this client."
+              description: "After it expires, the nodes will reject this client."
               runbook_url: docs/runbook.md#portcullisclientcertificateends
   - interval: 5m
     input_series:
@@ -293,7 +293,7 @@ tests:
           - exp_labels: { severity: warning, instance: "a" }
             exp_annotations:
               summary: "A revocation list is out of date: a"
-              description: "Certificates that were revoked since still work there."
+              description: "This node still accepts certificates that were revoked after the list was issued."
               runbook_url: docs/runbook.md#portcullisrevocationliststale
   - interval: 5m
     input_series:
@@ -308,7 +308,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: "Signs of an attack or of misuse"
+              summary: "Possible attack or misuse"
               description: "Repeated authentication failures, denied calls, forged readings or bulk reads."
               runbook_url: docs/runbook.md#portcullissecurity
   - interval: 1m
@@ -326,7 +326,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: a, task: retention }
             exp_annotations:
-              summary: "The background task retention fails: a"
+              summary: "The background task retention is failing: a"
               description: "It has panicked, or cannot keep up with the decision log."
               runbook_url: docs/runbook.md#portcullistaskfailing
       - eval_time: 45m
@@ -334,6 +334,6 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: a, task: traces }
             exp_annotations:
-              summary: "The background task traces fails: a"
+              summary: "The background task traces is failing: a"
               description: "It has panicked, or cannot keep up with the decision log."
               runbook_url: docs/runbook.md#portcullistaskfailing

@@ -1,4 +1,4 @@
-# What wants an answer. Each alert has a section in docs/runbook.md; alerts.test.yml says when it fires.
+# Alerting rules. Each alert has a section in docs/runbook.md, and alerts.test.yml tests when it fires.
 groups:
   - name: portcullis
     rules:
@@ -8,8 +8,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "The cluster decides nothing"
-          description: "No node knows a leader. No container is released until a majority of the nodes works again."
+          summary: "The cluster has no leader"
+          description: "No node reports a leader. No container is released until the quorum is restored."
           runbook_url: docs/runbook.md#portcullisnoleader
       - alert: PortcullisNodeDown
         expr: up{job="portcullis"} == 0
@@ -17,8 +17,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A node does not answer: {{ $labels.instance }}"
-          description: "The others carry its work. Another loss may stop the port."
+          summary: "A node is down or unreachable: {{ $labels.instance }}"
+          description: "The other nodes take over its work. Another failure may stop the port."
           runbook_url: docs/runbook.md#portcullisnodedown
       - alert: PortcullisNodeNotReady
         expr: portcullis_ready == 0 or portcullis_has_quorum == 0
@@ -26,8 +26,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A node runs and cannot serve: {{ $labels.instance }}"
-          description: "It is partitioned from the others, lags, or has an invalid certificate."
+          summary: "A node is running but not ready: {{ $labels.instance }}"
+          description: "It is partitioned from the other nodes, is lagging, or has an invalid certificate."
           runbook_url: docs/runbook.md#portcullisnodenotready
       - alert: PortcullisPartition
         expr: min by (peer) (portcullis_peer_answers) == 0
@@ -35,8 +35,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Node {{ $labels.peer }} does not answer another node"
-          description: "It is down, or the network between them is."
+          summary: "Node {{ $labels.peer }} does not respond to a peer"
+          description: "The node is down, or there is a network partition."
           runbook_url: docs/runbook.md#portcullispartition
       - alert: PortcullisLeaderChanges
         expr: max(changes(portcullis_raft_term[15m])) >= 4
@@ -44,8 +44,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The leader changes again and again"
-          description: "{{ $value }} elections in a quarter of an hour: slow disks, slow networks or clocks."
+          summary: "Frequent leader elections"
+          description: "{{ $value }} elections in 15 minutes. Check for slow disks, a slow network or clock skew."
           runbook_url: docs/runbook.md#portcullisleaderchanges
       - alert: PortcullisCommitsSlow
         expr: max(rate(portcullis_commit_stage_seconds_total{stage="agree"}[5m]) / (rate(portcullis_commit_stages_total{stage="agree"}[5m]) > 0)) > 0.25
@@ -53,8 +53,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Writes take long"
-          description: "The nodes need {{ $value | humanizeDuration }} on average to agree on an entry."
+          summary: "Commit latency is high"
+          description: "Replicating an entry to a quorum takes {{ $value | humanizeDuration }} on average."
           runbook_url: docs/runbook.md#portculliscommitsslow
       - alert: PortcullisCallsFail
         expr: sum(rate(rpc_server_call_duration_seconds_count{rpc_response_status_code=~"UNKNOWN|INTERNAL|UNAVAILABLE|DEADLINE_EXCEEDED|DATA_LOSS"}[5m])) / sum(rate(rpc_server_call_duration_seconds_count[5m])) > 0.05
@@ -62,8 +62,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Calls fail"
-          description: "{{ $value | humanizePercentage }} of all calls are not answered as they should be."
+          summary: "The API error rate is high"
+          description: "{{ $value | humanizePercentage }} of all calls fail with a server error or a timeout."
           runbook_url: docs/runbook.md#portculliscallsfail
       - alert: PortcullisLaneUnserved
         expr: max(portcullis_lanes{state="unserved"}) > 0
@@ -71,8 +71,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "An open lane stands still"
-          description: "No node runs {{ $value }} of the open lanes."
+          summary: "An open lane is not running on any node"
+          description: "Open lanes without a node: {{ $value }}."
           runbook_url: docs/runbook.md#portcullislaneunserved
       - alert: PortcullisContainerLeft
         expr: max(portcullis_alarms{about="exit"}) > 0
@@ -80,8 +80,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "A container left that was not free to"
-          description: "{{ $value }} containers went through a gate without a release."
+          summary: "A container left without clearance"
+          description: "Containers that passed a gate without a release: {{ $value }}."
           runbook_url: docs/runbook.md#portculliscontainerleft
       - alert: PortcullisDecidedAlone
         expr: max(portcullis_alarms{about="alone"}) > 0
@@ -89,8 +89,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "An officer decided alone what takes two"
-          description: "{{ $value }} such decisions have not been looked at yet."
+          summary: "A decision bypassed four-eyes approval"
+          description: "Such decisions awaiting review: {{ $value }}."
           runbook_url: docs/runbook.md#portcullisdecidedalone
       - alert: PortcullisQueueOld
         expr: max(portcullis_oldest_queued_seconds) > 7200
@@ -98,8 +98,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Containers wait long for a lane"
-          description: "The oldest waits for {{ $value | humanizeDuration }}."
+          summary: "Waiting times for a lane are long"
+          description: "The oldest queued container has waited {{ $value | humanizeDuration }}."
           runbook_url: docs/runbook.md#portcullisqueueold
       - alert: PortcullisDrift
         expr: max(portcullis_alarms{about="drift"}) > 0
@@ -107,8 +107,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Detectors or cargo differ from what the policy was learned from"
-          description: "{{ $value }} drift charts stand at alarm."
+          summary: "Detectors or cargo differ from the policy's training data"
+          description: "Drift charts in alarm: {{ $value }}."
           runbook_url: docs/runbook.md#portcullisdrift
       - alert: PortcullisClockOff
         expr: abs(portcullis_clock_error_seconds) > 2
@@ -116,8 +116,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "The clock of a node is wrong: {{ $labels.instance }}"
-          description: "It is {{ $value }} s off the others. The node does not lead until that is mended."
+          summary: "Clock skew on a node: {{ $labels.instance }}"
+          description: "Its clock differs from the other nodes by {{ $value }} s. It cannot be the leader until the clock is corrected."
           runbook_url: docs/runbook.md#portcullisclockoff
       - alert: PortcullisDiskFull
         expr: portcullis_disk_free_bytes / portcullis_disk_bytes < 0.1 and portcullis_disk_free_bytes < 20e9
@@ -126,7 +126,7 @@ groups:
           severity: warning
         annotations:
           summary: "A disk is nearly full: {{ $labels.instance }}"
-          description: "{{ $value | humanizePercentage }} of it is free."
+          description: "{{ $value | humanizePercentage }} of the disk is free."
           runbook_url: docs/runbook.md#portcullisdiskfull
       - alert: PortcullisReadingsAtRisk
         expr: max(portcullis_readings_alone + portcullis_readings_missing) > 0 and on() count(up{job="portcullis"} == 1) > 1
@@ -134,8 +134,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Raw readings are on one disk alone"
-          description: "{{ $value }} readings would be lost with one more disk."
+          summary: "Raw readings are under-replicated"
+          description: "Readings that another disk failure could lose: {{ $value }}."
           runbook_url: docs/runbook.md#portcullisreadingsatrisk
       - alert: PortcullisReadingsLost
         expr: sum(portcullis_readings_lost) > 0
@@ -144,7 +144,7 @@ groups:
           severity: critical
         annotations:
           summary: "Raw readings are lost"
-          description: "{{ $value }} readings that decisions rest on are on no node any more."
+          description: "Readings that decisions were based on and that no node has: {{ $value }}."
           runbook_url: docs/runbook.md#portcullisreadingslost
       - alert: PortcullisCertificateEnds
         expr: portcullis_certificate_end_seconds - time() < 7 * 86400 unless portcullis_certificate_end_seconds - time() > (portcullis_certificate_end_seconds - portcullis_certificate_start_seconds) / 4
@@ -152,8 +152,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A certificate ends soon: {{ $labels.instance }}"
-          description: "It ends in {{ $value | humanizeDuration }}. Then the other nodes do not speak to this one."
+          summary: "A node certificate expires soon: {{ $labels.instance }}"
+          description: "It expires in {{ $value | humanizeDuration }}. The other nodes will then reject this node."
           runbook_url: docs/runbook.md#portculliscertificateends
       - alert: PortcullisClientCertificateEnds
         expr: max by (name) (portcullis_client_certificate_end_seconds) - time() < 7 * 86400 unless max by (name) (portcullis_client_certificate_end_seconds) - time() > max by (name) (portcullis_client_certificate_end_seconds - portcullis_client_certificate_start_seconds) / 4
@@ -162,7 +162,7 @@ groups:
           severity: warning
         annotations:
           summary: "The certificate of {{ $labels.name }} expires soon"
-          description: "Then the nodes refuse this client."
+          description: "After it expires, the nodes will reject this client."
           runbook_url: docs/runbook.md#portcullisclientcertificateends
       - alert: PortcullisRevocationListStale
         expr: portcullis_crl_next_update_seconds < time()
@@ -171,7 +171,7 @@ groups:
           severity: warning
         annotations:
           summary: "A revocation list is out of date: {{ $labels.instance }}"
-          description: "Certificates that were revoked since still work there."
+          description: "This node still accepts certificates that were revoked after the list was issued."
           runbook_url: docs/runbook.md#portcullisrevocationliststale
       - alert: PortcullisBackupOld
         expr: time() - max(portcullis_backup_timestamp_seconds) > 26 * 3600 and on() max(portcullis_uptime_seconds) > 26 * 3600 or time() - (max(portcullis_backup_timestamp_seconds) > 0) > 26 * 3600
@@ -180,7 +180,7 @@ groups:
           severity: critical
         annotations:
           summary: "There is no recent backup"
-          description: "No node was backed up without error in the last 26 hours."
+          description: "No node has completed a successful backup in the last 26 hours."
           runbook_url: docs/runbook.md#portcullisbackupold
       - alert: PortcullisArchiveFailing
         expr: max(portcullis_archive_failing) > 0
@@ -188,8 +188,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The archive takes no readings"
-          description: "They stay on the nodes' disks, which fill up."
+          summary: "Uploads to the archive are failing"
+          description: "Readings stay on the nodes' disks, which will fill up."
           runbook_url: docs/runbook.md#portcullisarchivefailing
       - alert: PortcullisTaskFailing
         expr: increase(portcullis_task_panics_total[10m]) > 0 or min_over_time(portcullis_projection_lag_entries[10m]) > 100
@@ -197,7 +197,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The background task {{ $labels.task }} fails: {{ $labels.instance }}"
+          summary: "The background task {{ $labels.task }} is failing: {{ $labels.instance }}"
           description: "It has panicked, or cannot keep up with the decision log."
           runbook_url: docs/runbook.md#portcullistaskfailing
       - alert: PortcullisSecurity
@@ -206,7 +206,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Signs of an attack or of misuse"
+          summary: "Possible attack or misuse"
           description: "Repeated authentication failures, denied calls, forged readings or bulk reads."
           runbook_url: docs/runbook.md#portcullissecurity
       - alert: PortcullisDrill
@@ -215,6 +215,6 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: "A drill is under way: {{ $labels.drill }}"
-          description: "What other alerts say of nodes may be on purpose. None of them is silenced."
+          summary: "A drill is running: {{ $labels.drill }}"
+          description: "Other node alerts may be caused by the drill. No alert is silenced."
           runbook_url: docs/runbook.md#portcullisdrill

@@ -1,4 +1,4 @@
-# Scrapes the nodes of a cluster. Each has its figures at /metrics on its one port.
+# Scrapes the nodes of a cluster. Each node serves metrics at /metrics on its API port.
 global:
   scrape_interval: 15s
 
@@ -9,8 +9,8 @@ scrape_configs:
   - job_name: portcullis
     static_configs:
       - targets: ["127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403"]
-    # With certificates: `portcullis pki issue --dir pki system prometheus`, and the role `monitor`. The same file three times, because it holds
-    # key, certificate and authority.
+    # With mTLS, run `portcullis pki issue --dir pki system prometheus` and grant the role `monitor`. All three settings name the same file,
+    # which contains the key, the certificate and the CA certificate.
     # scheme: https
     # tls_config:
     #   cert_file: system-prometheus.pem
