@@ -6,57 +6,47 @@
 //! Start with [`ledger`]: commands go in, outcomes and leaves of the decision log come out. [`fusion`] turns evidence
 //! into a verdict under a [`policy`]; [`placement`] and [`schedule`] are the two planners, which propose what the ledger
 //! then grants or refuses.
+//!
+//! The sources are grouped in directories. A group imports only from the groups listed before it. Public modules are
+//! re-exported here, so a public path has no group in it.
+//!
+//! | Directory | Subject | Public modules |
+//! |---|---|---|
+//! | `base` | Identifiers, the canonical encoding, hashing, cluster versions, refusals and findings | [`codec`], [`finding`], [`id`], [`merkle`], [`text`], [`text_file`], [`version`] |
+//! | `freight` | Containers and their documents | [`equipment`], [`exchange`], [`manifest`], [`packed`] |
+//! | `sensing` | Lanes and their devices, raw readings, and the evidence derived from them | [`barrier`], [`evidence`], [`lane`], [`model`], [`reading`] |
+//! | `screening` | Policies, fusion, drift, scheduling, inspections, rulings and retention | [`drift`], [`fusion`], [`inspection`], [`policy`], [`retention`], [`ruling`], [`schedule`], [`second_look`] |
+//! | `cluster` | Nodes, actor placement, messages, readiness, alarms and drills | [`alarm`], [`drill`], [`message`], [`placement`], [`readiness`], [`roster`] |
+//! | `auth` | Identities, roles, accounts and sessions | [`access`], [`account`], [`session`] |
+//! | `log` | Commands, their outcomes, and the events of the decision log | [`command`], [`event`], [`outcome`], [`rebuilding`] |
+//! | `ledger` | The replicated state machine | [`ledger`] |
+//! | `operations` | Read-only views of the ledger that nodes act on | [`condition`], [`keeping`] |
+//! | `audit` | Invariant checks on the decision log | [`audit`] |
+//! | `explanation` | Explanations of conclusions for officers | [`explanation`] |
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
 #[macro_use]
 mod planting;
 
-pub mod access;
-pub mod account;
-pub mod alarm;
 pub mod audit;
-pub mod barrier;
-pub mod codec;
-pub mod command;
-pub mod condition;
-mod course;
-mod declarations;
-mod device_reason;
-pub mod drift;
-pub mod drill;
-pub mod equipment;
-pub mod event;
-pub mod evidence;
-pub mod exchange;
+mod auth;
+mod base;
+mod cluster;
 pub mod explanation;
-pub mod finding;
-pub mod fusion;
-mod hashing;
-pub mod id;
-pub mod inspection;
-pub mod keeping;
-pub mod lane;
+mod freight;
 pub mod ledger;
-pub mod manifest;
-pub mod merkle;
-pub mod message;
-mod modality;
-pub mod model;
+mod log;
 #[cfg(feature = "mutants")]
 pub mod mutant;
-pub mod outcome;
-pub mod packed;
-pub mod placement;
-pub mod policy;
-pub mod readiness;
-pub mod reading;
-pub mod rebuilding;
-pub mod retention;
-pub mod roster;
-pub mod ruling;
-pub mod schedule;
-pub mod second_look;
-pub mod session;
-pub mod text;
-pub mod text_file;
-pub mod version;
+mod operations;
+mod screening;
+mod sensing;
+
+pub use auth::{access, account, session};
+pub use base::{codec, finding, id, merkle, text, text_file, version};
+pub use cluster::{alarm, drill, message, placement, readiness, roster};
+pub use freight::{equipment, exchange, manifest, manifest::packed};
+pub use log::{command, event, outcome, rebuilding};
+pub use operations::{condition, keeping};
+pub use screening::{drift, fusion, inspection, policy, retention, ruling, schedule, second_look};
+pub use sensing::{barrier, evidence, lane, model, reading};

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use super::Seen;
-use crate::event::{Event, Leaf};
-use crate::finding::is_exercise;
-use crate::id::InspectionNo;
-use crate::inspection::Ruling;
-use crate::policy::Tier;
+use crate::base::finding::is_exercise;
+use crate::base::id::InspectionNo;
+use crate::log::event::{Event, Leaf};
+use crate::screening::inspection::Ruling;
+use crate::screening::policy::Tier;
 
 #[derive(Debug, Default)]
 pub(super) struct Exits {

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::Seen;
-use crate::event::{Actor, Event, Leaf};
-use crate::id::{Epoch, NodeId};
-use crate::placement::ActorKey;
+use crate::base::id::{Epoch, NodeId};
+use crate::cluster::placement::ActorKey;
+use crate::log::event::{Actor, Event, Leaf};
 
 /// Where an actor is.
 #[derive(Debug)]

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Seen;
-use crate::equipment::EquipmentId;
-use crate::event::{Event, Leaf};
-use crate::id::{DeviceId, InspectionNo, LaneId};
-use crate::lane::DeviceKind;
+use crate::base::id::{DeviceId, InspectionNo, LaneId};
+use crate::freight::equipment::EquipmentId;
+use crate::log::event::{Event, Leaf};
+use crate::sensing::lane::DeviceKind;
 
 /// What a lane has.
 #[derive(Debug, Default)]

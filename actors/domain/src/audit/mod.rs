@@ -12,10 +12,10 @@ use std::collections::BTreeMap;
 use self::exits::Exits;
 use self::homes::Homes;
 use self::lanes::Lanes;
-use crate::equipment::EquipmentId;
-use crate::event::{Event, Leaf};
-use crate::id::{CommandNo, InspectionNo};
-use crate::policy::Tier;
+use crate::base::id::{CommandNo, InspectionNo};
+use crate::freight::equipment::EquipmentId;
+use crate::log::event::{Event, Leaf};
+use crate::screening::policy::Tier;
 
 /// What an audit looks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

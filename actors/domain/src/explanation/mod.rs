@@ -293,6 +293,7 @@ pub fn adds_up(sum: &Sum) -> bool {
 }
 
 /// Scores of all families, for a line of a report.
+#[deprecated(note = "unused; format each score with `decibans`")]
 pub fn score_line(scores: &Weights) -> String {
     ThreatFamily::ALL
         .iter()

@@ -2,11 +2,11 @@
 
 use super::external::check_reason;
 use super::{Activation, Decision, Ledger};
-use crate::access::{Grant, Name, NameKind, Role};
-use crate::command::ExternalBody;
-use crate::event::Event;
-use crate::id::TerminalId;
-use crate::outcome::{Answer, Refusal, RefusalReason};
+use crate::auth::access::{Grant, Name, NameKind, Role};
+use crate::base::id::TerminalId;
+use crate::log::command::ExternalBody;
+use crate::log::event::Event;
+use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
 /// More grants are no list that anybody looks through.
 const GRANTS_MAX: usize = 10_000;
@@ -119,11 +119,11 @@ impl Ledger {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::command::{CommandBody, ExternalCommand};
-    use crate::equipment::EquipmentId;
-    use crate::id::{LaneId, Principal, RequestId, SourceId};
-    use crate::lane::LaneSpec;
+    use crate::base::id::{LaneId, Principal, RequestId, SourceId};
+    use crate::freight::equipment::EquipmentId;
     use crate::ledger::testing::{apply, founded};
+    use crate::log::command::{CommandBody, ExternalCommand};
+    use crate::sensing::lane::LaneSpec;
 
     fn change(ledger: &mut Ledger, body: ExternalBody) -> Result<(), RefusalReason> {
         let command = ExternalCommand {

@@ -3,10 +3,10 @@
 use super::external::check_reason;
 use super::sessions::is_person;
 use super::{Decision, Ledger};
-use crate::access::Name;
-use crate::event::Event;
-use crate::id::Digest;
-use crate::outcome::{Answer, Refusal, RefusalReason};
+use crate::auth::access::Name;
+use crate::base::id::Digest;
+use crate::log::event::Event;
+use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
 /// As many as there may be grants.
 const ACCOUNTS_MAX: usize = 10_000;

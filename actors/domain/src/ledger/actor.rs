@@ -2,17 +2,17 @@
 
 use super::external::invalid;
 use super::{Decision, Ledger, OUTCOMES_KEPT, SequenceWindow};
-use crate::command::{AbortCause, ActorBody, ActorCommand};
-use crate::event::Event;
-use crate::evidence::{Evidence, Modality};
-use crate::fusion::Verdict;
-use crate::id::{CommandNo, Digest, Epoch, InspectionNo, LaneId, PassNo, SampleNo};
-use crate::inspection::{Inspection, Stage};
-use crate::lane::{DeviceKind, Lane};
-use crate::outcome::{Answer, Outcome, Refusal, RefusalReason};
-use crate::placement::{ActorKey, shard_of};
-use crate::policy::Policy;
-use crate::version::Rule;
+use crate::base::id::{CommandNo, Digest, Epoch, InspectionNo, LaneId, PassNo, SampleNo};
+use crate::base::version::Rule;
+use crate::cluster::placement::{ActorKey, shard_of};
+use crate::log::command::{AbortCause, ActorBody, ActorCommand};
+use crate::log::event::Event;
+use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
+use crate::screening::fusion::Verdict;
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::Policy;
+use crate::sensing::evidence::{Evidence, Modality};
+use crate::sensing::lane::{DeviceKind, Lane};
 
 /// The most pieces of evidence one inspection may have.
 const EVIDENCE_MAX: usize = 256;
@@ -45,13 +45,13 @@ impl Ledger {
             .entry(command.key.clone())
             .or_insert_with(|| SequenceWindow {
                 epoch: command.epoch,
-                high: crate::id::Sequence(0),
+                high: crate::base::id::Sequence(0),
                 outcomes: imbl::OrdMap::new(),
             });
         if window.epoch != command.epoch {
             *window = SequenceWindow {
                 epoch: command.epoch,
-                high: crate::id::Sequence(0),
+                high: crate::base::id::Sequence(0),
                 outcomes: imbl::OrdMap::new(),
             };
         }

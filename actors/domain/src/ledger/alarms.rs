@@ -2,11 +2,11 @@
 
 use super::external::check_reason;
 use super::{Decision, Ledger};
-use crate::alarm::{Alarm, AlarmKey, SHELVED_MAX_MS};
-use crate::event::Event;
-use crate::id::{Principal, Timestamp};
-use crate::manifest::TEXT_MAX;
-use crate::outcome::{Answer, Refusal, RefusalReason};
+use crate::base::id::{Principal, Timestamp};
+use crate::cluster::alarm::{Alarm, AlarmKey, SHELVED_MAX_MS};
+use crate::freight::manifest::TEXT_MAX;
+use crate::log::event::Event;
+use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
 impl Ledger {
     fn known_alarm(&self, key: &AlarmKey) -> Result<&Alarm, Refusal> {

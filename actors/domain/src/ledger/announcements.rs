@@ -6,16 +6,16 @@
 
 use super::external::{check_reason, invalid};
 use super::{Decision, Ledger};
-use crate::declarations::{change_of_load, contradiction, says_nothing, together};
-use crate::equipment::EquipmentId;
-use crate::event::{Amendment, Event};
-use crate::finding::{Finding, FindingCode, is_exercise};
-use crate::id::{InspectionNo, PassNo, SourceId, TerminalId};
-use crate::inspection::{Inspection, Stage};
-use crate::manifest::{Announcement, FINDINGS_MAX, Party};
-use crate::outcome::{AnnouncedField, Answer, Outcome, Refusal, RefusalReason};
-use crate::packed::PackedManifest;
-use crate::version::Rule;
+use crate::base::finding::{Finding, FindingCode, is_exercise};
+use crate::base::id::{InspectionNo, PassNo, SourceId, TerminalId};
+use crate::base::version::Rule;
+use crate::freight::declarations::{change_of_load, contradiction, says_nothing, together};
+use crate::freight::equipment::EquipmentId;
+use crate::freight::manifest::packed::PackedManifest;
+use crate::freight::manifest::{Announcement, FINDINGS_MAX, Party};
+use crate::log::event::{Amendment, Event};
+use crate::log::outcome::{AnnouncedField, Answer, Outcome, Refusal, RefusalReason};
+use crate::screening::inspection::{Inspection, Stage};
 
 /// The most declarations that one container may have, and how often its manifest is weighed anew.
 const DECLARATIONS_MAX: usize = 64;

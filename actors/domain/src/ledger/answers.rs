@@ -8,11 +8,11 @@ use std::sync::Arc;
 
 use super::digest_map::{DigestMap, Key};
 use super::{ANSWERS_KEPT_MS, Ledger};
-use crate::codec::{Canonical, CodecError, Reader, canonical};
-use crate::command::{Command, CommandBody, ExternalBody, ExternalCommand};
-use crate::hashing;
-use crate::id::{CommandNo, Digest, EntryNo, InspectionNo, RequestId, Timestamp};
-use crate::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
+use crate::base::codec::{Canonical, CodecError, Reader, canonical};
+use crate::base::hashing;
+use crate::base::id::{CommandNo, Digest, EntryNo, InspectionNo, RequestId, Timestamp};
+use crate::log::command::{Command, CommandBody, ExternalBody, ExternalCommand};
+use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
 
 /// How many answers one command forgets at most: more than it can bring, so that they become fewer, and few enough that no
 /// command takes long, also after a day without any.

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 
 use super::answers::RequestKey;
-use crate::codec::{Canonical, CodecError, Reader};
-use crate::equipment::EquipmentId;
-use crate::id::{CommandNo, InspectionNo};
-use crate::inspection::Inspection;
+use crate::base::codec::{Canonical, CodecError, Reader};
+use crate::base::id::{CommandNo, InspectionNo};
+use crate::freight::equipment::EquipmentId;
+use crate::screening::inspection::Inspection;
 
 /// All open inspections. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -176,7 +176,7 @@ impl Cases {
             .from(InspectionNo(0))
             .filter(|case| *part(case) != T::default())
             .collect();
-        crate::codec::put_len(some.len(), out);
+        crate::base::codec::put_len(some.len(), out);
         for case in some {
             case.no.put(out);
             part(case).put(out);
@@ -204,7 +204,7 @@ impl Cases {
 /// As a map of the inspections by number. Which requests announced them follows from the answers.
 impl Canonical for Cases {
     fn put(&self, out: &mut Vec<u8>) {
-        crate::codec::put_len(self.len(), out);
+        crate::base::codec::put_len(self.len(), out);
         for (no, case) in &self.by_number {
             no.put(out);
             case.inspection.put(out);

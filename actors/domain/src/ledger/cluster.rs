@@ -1,13 +1,13 @@
 //! Deciding what the cluster asks about itself: always compare-and-set on what the proposer saw.
 
 use super::{Decision, Ledger};
-use crate::command::ClusterCommand;
-use crate::event::Event;
-use crate::id::{BootId, Epoch, InspectionNo, NodeId};
-use crate::outcome::{Answer, Refusal, RefusalReason};
-use crate::placement::{ActorKey, FUSION_SHARDS};
-use crate::roster::{has_left, taken};
-use crate::version::{Rule, Version, outdated};
+use crate::base::id::{BootId, Epoch, InspectionNo, NodeId};
+use crate::base::version::{Rule, Version, outdated};
+use crate::cluster::placement::{ActorKey, FUSION_SHARDS};
+use crate::cluster::roster::{has_left, taken};
+use crate::log::command::ClusterCommand;
+use crate::log::event::Event;
+use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
 impl Ledger {
     pub(super) fn decide_cluster(&self, command: &ClusterCommand) -> Result<Decision, Refusal> {

@@ -2,10 +2,10 @@
 
 use super::external::check_reason;
 use super::{Decision, Ledger};
-use crate::event::Event;
-use crate::id::NodeId;
-use crate::keeping::{COPIES, COPIES_MAX, check_zone};
-use crate::outcome::{Answer, Refusal, RefusalReason};
+use crate::base::id::NodeId;
+use crate::cluster::replicas::{COPIES, COPIES_MAX, check_zone};
+use crate::log::event::Event;
+use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
 impl Ledger {
     /// The zone of a node; empty if it has none.

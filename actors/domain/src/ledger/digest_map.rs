@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use crate::codec::{Canonical, CodecError, Reader};
+use crate::base::codec::{Canonical, CodecError, Reader};
 
 /// Half of a SHA-256: plenty to tell requests apart.
 pub(super) type Key = [u8; 16];
@@ -201,7 +201,7 @@ fn half_byte(key: &Key, depth: usize) -> usize {
 /// As any map: the number of pairs, and the pairs in the order of their keys.
 impl<V: Canonical + Clone, const LEAF: usize> Canonical for DigestMap<V, LEAF> {
     fn put(&self, out: &mut Vec<u8>) {
-        crate::codec::put_len(self.len, out);
+        crate::base::codec::put_len(self.len, out);
         out.reserve(self.len * size_of::<(Key, V)>());
         for (key, value) in self.iter() {
             out.extend_from_slice(key);
@@ -237,8 +237,8 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::codec::{from_bytes, to_bytes};
-    use crate::id::Digest;
+    use crate::base::codec::{from_bytes, to_bytes};
+    use crate::base::id::Digest;
 
     type Set = DigestMap<(), 64>;
     type Map = DigestMap<u32, 4>;

@@ -1,13 +1,13 @@
 //! The drift charts of a running cluster: when they count, and who may set them back.
 
 use super::{Decision, Ledger};
-use crate::course::Spot;
-use crate::drift::{ChartKey, DriftAlarm, Observed};
-use crate::event::Event;
-use crate::fusion::{Reason, Verdict};
-use crate::id::InspectionNo;
-use crate::manifest::TEXT_MAX;
-use crate::outcome::{Answer, Refusal, RefusalReason};
+use crate::base::id::InspectionNo;
+use crate::freight::manifest::TEXT_MAX;
+use crate::log::course::Spot;
+use crate::log::event::Event;
+use crate::log::outcome::{Answer, Refusal, RefusalReason};
+use crate::screening::drift::{ChartKey, DriftAlarm, Observed};
+use crate::screening::fusion::{Reason, Verdict};
 
 impl Ledger {
     /// Lets the charts count a conclusion, before it becomes the inspection's. Returns the alarms it raises.

@@ -2,15 +2,15 @@
 
 use super::external::check_reason;
 use super::{Decision, Ledger};
-use crate::alarm::{Alarm, AlarmKey};
-use crate::drill::{
+use crate::base::id::{EntryNo, Principal, Timestamp};
+use crate::base::version::Rule;
+use crate::cluster::alarm::{Alarm, AlarmKey};
+use crate::cluster::drill::{
     APPROVALS_MAX, APPROVED_MS, Drill, DrillVerdict, Drills, LASTS_MAX_MS, NAME_MAX, PLAN_MAX, plan_digest,
 };
-use crate::event::Event;
-use crate::id::{EntryNo, Principal, Timestamp};
-use crate::outcome::{Answer, Refusal, RefusalReason};
-use crate::placement::ActorKey;
-use crate::version::Rule;
+use crate::cluster::placement::ActorKey;
+use crate::log::event::Event;
+use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
 impl Ledger {
     /// The drill that is under way at this time.
@@ -165,9 +165,9 @@ fn check_plan(name: &str, plan: &str) -> Result<(), Refusal> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};
-    use crate::id::{BootId, Incarnation, NodeId, RequestId, SourceId};
+    use crate::base::id::{BootId, Incarnation, NodeId, RequestId, SourceId};
     use crate::ledger::testing::{apply, founded};
+    use crate::log::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};
 
     fn ask(ledger: &mut Ledger, at: u64, body: ExternalBody) -> Result<(), (RefusalReason, String)> {
         ask_as(ledger, "sre", at, body)
@@ -209,7 +209,7 @@ mod tests {
                 boot,
                 expect: None,
                 capacity: 100,
-                version: crate::version::Version::NEWEST.number(),
+                version: crate::base::version::Version::NEWEST.number(),
             };
             apply(&mut ledger, CommandBody::Cluster(up));
             let enrol = ClusterCommand::Enrol {
@@ -307,7 +307,7 @@ mod tests {
     #[test]
     fn clusters_at_version_1_have_no_drills_and_say_why() {
         let mut ledger = cluster(3);
-        ledger.version = crate::version::Version::V1.number();
+        ledger.version = crate::base::version::Version::V1.number();
         let now = ledger.now();
         let why = ledger.keeps_from_drills(now).unwrap();
         assert!(why.contains("cluster upgrade"), "{why}");

@@ -1,19 +1,19 @@
 //! Taking events into the state. Nothing here can fail or refuse: what was decided is what happened.
 
 use super::{Activation, DeviceMark, Ledger};
-use crate::alarm::{AlarmKey, Response};
-use crate::course::Spot;
-use crate::drift::DriftAlarm;
-use crate::drill::{Approval, Drill};
-use crate::event::{Actor, Event, Leaf};
-use crate::evidence::Evidence;
-use crate::id::{EntryNo, InspectionNo, LaneId, NodeId, Timestamp};
-use crate::inspection::Inspection;
-use crate::lane::Lane;
-use crate::placement::{ActorKey, NodeRecord, Placement};
-use crate::ruling::Awaited;
-use crate::session::{LoginLink, Session};
-use crate::version::Rule;
+use crate::auth::session::{LoginLink, Session};
+use crate::base::id::{EntryNo, InspectionNo, LaneId, NodeId, Timestamp};
+use crate::base::version::Rule;
+use crate::cluster::alarm::{AlarmKey, Response};
+use crate::cluster::drill::{Approval, Drill};
+use crate::cluster::placement::{ActorKey, NodeRecord, Placement};
+use crate::log::course::Spot;
+use crate::log::event::{Actor, Event, Leaf};
+use crate::screening::drift::DriftAlarm;
+use crate::screening::inspection::Inspection;
+use crate::screening::ruling::Awaited;
+use crate::sensing::evidence::Evidence;
+use crate::sensing::lane::Lane;
 
 impl Ledger {
     /// Returns the drift alarms that the event raises. They are not part of what it does: each is an event of its own.

@@ -6,16 +6,16 @@ use imbl::{OrdMap, Vector};
 
 use super::external::check_reason;
 use super::{ANSWERS_KEPT_MS, Decision, Ledger};
-use crate::alarm::AlarmKey;
-use crate::codec::canonical;
-use crate::equipment::EquipmentId;
-use crate::event::Event;
-use crate::finding::FindingCode;
-use crate::id::{InspectionNo, Principal, Timestamp};
-use crate::inspection::{Inspection, Stage};
-use crate::manifest::TEXT_MAX;
-use crate::outcome::{Answer, Refusal, RefusalReason};
-use crate::version::Rule;
+use crate::base::codec::canonical;
+use crate::base::finding::FindingCode;
+use crate::base::id::{InspectionNo, Principal, Timestamp};
+use crate::base::version::Rule;
+use crate::cluster::alarm::AlarmKey;
+use crate::freight::equipment::EquipmentId;
+use crate::freight::manifest::TEXT_MAX;
+use crate::log::event::Event;
+use crate::log::outcome::{Answer, Refusal, RefusalReason};
+use crate::screening::inspection::{Inspection, Stage};
 
 /// Guards and cameras of one gate report the same exit within this time, milliseconds of log time. A container that goes out later
 /// has been in the port again.

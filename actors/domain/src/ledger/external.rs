@@ -2,15 +2,15 @@
 
 use super::rulings::Asked;
 use super::{Decision, Ledger};
-use crate::command::ExternalBody;
-use crate::event::Event;
-use crate::id::{CommandNo, Incarnation, InspectionNo, InvalidId, LaneId, NodeId, Principal, SourceId};
-use crate::inspection::Inspection;
-use crate::lane::{Lane, LaneSpec};
-use crate::manifest::TEXT_MAX;
-use crate::outcome::{Answer, Refusal, RefusalReason};
-use crate::roster::{ADDRESS_MAX, has_left, taken};
-use crate::version::Rule;
+use crate::base::id::{CommandNo, Incarnation, InspectionNo, InvalidId, LaneId, NodeId, Principal, SourceId};
+use crate::base::version::Rule;
+use crate::cluster::roster::{ADDRESS_MAX, has_left, taken};
+use crate::freight::manifest::TEXT_MAX;
+use crate::log::command::ExternalBody;
+use crate::log::event::Event;
+use crate::log::outcome::{Answer, Refusal, RefusalReason};
+use crate::screening::inspection::Inspection;
+use crate::sensing::lane::{Lane, LaneSpec};
 
 impl Ledger {
     pub(super) fn decide_external(

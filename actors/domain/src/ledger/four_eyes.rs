@@ -7,15 +7,15 @@
 use imbl::OrdMap;
 
 use super::Ledger;
-use crate::access::Name;
-use crate::alarm::AlarmKey;
-use crate::codec::canonical;
-use crate::course::Spot;
-use crate::equipment::EquipmentId;
-use crate::id::{Digest, Principal, Timestamp};
-use crate::outcome::{Refusal, RefusalReason};
-use crate::ruling::WAITS_MS;
-use crate::version::Rule;
+use crate::auth::access::Name;
+use crate::base::codec::canonical;
+use crate::base::id::{Digest, Principal, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
+use crate::cluster::alarm::AlarmKey;
+use crate::freight::equipment::EquipmentId;
+use crate::log::course::Spot;
+use crate::screening::ruling::WAITS_MS;
 
 /// After a session has ended, a ruling made in it can wait for a second officer, and then for a third.
 const REMEMBERED_MS: u64 = 2 * WAITS_MS;

@@ -1,10 +1,10 @@
 //! What one round of commands adds to the decision log.
 
 use super::LogEntry;
-use crate::codec::Canonical;
-use crate::event::Leaf;
-use crate::id::{Digest, EntryNo};
-use crate::merkle::leaf_hashes;
+use crate::base::codec::Canonical;
+use crate::base::id::{Digest, EntryNo};
+use crate::base::merkle::leaf_hashes;
+use crate::log::event::Leaf;
 
 /// New leaves of the decision log in a row, in one piece of memory: keeping, copying and dropping thousands of small ones costs
 /// more than what is in them.

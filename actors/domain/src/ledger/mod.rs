@@ -26,6 +26,7 @@ mod four_eyes;
 mod leaves;
 mod policies;
 mod retention;
+mod roster;
 mod rulings;
 mod second_looks;
 mod sessions;
@@ -36,20 +37,21 @@ mod testing;
 mod upgrade;
 
 use self::answers::Fingerprint;
-use crate::codec::{canonical, from_bytes};
-use crate::command::{Command, CommandBody, ExternalBody, ExternalCommand};
-use crate::drift::DriftAlarm;
-use crate::event::{Actor, Event, LEAF_MAX, Leaf};
-use crate::id::{CommandNo, EntryNo, Epoch, Sequence, Timestamp};
-use crate::merkle::leaf_hash;
-use crate::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
-use crate::version::Rule;
+use crate::base::codec::{canonical, from_bytes};
+use crate::base::id::{CommandNo, EntryNo, Epoch, Sequence, Timestamp};
+use crate::base::merkle::leaf_hash;
+use crate::base::version::Rule;
+use crate::log::command::{Command, CommandBody, ExternalBody, ExternalCommand};
+use crate::log::event::{Actor, Event, LEAF_MAX, Leaf};
+use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
+use crate::screening::drift::DriftAlarm;
 
-pub use crate::course::NO_SHOW_AGAIN_MS;
+pub use crate::log::course::NO_SHOW_AGAIN_MS;
+pub use crate::sensing::device_mark::DeviceMark;
 pub use access::Scope;
 pub use leaves::Leaves;
 pub use policies::Activation;
-pub use state::{DeviceMark, Ledger};
+pub use state::Ledger;
 pub use upgrade::Behind;
 
 /// How long answers to external requests are kept at least, milliseconds of log time: from the answer on, or, to an
@@ -319,7 +321,7 @@ impl Ledger {
         self.evolve(no, leaf)
     }
 
-    fn remember(&mut self, key: &crate::placement::ActorKey, sequence: Sequence, outcome: &Outcome) {
+    fn remember(&mut self, key: &crate::cluster::placement::ActorKey, sequence: Sequence, outcome: &Outcome) {
         let Some(window) = self.sequences.get_mut(key) else {
             return;
         };
@@ -339,7 +341,7 @@ impl Ledger {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::command::ClusterCommand;
+    use crate::log::command::ClusterCommand;
 
     #[test]
     fn log_time_never_goes_back_but_from_far_ahead_under_the_rules_of_version_2() {

@@ -7,16 +7,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::{Decision, Ledger};
-use crate::codec::canonical;
-use crate::course::Spot;
-use crate::event::{Actor, Event};
-use crate::evidence::Modality;
-use crate::id::{Digest, EntryNo, TerminalId, Timestamp};
-use crate::manifest::TEXT_MAX;
-use crate::model::{MODELS_MAX, Model};
-use crate::outcome::{Answer, Outcome, Refusal, RefusalReason};
-use crate::policy::{InvalidPolicy, Policy, Scope};
-use crate::version::Rule;
+use crate::base::codec::canonical;
+use crate::base::id::{Digest, EntryNo, TerminalId, Timestamp};
+use crate::base::version::Rule;
+use crate::freight::manifest::TEXT_MAX;
+use crate::log::course::Spot;
+use crate::log::event::{Actor, Event};
+use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
+use crate::screening::policy::{InvalidPolicy, Policy, Scope};
+use crate::sensing::evidence::Modality;
+use crate::sensing::model::{MODELS_MAX, Model};
 
 /// When something became active for the last time, and through whom: a policy, or a cluster version.
 #[derive(Debug, Clone, PartialEq, Eq)]

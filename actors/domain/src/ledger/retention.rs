@@ -2,10 +2,10 @@
 
 use super::external::check_reason;
 use super::{Activation, Decision, Ledger};
-use crate::event::Event;
-use crate::id::{EntryNo, InspectionNo};
-use crate::outcome::{Answer, Refusal, RefusalReason};
-use crate::retention::{DELETED_MAX, DeletionRule, Fate, Retention};
+use crate::base::id::{EntryNo, InspectionNo};
+use crate::log::event::Event;
+use crate::log::outcome::{Answer, Refusal, RefusalReason};
+use crate::screening::retention::{DELETED_MAX, DeletionRule, Fate, Retention};
 
 impl Ledger {
     /// How long readings are kept, and who said so; by default for good.
@@ -100,10 +100,10 @@ impl Ledger {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::command::{ClusterCommand, CommandBody, ExternalBody, ExternalCommand};
-    use crate::id::{ClusterId, Principal, RequestId, SourceId};
+    use crate::base::id::{ClusterId, Principal, RequestId, SourceId};
     use crate::ledger::testing::{apply, founded};
-    use crate::outcome::Outcome;
+    use crate::log::command::{ClusterCommand, CommandBody, ExternalBody, ExternalCommand};
+    use crate::log::outcome::Outcome;
 
     fn set(ledger: &mut Ledger, rules: Retention) -> Outcome {
         let request = RequestId::new(ledger.number().0.to_string()).unwrap();

@@ -2,12 +2,12 @@
 
 use super::external::check_reason;
 use super::{Decision, Ledger};
-use crate::event::Event;
-use crate::id::{CommandNo, InspectionNo, Principal};
-use crate::inspection::{Adjudication, Inspection, Ruling, Stage};
-use crate::outcome::{Answer, Outcome, Refusal, RefusalReason};
-use crate::ruling::{Awaited, FirstRuling, RESERVED_MAX_MS, TwoOfficers, WAITS_MS};
-use crate::version::Rule;
+use crate::base::id::{CommandNo, InspectionNo, Principal};
+use crate::base::version::Rule;
+use crate::log::event::Event;
+use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
+use crate::screening::inspection::{Adjudication, Inspection, Ruling, Stage};
+use crate::screening::ruling::{Awaited, FirstRuling, RESERVED_MAX_MS, TwoOfficers, WAITS_MS};
 
 /// What an officer decides, and how.
 pub(super) struct Asked {
@@ -196,17 +196,17 @@ fn is_reserved(no: InspectionNo, by: &Principal) -> Refusal {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::access::Name;
-    use crate::command::{Command, CommandBody, ExternalBody, ExternalCommand};
-    use crate::evidence::Weights;
-    use crate::fusion::{Reason, Verdict};
-    use crate::id::{Digest, EntryNo, RequestId, SampleNo, SourceId, TerminalId, Timestamp};
-    use crate::inspection::Conclusion;
+    use crate::auth::access::Name;
+    use crate::auth::session::Login;
+    use crate::base::id::{Digest, EntryNo, RequestId, SampleNo, SourceId, TerminalId, Timestamp};
+    use crate::freight::manifest::{Announcement, Manifest};
     use crate::ledger::testing::founded;
-    use crate::manifest::{Announcement, Manifest};
-    use crate::policy::{Policy, Tier};
-    use crate::retention::Fate;
-    use crate::session::Login;
+    use crate::log::command::{Command, CommandBody, ExternalBody, ExternalCommand};
+    use crate::screening::fusion::{Reason, Verdict};
+    use crate::screening::inspection::Conclusion;
+    use crate::screening::policy::{Policy, Tier};
+    use crate::screening::retention::Fate;
+    use crate::sensing::evidence::Weights;
 
     const HOUR: u64 = 3_600_000;
 
@@ -466,7 +466,7 @@ mod tests {
     fn nobody_acknowledges_or_shelves_the_alarm_about_their_own_emergency_ruling() {
         let mut port = Port::new();
         port.ask("ana", 1, port.ruling(Ruling::Release, 0, true)).unwrap();
-        port.ledger = crate::codec::from_bytes(&crate::codec::to_bytes(&port.ledger)).unwrap();
+        port.ledger = crate::base::codec::from_bytes(&crate::base::codec::to_bytes(&port.ledger)).unwrap();
         let shelve = ExternalBody::ShelveAlarm {
             alarm: ALONE.parse().unwrap(),
             until: Timestamp(9 * HOUR),
@@ -613,8 +613,8 @@ mod tests {
     fn a_snapshot_has_what_waits_for_an_officer() {
         let mut port = Port::new();
         port.decide("ana", 1, Ruling::Release).unwrap();
-        let bytes = crate::codec::to_bytes(&port.ledger);
-        port.ledger = crate::codec::from_bytes(&bytes).unwrap();
+        let bytes = crate::base::codec::to_bytes(&port.ledger);
+        port.ledger = crate::base::codec::from_bytes(&bytes).unwrap();
         assert_eq!(port.decide("ben", 1, Ruling::Release), Ok(Answer::Done));
     }
 }

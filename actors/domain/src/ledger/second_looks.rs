@@ -1,14 +1,14 @@
 //! Second looks: which ones are due, and until when a container waits for its own.
 
 use super::{Decision, Ledger};
-use crate::event::Event;
-use crate::evidence::Modality;
-use crate::fusion::Verdict;
-use crate::id::Timestamp;
-use crate::inspection::{Inspection, Stage};
-use crate::outcome::{Refusal, RefusalReason};
-use crate::policy::Policy;
-use crate::second_look::{LookAgain, worth_another};
+use crate::base::id::Timestamp;
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::log::event::Event;
+use crate::screening::fusion::Verdict;
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::Policy;
+use crate::screening::second_look::{LookAgain, worth_another};
+use crate::sensing::evidence::Modality;
 
 impl Ledger {
     /// With what a container whose pass is complete has to be looked at again before this verdict may become its conclusion; none if

@@ -2,12 +2,12 @@
 
 use super::external::check_reason;
 use super::{Decision, Ledger};
-use crate::access::{Name, NameKind};
-use crate::event::Event;
-use crate::id::{Digest, Timestamp};
-use crate::outcome::{Answer, Refusal, RefusalReason};
-use crate::session::{Login, Session, Sessions};
-use crate::version::Rule;
+use crate::auth::access::{Name, NameKind};
+use crate::auth::session::{Login, Session, Sessions};
+use crate::base::id::{Digest, Timestamp};
+use crate::base::version::Rule;
+use crate::log::event::Event;
+use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
 /// Sessions and links that there may be at once: a large port has some hundred people.
 const SESSIONS_MAX: usize = 10_000;
@@ -139,9 +139,9 @@ pub(super) fn is_person(name: &Name) -> Result<(), Refusal> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::access::{Grant, Role};
-    use crate::command::{Command, CommandBody, ExternalBody, ExternalCommand};
-    use crate::id::{Principal, RequestId, SourceId};
+    use crate::auth::access::{Grant, Role};
+    use crate::base::id::{Principal, RequestId, SourceId};
+    use crate::log::command::{Command, CommandBody, ExternalBody, ExternalCommand};
 
     const MINUTE: u64 = 60_000;
 
@@ -318,7 +318,7 @@ mod tests {
     #[test]
     fn of_too_many_sessions_the_one_goes_that_was_used_least_recently() {
         let mut ledger = founded();
-        let most = u8::try_from(crate::session::EACH_MAX).unwrap();
+        let most = u8::try_from(crate::auth::session::EACH_MAX).unwrap();
         for session in 0..most {
             ask(&mut ledger, 0, begin(session, Login::Account(digest(0xA)))).unwrap();
         }

@@ -6,12 +6,12 @@ use imbl::OrdMap;
 use super::Ledger;
 use super::exits::Departures;
 use super::four_eyes::Origins;
-use crate::alarm::Alarms;
-use crate::codec::{Canonical, CodecError, Reader};
-use crate::drill::Drills;
-use crate::retention::Swept;
-use crate::session::Sessions;
-use crate::version::{Rule, Version, unreadable};
+use crate::auth::session::Sessions;
+use crate::base::codec::{Canonical, CodecError, Reader};
+use crate::base::version::{Rule, Version, unreadable};
+use crate::cluster::alarm::Alarms;
+use crate::cluster::drill::Drills;
+use crate::screening::retention::Swept;
 
 /// The format at cluster version 1, and before a cluster is founded.
 const FIRST: u8 = 6;

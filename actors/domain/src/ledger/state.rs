@@ -10,35 +10,26 @@ use super::cases::Cases;
 use super::exits::Departures;
 use super::four_eyes::Origins;
 use super::policies::Activation;
-use crate::access::{Grant, Name};
-use crate::alarm::Alarms;
-use crate::codec::canonical;
-use crate::drift::Charts;
-use crate::drill::Drills;
-use crate::equipment::EquipmentId;
-use crate::id::{ClusterId, CommandNo, DeviceId, Digest, EntryNo, InspectionNo, LaneId, NodeId, TerminalId, Timestamp};
-use crate::inspection::Inspection;
-use crate::lane::Lane;
-use crate::manifest::Party;
-use crate::merkle::Frontier;
-use crate::model::Model;
-use crate::placement::{ActorKey, NodeRecord, Placement};
-use crate::policy::Policy;
-use crate::retention::{Retention, Swept};
-use crate::roster::Enrolment;
-use crate::ruling::FirstRuling;
-use crate::session::Sessions;
-
-/// How far the readings of a device have been used.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct DeviceMark {
-    /// The device's boot number.
-    pub boot: u64,
-    /// The last sequence number under it.
-    pub sequence: u64,
-}
-
-canonical!(struct DeviceMark { boot, sequence });
+use crate::auth::access::{Grant, Name};
+use crate::auth::session::Sessions;
+use crate::base::id::{
+    ClusterId, CommandNo, DeviceId, Digest, EntryNo, InspectionNo, LaneId, NodeId, TerminalId, Timestamp,
+};
+use crate::base::merkle::Frontier;
+use crate::cluster::alarm::Alarms;
+use crate::cluster::drill::Drills;
+use crate::cluster::placement::{ActorKey, NodeRecord, Placement};
+use crate::cluster::roster::Enrolment;
+use crate::freight::equipment::EquipmentId;
+use crate::freight::manifest::Party;
+use crate::screening::drift::Charts;
+use crate::screening::inspection::Inspection;
+use crate::screening::policy::Policy;
+use crate::screening::retention::{Retention, Swept};
+use crate::screening::ruling::FirstRuling;
+use crate::sensing::device_mark::DeviceMark;
+use crate::sensing::lane::Lane;
+use crate::sensing::model::Model;
 
 /// The state of the cluster. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -59,7 +50,7 @@ pub struct Ledger {
     pub(super) closed: u64,
     pub(super) personal: OrdMap<InspectionNo, Vec<Party>>,
     pub(super) lanes: OrdMap<LaneId, Lane>,
-    pub(crate) nodes: OrdMap<NodeId, NodeRecord>,
+    pub(super) nodes: OrdMap<NodeId, NodeRecord>,
     pub(super) placements: OrdMap<ActorKey, Placement>,
     pub(super) sequences: OrdMap<ActorKey, SequenceWindow>,
     pub(super) devices: OrdMap<DeviceId, DeviceMark>,
@@ -67,7 +58,7 @@ pub struct Ledger {
     // In the order in which they are forgotten, each with the time from which it is kept.
     pub(super) expiring: Vector<(Timestamp, RequestKey)>,
     pub(super) spent: Spent,
-    pub(crate) roster: OrdMap<NodeId, Enrolment>,
+    pub(super) roster: OrdMap<NodeId, Enrolment>,
     /// The cluster that this one goes on from, until it has said so.
     pub(super) former: Option<ClusterId>,
     pub(super) charts: Charts,

@@ -1,11 +1,11 @@
 //! A ledger to begin tests with.
 
 use super::Ledger;
-use crate::command::{ClusterCommand, Command, CommandBody};
-use crate::id::{ClusterId, Timestamp};
-use crate::outcome::Outcome;
-use crate::policy::Policy;
-use crate::version::Version;
+use crate::base::id::{ClusterId, Timestamp};
+use crate::base::version::Version;
+use crate::log::command::{ClusterCommand, Command, CommandBody};
+use crate::log::outcome::Outcome;
+use crate::screening::policy::Policy;
 
 /// Of a new cluster, by the newest rules.
 pub(super) fn founded() -> Ledger {

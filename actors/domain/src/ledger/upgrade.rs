@@ -5,12 +5,12 @@ use std::fmt;
 
 use super::policies::Activation;
 use super::{Decision, Ledger};
-use crate::command::{CommandBody, ExternalBody, ExternalCommand};
-use crate::event::Event;
-use crate::fusion::FusionRule;
-use crate::id::NodeId;
-use crate::outcome::{Answer, Refusal, RefusalReason};
-use crate::version::{Rule, Version};
+use crate::base::id::NodeId;
+use crate::base::version::{Rule, Version};
+use crate::log::command::{CommandBody, ExternalBody, ExternalCommand};
+use crate::log::event::Event;
+use crate::log::outcome::{Answer, Refusal, RefusalReason};
+use crate::screening::fusion::FusionRule;
 
 /// A member that keeps its cluster from going to a version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

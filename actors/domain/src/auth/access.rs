@@ -1,0 +1,235 @@
+//! Who somebody is, and what they may do: names that were proved, and the roles that are granted to them.
+
+use std::fmt;
+use std::str::FromStr;
+
+use crate::base::codec::canonical;
+use crate::base::id::{InvalidId, LABEL_MAX, NodeId, Principal, TerminalId};
+use crate::base::version::Version;
+
+/// What somebody is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum NameKind {
+    /// A node of the cluster, by its number.
+    Node,
+    /// A device of a lane, by its id.
+    Device,
+    /// Another system: a terminal's, customs'.
+    System,
+    /// A human being.
+    Person,
+}
+
+canonical!(enum NameKind { 1 => Node, 2 => Device, 3 => System, 4 => Person });
+
+impl NameKind {
+    /// Each.
+    pub const ALL: [Self; 4] = [Self::Node, Self::Device, Self::System, Self::Person];
+
+    /// The word before the slash.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Node => "node",
+            Self::Device => "device",
+            Self::System => "system",
+            Self::Person => "person",
+        }
+    }
+}
+
+/// Who somebody is, as was proved: `node/3`, `device/l3-radiation`, `system/tos-1`, `person/ana`.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Name {
+    /// What they are.
+    pub kind: NameKind,
+    /// Which one.
+    pub id: Principal,
+}
+
+canonical!(struct Name { kind, id });
+
+impl Name {
+    /// A name of at most 64 characters, kind included.
+    ///
+    /// # Errors
+    /// When the id is no label, or that of a node no number.
+    pub fn new(kind: NameKind, id: &str) -> Result<Self, InvalidId> {
+        let bad = |why: &str| InvalidId::new("name", id, why);
+        if kind.as_str().len() + 1 + id.len() > LABEL_MAX || id.contains(['/', '*']) {
+            return Err(bad("expected visible characters without / and *, 64 with the kind"));
+        }
+        if kind == NameKind::Node && !id.parse::<u64>().is_ok_and(|node| node > 0 && node.to_string() == id) {
+            return Err(bad("expected the number of a node"));
+        }
+        let id = Principal::new(id)?;
+        Ok(Self { kind, id })
+    }
+
+    /// The node that it is.
+    pub fn node(&self) -> Option<NodeId> {
+        let number = self.id.as_str().parse().ok()?;
+        (self.kind == NameKind::Node).then_some(NodeId(number))
+    }
+}
+
+impl fmt::Display for Name {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.kind.as_str(), self.id)
+    }
+}
+
+impl FromStr for Name {
+    type Err = InvalidId;
+
+    fn from_str(text: &str) -> Result<Self, InvalidId> {
+        let parts = text.split_once('/').and_then(|(kind, id)| {
+            let kind = NameKind::ALL.into_iter().find(|known| known.as_str() == kind)?;
+            Some((kind, id))
+        });
+        let why = "expected node/3, device/ID, system/ID or person/ID";
+        let (kind, id) = parts.ok_or_else(|| InvalidId::new("name", text, why))?;
+        Self::new(kind, id)
+    }
+}
+
+macro_rules! roles {
+    ($($byte:literal $name:ident $word:literal $doc:literal),* $(,)?) => {
+        /// What somebody does in the port, and so may do in the cluster.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        pub enum Role {
+            $(#[doc = $doc] $name,)*
+        }
+
+        canonical!(enum Role { $($byte => $name),* });
+
+        impl Role {
+            /// Each.
+            pub const ALL: &'static [Self] = &[$(Self::$name),*];
+
+            /// The word in API and command line.
+            pub fn as_str(self) -> &'static str {
+                match self { $(Self::$name => $word,)* }
+            }
+
+            /// What it is for, in a sentence.
+            pub fn meaning(self) -> &'static str {
+                match self { $(Self::$name => $doc,)* }
+            }
+        }
+    };
+}
+
+roles! {
+    1 Viewer "viewer" "Reads containers, lanes, alarms, policies and the whole decision log, and changes nothing.",
+    2 Officer "officer" "Judges containers.",
+    3 SeniorOfficer "senior-officer" "Judges containers, and says how long their readings are kept.",
+    4 Operator "operator" "Runs lanes and nodes, and answers alarms.",
+    5 System "system" "Announces containers and reports gate moves.",
+    6 Device "device" "Speaks for any device of a lane: a lane controller that several hang on.",
+    7 Auditor "auditor" "Reads the decision log and everything in it.",
+    8 Analyst "analyst" "Makes policies and models, and watches drift.",
+    9 Administrator "administrator" "Grants and revokes roles, and founds, upgrades and changes the cluster.",
+    10 Monitor "monitor" "Reads metrics and the status of the cluster, and nothing about containers or people.",
+    11 Observer "observer" "Reads containers, lanes, alarms and policies, but not the decision log.",
+}
+
+impl Role {
+    /// The cluster version from which it can be granted.
+    pub fn since(self) -> Version {
+        match self {
+            Self::Monitor | Self::Observer => Version::V3,
+            _ => Version::V2,
+        }
+    }
+}
+
+impl fmt::Display for Role {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+impl FromStr for Role {
+    type Err = InvalidId;
+
+    fn from_str(text: &str) -> Result<Self, InvalidId> {
+        let known = Self::ALL.iter().copied().find(|role| role.as_str() == text);
+        known.ok_or_else(|| {
+            let words: Vec<_> = Self::ALL.iter().map(|role| role.as_str()).collect();
+            InvalidId::new("role", text, format!("expected one of {}", words.join(", ")))
+        })
+    }
+}
+
+/// A role that somebody has.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Grant {
+    /// Who.
+    pub name: Name,
+    /// Which.
+    pub role: Role,
+    /// At which terminal; none for all, and for everything that belongs to no terminal.
+    pub terminal: Option<TerminalId>,
+}
+
+canonical!(struct Grant { name, role, terminal });
+
+impl Grant {
+    /// Whether it lets somebody grant roles everywhere.
+    pub fn administers(&self) -> bool {
+        self.role == Role::Administrator && self.terminal.is_none()
+    }
+
+    /// Whether another grant goes with this one: the same role of the same name, here or everywhere.
+    pub fn covers(&self, other: &Self) -> bool {
+        let here = self.terminal.is_none() || self.terminal == other.terminal;
+        (&self.name, self.role) == (&other.name, other.role) && here
+    }
+}
+
+impl fmt::Display for Grant {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} is {}", self.name, self.role)?;
+        match &self.terminal {
+            Some(terminal) => write!(f, " at {terminal}"),
+            None => Ok(()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_a_kind_and_an_id() {
+        for text in ["node/3", "device/l3-radiation", "system/tos-1", "person/ana.lopez"] {
+            assert_eq!(text.parse::<Name>().unwrap().to_string(), text);
+        }
+        assert_eq!("node/3".parse::<Name>().unwrap().node(), Some(NodeId(3)));
+        assert_eq!("system/3".parse::<Name>().unwrap().node(), None);
+        let long = format!("person/{}", "a".repeat(58));
+        for odd in [
+            "ana",
+            "king/ana",
+            "node/x",
+            "node/0",
+            "node/03",
+            "node/+3",
+            "person/",
+            "person/a b",
+            "person/a/b",
+            &long,
+        ] {
+            assert!(odd.parse::<Name>().is_err(), "{odd:?}");
+        }
+    }
+
+    #[test]
+    fn roles_have_words() {
+        for role in Role::ALL {
+            assert_eq!(role.as_str().parse(), Ok(*role));
+        }
+        assert!("king".parse::<Role>().is_err());
+    }
+}

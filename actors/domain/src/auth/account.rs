@@ -1,0 +1,23 @@
+//! Accounts at an identity provider. Only issuer and subject identify one (OpenID Connect Core 5.7): a user name can be chosen,
+//! changed and given to somebody else.
+
+use crate::base::codec::to_bytes;
+use crate::base::id::Digest;
+
+/// The id under which the cluster knows an account.
+pub fn account_id(issuer: &str, subject: &str) -> Digest {
+    Digest::of(&to_bytes(&(issuer.to_owned(), subject.to_owned())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn issuer_and_subject_both_count_and_do_not_run_into_each_other() {
+        let id = account_id("https://a.example", "17");
+        assert_ne!(id, account_id("https://b.example", "17"));
+        assert_ne!(id, account_id("https://a.example", "18"));
+        assert_ne!(id, account_id("https://a.example1", "7"));
+    }
+}

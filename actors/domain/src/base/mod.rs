@@ -1,0 +1,11 @@
+//! Identifiers, the canonical encoding, hashing, cluster versions, refusals and findings.
+
+pub mod codec;
+pub mod finding;
+pub(crate) mod hashing;
+pub mod id;
+pub mod merkle;
+pub(crate) mod refusal;
+pub mod text;
+pub mod text_file;
+pub mod version;

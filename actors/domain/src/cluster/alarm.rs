@@ -1,0 +1,384 @@
+//! Alarms: what is abnormal and wants somebody's answer.
+//!
+//! An alarm stands from the moment that its cause is there. It leaves the list when its cause is gone *and* somebody has
+//! acknowledged it, in whichever order; one about something that just happened leaves when it is acknowledged. Whoever cannot do anything about it for now shelves it: it is out of sight until then,
+//! and nothing else about it changes. What is abnormal by plan, such as a node that was drained before it stopped, raises none.
+
+use std::fmt;
+use std::str::FromStr;
+
+use imbl::OrdMap;
+
+use crate::base::codec::canonical;
+use crate::base::id::{EntryNo, InvalidId, LaneId, NodeId, Principal, Timestamp};
+use crate::base::version::Version;
+use crate::freight::equipment::EquipmentId;
+use crate::screening::chart_key::ChartKey;
+
+/// The most alarms that are kept. What comes beyond is in the decision log alone.
+pub const ALARMS_MAX: usize = 10_000;
+/// The longest time that an alarm may be shelved, milliseconds: a week.
+pub const SHELVED_MAX_MS: u64 = 7 * 24 * 3600 * 1000;
+
+/// What an alarm is about. There is one alarm about one thing.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum AlarmKey {
+    /// A container left the port and was not free to.
+    Exit(EquipmentId),
+    /// What the policy rests on has drifted.
+    Drift(ChartKey),
+    /// A node is gone that was not drained.
+    Node(NodeId),
+    /// The clock of a node is off.
+    Clock(NodeId),
+    /// The disk of a node is nearly full.
+    Disk(NodeId),
+    /// An open lane is run by no node.
+    Lane(LaneId),
+    /// One officer has decided alone what takes two.
+    Alone(EquipmentId),
+    /// This many raw readings are on no node any more. A further loss is a new alarm.
+    Lost(u64),
+    /// A node cannot write to the archive.
+    Archive(NodeId),
+    /// A node has seen signs of an attack or of misuse.
+    Security(Threat),
+}
+
+/// What security monitoring looks for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Threat {
+    /// Repeated authentication failures.
+    Authentication,
+    /// Repeated calls without the role that they need.
+    Denied,
+    /// Readings with a wrong signature, or replayed ones.
+    Forgery,
+    /// Unusually many cases or raw readings read under one name.
+    BulkRead,
+}
+
+canonical!(enum Threat { 1 => Authentication, 2 => Denied, 3 => Forgery, 4 => BulkRead });
+
+impl Threat {
+    /// Each.
+    pub const ALL: [Self; 4] = [Self::Authentication, Self::Denied, Self::Forgery, Self::BulkRead];
+
+    /// Its name in alarms, metrics and log events.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Authentication => "authentication",
+            Self::Denied => "denied",
+            Self::Forgery => "forgery",
+            Self::BulkRead => "bulk-read",
+        }
+    }
+}
+
+canonical!(enum AlarmKey {
+    1 => Exit(equipment), 2 => Drift(chart), 3 => Node(node), 4 => Clock(node), 5 => Disk(node), 6 => Lane(lane),
+    7 => Alone(equipment), 8 => Lost(readings), 9 => Archive(node), 10 => Security(threat)
+});
+
+impl AlarmKey {
+    /// What the name begins with.
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::Exit(_) => "exit",
+            Self::Drift(_) => "drift",
+            Self::Node(_) => "node",
+            Self::Clock(_) => "clock",
+            Self::Disk(_) => "disk",
+            Self::Lane(_) => "lane",
+            Self::Alone(_) => "alone",
+            Self::Lost(_) => "lost",
+            Self::Archive(_) => "archive",
+            Self::Security(_) => "security",
+        }
+    }
+
+    /// The cluster version from which it can be raised.
+    pub fn since(&self) -> Version {
+        match self {
+            Self::Lost(_) | Self::Archive(_) | Self::Security(_) => Version::V3,
+            _ => Version::V2,
+        }
+    }
+}
+
+impl fmt::Display for AlarmKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:", self.kind())?;
+        match self {
+            Self::Exit(equipment) | Self::Alone(equipment) => write!(f, "{equipment}"),
+            Self::Drift(chart) => write!(f, "{chart}"),
+            Self::Node(node) | Self::Clock(node) | Self::Disk(node) | Self::Archive(node) => write!(f, "{}", node.0),
+            Self::Lost(readings) => write!(f, "{readings}"),
+            Self::Security(threat) => f.write_str(threat.as_str()),
+            Self::Lane(lane) => write!(f, "{}", lane.0),
+        }
+    }
+}
+
+impl FromStr for AlarmKey {
+    type Err = InvalidId;
+
+    fn from_str(text: &str) -> Result<Self, InvalidId> {
+        let invalid = || {
+            let why = "expected exit:<container>, alone:<container>, drift:<chart>, node:<id>, clock:<id>, disk:<id>, archive:<id>, \
+                       lane:<id>, lost:<count> or security:<kind>";
+            InvalidId::new("alarm", text, why)
+        };
+        match text.split_once(':') {
+            Some(("exit", equipment)) => EquipmentId::new(equipment).map(Self::Exit),
+            Some(("alone", equipment)) => EquipmentId::new(equipment).map(Self::Alone),
+            Some(("drift", chart)) => chart.parse().map(Self::Drift),
+            Some(("node", node)) => node.parse().map(Self::Node),
+            Some(("clock", node)) => node.parse().map(Self::Clock),
+            Some(("disk", node)) => node.parse().map(Self::Disk),
+            Some(("lane", lane)) => lane.parse().map(Self::Lane),
+            Some(("archive", node)) => node.parse().map(Self::Archive),
+            Some(("lost", readings)) => readings.parse().map(Self::Lost).map_err(|_| invalid()),
+            Some(("security", kind)) => {
+                let threat = Threat::ALL.into_iter().find(|threat| threat.as_str() == kind);
+                threat.map(Self::Security).ok_or_else(invalid)
+            }
+            _ => Err(invalid()),
+        }
+    }
+}
+
+/// What a person said about an alarm.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Response {
+    /// Who.
+    pub by: Principal,
+    /// When.
+    pub at: Timestamp,
+    /// What was found, or why it has to wait.
+    pub reason: String,
+}
+
+canonical!(struct Response { by, at, reason });
+
+/// An alarm on the list.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Alarm {
+    /// The log entry that raised it.
+    pub entry: EntryNo,
+    /// Since when it stands.
+    pub raised_at: Timestamp,
+    /// What happened, for people.
+    pub detail: String,
+    /// How often its cause came back before it was dealt with, with the first time.
+    pub times: u32,
+    /// When its cause was gone.
+    pub returned_at: Option<Timestamp>,
+    /// Somebody has seen to it.
+    pub acknowledged: Option<Response>,
+    /// Out of sight until then, and why.
+    pub shelved: Option<(Timestamp, Response)>,
+}
+
+canonical!(struct Alarm { entry, raised_at, detail, times, returned_at, acknowledged, shelved });
+
+impl Alarm {
+    /// Whether it is out of sight for now.
+    pub fn is_shelved(&self, now: Timestamp) -> bool {
+        self.shelved.as_ref().is_some_and(|(until, _)| now < *until)
+    }
+}
+
+/// All alarms that are not dealt with. Cloning is O(1).
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct Alarms(OrdMap<AlarmKey, Alarm>);
+
+canonical!(newtype Alarms);
+
+impl Alarms {
+    /// One of them.
+    pub fn get(&self, key: &AlarmKey) -> Option<&Alarm> {
+        self.0.get(key)
+    }
+
+    /// All of them, by what they are about.
+    pub fn iter(&self) -> impl Iterator<Item = (&AlarmKey, &Alarm)> {
+        self.0.iter()
+    }
+
+    /// Whether there is a cause for this one right now.
+    pub fn stands(&self, key: &AlarmKey) -> bool {
+        self.get(key).is_some_and(|alarm| alarm.returned_at.is_none())
+    }
+
+    /// Whether there are as many as are kept.
+    pub fn is_full(&self) -> bool {
+        self.0.len() >= ALARMS_MAX
+    }
+
+    /// The drift alarms whose charts began anew, by themselves or with another policy, are over.
+    pub(crate) fn keep_drift(&mut self, stands: impl Fn(&ChartKey) -> bool) {
+        let settled = |key: &AlarmKey| matches!(key, AlarmKey::Drift(chart) if !stands(chart));
+        if self.0.keys().any(settled) {
+            self.0 = std::mem::take(&mut self.0)
+                .into_iter()
+                .filter(|(key, _)| !settled(key))
+                .collect();
+        }
+    }
+
+    /// The cause is there. One that was there before and came back wants an answer again.
+    pub(crate) fn raise(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, detail: String) {
+        let full = self.is_full();
+        match self.0.get_mut(&key) {
+            Some(known) if known.returned_at.is_none() => {}
+            Some(known) => {
+                known.times = known.times.saturating_add(1);
+                known.returned_at = None;
+                known.acknowledged = None;
+                known.detail = detail;
+            }
+            None if full => {}
+            None => {
+                let alarm = Alarm {
+                    entry,
+                    raised_at: at,
+                    detail,
+                    times: 1,
+                    returned_at: None,
+                    acknowledged: None,
+                    shelved: None,
+                };
+                self.0.insert(key, alarm);
+            }
+        }
+    }
+
+    /// The cause is gone.
+    pub(crate) fn clear(&mut self, key: &AlarmKey, at: Timestamp) {
+        if let Some(known) = self.0.get_mut(key) {
+            match known.acknowledged {
+                Some(_) => drop(self.0.remove(key)),
+                None => known.returned_at = known.returned_at.or(Some(at)),
+            }
+        }
+    }
+
+    /// Somebody has seen to it.
+    pub(crate) fn acknowledge(&mut self, key: &AlarmKey, response: Response) {
+        if let Some(known) = self.0.get_mut(key) {
+            // What has happened once does not end by itself: there is nothing more to wait for.
+            match known.returned_at.is_some()
+                || matches!(key, AlarmKey::Exit(_) | AlarmKey::Alone(_) | AlarmKey::Security(_))
+            {
+                true => drop(self.0.remove(key)),
+                false => known.acknowledged = Some(response),
+            }
+        }
+    }
+
+    /// Out of sight until a time; in sight again if that is over already.
+    pub(crate) fn shelve(&mut self, key: &AlarmKey, until: Timestamp, response: Response) {
+        if let Some(known) = self.0.get_mut(key) {
+            known.shelved = (until > response.at).then_some((until, response));
+        }
+    }
+
+    /// The nodes are those of another cluster.
+    pub(crate) fn forget_nodes(&mut self) {
+        let of_nodes = |key: &AlarmKey| {
+            matches!(
+                key,
+                AlarmKey::Node(_) | AlarmKey::Clock(_) | AlarmKey::Disk(_) | AlarmKey::Archive(_)
+            )
+        };
+        self.0 = std::mem::take(&mut self.0)
+            .into_iter()
+            .filter(|(key, _)| !of_nodes(key))
+            .collect();
+    }
+
+    /// There is nothing any more that it could be about.
+    pub(crate) fn forget(&mut self, key: &AlarmKey) {
+        self.0.remove(key);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const KEY: AlarmKey = AlarmKey::Node(NodeId(3));
+
+    fn response(at: u64) -> Response {
+        Response {
+            by: Principal::new("officer-7").unwrap(),
+            at: Timestamp(at),
+            reason: "a cable".to_owned(),
+        }
+    }
+
+    fn raised() -> Alarms {
+        let mut alarms = Alarms::default();
+        alarms.raise(KEY, EntryNo(4), Timestamp(10), "gone".to_owned());
+        alarms
+    }
+
+    #[test]
+    fn an_alarm_leaves_when_it_is_acknowledged_and_its_cause_is_gone_in_either_order() {
+        let mut alarms = raised();
+        alarms.acknowledge(&KEY, response(11));
+        assert!(alarms.stands(&KEY));
+        alarms.clear(&KEY, Timestamp(12));
+        assert_eq!(alarms.get(&KEY), None);
+
+        let mut alarms = raised();
+        alarms.clear(&KEY, Timestamp(12));
+        assert!(!alarms.stands(&KEY) && alarms.get(&KEY).is_some());
+        alarms.acknowledge(&KEY, response(13));
+        assert_eq!(alarms.get(&KEY), None);
+    }
+
+    #[test]
+    fn a_cause_that_comes_back_wants_an_answer_again_and_is_counted() {
+        let mut alarms = raised();
+        alarms.raise(KEY, EntryNo(5), Timestamp(11), "still gone".to_owned());
+        assert_eq!(alarms.get(&KEY).unwrap().times, 1);
+        alarms.clear(&KEY, Timestamp(12));
+        alarms.raise(KEY, EntryNo(6), Timestamp(13), "gone again".to_owned());
+        let alarm = alarms.get(&KEY).unwrap();
+        assert_eq!((alarm.times, alarm.raised_at), (2, Timestamp(10)));
+        assert!(alarms.stands(&KEY));
+    }
+
+    #[test]
+    fn a_shelved_alarm_is_out_of_sight_until_its_time_and_not_after_it() {
+        let mut alarms = raised();
+        alarms.shelve(&KEY, Timestamp(20), response(11));
+        let alarm = alarms.get(&KEY).unwrap();
+        assert!(alarm.is_shelved(Timestamp(19)) && !alarm.is_shelved(Timestamp(20)));
+        alarms.shelve(&KEY, Timestamp(0), response(12));
+        assert!(!alarms.get(&KEY).unwrap().is_shelved(Timestamp(13)));
+    }
+
+    #[test]
+    fn an_alarm_reads_back_from_its_name() {
+        for name in [
+            "exit:MSKU1234565",
+            "drift:device:l3-radiation",
+            "drift:declarations",
+            "node:3",
+            "clock:1",
+            "disk:2",
+            "lane:8",
+            "lost:12",
+            "archive:2",
+            "security:bulk-read",
+        ] {
+            assert_eq!(name.parse::<AlarmKey>().unwrap().to_string(), name);
+        }
+        for name in ["", "exit", "exit:", "drift:x", "node:x", "fire:1"] {
+            assert!(name.parse::<AlarmKey>().is_err(), "{name}");
+        }
+    }
+}

@@ -1,0 +1,9 @@
+//! Nodes, actor placement, messages, readiness, alarms and drills.
+
+pub mod alarm;
+pub mod drill;
+pub mod message;
+pub mod placement;
+pub mod readiness;
+pub(crate) mod replicas;
+pub mod roster;

@@ -1,0 +1,197 @@
+//! Several declarations about one container: what they declare together, and whether a later one says something else.
+//!
+//! Goods of several consignees share a container (groupage), and each has a declaration of its own, told apart by its reference.
+//! The same declaration may also come again, often with fewer details, because a system sends what it has at hand.
+
+use std::collections::BTreeSet;
+
+use crate::freight::manifest::packed::PackedManifest;
+use crate::freight::manifest::{Manifest, PARTIES_MAX, SEALS_MAX};
+
+/// Everything that these declarations say, as one manifest. Its document is that of the first.
+pub(crate) fn together(declarations: &[PackedManifest]) -> PackedManifest {
+    if let [only] = declarations {
+        return only.clone();
+    }
+    let first_text = |of: fn(&Manifest) -> &crate::base::text::Text| {
+        let said = declarations.iter().map(|one| of(one)).find(|text| !text.is_empty());
+        said.cloned().unwrap_or_default()
+    };
+    let mut seals: Vec<crate::base::text::Text> = Vec::new();
+    for seal in declarations.iter().flat_map(|one| &one.seals) {
+        if !seals.contains(seal) {
+            seals.push(seal.clone());
+        }
+    }
+    seals.truncate(SEALS_MAX);
+    let mut masses = declarations.iter().map(|one| one.declared_mass_g());
+    Manifest {
+        document: declarations.iter().find_map(|one| one.document.clone()),
+        goods: declarations.iter().flat_map(|one| one.goods.iter().cloned()).collect(),
+        // One that states no mass leaves the whole unknown.
+        gross_mass_g: masses.try_fold(0_u64, |sum, mass| sum.checked_add(mass?)),
+        tare_mass_g: declarations.iter().find_map(|one| one.tare_mass_g),
+        size_type: first_text(|one| &one.size_type),
+        empty: declarations.iter().all(|one| one.empty),
+        dispatch_country: first_text(|one| &one.dispatch_country),
+        seals,
+        parties: declarations
+            .iter()
+            .flat_map(|one| one.parties.iter().cloned())
+            .take(PARTIES_MAX)
+            .collect(),
+    }
+    .into()
+}
+
+/// Whether nothing is said about what is inside.
+pub(crate) fn says_nothing(manifest: &Manifest) -> bool {
+    manifest.goods.is_empty() && manifest.gross_mass_g.is_none() && !manifest.empty
+}
+
+/// What a later declaration says about the goods that is not what was known, in words. None if it says the same, or less: goods
+/// without a code may be any.
+pub(crate) fn contradiction(later: &Manifest, known: &Manifest) -> Option<String> {
+    let comparable = known.goods.iter().any(|item| !item.commodity_code.is_empty());
+    match later.goods.is_empty() || says_nothing(known) {
+        true => None,
+        false => difference(later, known, comparable),
+    }
+}
+
+/// What makes the load another one than that which a container was scanned with, in words.
+pub(crate) fn change_of_load(now: &Manifest, then: &Manifest) -> Option<String> {
+    match (now.empty, then.empty) {
+        (true, false) => return Some("the container is declared empty".to_owned()),
+        (false, true) => return Some("goods in a container that was declared empty".to_owned()),
+        _ => {}
+    }
+    if says_nothing(then) && !says_nothing(now) {
+        return Some("goods where none were declared".to_owned());
+    }
+    difference(now, then, true).or_else(|| difference(then, now, true).map(|gone| format!("no more {gone}")))
+}
+
+fn difference(later: &Manifest, known: &Manifest, by_code: bool) -> Option<String> {
+    if known.empty && !later.empty {
+        return Some("goods in a container that was declared empty".to_owned());
+    }
+    // A code of six digits and one of ten may mean the same goods.
+    let is_known = |code: &str| {
+        let mut codes = known
+            .goods
+            .iter()
+            .map(|item| item.commodity_code.as_str())
+            .filter(|other| !other.is_empty());
+        codes.any(|other| code.starts_with(other) || other.starts_with(code))
+    };
+    let codes = later.goods.iter().map(|item| item.commodity_code.as_str());
+    let new: BTreeSet<&str> = codes
+        .filter(|code| by_code && !code.is_empty() && !is_known(code))
+        .collect();
+    if !new.is_empty() {
+        return Some(format!("goods of code {}", Vec::from_iter(new).join(", ")));
+    }
+    let numbers = |manifest: &Manifest| -> BTreeSet<u16> {
+        manifest.goods.iter().filter_map(|item| item.dangerous_goods).collect()
+    };
+    let dangerous: Vec<String> = numbers(later)
+        .difference(&numbers(known))
+        .map(|number| format!("UN {number}"))
+        .collect();
+    if !dangerous.is_empty() {
+        return Some(format!("dangerous goods, {}", dangerous.join(", ")));
+    }
+    match (later.declared_mass_g(), known.declared_mass_g()) {
+        // Scales and packing lists differ by a few per cent.
+        (Some(later), Some(known)) if later > 0 && later.abs_diff(known) > known / 10 => {
+            Some(format!("{} kg instead of {} kg", later / 1000, known / 1000))
+        }
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::freight::manifest::GoodsItem;
+
+    fn manifest(items: &[(&str, u64)]) -> Manifest {
+        Manifest {
+            goods: (1..)
+                .zip(items)
+                .map(|(sequence, (code, mass_kg))| GoodsItem {
+                    sequence,
+                    commodity_code: (*code).into(),
+                    gross_mass_g: Some(mass_kg * 1000),
+                    ..GoodsItem::default()
+                })
+                .collect(),
+            ..Manifest::default()
+        }
+    }
+
+    #[test]
+    fn goods_and_masses_of_all_declarations_count() {
+        let both = together(&[
+            manifest(&[("0901", 1_300)]).into(),
+            manifest(&[("850760", 9_900)]).into(),
+        ]);
+        assert_eq!(both.goods.len(), 2);
+        assert_eq!(both.declared_mass_g(), Some(11_200_000));
+        assert!(!both.empty);
+        let unweighed = Manifest {
+            goods: vec![GoodsItem::default()],
+            ..Manifest::default()
+        };
+        let unknown = together(&[manifest(&[("0901", 1_300)]).into(), unweighed.into()]);
+        assert_eq!(unknown.declared_mass_g(), None);
+    }
+
+    #[test]
+    fn the_same_or_less_is_no_contradiction_and_other_goods_are() {
+        let known = manifest(&[("090121", 10_000), ("1806", 2_000)]);
+        for same in [
+            manifest(&[]),
+            manifest(&[("0901", 12_300)]),
+            manifest(&[("09012100", 10_000), ("", 2_000)]),
+        ] {
+            assert_eq!(contradiction(&same, &known), None);
+        }
+        assert_eq!(
+            contradiction(&manifest(&[("850760", 12_000)]), &Manifest::default()),
+            None
+        );
+        let other = |later: &Manifest| contradiction(later, &known).expect("it says something else");
+        assert!(other(&manifest(&[("0901", 10_000), ("930200", 2_000)])).contains("930200"));
+        assert_eq!(other(&manifest(&[("0901", 20_000)])), "20000 kg instead of 12000 kg");
+        let mut dangerous = known.clone();
+        dangerous.goods[0].dangerous_goods = Some(3480);
+        assert!(other(&dangerous).contains("UN 3480"));
+        let empty = Manifest {
+            empty: true,
+            ..Manifest::default()
+        };
+        assert!(contradiction(&known, &empty).is_some());
+        let words_alone = manifest(&[("", 12_000)]);
+        assert_eq!(contradiction(&known, &words_alone), None, "a text may mean any goods");
+    }
+
+    #[test]
+    fn a_load_is_another_one_when_anything_comes_or_goes_after_the_scan() {
+        let load = manifest(&[("090121", 10_000)]);
+        let change = |now: &Manifest, then: &Manifest| change_of_load(now, then).expect("it is another load");
+        let empty = Manifest {
+            empty: true,
+            ..Manifest::default()
+        };
+        assert!(change(&empty, &load).contains("empty"));
+        assert!(change(&load, &empty).contains("empty"));
+        assert!(change(&load, &Manifest::default()).contains("none were declared"));
+        assert!(change(&load, &manifest(&[("", 10_000)])).contains("090121"));
+        let more = manifest(&[("090121", 9_500), ("9302", 100), ("9303", 100)]);
+        assert!(change(&more, &load).contains("9302, 9303"));
+        assert!(change(&load, &more).contains("no more goods of code 9302"));
+        assert_eq!(change_of_load(&load, &load), None);
+    }
+}

@@ -1,0 +1,382 @@
+//! Equipment ids and what ISO 6346 and EN 13044 say about them.
+//!
+//! Real declarations carry ids such as `DM1234`, and real boxes carry check digits that were computed by other rules. So an odd
+//! id is a finding; only what cannot be an id at all is refused.
+
+use std::cmp::Ordering;
+use std::fmt;
+use std::str::FromStr;
+
+use crate::base::codec::{self, Canonical, CodecError, Reader};
+use crate::base::finding::{Finding, FindingCode};
+use crate::base::id::InvalidId;
+
+/// The longest id that customs data may carry (WCO Data Model: an..17).
+pub const EQUIPMENT_ID_MAX: usize = 17;
+
+/// The id of a container, trailer or swap body: 1 to 17 letters or digits, upper case.
+///
+/// Held in place: the ledger finds open inspections by it, and a key of an ordered map that lies elsewhere costs a look into
+/// cold memory for each comparison.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub struct EquipmentId {
+    text: [u8; EQUIPMENT_ID_MAX],
+    len: u8,
+}
+
+impl EquipmentId {
+    /// Takes an id as it is written, without the separators people put in (`MSKU 123456-5`) and the invisible characters that
+    /// come along when it is copied. Full-width letters and digits are those they stand for.
+    ///
+    /// # Errors
+    /// Refuses emptiness, more than 17 characters, and anything but letters from A to Z, digits, spaces, dashes and slashes.
+    pub fn new(text: &str) -> Result<Self, InvalidId> {
+        const WHAT: &str = "equipment id";
+        let mut id = Self {
+            text: [0; EQUIPMENT_ID_MAX],
+            len: 0,
+        };
+        for written in text.chars() {
+            let c = match written {
+                'a'..='z' | 'A'..='Z' | '0'..='9' => written.to_ascii_uppercase() as u8,
+                ' ' | '-' | '/' => continue,
+                other => match narrow(other) {
+                    Some(c) if c.is_ascii_alphanumeric() => c.to_ascii_uppercase() as u8,
+                    _ if is_separator(other) => continue,
+                    _ => {
+                        // A letter of another script may look like a Latin one, so its number is said, too.
+                        let number = u32::from(other);
+                        let why =
+                            format!("character {other:?} (U+{number:04X}) is not a letter from A to Z or a digit");
+                        return Err(InvalidId::new(WHAT, text, why));
+                    }
+                },
+            };
+            match id.text.get_mut(usize::from(id.len)) {
+                Some(place) => *place = c,
+                None => {
+                    return Err(InvalidId::new(
+                        WHAT,
+                        text,
+                        format!("it is longer than {EQUIPMENT_ID_MAX} characters"),
+                    ));
+                }
+            }
+            id.len += 1;
+        }
+        if id.len == 0 {
+            return Err(InvalidId::new(WHAT, text, "it is empty"));
+        }
+        Ok(id)
+    }
+
+    /// The id in its normal form.
+    pub fn as_str(&self) -> &str {
+        std::str::from_utf8(&self.text[..usize::from(self.len)]).expect("letters and digits alone are put in")
+    }
+
+    /// What ISO 6346 and EN 13044 have to say: nothing for a proper number of a container, a swap body or a semi-trailer, else
+    /// one finding for each deviation.
+    pub fn findings(&self) -> Vec<Finding> {
+        self.deviations_from(&[ISO_6346_CATEGORIES, EN_13044_CATEGORIES].concat())
+    }
+
+    /// What ISO 6346 alone has to say, which knows neither swap bodies nor semi-trailers. Logs of cluster version 1 hold this for
+    /// each container, so it never changes.
+    pub fn findings_of_version_1(&self) -> Vec<Finding> {
+        self.deviations_from(ISO_6346_CATEGORIES)
+    }
+
+    fn deviations_from(&self, categories: &[char]) -> Vec<Finding> {
+        match Iso6346::of(self.as_str()) {
+            Iso6346::Other => vec![Finding::new(
+                FindingCode::EquipmentIdShape,
+                "equipment_id",
+                format!("{self} is not three letters, a category letter, six digits and a check digit"),
+            )],
+            Iso6346::Number {
+                category,
+                expected,
+                found,
+            } => {
+                let mut findings = Vec::new();
+                if !categories.contains(&category) {
+                    let known: Vec<String> = categories.iter().map(char::to_string).collect();
+                    let (last, others) = known.split_last().expect("a standard has categories");
+                    findings.push(Finding::new(
+                        FindingCode::EquipmentCategory,
+                        "equipment_id",
+                        format!(
+                            "category letter {category} of {self} is not {} or {last}",
+                            others.join(", ")
+                        ),
+                    ));
+                }
+                match found {
+                    None => findings.push(Finding::new(
+                        FindingCode::CheckDigitMissing,
+                        "equipment_id",
+                        format!("{self} has no check digit; {expected} is expected"),
+                    )),
+                    Some(digit) if digit != expected => findings.push(Finding::new(
+                        FindingCode::CheckDigitWrong,
+                        "equipment_id",
+                        format!("{self} ends in {digit}; ISO 6346 expects {expected}"),
+                    )),
+                    Some(_) => {}
+                }
+                findings
+            }
+        }
+    }
+}
+
+/// Category letters of ISO 6346: container, detachable gear, trailer or chassis.
+const ISO_6346_CATEGORIES: &[char] = &['U', 'J', 'Z'];
+/// Category letters of ILU codes (EN 13044), which swap bodies and semi-trailers have. Their check digit is that of ISO 6346.
+const EN_13044_CATEGORIES: &[char] = &['A', 'B', 'D', 'E', 'K'];
+
+/// The ASCII character that a full-width one stands for, as keyboards of East Asia type it.
+fn narrow(c: char) -> Option<char> {
+    const SHIFT: u32 = 0xfee0;
+    matches!(c, '\u{ff01}'..='\u{ff5e}').then(|| char::from_u32(u32::from(c) - SHIFT))?
+}
+
+/// What stands between the parts of an id, seen or unseen: spaces, dashes, and marks that only steer how text is shown.
+fn is_separator(c: char) -> bool {
+    let dash = matches!(c, '\u{2010}'..='\u{2015}' | '\u{2212}' | '\u{ff0d}' | '\u{ff0f}');
+    let unseen = matches!(
+        c,
+        '\u{ad}' | '\u{34f}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}'
+            | '\u{2060}'..='\u{206f}' | '\u{fe00}'..='\u{fe0f}' | '\u{feff}'
+    );
+    c.is_whitespace() || dash || unseen
+}
+
+/// The order of the text, as of two numbers: comparing bytes one by one is a call each time.
+impl Ord for EquipmentId {
+    fn cmp(&self, other: &Self) -> Ordering {
+        // Zeros fill up, so a beginning comes before what goes on.
+        let number = |id: &Self| {
+            let [first @ .., last] = id.text;
+            (u128::from_be_bytes(first), last)
+        };
+        number(self).cmp(&number(other))
+    }
+}
+
+impl PartialOrd for EquipmentId {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl fmt::Display for EquipmentId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+impl fmt::Debug for EquipmentId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "EquipmentId({})", self.as_str())
+    }
+}
+
+impl FromStr for EquipmentId {
+    type Err = InvalidId;
+
+    fn from_str(text: &str) -> Result<Self, InvalidId> {
+        Self::new(text)
+    }
+}
+
+impl Canonical for EquipmentId {
+    fn put(&self, out: &mut Vec<u8>) {
+        codec::put_text(self.as_str(), out);
+    }
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let text = from.text()?;
+        let id = Self::new(text).map_err(|error| CodecError::Invalid {
+            what: "equipment id",
+            why: error.why,
+        })?;
+        if id.as_str() != text {
+            return Err(CodecError::Invalid {
+                what: "equipment id",
+                why: "it is not in normal form".to_owned(),
+            });
+        }
+        Ok(id)
+    }
+}
+
+/// How an id reads under ISO 6346.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Iso6346 {
+    /// Four letters and six digits, with or without a check digit.
+    Number {
+        /// The fourth letter: U container, J detachable gear, Z trailer or chassis; others for swap bodies.
+        category: char,
+        /// The check digit that the rule gives.
+        expected: u8,
+        /// The check digit that is written, if there is one.
+        found: Option<u8>,
+    },
+    /// Anything else.
+    Other,
+}
+
+impl Iso6346 {
+    /// Reads an id in normal form.
+    pub fn of(id: &str) -> Self {
+        let bytes = id.as_bytes();
+        let shaped = matches!(bytes.len(), 10 | 11)
+            && bytes[..4].iter().all(u8::is_ascii_uppercase)
+            && bytes[4..].iter().all(u8::is_ascii_digit);
+        if !shaped {
+            return Self::Other;
+        }
+        Self::Number {
+            category: char::from(bytes[3]),
+            expected: check_digit(&bytes[..10]),
+            found: bytes.get(10).map(|digit| digit - b'0'),
+        }
+    }
+}
+
+/// The ISO 6346 check digit of four letters and six digits: the sum of value x 2^position, mod 11, mod 10. Letters count
+/// from 10 and skip multiples of 11. A remainder of 10 is written 0 and does occur on real boxes.
+fn check_digit(first_ten: &[u8]) -> u8 {
+    let sum: u32 = first_ten
+        .iter()
+        .enumerate()
+        .map(|(position, byte)| character_value(*byte) << position)
+        .sum();
+    u8::try_from(sum % 11 % 10).unwrap_or(0)
+}
+
+fn character_value(byte: u8) -> u32 {
+    match byte {
+        b'0'..=b'9' => u32::from(byte - b'0'),
+        letter => {
+            let plain = u32::from(letter - b'A') + 10;
+            plain + (plain - 1) / 10
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn ids_are_in_the_order_of_their_texts(one in "[A-C0-9]{1,17}", other in "[A-C0-9]{1,17}") {
+            let id = |text: &str| EquipmentId::new(text).unwrap();
+            prop_assert_eq!(id(&one).cmp(&id(&other)), one.cmp(&other));
+        }
+    }
+
+    fn codes(id: &str) -> Vec<FindingCode> {
+        EquipmentId::new(id)
+            .unwrap()
+            .findings()
+            .into_iter()
+            .map(|f| f.code)
+            .collect()
+    }
+
+    #[test]
+    fn letter_values_skip_the_multiples_of_eleven() {
+        let values: Vec<u32> = (b'A'..=b'Z').map(character_value).collect();
+        assert_eq!(values[0], 10);
+        assert_eq!(values[1], 12);
+        assert_eq!(values[10], 21);
+        assert_eq!(values[11], 23);
+        assert_eq!(values[20], 32);
+        assert_eq!(values[21], 34);
+        assert_eq!(values[25], 38);
+        assert!(values.iter().all(|value| value % 11 != 0));
+    }
+
+    #[test]
+    fn real_numbers_have_no_findings_also_those_with_remainder_ten() {
+        for id in ["CBHU6192031", "FSCU8710190", "TEMU3412100", "msku 123456-5"] {
+            assert_eq!(codes(id), [], "{id}");
+        }
+    }
+
+    #[test]
+    fn deviations_are_findings_and_not_refusals() {
+        assert_eq!(codes("CONU1234567"), [FindingCode::CheckDigitWrong]);
+        assert_eq!(
+            codes("MSTI6415664"),
+            [FindingCode::EquipmentCategory, FindingCode::CheckDigitWrong]
+        );
+        assert_eq!(codes("MSKU123456"), [FindingCode::CheckDigitMissing]);
+        assert_eq!(codes("DM1234"), [FindingCode::EquipmentIdShape]);
+    }
+
+    #[test]
+    fn swap_bodies_and_semi_trailers_have_categories_of_their_own() {
+        for id in [
+            "HGKA1234566",
+            "HGKB1234561",
+            "HGKD1234562",
+            "HGKE1234568",
+            "HGKK1234567",
+        ] {
+            let expected = check_digit(&id.as_bytes()[..10]);
+            let id = format!("{}{expected}", &id[..10]);
+            assert_eq!(codes(&id), [], "{id}");
+            let recorded = EquipmentId::new(&id).unwrap().findings_of_version_1();
+            assert_eq!(recorded.len(), 1, "as logs of cluster version 1 have it");
+            assert!(recorded[0].detail.ends_with("is not U, J or Z"), "{}", recorded[0]);
+        }
+        assert_eq!(codes("HGKA1234566"), []);
+        assert_eq!(codes("HGKA1234567"), [FindingCode::CheckDigitWrong]);
+        let finding = &EquipmentId::new("HGKC1234563").unwrap().findings()[0];
+        assert!(finding.detail.ends_with("is not U, J, Z, A, B, D, E or K"), "{finding}");
+    }
+
+    #[test]
+    fn what_comes_along_with_a_copied_number_is_no_part_of_it() {
+        for id in [
+            "NBSU 100002\u{a0}2",
+            "NBSU\u{200b}1000022",
+            "\u{feff}NBSU1000022\u{200e}",
+            "\u{202d}NBSU 100002 2\u{202c}",
+            "NBSU\u{2011}100002\u{2013}2",
+            "NBSU\u{ad}100002\t2\r\n",
+            "ＮＢＳＵ　１００００２－２",
+            "ｎｂｓｕ1000022",
+        ] {
+            assert_eq!(EquipmentId::new(id).unwrap().as_str(), "NBSU1000022", "{id:?}");
+        }
+    }
+
+    #[test]
+    fn only_what_cannot_be_an_id_is_refused() {
+        for id in [
+            "",
+            " - ",
+            "\u{200b}",
+            "ABCDEFGHIJKLMNOPQR",
+            "MSKU\u{7}123",
+            "MSKU,123456",
+            "ÄBCU123",
+            "MSKU１２．５",
+        ] {
+            assert!(EquipmentId::new(id).is_err(), "{id:?}");
+        }
+        let cyrillic = EquipmentId::new("СBHU6192031").unwrap_err().to_string();
+        assert!(
+            cyrillic.contains("'С' (U+0421) is not a letter from A to Z"),
+            "{cyrillic}"
+        );
+        assert!(EquipmentId::new("ABCDEFGHIJKLMNOPQ").is_ok());
+    }
+}

@@ -1,0 +1,348 @@
+//! A manifest as it travels: its canonical bytes, read when somebody looks into them.
+//!
+//! Every node takes in every announcement, and most never look at what is declared. So the bytes are checked and kept, and what
+//! the ledger itself needs of a manifest is read from them.
+
+use std::fmt;
+use std::ops::{Deref, DerefMut, Range};
+use std::sync::{Arc, OnceLock};
+
+use super::{Document, GOODS_ITEMS_MAX, GoodsItem, Manifest, PARTIES_MAX, Party, SEALS_MAX, TEXT_MAX};
+use crate::base::codec::{Canonical, CodecError, Reader, from_bytes, skip_list, to_bytes};
+use crate::base::id::InvalidId;
+use crate::base::text::Text;
+
+/// A [`Manifest`] together with its canonical bytes, each made from the other when it is first needed. Clones are cheap and share
+/// both.
+#[derive(Clone, Default)]
+pub struct PackedManifest {
+    /// At least one of the two is there, or it is the empty manifest.
+    packed: OnceLock<Packed>,
+    open: OnceLock<Arc<Manifest>>,
+}
+
+#[derive(Clone)]
+struct Packed {
+    bytes: Arc<[u8]>,
+    outline: Outline,
+}
+
+/// Where in the bytes the parts are that the ledger looks at.
+#[derive(Clone, Copy)]
+struct Outline {
+    /// Everything but the document and the parties.
+    cargo: (u32, u32),
+    /// Within every limit for sure; if not, only a closer look can tell.
+    small: bool,
+}
+
+impl Outline {
+    /// Passes over the manifest at the front. The order is that of its fields.
+    fn skip(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let all = from.remaining();
+        let mut here = Reader::new(from.rest());
+        let at = |here: &Reader<'_>| u32::try_from(all - here.remaining()).unwrap_or(u32::MAX);
+        Option::<Document>::skip(&mut here)?;
+        let start = at(&here);
+        let goods = skip_list::<GoodsItem>(&mut here)?;
+        Option::<u64>::skip(&mut here)?;
+        Option::<u64>::skip(&mut here)?;
+        Text::skip(&mut here)?;
+        bool::skip(&mut here)?;
+        Text::skip(&mut here)?;
+        let seals = skip_list::<Text>(&mut here)?;
+        let end = at(&here);
+        let parties = skip_list::<Party>(&mut here)?;
+        from.take(all - here.remaining(), "manifest")?;
+        Ok(Self {
+            cargo: (start, end),
+            small: goods <= GOODS_ITEMS_MAX
+                && seals <= SEALS_MAX
+                && parties <= PARTIES_MAX
+                && here.longest_text() <= TEXT_MAX,
+        })
+    }
+
+    fn cargo(self) -> Range<usize> {
+        self.cargo.0 as usize..self.cargo.1 as usize
+    }
+}
+
+impl PackedManifest {
+    fn packed(&self) -> &Packed {
+        self.packed.get_or_init(|| {
+            let bytes = to_bytes(&**self);
+            let outline = Outline::skip(&mut Reader::new(&bytes)).expect("these are the bytes of a manifest");
+            Packed {
+                bytes: bytes.into(),
+                outline,
+            }
+        })
+    }
+
+    /// Refuses what is too large to be a manifest.
+    pub(crate) fn check(&self) -> Result<(), InvalidId> {
+        match self.packed().outline.small {
+            true => Ok(()),
+            false => Manifest::check(self),
+        }
+    }
+
+    /// Whether it is valid only because the limit of a goods description counts characters, not bytes.
+    pub(crate) fn has_long_description(&self) -> bool {
+        !self.packed().outline.small
+            && self.check().is_ok()
+            && self.goods.iter().any(|item| item.description.len() > TEXT_MAX)
+    }
+
+    /// Was it read from a document?
+    pub(crate) fn is_documented(&self) -> bool {
+        // One that is absent has one byte.
+        self.packed().outline.cargo.0 > 1
+    }
+
+    /// Who is involved.
+    pub(crate) fn parties(&self) -> Vec<Party> {
+        let Packed { bytes, outline } = self.packed();
+        from_bytes(&bytes[outline.cargo().end..]).expect("they were passed over before")
+    }
+
+    /// The same manifest with every personal field sealed.
+    #[must_use]
+    pub fn sealed(self) -> Self {
+        let parties = self.parties();
+        if parties.is_empty() {
+            return self;
+        }
+        let Packed { bytes, outline } = self.packed();
+        let mut sealed = bytes[..outline.cargo().end].to_vec();
+        parties.iter().map(Party::sealed).collect::<Vec<_>>().put(&mut sealed);
+        let packed = Packed {
+            bytes: sealed.into(),
+            outline: *outline,
+        };
+        Self {
+            packed: packed.into(),
+            open: OnceLock::new(),
+        }
+    }
+
+    /// Everything but the parties, in a form that is only good for comparing.
+    pub(crate) fn put_without_parties(&self, out: &mut Vec<u8>) {
+        let Packed { bytes, outline } = self.packed();
+        out.extend_from_slice(&bytes[..outline.cargo().end]);
+    }
+
+    /// Whether it says the same about the cargo, whoever is involved and whichever document says it.
+    pub(crate) fn same_cargo(&self, other: &Self) -> bool {
+        let (one, other) = (self.packed(), other.packed());
+        one.bytes[one.outline.cargo()] == other.bytes[other.outline.cargo()]
+    }
+}
+
+impl From<Manifest> for PackedManifest {
+    fn from(manifest: Manifest) -> Self {
+        Self {
+            packed: OnceLock::new(),
+            open: Arc::new(manifest).into(),
+        }
+    }
+}
+
+impl Deref for PackedManifest {
+    type Target = Manifest;
+
+    fn deref(&self) -> &Manifest {
+        self.open.get_or_init(|| match self.packed.get() {
+            Some(packed) => from_bytes(&packed.bytes).expect("it was passed over before"),
+            None => Arc::default(),
+        })
+    }
+}
+
+impl DerefMut for PackedManifest {
+    fn deref_mut(&mut self) -> &mut Manifest {
+        let _: &Manifest = self;
+        self.packed.take();
+        Arc::make_mut(self.open.get_mut().expect("it was looked into"))
+    }
+}
+
+impl PartialEq for PackedManifest {
+    fn eq(&self, other: &Self) -> bool {
+        self.packed().bytes == other.packed().bytes
+    }
+}
+
+impl Eq for PackedManifest {}
+
+impl fmt::Debug for PackedManifest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        (**self).fmt(f)
+    }
+}
+
+/// As the manifest.
+impl Canonical for PackedManifest {
+    fn put(&self, out: &mut Vec<u8>) {
+        match self.packed.get() {
+            Some(packed) => out.extend_from_slice(&packed.bytes),
+            // Whoever makes an announcement sends it off, and needs the bytes once.
+            None => (**self).put(out),
+        }
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let bytes = from.rest();
+        let outline = Outline::skip(from)?;
+        let packed = Packed {
+            bytes: bytes[..bytes.len() - from.remaining()].into(),
+            outline,
+        };
+        Ok(Self {
+            packed: packed.into(),
+            open: OnceLock::new(),
+        })
+    }
+
+    fn skip(from: &mut Reader<'_>) -> Result<(), CodecError> {
+        Outline::skip(from).map(drop)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::base::id::Digest;
+    use crate::freight::manifest::{Amount, PartyRole, Personal};
+
+    fn goods() -> impl Strategy<Value = GoodsItem> {
+        (
+            any::<u32>(),
+            "[0-9]{0,10}",
+            "\\PC{0,40}",
+            any::<Option<u64>>(),
+            any::<Option<i64>>(),
+        )
+            .prop_map(|(sequence, code, description, gross_mass_g, hundredths)| GoodsItem {
+                sequence,
+                commodity_code: code.into(),
+                description: description.into(),
+                gross_mass_g,
+                amount: hundredths.map(|hundredths| Amount {
+                    hundredths,
+                    currency: "EUR".into(),
+                }),
+                ..GoodsItem::default()
+            })
+    }
+
+    fn party() -> impl Strategy<Value = Party> {
+        ("[a-z]{0,30}", any::<Option<[u8; 16]>>()).prop_map(|(value, salt)| Party {
+            role: PartyRole::Carrier,
+            identity: match salt {
+                Some(salt) => Personal::Open { salt, value },
+                None => Personal::Sealed(Digest::of(value.as_bytes())),
+            },
+        })
+    }
+
+    prop_compose! {
+        fn manifest()(
+            documented in any::<bool>(),
+            goods in prop::collection::vec(goods(), 0..4),
+            gross_mass_g in any::<Option<u64>>(),
+            empty in any::<bool>(),
+            seals in prop::collection::vec("[A-Z0-9]{0,12}", 0..3),
+            parties in prop::collection::vec(party(), 0..3),
+        ) -> Manifest {
+            Manifest {
+                document: documented.then(|| Document {
+                    digest: Digest::of(b"document"),
+                    format: "wco-dm/3.6".into(),
+                    reference: None,
+                }),
+                goods,
+                gross_mass_g,
+                size_type: "45G1".into(),
+                empty,
+                seals: seals.iter().map(Text::from).collect(),
+                parties,
+                ..Manifest::default()
+            }
+        }
+    }
+
+    /// As it comes out of a command.
+    fn received(manifest: &Manifest) -> PackedManifest {
+        from_bytes(&to_bytes(manifest)).unwrap()
+    }
+
+    proptest! {
+        #[test]
+        fn what_the_ledger_reads_from_the_bytes_is_what_the_manifest_says(one in manifest(), other in manifest()) {
+            let packed = received(&one);
+            prop_assert_eq!(to_bytes(&packed), to_bytes(&one));
+            prop_assert_eq!(packed.is_documented(), one.document.is_some());
+            prop_assert_eq!(&packed.parties(), &one.parties);
+            prop_assert_eq!(packed.check(), Ok(()));
+            let same = Manifest { document: None, parties: vec![], ..one.clone() }
+                == Manifest { document: None, parties: vec![], ..other.clone() };
+            prop_assert_eq!(packed.same_cargo(&other.into()), same);
+            let sealed = packed.clone().sealed();
+            prop_assert_eq!(&sealed, &received(&sealed), "its parts are where they are said to be");
+            let parties = one.parties.iter().map(Party::sealed).collect();
+            prop_assert_eq!(&*sealed, &Manifest { parties, ..one.clone() });
+            prop_assert_eq!(&*packed, &one);
+        }
+
+        #[test]
+        fn spoiled_bytes_are_refused_here_if_they_would_be_refused_later(one in manifest(), at in any::<prop::sample::Index>(), to in any::<u8>()) {
+            let mut bytes = to_bytes(&one);
+            let at = at.index(bytes.len());
+            bytes[at] = to;
+            let (packed, open) = (from_bytes::<PackedManifest>(&bytes), from_bytes::<Manifest>(&bytes));
+            prop_assert_eq!(packed.is_ok(), open.is_ok());
+            if let (Ok(packed), Ok(open)) = (packed, open) {
+                prop_assert_eq!(&*packed, &open);
+            }
+        }
+    }
+
+    #[test]
+    fn what_is_too_large_is_refused_with_its_field() {
+        let long = Manifest {
+            size_type: "x".repeat(TEXT_MAX + 1).into(),
+            ..Manifest::default()
+        };
+        let many = Manifest {
+            goods: vec![GoodsItem::default(); GOODS_ITEMS_MAX + 1],
+            ..Manifest::default()
+        };
+        for large in [long, many] {
+            assert_eq!(received(&large).check(), large.check());
+            assert!(large.check().is_err());
+        }
+        // A long name of a document is no reason.
+        let named = Manifest {
+            document: Some(Document {
+                digest: Digest::of(b""),
+                format: "x".repeat(TEXT_MAX + 1).into(),
+                reference: None,
+            }),
+            ..Manifest::default()
+        };
+        assert_eq!(received(&named).check(), Ok(()));
+    }
+
+    #[test]
+    fn a_change_is_seen_in_the_bytes_and_not_in_a_clone() {
+        let mut packed = received(&Manifest::default());
+        let before = packed.clone();
+        packed.empty = true;
+        assert_ne!(packed, before);
+        assert!(received(&packed).empty && !before.empty);
+    }
+}

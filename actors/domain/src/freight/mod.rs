@@ -1,0 +1,7 @@
+//! Containers and their documents: equipment ids, manifests, declarations and exchange rates.
+
+pub(crate) mod amendment;
+pub(crate) mod declarations;
+pub mod equipment;
+pub mod exchange;
+pub mod manifest;

@@ -1,0 +1,50 @@
+//! What may be asked of the ledger: three kinds of commands, each with its own guard against repetition and staleness.
+
+mod actor;
+mod cluster;
+mod compatibility;
+mod external;
+
+use crate::base::codec::canonical;
+use crate::base::id::Timestamp;
+
+pub use actor::{AbortCause, ActorBody, ActorCommand};
+pub use cluster::ClusterCommand;
+pub use external::{ExternalBody, ExternalCommand};
+
+/// One command, stamped by the leader.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Command {
+    /// The leader's reading of the port's clock.
+    pub at: Timestamp,
+    /// W3C trace context of whoever asked, empty if none. Carried, never interpreted.
+    pub traceparent: String,
+    /// What is asked.
+    pub body: CommandBody,
+}
+
+canonical!(struct Command { at, traceparent, body });
+
+impl Command {
+    /// Writes the leader's time into the canonical bytes of a command, where it stands first.
+    ///
+    /// # Panics
+    /// When the bytes are too few for a command.
+    pub fn stamp(bytes: &mut [u8], at: Timestamp) {
+        let at = at.0.to_be_bytes();
+        bytes[..at.len()].copy_from_slice(&at);
+    }
+}
+
+/// What is asked.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum CommandBody {
+    /// By somebody outside.
+    External(ExternalCommand),
+    /// By an actor that holds a placement.
+    Actor(ActorCommand),
+    /// By the cluster about itself.
+    Cluster(ClusterCommand),
+}
+
+canonical!(enum CommandBody { 1 => External(command), 2 => Actor(command), 3 => Cluster(command) });

@@ -1,0 +1,132 @@
+//! Commands that the cluster issues about itself.
+
+use std::sync::Arc;
+
+use crate::base::codec::canonical;
+use crate::base::id::{BootId, ClusterId, Digest, EntryNo, Epoch, Incarnation, InspectionNo, NodeId};
+use crate::cluster::alarm::AlarmKey;
+use crate::cluster::placement::ActorKey;
+use crate::screening::policy::Policy;
+use crate::screening::retention::{DeletionRule, Fate};
+
+/// A command of the cluster about itself: compare-and-set on what the proposer saw.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ClusterCommand {
+    /// The first command of a cluster.
+    Found {
+        /// Its id.
+        cluster: ClusterId,
+        /// Its first policy.
+        policy: Arc<Policy>,
+    },
+    /// A node's process came up.
+    NodeUp {
+        /// Which node.
+        node: NodeId,
+        /// Which process.
+        boot: BootId,
+        /// The process that the proposer replaces, if it knew one.
+        expect: Option<BootId>,
+        /// Relative capacity for actors.
+        capacity: u32,
+        /// Highest cluster version it speaks.
+        version: u32,
+    },
+    /// A node's process is gone.
+    NodeDown {
+        /// Which node.
+        node: NodeId,
+        /// Which process: a later one is not meant.
+        boot: BootId,
+    },
+    /// An actor gets a home.
+    Place {
+        /// Which actor.
+        key: ActorKey,
+        /// The placement that the proposer saw.
+        expect: Epoch,
+        /// On which node.
+        node: NodeId,
+        /// In which process.
+        boot: BootId,
+    },
+    /// An owner gives its actor away at a safe point.
+    HandOver {
+        /// Which actor.
+        key: ActorKey,
+        /// The placement that is given up.
+        expect: Epoch,
+        /// To which node.
+        node: NodeId,
+        /// To which process.
+        boot: BootId,
+    },
+    /// Another cluster version is active from here on. Nothing asks for it: the first release would read it and go on by its own
+    /// rules. See [`ExternalBody::FinishUpgrade`](super::ExternalBody::FinishUpgrade).
+    ActivateVersion {
+        /// The version.
+        version: u32,
+    },
+    /// A member says which data folder it has, and where it is reached.
+    Enrol {
+        /// Which node.
+        node: NodeId,
+        /// Its folder.
+        incarnation: Incarnation,
+        /// Where it is reached, `host:port`.
+        address: String,
+    },
+    /// The first command of a cluster that goes on from a backup of another.
+    Restore {
+        /// The new cluster's id.
+        cluster: ClusterId,
+        /// The cluster that was backed up.
+        former: ClusterId,
+        /// How long its decision log was.
+        size: u64,
+        /// The root over it.
+        root: Digest,
+    },
+    /// Something is abnormal that the ledger cannot see by itself.
+    RaiseAlarm {
+        /// About what.
+        alarm: AlarmKey,
+        /// What, for people.
+        detail: String,
+    },
+    /// The cause of an alarm is gone.
+    ClearAlarm {
+        /// Which.
+        alarm: AlarmKey,
+    },
+    /// Raw readings of closed inspections need not be kept any longer.
+    DeleteReadings {
+        /// What became of their containers.
+        fate: Fate,
+        /// Why.
+        rule: DeletionRule,
+        /// Up to which entry the proposer knew that the log had been looked through.
+        from: EntryNo,
+        /// Up to which entry it has been now.
+        until: EntryNo,
+        /// Whose.
+        inspections: Vec<InspectionNo>,
+        /// They are in the port's archive.
+        archived: bool,
+    },
+    /// A node says which zone it is in.
+    SetZone {
+        /// The node.
+        node: NodeId,
+        /// Empty for none.
+        zone: String,
+    },
+}
+
+canonical!(enum ClusterCommand {
+    1 => Found { cluster, policy }, 2 => NodeUp { node, boot, expect, capacity, version }, 3 => NodeDown { node, boot },
+    4 => Place { key, expect, node, boot }, 5 => HandOver { key, expect, node, boot }, 6 => ActivateVersion { version },
+    7 => Enrol { node, incarnation, address }, 8 => Restore { cluster, former, size, root },
+    9 => RaiseAlarm { alarm, detail }, 10 => ClearAlarm { alarm },
+    11 => DeleteReadings { fate, rule, from, until, inspections, archived }, 12 => SetZone { node, zone }
+});

@@ -1,0 +1,380 @@
+//! Version compatibility: the cluster version that a command needs, and how it is downgraded for older nodes.
+
+use super::{ActorBody, ActorCommand, ClusterCommand, CommandBody, ExternalBody, ExternalCommand};
+use crate::auth::session::Login;
+use crate::base::finding::{Finding, FindingCode};
+use crate::base::version::Version;
+use crate::freight::manifest::packed::PackedManifest;
+use crate::freight::manifest::{FINDINGS_MAX, Manifest, TEXT_MAX};
+use crate::screening::policy::Policy;
+use crate::sensing::evidence::{Evidence, Modality};
+
+impl CommandBody {
+    /// The version that a program has to know to read this. A node that finds a command in the log which its program cannot read
+    /// stops there, so nothing new may be written as long as such a node can be a member: see
+    /// [`Ledger::admits`](crate::ledger::Ledger::admits).
+    pub fn needs(&self) -> Version {
+        let by_kind = self.kind_needs();
+        let by_findings = self.finding_codes().map(FindingCode::since).max();
+        let by_policy = self.policy().map(|policy| policy.since());
+        let by_lane = match self {
+            Self::External(ExternalCommand {
+                body: ExternalBody::DefineLane(spec),
+                ..
+            }) => spec.modalities().into_iter().map(Modality::since).max(),
+            _ => None,
+        };
+        let declaration = match self {
+            Self::External(command) => match &command.body {
+                ExternalBody::Announce(announcement) => Some(&announcement.manifest),
+                ExternalBody::Amend { declaration, .. } => declaration.as_ref(),
+                _ => None,
+            },
+            _ => None,
+        };
+        let by_text = declaration
+            .filter(|one| one.has_long_description())
+            .map(|_| Version::V3);
+        let newest = by_findings.max(by_policy).max(by_lane).max(by_text);
+        by_kind.max(newest.unwrap_or(Version::V1))
+    }
+
+    fn kind_needs(&self) -> Version {
+        use {ActorBody as A, ClusterCommand as C, ExternalBody as E};
+        match self {
+            Self::External(ExternalCommand {
+                body:
+                    E::Announce(_)
+                    | E::Adjudicate { .. }
+                    | E::ReportDeparture { .. }
+                    | E::OpenLane { .. }
+                    | E::CloseLane { .. }
+                    | E::DefineLane(_)
+                    | E::AddPolicy(_)
+                    | E::ActivatePolicy { .. }
+                    | E::AdoptPolicy { .. }
+                    | E::AddNode { .. }
+                    | E::DrainNode { .. }
+                    | E::UndrainNode { .. }
+                    | E::RemoveNode { .. }
+                    | E::ResetChart { .. }
+                    | E::AddModel(_),
+                ..
+            })
+            | Self::Actor(ActorCommand {
+                body:
+                    A::Profile { .. }
+                    | A::Enqueue { .. }
+                    | A::Assign { .. }
+                    | A::Claim { .. }
+                    | A::StartPass { .. }
+                    | A::RecordEvidence { .. }
+                    | A::Abort { .. }
+                    | A::Conclude { .. },
+                ..
+            })
+            | Self::Cluster(
+                C::Found { .. }
+                | C::NodeUp { .. }
+                | C::NodeDown { .. }
+                | C::Place { .. }
+                | C::HandOver { .. }
+                | C::ActivateVersion { .. }
+                | C::Enrol { .. }
+                | C::Restore { .. },
+            ) => Version::V1,
+            Self::Actor(ActorCommand {
+                body: A::LookAgain { .. },
+                ..
+            })
+            | Self::External(ExternalCommand {
+                body:
+                    E::Amend { .. }
+                    | E::Withdraw { .. }
+                    | E::RecordExit { .. }
+                    | E::SetRetention { .. }
+                    | E::RemoveLane { .. }
+                    | E::SwitchLane { .. }
+                    | E::BeginDrill { .. }
+                    | E::EndDrill { .. }
+                    | E::MarkDrill { .. }
+                    | E::ApproveDrill { .. }
+                    | E::SetDrillRules { .. }
+                    | E::MakeLoginLink { .. }
+                    | E::UseSession { .. }
+                    | E::EndSessions { .. }
+                    | E::Decide { .. }
+                    | E::Reserve { .. },
+                ..
+            })
+            | Self::Cluster(C::DeleteReadings { .. }) => Version::V2,
+            Self::External(ExternalCommand {
+                body: E::AcknowledgeAlarm { alarm, .. } | E::ShelveAlarm { alarm, .. },
+                ..
+            })
+            | Self::Cluster(C::RaiseAlarm { alarm, .. } | C::ClearAlarm { alarm }) => alarm.since(),
+            Self::External(ExternalCommand {
+                body: E::GrantRole { grant, .. } | E::RevokeRole { grant, .. },
+                ..
+            }) => grant.role.since(),
+            Self::External(ExternalCommand {
+                body: E::BeginSession { login, .. },
+                ..
+            }) => match login {
+                Login::Link(_) | Login::Provider(_) => Version::V2,
+                Login::Account(_) => Version::V3,
+            },
+            Self::External(ExternalCommand {
+                body: E::BindAccount { .. } | E::AuthorizeRemoval { .. } | E::SetCopies { .. },
+                ..
+            })
+            | Self::Cluster(C::SetZone { .. }) => Version::V3,
+            Self::External(ExternalCommand {
+                body: E::FinishUpgrade { version },
+                ..
+            }) => (*version).max(Version::V2),
+        }
+    }
+
+    /// A policy that it brings.
+    fn policy(&self) -> Option<&Policy> {
+        match self {
+            Self::External(ExternalCommand {
+                body: ExternalBody::AddPolicy(policy) | ExternalBody::AdoptPolicy { policy, .. },
+                ..
+            }) => Some(policy),
+            _ => None,
+        }
+    }
+
+    /// What is found about documents and readings, and which findings a policy looks for.
+    fn finding_codes(&self) -> impl Iterator<Item = FindingCode> {
+        let (announced, sources, policy): (&[Finding], &[Evidence], Option<&Policy>) = match self {
+            Self::External(command) => match &command.body {
+                ExternalBody::Announce(announcement) => (&announcement.findings, &[], None),
+                ExternalBody::Amend { findings, .. } => (findings, &[], None),
+                ExternalBody::AddPolicy(policy) | ExternalBody::AdoptPolicy { policy, .. } => {
+                    (&[], &[], Some(&**policy))
+                }
+                _ => (&[], &[], None),
+            },
+            Self::Actor(command) => match &command.body {
+                ActorBody::Profile { evidence, .. } => (&[], std::slice::from_ref(evidence), None),
+                ActorBody::RecordEvidence { evidence, .. } => (&[], evidence, None),
+                _ => (&[], &[], None),
+            },
+            Self::Cluster(_) => (&[], &[], None),
+        };
+        let noted = sources.iter().flat_map(|evidence| &evidence.findings);
+        let looked_for = policy.into_iter().flat_map(|policy| &policy.findings);
+        let found = announced.iter().chain(noted.map(|noted| &noted.finding));
+        found
+            .map(|finding| finding.code)
+            .chain(looked_for.map(|rule| rule.code))
+    }
+
+    /// Says what was found in words that programs know which know no more than `version`, so that a cluster can record it while it is
+    /// upgraded.
+    pub fn word_findings_for(&mut self, version: Version) {
+        let word = |finding: &mut Finding| finding.code = finding.code.in_words_of(version);
+        let sources = match self {
+            Self::External(ExternalCommand {
+                body: ExternalBody::Announce(announcement),
+                ..
+            }) => {
+                shorten_for(version, Some(&mut announcement.manifest), &mut announcement.findings);
+                return announcement.findings.iter_mut().for_each(word);
+            }
+            Self::External(ExternalCommand {
+                body: ExternalBody::Amend {
+                    declaration, findings, ..
+                },
+                ..
+            }) => {
+                shorten_for(version, declaration.as_mut(), findings);
+                return findings.iter_mut().for_each(word);
+            }
+            Self::Actor(ActorCommand {
+                body: ActorBody::Profile { evidence, .. },
+                ..
+            }) => std::slice::from_mut(evidence),
+            Self::Actor(ActorCommand {
+                body: ActorBody::RecordEvidence { evidence, .. },
+                ..
+            }) => evidence.as_mut_slice(),
+            _ => return,
+        };
+        for evidence in sources {
+            evidence
+                .findings
+                .retain(|noted| !noted.finding.code.is_left_out_of(version));
+            evidence.findings.iter_mut().for_each(|noted| word(&mut noted.finding));
+        }
+    }
+}
+
+/// Before cluster version 3 the limit of a goods description counts bytes, and older nodes would refuse a longer one.
+fn shorten_for(version: Version, declaration: Option<&mut PackedManifest>, findings: &mut Vec<Finding>) {
+    let Some(declaration) = declaration.filter(|one| version < Version::V3 && one.has_long_description()) else {
+        return;
+    };
+    let mut manifest = Manifest::clone(declaration);
+    for item in &mut manifest.goods {
+        let end = (0..=TEXT_MAX).rev().find(|at| item.description.is_char_boundary(*at));
+        item.description = item.description[..end.unwrap_or(0)].into();
+    }
+    *declaration = manifest.into();
+    findings.truncate(FINDINGS_MAX - 1);
+    let detail = format!("cut at {TEXT_MAX} bytes; the whole text needs cluster version 3");
+    findings.push(Finding::new(FindingCode::ValueUnreadable, "description", detail));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::id::{
+        Digest, Epoch, InspectionNo, PassNo, Principal, RequestId, SampleNo, Sequence, SourceId, TerminalId, Timestamp,
+    };
+    use crate::cluster::placement::ActorKey;
+    use crate::freight::amendment::Amendment;
+    use crate::freight::equipment::EquipmentId;
+    use crate::freight::manifest::Announcement;
+    use crate::sensing::evidence::{Modality, Noted};
+
+    /// An announcement, evidence of a pass and a profile, each with this finding.
+    fn with_finding(code: FindingCode) -> [CommandBody; 3] {
+        let finding = Finding::new(code, "GrossMassMeasure", "\"1,5\" was read as 1.5");
+        let evidence = Evidence {
+            modality: Modality::Radiation,
+            readings: None,
+            digest: Digest([0; 32]),
+            interpreter: String::new(),
+            captured_at: Timestamp::ZERO,
+            findings: vec![Noted {
+                sample: SampleNo(1),
+                finding: finding.clone(),
+            }],
+            steps: Vec::new(),
+        };
+        let by_actor = |body| {
+            CommandBody::Actor(ActorCommand {
+                key: ActorKey::Placement,
+                epoch: Epoch(1),
+                sequence: Sequence(1),
+                body,
+            })
+        };
+        let inspection = InspectionNo(1);
+        let announcement = Announcement {
+            equipment: EquipmentId::new("MSKU1234565").unwrap(),
+            terminal: TerminalId::new("T1").unwrap(),
+            ready_at: None,
+            due_at: None,
+            priority: 0,
+            manifest: Manifest::default().into(),
+            findings: vec![finding],
+        };
+        [
+            CommandBody::External(ExternalCommand {
+                source: SourceId::new("tos").unwrap(),
+                request: RequestId::new("1").unwrap(),
+                principal: Principal::new("tos").unwrap(),
+                body: ExternalBody::Announce(announcement),
+            }),
+            by_actor(ActorBody::Profile {
+                inspection,
+                evidence: evidence.clone(),
+            }),
+            by_actor(ActorBody::RecordEvidence {
+                inspection,
+                pass: PassNo(1),
+                evidence: vec![evidence],
+                completes_pass: true,
+            }),
+        ]
+    }
+
+    #[test]
+    fn findings_that_older_programs_cannot_read_are_worded_for_them() {
+        for code in [FindingCode::ValueSpelling, FindingCode::CountedOnce] {
+            for mut command in with_finding(code) {
+                let newest = command.clone();
+                assert_eq!(command.needs(), Version::V2);
+                command.word_findings_for(Version::V2);
+                assert_eq!(command, newest);
+                command.word_findings_for(Version::V1);
+                assert_eq!(command.needs(), Version::V1, "{command:?}");
+                assert!(
+                    format!("{command:?}").contains("was read as 1.5"),
+                    "what was found stays"
+                );
+            }
+        }
+        for mut command in with_finding(FindingCode::MassZero) {
+            let before = command.clone();
+            command.word_findings_for(Version::V1);
+            assert_eq!(command, before);
+        }
+    }
+
+    #[test]
+    fn a_request_is_the_same_in_the_words_of_each_version() {
+        let comparable = |version: Version| {
+            let [mut command, ..] = with_finding(FindingCode::ValueSpelling);
+            command.word_findings_for(version);
+            let mut bytes = Vec::new();
+            if let CommandBody::External(ExternalCommand {
+                body: ExternalBody::Announce(announcement),
+                ..
+            }) = command
+            {
+                announcement.put_without_parties(&mut bytes);
+            }
+            bytes
+        };
+        assert!(!comparable(Version::V1).is_empty());
+        assert_eq!(comparable(Version::V1), comparable(Version::V2));
+    }
+
+    #[test]
+    fn an_amendment_stays_readable_for_older_nodes_until_version_3_is_active() {
+        let amend = |letters, findings| {
+            let goods = vec![crate::freight::manifest::GoodsItem {
+                description: "ж".repeat(letters).into(),
+                ..Default::default()
+            }];
+            CommandBody::External(ExternalCommand {
+                source: SourceId::new("tos").unwrap(),
+                request: RequestId::new("1").unwrap(),
+                principal: Principal::new("tos").unwrap(),
+                body: ExternalBody::Amend {
+                    equipment: "MSKU1234565".parse().unwrap(),
+                    amendment: Amendment::default(),
+                    declaration: Some(
+                        Manifest {
+                            goods,
+                            ..Manifest::default()
+                        }
+                        .into(),
+                    ),
+                    replaces: None,
+                    findings,
+                },
+            })
+        };
+        assert_eq!(
+            amend(336, Vec::new()).needs(),
+            Version::V3,
+            "or admission would not look at it"
+        );
+        let sent = amend(336, vec![Finding::new(FindingCode::ElementUnused, "", "")]);
+        let mut command = sent.clone();
+        command.word_findings_for(Version::V3);
+        assert_eq!((&command, command.needs()), (&sent, Version::V3));
+        command.word_findings_for(Version::V2);
+        let cut = "cut at 512 bytes; the whole text needs cluster version 3";
+        let findings = [("", ""), ("description", cut)]
+            .map(|(field, detail)| Finding::new(FindingCode::ValueUnreadable, field, detail));
+        assert_eq!((&command, command.needs()), (&amend(256, findings.into()), Version::V2));
+    }
+}

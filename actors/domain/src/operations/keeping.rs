@@ -1,0 +1,393 @@
+//! Where raw readings are kept: on the nodes that attract their inspection most, one zone after another, whichever node ran the lane.
+//!
+//! Every node finds that out by itself, from the ledger alone, so nobody keeps a table of who has what. Losing or adding a node
+//! changes only what it kept or takes over (rendezvous hashing).
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use crate::base::codec::{Canonical, CodecError, Reader, canonical};
+use crate::base::id::{CommandNo, Digest, InspectionNo, NodeId, Timestamp};
+use crate::base::version::Version;
+use crate::cluster::placement::attraction;
+use crate::ledger::Ledger;
+use crate::log::event::{Actor, Event};
+use crate::sensing::evidence::Evidence;
+
+pub use crate::cluster::replicas::{COPIES, COPIES_MAX, check_zone};
+
+/// A node that is down for longer than this, milliseconds of the port's clock, is counted on no more: another one takes over
+/// what it kept. Shorter than it takes to lose a second disk, longer than it takes to start a machine again.
+pub const AWAY_MAX_MS: u64 = 10 * 60 * 1000;
+
+/// The first program that takes copies of readings knows this version.
+const SINCE: Version = Version::V2;
+
+/// The nodes that readings are kept on, by id: those that belong to the cluster and take copies, and are not away for long.
+pub fn keepers(ledger: &Ledger, now: Timestamp) -> Vec<NodeId> {
+    let counted_on = |node: NodeId| {
+        ledger.node(node).is_some_and(|record| {
+            // A wrong clock may have put it into the future.
+            let there = record.up || now.0.abs_diff(record.since.0) <= AWAY_MAX_MS;
+            there && record.version >= SINCE.number()
+        })
+    };
+    let members = ledger.roster().filter(|(_, enrolment)| !enrolment.removed);
+    members.map(|(node, _)| node).filter(|node| counted_on(*node)).collect()
+}
+
+/// The same nodes by how much they attract an inspection. [`Layout::ranked`] adds the zones.
+pub fn ranked(inspection: InspectionNo, keepers: &[NodeId]) -> Vec<NodeId> {
+    let mut ranked = keepers.to_vec();
+    ranked.sort_by_cached_key(|node| Reverse((attraction(&inspection, *node), *node)));
+    ranked
+}
+
+/// Everything that decides where a reading belongs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Layout {
+    /// The nodes that keep readings, by id, each with its zone. A node without a zone is a zone of its own.
+    nodes: Vec<(NodeId, String)>,
+    copies: u64,
+}
+
+canonical!(struct Layout { nodes, copies });
+
+impl Default for Layout {
+    fn default() -> Self {
+        Self::without_zones(Vec::new())
+    }
+}
+
+impl Layout {
+    /// The layout of a cluster at a time.
+    pub fn of(ledger: &Ledger, now: Timestamp) -> Self {
+        let zoned = |node| (node, ledger.zone(node).to_owned());
+        Self {
+            nodes: keepers(ledger, now).into_iter().map(zoned).collect(),
+            copies: ledger.copies() as u64,
+        }
+    }
+
+    /// These nodes with the default number of copies.
+    pub fn without_zones(nodes: Vec<NodeId>) -> Self {
+        Self {
+            nodes: nodes.into_iter().map(|node| (node, String::new())).collect(),
+            copies: COPIES as u64,
+        }
+    }
+
+    /// The same with only some of its nodes.
+    #[must_use]
+    pub fn only(mut self, stays: impl Fn(NodeId) -> bool) -> Self {
+        self.nodes.retain(|(node, _)| stays(*node));
+        self
+    }
+
+    /// Its nodes, by id.
+    pub fn nodes(&self) -> Vec<NodeId> {
+        self.nodes.iter().map(|(node, _)| *node).collect()
+    }
+
+    /// How many copies each reading has.
+    pub fn copies(&self) -> usize {
+        self.nodes.len().min(usize::try_from(self.copies).unwrap_or(COPIES_MAX))
+    }
+
+    /// What fails together with a node.
+    fn failure_domain(&self, node: NodeId) -> (&str, NodeId) {
+        match self.nodes.iter().find(|(known, _)| *known == node) {
+            Some((_, zone)) if !zone.is_empty() => (zone, NodeId::NONE),
+            _ => ("", node),
+        }
+    }
+
+    fn zones_of(&self, nodes: &[NodeId]) -> usize {
+        let mut zones: Vec<_> = nodes.iter().map(|node| self.failure_domain(*node)).collect();
+        zones.sort_unstable();
+        zones.dedup();
+        zones.len()
+    }
+
+    /// Its nodes in the order in which they keep the readings of an inspection: the best of each zone, then the second best of each,
+    /// and so on. The first [`copies`](Self::copies) keep them, and the others stand in.
+    pub fn ranked(&self, inspection: InspectionNo) -> Vec<NodeId> {
+        let mut seen = BTreeMap::new();
+        let round = |node: NodeId| {
+            (
+                *seen
+                    .entry(self.failure_domain(node))
+                    .and_modify(|count| *count += 1)
+                    .or_insert(0_u32),
+                node,
+            )
+        };
+        let mut rounds: Vec<(u32, NodeId)> = ranked(inspection, &self.nodes()).into_iter().map(round).collect();
+        rounds.sort_by_key(|(round, _)| *round);
+        rounds.into_iter().map(|(_, node)| node).collect()
+    }
+
+    /// Whether these nodes are enough, and in enough zones, to hold all copies of a reading. So if all of them are down, some
+    /// reading may be on no other node.
+    pub fn can_hold_all_copies(&self, nodes: &[NodeId]) -> bool {
+        nodes.len() >= self.copies() && self.zones_of(nodes) >= self.copies().min(self.zones_of(&self.nodes()))
+    }
+}
+
+/// What an entry of the decision log says about readings.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Mention {
+    /// It names some, which are about an inspection.
+    Recorded(InspectionNo, Vec<Digest>),
+    /// They are not on the nodes' disks any longer.
+    Deleted {
+        /// Whose.
+        inspections: Vec<InspectionNo>,
+        /// They are in the port's archive.
+        archived: bool,
+    },
+    /// An inspection is closed, at this time: from then on they are kept by the port's rules.
+    Closed(InspectionNo, Timestamp),
+}
+
+/// What an entry of the decision log says about readings; `None` if that is nothing. Passes over everything else without reading it.
+///
+/// # Errors
+/// When the bytes are no leaf.
+pub fn mentioned(leaf: &[u8]) -> Result<Option<Mention>, CodecError> {
+    let from = &mut Reader::new(leaf);
+    u8::skip(from)?;
+    CommandNo::skip(from)?;
+    let at = Timestamp::take(from)?;
+    Actor::skip(from)?;
+    if !from
+        .rest()
+        .first()
+        .is_some_and(|tag| Event::MENTION_READINGS.contains(tag))
+    {
+        return Ok(None);
+    }
+    Ok(Some(match Event::take(from)? {
+        Event::EvidenceRecorded {
+            inspection, evidence, ..
+        }
+        | Event::EvidenceAfterConclusion {
+            inspection, evidence, ..
+        } => {
+            let measured = |evidence: &Evidence| evidence.readings.is_some().then_some(evidence.digest);
+            Mention::Recorded(inspection, evidence.iter().filter_map(measured).collect())
+        }
+        Event::ReadingsDeleted {
+            inspections, archived, ..
+        } => Mention::Deleted { inspections, archived },
+        Event::Departed { inspection, .. } | Event::Withdrawn { inspection, .. } => Mention::Closed(inspection, at),
+        _ => return Ok(None),
+    }))
+}
+
+/// The readings that an entry of the decision log names, and the inspection that they are about; `None` if it names none.
+///
+/// # Errors
+/// When the bytes are no leaf.
+pub fn readings_of(leaf: &[u8]) -> Result<Option<(InspectionNo, Vec<Digest>)>, CodecError> {
+    Ok(match mentioned(leaf)? {
+        Some(Mention::Recorded(inspection, digests)) => Some((inspection, digests)),
+        _ => None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::id::{
+        BootId, ClusterId, DeviceId, EntryNo, Incarnation, PassNo, Principal, RequestId, SampleNo, SourceId,
+    };
+    use crate::log::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};
+    use crate::log::event::Leaf;
+    use crate::screening::policy::Policy;
+    use crate::screening::retention::{DeletionRule, Fate};
+    use crate::sensing::evidence::{Ability, Modality, ReadingRange, Step, Weights};
+
+    fn nodes(ids: &[u64]) -> Vec<NodeId> {
+        ids.iter().copied().map(NodeId).collect()
+    }
+
+    fn first_two(inspection: u64, keepers: &[u64]) -> Vec<NodeId> {
+        ranked(InspectionNo(inspection), &nodes(keepers))[..COPIES].to_vec()
+    }
+
+    #[test]
+    fn each_node_keeps_its_share_and_a_loss_moves_only_what_the_lost_one_kept() {
+        let mut kept = [0; 4];
+        for inspection in 0..3000 {
+            let before = first_two(inspection, &[1, 2, 3, 4]);
+            let after = first_two(inspection, &[1, 2, 3]);
+            for node in &before {
+                kept[node.0 as usize - 1] += 1;
+                assert!(*node == NodeId(4) || after.contains(node), "{before:?} {after:?}");
+            }
+        }
+        assert!(kept.iter().all(|kept| (1350..1650).contains(kept)), "{kept:?}");
+    }
+
+    fn zoned(zones: &[&str], copies: u64) -> Layout {
+        let nodes = (1..)
+            .map(NodeId)
+            .zip(zones.iter().map(|zone| (*zone).to_owned()))
+            .collect();
+        Layout { nodes, copies }
+    }
+
+    #[test]
+    fn copies_go_to_different_zones_first_and_nothing_moves_without_zones() {
+        let layout = zoned(&["a", "a", "a", "b", "b", "c"], 4);
+        let plain = Layout::without_zones(nodes(&[1, 2, 3, 4]));
+        for inspection in (0..500).map(InspectionNo) {
+            let order = layout.ranked(inspection);
+            assert_eq!([2, 3].map(|copies| layout.zones_of(&order[..copies])), [2, 3]);
+            assert!(layout.can_hold_all_copies(&order[..4]));
+            assert_eq!(plain.ranked(inspection), ranked(inspection, &plain.nodes()));
+        }
+    }
+
+    #[test]
+    fn a_whole_zone_never_holds_all_copies_and_two_nodes_of_different_zones_may() {
+        let layout = zoned(&["a", "a", "a", "b", "c"], 2);
+        assert!(!layout.can_hold_all_copies(&nodes(&[1, 2, 3])));
+        assert!(layout.can_hold_all_copies(&nodes(&[1, 4])));
+        assert!(!zoned(&["a", "b", "c", "d", "e"], 3).can_hold_all_copies(&nodes(&[1, 4])));
+        assert!(zoned(&["a", "a", "a"], 2).can_hold_all_copies(&nodes(&[1, 2])));
+    }
+
+    fn apply(ledger: &mut Ledger, at: u64, body: CommandBody) {
+        let command = Command {
+            at: Timestamp(at),
+            traceparent: String::new(),
+            body,
+        };
+        assert_eq!(ledger.apply(command).outcome.refusal(), None);
+    }
+
+    #[test]
+    fn a_node_is_counted_on_until_it_is_removed_or_away_for_long_and_never_before_it_takes_copies() {
+        let mut ledger = Ledger::new();
+        let founding = ClusterCommand::Found {
+            cluster: ClusterId([1; 16]),
+            policy: Policy::first().into(),
+        };
+        apply(&mut ledger, 1, CommandBody::Cluster(founding));
+        for node in 1..=3_u8 {
+            let enrol = ClusterCommand::Enrol {
+                node: NodeId(node.into()),
+                incarnation: Incarnation([node; 16]),
+                address: format!("127.0.0.1:740{node}"),
+            };
+            apply(&mut ledger, 1, CommandBody::Cluster(enrol));
+        }
+        let up = |ledger: &mut Ledger, node: u64| {
+            let command = ClusterCommand::NodeUp {
+                node: NodeId(node),
+                boot: BootId(node),
+                expect: None,
+                capacity: 100,
+                version: Version::NEWEST.number(),
+            };
+            apply(ledger, 1, CommandBody::Cluster(command));
+        };
+        up(&mut ledger, 1);
+        up(&mut ledger, 2);
+        assert_eq!(keepers(&ledger, Timestamp(1)), nodes(&[1, 2]), "3 never came up");
+        up(&mut ledger, 3);
+        let down = ClusterCommand::NodeDown {
+            node: NodeId(2),
+            boot: BootId(2),
+        };
+        apply(&mut ledger, 1000, CommandBody::Cluster(down));
+        assert_eq!(keepers(&ledger, Timestamp(1000 + AWAY_MAX_MS)), nodes(&[1, 2, 3]));
+        assert_eq!(keepers(&ledger, Timestamp(1001 + AWAY_MAX_MS)), nodes(&[1, 3]));
+        let remove = ExternalCommand {
+            source: SourceId::new("ops").unwrap(),
+            request: RequestId::new("1").unwrap(),
+            principal: Principal::new("ana").unwrap(),
+            body: ExternalBody::RemoveNode { node: NodeId(3) },
+        };
+        apply(&mut ledger, 1000, CommandBody::External(remove));
+        assert_eq!(keepers(&ledger, Timestamp(1000)), nodes(&[1, 2]));
+    }
+
+    #[test]
+    fn an_entry_says_which_readings_it_rests_on_ends_or_deletes() {
+        let evidence = |digest: u8, measured: bool| Evidence {
+            modality: if measured {
+                Modality::Radiation
+            } else {
+                Modality::Manifest
+            },
+            readings: measured.then(|| ReadingRange {
+                device: DeviceId::new("portal-1").unwrap(),
+                boot: 1,
+                first: 1,
+                last: 9,
+            }),
+            digest: Digest([digest; 32]),
+            interpreter: "x/1".to_owned(),
+            captured_at: Timestamp(5),
+            findings: Vec::new(),
+            steps: vec![Step {
+                sample: SampleNo(1),
+                ability: Ability::Clear,
+                weights: Weights::ZERO,
+            }],
+        };
+        let leaf = |event| {
+            let leaf = Leaf {
+                number: CommandNo(3),
+                at: Timestamp(9),
+                actor: Actor::External {
+                    source: SourceId::new("tos").unwrap(),
+                    request: RequestId::new("7").unwrap(),
+                    principal: Principal::new("ana").unwrap(),
+                },
+                event,
+            };
+            mentioned(&leaf.bytes())
+        };
+        let inspection = InspectionNo(4);
+        let recorded = Event::EvidenceRecorded {
+            inspection,
+            pass: PassNo(1),
+            evidence: vec![evidence(1, true), evidence(2, false), evidence(3, true)],
+            completes_pass: true,
+        };
+        let named = vec![Digest([1; 32]), Digest([3; 32])];
+        assert_eq!(leaf(recorded), Ok(Some(Mention::Recorded(inspection, named))));
+        let late = Event::EvidenceAfterConclusion {
+            inspection,
+            evidence: vec![evidence(6, true)],
+            reopened: false,
+        };
+        assert_eq!(
+            leaf(late),
+            Ok(Some(Mention::Recorded(inspection, vec![Digest([6; 32])])))
+        );
+        let departed = Event::Departed {
+            inspection,
+            equipment: "MSKU1234565".parse().unwrap(),
+        };
+        assert_eq!(leaf(departed), Ok(Some(Mention::Closed(inspection, Timestamp(9)))));
+        let deleted = Event::ReadingsDeleted {
+            fate: Fate::Released,
+            rule: DeletionRule::Age { days: 30 },
+            until: EntryNo(2),
+            inspections: vec![inspection],
+            archived: false,
+        };
+        let mention = Mention::Deleted {
+            inspections: vec![inspection],
+            archived: false,
+        };
+        assert_eq!(leaf(deleted), Ok(Some(mention)));
+        assert_eq!(leaf(Event::Enqueued { inspection }), Ok(None));
+        assert!(mentioned(&[1, 2, 3]).is_err());
+    }
+}

@@ -1,0 +1,4 @@
+//! Read-only views of the ledger that nodes act on: replica layout and alarm conditions.
+
+pub mod condition;
+pub mod keeping;

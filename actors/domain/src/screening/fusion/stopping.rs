@@ -1,0 +1,177 @@
+//! When a pass may stop early, and which of its samples are weighed.
+
+use super::sweep::Sweep;
+use super::{Case, Verdict, is_enough, looked_again, required_of, verdict_at};
+use crate::base::id::SampleNo;
+use crate::screening::policy::{Policy, Stopping};
+use crate::sensing::evidence::{Evidence, Weights};
+
+/// How a pass is stopped and judged. A conclusion re-derives under the rule of the cluster version that it was made in.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FusionRule {
+    /// Cluster versions 1 and 2: one suspicion stops the pass, and samples after the stop are not weighed.
+    UpToFirstStop,
+    /// From cluster version 3: a pass stops only when radiation and imaging are complete and every family is settled.
+    /// Everything recorded is weighed, including samples that arrived after the stop.
+    AllEvidence,
+}
+
+/// Judges a finished pass under [`FusionRule::UpToFirstStop`], the rule of cluster versions 1 and 2.
+pub fn judge(policy: &Policy, case: &Case<'_>) -> Verdict {
+    FusionRule::UpToFirstStop.judge(policy, case)
+}
+
+/// Where a pass stops under [`FusionRule::UpToFirstStop`], the rule of cluster versions 1 and 2.
+pub fn first_stop(policy: &Policy, case: &Case<'_>, through: SampleNo) -> Option<SampleNo> {
+    FusionRule::UpToFirstStop.first_stop(policy, case, through)
+}
+
+impl FusionRule {
+    /// Judges a finished pass.
+    pub fn judge(self, policy: &Policy, case: &Case<'_>) -> Verdict {
+        let end = self.end(case.evidence.iter().copied());
+        // Samples of two passes do not follow each other, and a rescan runs to its end.
+        if looked_again(policy, case).is_some() {
+            return verdict_at(policy, case, end, false);
+        }
+        match self {
+            Self::UpToFirstStop => {
+                // Only changes are recorded, so a pass that was stopped at the least sample may have its last step before it.
+                let through = match end {
+                    SampleNo(0) => end,
+                    end => end.max(SampleNo(policy.stopping.least_samples)),
+                };
+                let stop = self.first_stop(policy, case, through);
+                verdict_at(policy, case, stop.unwrap_or(end), stop.is_some())
+            }
+            Self::AllEvidence => {
+                let stopped = end > self.earliest(policy, case) && {
+                    let mut sweep = Sweep::new(policy, case.evidence);
+                    sweep.go_to(end);
+                    self.enough(policy, case, &Limits::of(policy), &sweep)
+                };
+                verdict_at(policy, case, end, stopped)
+            }
+        }
+    }
+
+    /// The verdict of a lane that stops without delay, given the evidence of an uninterrupted pass. For training and evaluation.
+    pub fn simulate(self, policy: &Policy, case: &Case<'_>) -> Verdict {
+        let end = self.end(case.evidence.iter().copied());
+        let stop = match looked_again(policy, case) {
+            Some(_) => None,
+            None => self.first_stop(policy, case, end).filter(|stop| *stop < end),
+        };
+        verdict_at(policy, case, stop.unwrap_or(end), stop.is_some())
+    }
+
+    /// The first sample, up to `through`, at which enough is known. The caller ensures that every source has reported up to
+    /// `through`, and that those which [scan the length](crate::evidence::Modality::scans_the_length) have ended.
+    pub fn first_stop(self, policy: &Policy, case: &Case<'_>, through: SampleNo) -> Option<SampleNo> {
+        let least = self.earliest(policy, case);
+        let limits = Limits::of(policy);
+        let mut sweep = Sweep::new(policy, case.evidence);
+        let mut next = Some(least);
+        if least == SampleNo(0) {
+            // Nothing is judged before the first sample.
+            sweep.go_to(least);
+            next = sweep.next_sample();
+        }
+        while let Some(sample) = next.filter(|sample| *sample <= through) {
+            sweep.go_to(sample);
+            if self.enough(policy, case, &limits, &sweep) {
+                return Some(sample);
+            }
+            next = sweep.next_sample();
+        }
+        None
+    }
+
+    /// The last sample that told anything new.
+    fn end<'a>(self, evidence: impl Iterator<Item = &'a Evidence>) -> SampleNo {
+        let ends = evidence.filter_map(|one| {
+            let step = one.total().map(|step| step.sample);
+            match self {
+                Self::UpToFirstStop => step,
+                Self::AllEvidence => step.max(one.findings.iter().map(|noted| noted.sample).max()),
+            }
+        });
+        ends.max().unwrap_or(SampleNo(0))
+    }
+
+    /// No pass stops before this sample.
+    fn earliest(self, policy: &Policy, case: &Case<'_>) -> SampleNo {
+        let least = SampleNo(policy.stopping.least_samples);
+        let scanning = case
+            .evidence
+            .iter()
+            .copied()
+            .filter(|one| one.modality.scans_the_length());
+        match self {
+            Self::UpToFirstStop => least,
+            Self::AllEvidence => least.max(self.end(scanning)),
+        }
+    }
+
+    fn enough(self, policy: &Policy, case: &Case<'_>, limits: &Limits, sweep: &Sweep<'_>) -> bool {
+        let (any_examined, all_settled) = limits.reached(sweep.scores());
+        if any_examined && self == Self::UpToFirstStop {
+            return true;
+        }
+        // Age is judged at the end; here it is enough that every required source has seen.
+        all_settled
+            && required_of(policy, case.manifest).all(|requirement| {
+                sweep
+                    .spoken()
+                    .filter(|(evidence, _)| evidence.modality == requirement.modality)
+                    .any(|(_, step)| is_enough(requirement, step.ability))
+            })
+    }
+}
+
+/// The scores at which a pass may end, each family's by its position: worked out once for all samples.
+struct Limits {
+    /// At this score or above the container is examined, whatever else comes.
+    exam: [i64; 6],
+    /// At this score or below, further samples hardly change anything.
+    release: [i64; 6],
+}
+
+impl Limits {
+    fn of(policy: &Policy) -> Self {
+        let mut limits = Self {
+            exam: [i64::MAX; 6],
+            release: [i64::MAX; 6],
+        };
+        let Stopping {
+            exam_margin,
+            release_margin,
+            ..
+        } = policy.stopping;
+        for rule in &policy.families {
+            let exam = &mut limits.exam[rule.family.index()];
+            *exam = (i64::from(rule.exam) + i64::from(exam_margin)).min(*exam);
+            let release = &mut limits.release[rule.family.index()];
+            // What may need a second look is not let go early.
+            let doubtful = policy
+                .look_again
+                .map_or(rule.review, |again| again.from.min(rule.review));
+            *release = (i64::from(doubtful) - i64::from(release_margin)).min(*release);
+        }
+        limits
+    }
+
+    /// Whether any score is at its exam limit, and whether each is at one of its two limits.
+    fn reached(&self, scores: Weights) -> (bool, bool) {
+        let limits = self.exam.iter().zip(self.release);
+        // Without branches: which family is the first to say no cannot be foretold.
+        scores
+            .0
+            .iter()
+            .zip(limits)
+            .fold((false, true), |(any, all), (score, (exam, release))| {
+                let score = i64::from(*score);
+                (any | (score >= *exam), all & ((score >= *exam) | (score <= release)))
+            })
+    }
+}

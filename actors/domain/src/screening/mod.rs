@@ -1,0 +1,12 @@
+//! Policies, fusion, drift, scheduling, inspections, rulings and retention.
+
+pub(crate) mod adjudication;
+pub(crate) mod chart_key;
+pub mod drift;
+pub mod fusion;
+pub mod inspection;
+pub mod policy;
+pub mod retention;
+pub mod ruling;
+pub mod schedule;
+pub mod second_look;

@@ -1,0 +1,191 @@
+//! The canonical bytes of a policy: fixed fields, three optional fields of cluster version 2, then tagged sections.
+//!
+//! A new part of a policy is a new section. A policy that does not use it keeps its bytes, and so its digest.
+
+use super::Policy;
+use crate::base::codec::{Canonical, CodecError, Reader, from_bytes, to_bytes};
+
+// Flags beside the algorithm number, for the parts that follow the fixed fields.
+const TWO_OFFICERS: u16 = 1 << 8;
+const IMAGE_MODEL: u16 = 1 << 9;
+const LOOK_AGAIN: u16 = 1 << 10;
+const SECTIONS: u16 = 1 << 11;
+
+// Section tags. A tag is never reused.
+const EXCHANGE_RATES: u16 = 1;
+
+/// A tag and the canonical bytes of its content.
+type Section = (u16, Vec<u8>);
+
+impl Policy {
+    /// Its tagged sections, by ascending tag.
+    pub(super) fn sections(&self) -> Vec<Section> {
+        let all = [(EXCHANGE_RATES, self.exchange_rates.as_ref().map(to_bytes))];
+        all.into_iter().filter_map(|(tag, bytes)| Some((tag, bytes?))).collect()
+    }
+
+    fn read_sections(&mut self, sections: Vec<Section>) -> Result<(), CodecError> {
+        let invalid = |why: String| Err(CodecError::Invalid { what: "policy", why });
+        // A policy has one encoding, because its digest names it.
+        if sections.is_empty() || !sections.is_sorted_by(|a, b| a.0 < b.0) {
+            return invalid("its sections are missing, repeated or out of order".to_owned());
+        }
+        for (tag, bytes) in sections {
+            match tag {
+                EXCHANGE_RATES => self.exchange_rates = Some(from_bytes(&bytes)?),
+                // Skipping it would make this node decide differently from the others.
+                _ => return invalid(format!("section {tag} is unknown; install a newer portcullis")),
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Canonical for Policy {
+    fn put(&self, out: &mut Vec<u8>) {
+        let two_officers = if self.two_officers.is_empty() { 0 } else { TWO_OFFICERS };
+        let image_model = self.image_model.map_or(0, |_| IMAGE_MODEL);
+        let look_again = self.look_again.map_or(0, |_| LOOK_AGAIN);
+        let sections = self.sections();
+        let tagged = if sections.is_empty() { 0 } else { SECTIONS };
+        self.name.put(out);
+        (self.algorithm | two_officers | image_model | look_again | tagged).put(out);
+        self.coefficients.put(out);
+        self.families.put(out);
+        self.required.put(out);
+        self.findings.put(out);
+        self.maximum_ages.put(out);
+        self.stopping.put(out);
+        self.passes_max.put(out);
+        self.calibration.put(out);
+        self.watch.put(out);
+        self.manifest_models.put(out);
+        if two_officers > 0 {
+            self.two_officers.put(out);
+        }
+        if let Some(model) = &self.image_model {
+            model.put(out);
+        }
+        if let Some(again) = &self.look_again {
+            again.put(out);
+        }
+        if tagged > 0 {
+            sections.put(out);
+        }
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let name = Canonical::take(from)?;
+        let algorithm = u16::take(from)?;
+        let mut policy = Self {
+            name,
+            algorithm: algorithm & !(TWO_OFFICERS | IMAGE_MODEL | LOOK_AGAIN | SECTIONS),
+            coefficients: Canonical::take(from)?,
+            families: Canonical::take(from)?,
+            required: Canonical::take(from)?,
+            findings: Canonical::take(from)?,
+            maximum_ages: Canonical::take(from)?,
+            stopping: Canonical::take(from)?,
+            passes_max: Canonical::take(from)?,
+            calibration: Canonical::take(from)?,
+            watch: Canonical::take(from)?,
+            manifest_models: Canonical::take(from)?,
+            two_officers: Vec::new(),
+            image_model: None,
+            look_again: None,
+            exchange_rates: None,
+        };
+        if algorithm & TWO_OFFICERS > 0 {
+            policy.two_officers = Canonical::take(from)?;
+            if policy.two_officers.is_empty() {
+                let why = "a list that is said to be there is empty".to_owned();
+                return Err(CodecError::Invalid { what: "policy", why });
+            }
+        }
+        if algorithm & IMAGE_MODEL > 0 {
+            policy.image_model = Some(Canonical::take(from)?);
+        }
+        if algorithm & LOOK_AGAIN > 0 {
+            policy.look_again = Some(Canonical::take(from)?);
+        }
+        if algorithm & SECTIONS > 0 {
+            policy.read_sections(Canonical::take(from)?)?;
+        }
+        Ok(policy)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::id::Digest;
+    use crate::base::version::Version;
+    use crate::freight::exchange::{ExchangeRate, ExchangeRates};
+    use crate::screening::policy::rescan::LookAgain;
+    use crate::sensing::evidence::Modality;
+
+    fn with_rates() -> Policy {
+        let rate = ExchangeRate {
+            currency: "USD".to_owned(),
+            first_day: 1,
+            last_day: 2,
+            per_base: 3,
+        };
+        Policy {
+            exchange_rates: Some(ExchangeRates {
+                base: "EUR".to_owned(),
+                rates: vec![rate],
+            }),
+            ..Policy::first()
+        }
+    }
+
+    #[test]
+    fn a_section_follows_the_released_fields_and_needs_version_3() {
+        let (plain, bytes) = (to_bytes(&Policy::first()), to_bytes(&with_rates()));
+        let head = b"\0\0\0\x01\0\x01\0\0\0\x22".as_slice();
+        let table = b"\0\0\0\x03EUR\0\0\0\x01\0\0\0\x03USD\0\0\0\x01\0\0\0\x02\0\0\0\0\0\0\0\x03";
+        assert_eq!(bytes[plain.len()..], [head, table].concat());
+        assert_eq!(from_bytes(&bytes), Ok(with_rates()));
+        assert_eq!(
+            (Policy::first().since(), with_rates().since()),
+            (Version::V1, Version::V3)
+        );
+    }
+
+    #[test]
+    fn every_combination_of_optional_parts_reads_back() {
+        let again = LookAgain {
+            with: Modality::RadiographyAbove,
+            from: -1,
+            lowers: 2,
+            makes_up_for: Modality::Radiography,
+            wait_s: 3,
+        };
+        for parts in 0..8 {
+            let policy = Policy {
+                image_model: (parts & 1 > 0).then_some(Digest([7; 32])),
+                look_again: (parts & 2 > 0).then_some(again),
+                exchange_rates: with_rates().exchange_rates.filter(|_| parts & 4 > 0),
+                ..Policy::first()
+            };
+            assert_eq!(from_bytes(&to_bytes(&policy)), Ok(policy));
+        }
+    }
+
+    #[test]
+    fn unknown_repeated_and_missing_sections_are_refused() {
+        let rates = with_rates().sections().remove(0);
+        for (sections, why) in [
+            (vec![(999, Vec::new())], "section 999 is unknown"),
+            (vec![rates.clone(), rates], "repeated"),
+            (Vec::new(), "missing"),
+        ] {
+            let mut bytes = to_bytes(&with_rates());
+            bytes.truncate(to_bytes(&Policy::first()).len());
+            sections.put(&mut bytes);
+            let error = from_bytes::<Policy>(&bytes).unwrap_err().to_string();
+            assert!(error.contains(why), "{error}");
+        }
+    }
+}

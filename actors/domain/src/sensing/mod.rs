@@ -1,0 +1,10 @@
+//! Lanes and their devices, raw readings, and the evidence derived from them.
+
+pub mod barrier;
+pub(crate) mod device_mark;
+pub(crate) mod device_reason;
+pub mod evidence;
+pub mod lane;
+pub(crate) mod modality;
+pub mod model;
+pub mod reading;

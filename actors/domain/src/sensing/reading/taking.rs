@@ -1,0 +1,275 @@
+//! Which readings a lane takes: those of the device that sends them, new, of its modality, of a clock that is right, and about the
+//! pass under way.
+
+use super::{Reading, ReadingHeader};
+use crate::base::id::{DeviceId, InspectionNo, PassNo, Timestamp};
+use crate::freight::equipment::EquipmentId;
+use crate::sensing::device_mark::DeviceMark;
+use crate::sensing::device_reason::DeviceReason;
+use crate::sensing::lane::DeviceKind;
+
+/// How far the capture time of a reading may be off, milliseconds of the port's clock: ahead of that clock, or before the pass
+/// began. What comes before a pass may be older.
+pub const CAPTURE_OFF_MAX_MS: u64 = 5 * 60 * 1000;
+
+/// Why a reading is not taken.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Untaken {
+    /// What the device is told.
+    pub reason: DeviceReason,
+    /// For a person.
+    pub detail: String,
+}
+
+impl Untaken {
+    /// For this reason.
+    pub fn new(reason: DeviceReason, detail: impl Into<String>) -> Self {
+        Self {
+            reason,
+            detail: detail.into(),
+        }
+    }
+}
+
+/// An attached device, as its lane knows it.
+#[derive(Debug, Clone, Copy)]
+pub struct Sender<'a> {
+    /// Its id.
+    pub device: &'a DeviceId,
+    /// What it is configured as.
+    pub kind: DeviceKind,
+    /// The start of it that is attached.
+    pub boot: u64,
+    /// How far its readings were seen.
+    pub seen: DeviceMark,
+}
+
+impl Sender<'_> {
+    /// Whether a reading is this device's, and newer than all that were seen.
+    ///
+    /// # Errors
+    /// Why it is not.
+    pub fn check_new(&self, header: &ReadingHeader) -> Result<(), Untaken> {
+        if header.device != *self.device {
+            let detail = format!("it is of {}, this is {}", header.device, self.device);
+            return Err(Untaken::new(DeviceReason::ReadingOfAnotherDevice, detail));
+        }
+        let this = DeviceMark {
+            boot: header.boot,
+            sequence: header.sequence,
+        };
+        let same_start = header.boot == self.boot;
+        let new = mutant!(
+            OldStartsTaken,
+            !same_start || this > self.seen,
+            same_start && this > self.seen
+        );
+        if new {
+            return Ok(());
+        }
+        let detail = format!(
+            "start {} number {} is not after start {} number {}, or not of the start that attached ({})",
+            header.boot, header.sequence, self.seen.boot, self.seen.sequence, self.boot
+        );
+        Err(Untaken::new(DeviceReason::ReadingReplayed, detail))
+    }
+
+    /// Whether the device is there to measure this.
+    ///
+    /// # Errors
+    /// What it is instead.
+    pub fn check_kind(&self, reading: &Reading) -> Result<(), Untaken> {
+        let DeviceKind::Sensor(modality) = self.kind else {
+            let detail = format!("{} controls the lane and measures nothing", self.device);
+            return Err(Untaken::new(DeviceReason::NotASensor, detail));
+        };
+        if reading.content.is_of(modality) {
+            return Ok(());
+        }
+        let detail = format!("{} is configured as {modality}", self.device);
+        Err(Untaken::new(DeviceReason::WrongModality, detail))
+    }
+}
+
+/// The port's clock, as far as readings have to agree with it.
+#[derive(Debug, Clone, Copy)]
+pub struct CaptureTimes {
+    /// When the pass under way began; none between passes.
+    pub began: Option<Timestamp>,
+    /// Now.
+    pub now: Timestamp,
+    /// How far off a reading may be: [`CAPTURE_OFF_MAX_MS`], or more where the port's clock outruns messages.
+    pub off_max_ms: u64,
+}
+
+impl CaptureTimes {
+    /// Whether a reading was captured when it can have been.
+    ///
+    /// # Errors
+    /// By how much its clock is off.
+    pub fn check(&self, reading: &Reading) -> Result<(), Untaken> {
+        let captured_at = reading.header.captured_at;
+        let ahead_ms = captured_at.millis_since(self.now);
+        let before_ms = self
+            .began
+            .filter(|_| !reading.content.precedes_pass())
+            .map_or(0, |began| began.millis_since(captured_at));
+        let off = ahead_ms.max(before_ms) > self.off_max_ms;
+        if !mutant!(ClocksUnchecked, false, off) {
+            return Ok(());
+        }
+        let found = match before_ms {
+            0 => format!("{} s ahead of the port's clock", ahead_ms / 1000),
+            _ => format!("{} s before the pass began", before_ms / 1000),
+        };
+        let detail = format!(
+            "it was captured {found}, at {} ms; the port's clock shows {} ms, and {} s are allowed",
+            captured_at.0,
+            self.now.0,
+            self.off_max_ms / 1000
+        );
+        Err(Untaken::new(DeviceReason::ClockOff, detail))
+    }
+}
+
+/// What is in the lane.
+#[derive(Debug, Clone, Copy)]
+pub struct InLane<'a> {
+    /// The inspection.
+    pub inspection: InspectionNo,
+    /// The pass.
+    pub pass: PassNo,
+    /// The container.
+    pub equipment: &'a EquipmentId,
+}
+
+impl InLane<'_> {
+    /// Whether a reading is about it. Devices that do not name container or pass are believed.
+    ///
+    /// # Errors
+    /// What is in the lane instead.
+    pub fn check(&self, header: &ReadingHeader) -> Result<(), Untaken> {
+        let container = header.equipment.as_ref().is_none_or(|named| named == self.equipment);
+        if header.inspection != Some(self.inspection) || !container {
+            let detail = format!("in the lane is {} ({})", self.equipment, self.inspection);
+            return Err(Untaken::new(DeviceReason::ReadingForAnotherContainer, detail));
+        }
+        match header.pass {
+            Some(named) if named != self.pass => {
+                let detail = format!("it is of pass {named}, and pass {} is under way", self.pass);
+                Err(Untaken::new(DeviceReason::ReadingOfAnotherPass, detail))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::id::SampleNo;
+    use crate::sensing::evidence::Modality;
+    use crate::sensing::reading::{RadiationSample, ReadingContent};
+
+    const MINUTE: u64 = 60 * 1000;
+
+    fn reading(captured_at: u64, content: fn(RadiationSample) -> ReadingContent) -> Reading {
+        Reading {
+            header: ReadingHeader {
+                device: DeviceId::new("rpm-1").unwrap(),
+                boot: 3,
+                sequence: 7,
+                captured_at: Timestamp(captured_at),
+                inspection: Some(InspectionNo(9)),
+                pass: Some(PassNo(2)),
+                equipment: None,
+                sample: SampleNo(1),
+            },
+            content: content(RadiationSample::default()),
+        }
+    }
+
+    #[test]
+    fn a_clock_may_be_minutes_off_and_no_more_and_a_background_may_be_old() {
+        let times = CaptureTimes {
+            began: Some(Timestamp(100 * MINUTE)),
+            now: Timestamp(110 * MINUTE),
+            off_max_ms: CAPTURE_OFF_MAX_MS,
+        };
+        let reason = |minute: u64, content| {
+            times
+                .check(&reading(minute * MINUTE, content))
+                .err()
+                .map(|why| why.reason)
+        };
+        for minute in [95, 100, 110, 115] {
+            assert_eq!(reason(minute, ReadingContent::Radiation), None, "{minute}");
+        }
+        for minute in [0, 94, 116, 500_000] {
+            assert_eq!(
+                reason(minute, ReadingContent::Radiation),
+                Some(DeviceReason::ClockOff),
+                "{minute}"
+            );
+        }
+        assert_eq!(reason(0, ReadingContent::RadiationBackground), None);
+        assert_eq!(
+            reason(116, ReadingContent::RadiationBackground),
+            Some(DeviceReason::ClockOff)
+        );
+    }
+
+    #[test]
+    fn only_what_is_new_of_the_attached_start_and_of_its_kind_is_taken() {
+        let device = DeviceId::new("rpm-1").unwrap();
+        let sender = |boot, seen: (u64, u64), kind| Sender {
+            device: &device,
+            kind,
+            boot,
+            seen: DeviceMark {
+                boot: seen.0,
+                sequence: seen.1,
+            },
+        };
+        let portal = DeviceKind::Sensor(Modality::Radiation);
+        let one = reading(0, ReadingContent::Radiation);
+        let new = |boot, seen| {
+            sender(boot, seen, portal)
+                .check_new(&one.header)
+                .err()
+                .map(|why| why.reason)
+        };
+        assert_eq!(new(3, (3, 6)), None);
+        assert_eq!(new(3, (2, 900)), None);
+        for (boot, seen) in [(3, (3, 7)), (4, (3, 6)), (3, (4, 0))] {
+            assert_eq!(new(boot, seen), Some(DeviceReason::ReadingReplayed), "{boot} {seen:?}");
+        }
+        let kind = |kind| sender(3, (0, 0), kind).check_kind(&one).err().map(|why| why.reason);
+        assert_eq!(kind(portal), None);
+        assert_eq!(
+            kind(DeviceKind::Sensor(Modality::Ocr)),
+            Some(DeviceReason::WrongModality)
+        );
+        assert_eq!(kind(DeviceKind::Controller), Some(DeviceReason::NotASensor));
+    }
+
+    #[test]
+    fn a_reading_of_another_pass_is_not_taken_and_one_that_names_none_is() {
+        let equipment = EquipmentId::new("MSKU1234565").unwrap();
+        let in_lane = |inspection, pass| InLane {
+            inspection: InspectionNo(inspection),
+            pass: PassNo(pass),
+            equipment: &equipment,
+        };
+        let mut header = reading(0, ReadingContent::Radiation).header;
+        let reason = |in_lane: InLane<'_>, header: &ReadingHeader| in_lane.check(header).err().map(|why| why.reason);
+        assert_eq!(reason(in_lane(9, 2), &header), None);
+        assert_eq!(reason(in_lane(9, 3), &header), Some(DeviceReason::ReadingOfAnotherPass));
+        assert_eq!(
+            reason(in_lane(8, 2), &header),
+            Some(DeviceReason::ReadingForAnotherContainer)
+        );
+        header.pass = None;
+        assert_eq!(reason(in_lane(9, 3), &header), None);
+    }
+}
