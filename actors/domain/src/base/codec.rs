@@ -12,7 +12,7 @@ use thiserror::Error;
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum CodecError {
     /// The input ended inside a value.
-    #[error("the bytes end inside {what}")]
+    #[error("unexpected end of input in {what}")]
     Truncated {
         /// The type that was being read.
         what: &'static str,
@@ -34,7 +34,7 @@ pub enum CodecError {
         why: String,
     },
     /// Bytes were left over after the value.
-    #[error("{count} bytes are left over after the value")]
+    #[error("{count} trailing bytes after the value")]
     Trailing {
         /// How many.
         count: usize,

@@ -43,13 +43,13 @@ impl fmt::Display for NotText {
         match (self.form, self.byte) {
             (UnicodeForm::Utf8, Some(byte)) => write!(
                 f,
-                "byte 0x{byte:02x} at {} is not UTF-8, so the file is no text or was saved in an older code page; save it as UTF-8",
+                "byte 0x{byte:02x} at {} is not UTF-8, so the file is binary or uses a legacy encoding; save it as UTF-8",
                 self.offset
             ),
-            (UnicodeForm::Utf8, None) => f.write_str("the text ends within a character; the file was cut off"),
+            (UnicodeForm::Utf8, None) => f.write_str("the file is truncated in the middle of a character"),
             _ => write!(
                 f,
-                "the file starts like UTF-16 and is not valid UTF-16 at byte {}; save it as UTF-8",
+                "the file looks like UTF-16 but is not valid UTF-16 at byte {}; save it as UTF-8",
                 self.offset
             ),
         }
@@ -156,7 +156,8 @@ mod tests {
         assert!(page.starts_with("line 2: byte 0xf6 at 13 is not UTF-8"), "{page}");
         assert!(page.ends_with("save it as UTF-8"), "{page}");
         assert!(
-            message("a\nß".as_bytes().split_last().unwrap().1).contains("line 2: the text ends within a character")
+            message("a\nß".as_bytes().split_last().unwrap().1)
+                .contains("line 2: the file is truncated in the middle of a character")
         );
         for wide in [&b"\xff\xfea\0\n\0\x00\xdcb\0"[..], b"\xff\xfea\0\n\0b"] {
             let message = message(wide);

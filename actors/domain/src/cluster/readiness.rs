@@ -56,7 +56,7 @@ impl fmt::Display for NotReady {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Certificate => f.write_str("its certificate is expired or revoked; renew it"),
-            Self::NoQuorum => f.write_str("too few nodes answer"),
+            Self::NoQuorum => f.write_str("there is no quorum: too few nodes respond"),
             Self::NoLeader => f.write_str("no leader is known"),
             Self::LeaderUnreachable(leader) => write!(f, "it cannot reach the leader, {leader}"),
             Self::Lagging(leader) => write!(f, "it has not caught up with the leader, {leader}"),

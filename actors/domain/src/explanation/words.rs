@@ -299,9 +299,9 @@ mod tests {
         let seen = view(&evidence, Ability::Degraded, SampleNo(1));
         assert_eq!(
             seen.foremost(ThreatFamily::Explosives),
-            "The drift time of a peak is that of a known substance (TNT)"
+            "The drift time of a peak matches a known substance (TNT)"
         );
-        let missing = "An element that the standard wants is missing (one sign only)";
+        let missing = "An element required by the standard is missing (one sign only)";
         assert_eq!(
             seen.says(),
             format!(

@@ -32,7 +32,7 @@ pub enum RebuildError {
         no: InspectionNo,
     },
     /// A leaf does not come after the one before it.
-    #[error("entry {entry} does not come after the one before it")]
+    #[error("entry {entry} is out of order")]
     Disorder {
         /// Which entry.
         entry: EntryNo,

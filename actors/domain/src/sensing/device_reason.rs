@@ -32,7 +32,7 @@ macro_rules! device_reasons {
             pub fn meaning(&self) -> &'static str {
                 match self {
                     $(Self::$variant => $meaning,)*
-                    Self::Other(_) => "This version does not know the reason.",
+                    Self::Other(_) => "This version does not recognise the reason.",
                 }
             }
         }
@@ -50,47 +50,47 @@ macro_rules! device_reasons {
 
 device_reasons! {
     // About a reading.
-    SignatureInvalid "SIGNATURE_INVALID" "The signature is not one of the device over this reading.",
-    ReadingUnreadable "READING_UNREADABLE" "The bytes are no reading.",
-    ReadingOfAnotherDevice "READING_OF_ANOTHER_DEVICE" "The reading names another device than the one attached.",
+    SignatureInvalid "SIGNATURE_INVALID" "The signature does not match this device and reading.",
+    ReadingUnreadable "READING_UNREADABLE" "The bytes cannot be decoded as a reading.",
+    ReadingOfAnotherDevice "READING_OF_ANOTHER_DEVICE" "The reading names a device other than the attached one.",
     ReadingForAnotherContainer "READING_FOR_ANOTHER_CONTAINER" "Another container is in the lane.",
-    ReadingReplayed "READING_REPLAYED" "The reading is not newer than one that was taken, or is of another start of the device.",
-    NotASensor "NOT_A_SENSOR" "The device controls the lane and measures nothing.",
-    WrongModality "WRONG_MODALITY" "The device is configured to measure something else.",
-    NoPass "NO_PASS" "No pass is under way in which the device takes part.",
-    PassTooLarge "PASS_TOO_LARGE" "The readings of the pass have more bytes than one pass may have.",
-    SampleOutOfOrder "SAMPLE_OUT_OF_ORDER" "A later sample was taken before.",
-    ClockOff "CLOCK_OFF" "The reading was captured at a time that cannot be: the device's clock is off the port's.",
+    ReadingReplayed "READING_REPLAYED" "The reading is not newer than the last accepted one, or is from another boot of the device.",
+    NotASensor "NOT_A_SENSOR" "The device is a lane controller, not a sensor.",
+    WrongModality "WRONG_MODALITY" "The device is configured for a different modality.",
+    NoPass "NO_PASS" "No pass that involves this device is in progress.",
+    PassTooLarge "PASS_TOO_LARGE" "The readings exceed the size limit for one pass.",
+    SampleOutOfOrder "SAMPLE_OUT_OF_ORDER" "A later sample was already accepted.",
+    ClockOff "CLOCK_OFF" "The capture time is implausible: the device's clock differs from the port's.",
     ReadingOfAnotherPass "READING_OF_ANOTHER_PASS" "The reading belongs to another pass of the container.",
     // About a container that stands before the lane.
-    UnknownContainer "UNKNOWN_CONTAINER" "Nobody announced the container.",
+    UnknownContainer "UNKNOWN_CONTAINER" "The container has not been announced.",
     UnknownInspection "UNKNOWN_INSPECTION" "The container has left the port.",
     NotCalledUp "NOT_CALLED_UP" "The lane has called up another container.",
-    NotProfiled "NOT_PROFILED" "The manifest of the container was not weighed in time; report the container again.",
-    AssignedElsewhere "ASSIGNED_ELSEWHERE" "The container is at a stage or on a lane that does not let this lane take it.",
-    WrongStage "WRONG_STAGE" "The container is at a stage that does not let a lane take it.",
+    NotProfiled "NOT_PROFILED" "The container's manifest was not scored in time; report the container again.",
+    AssignedElsewhere "ASSIGNED_ELSEWHERE" "The container's stage or lane assignment prevents this lane from taking it.",
+    WrongStage "WRONG_STAGE" "No lane can take the container at its current stage.",
     LaneClosed "LANE_CLOSED" "The lane is closed.",
-    LaneBusy "LANE_BUSY" "The lane has a container already.",
+    LaneBusy "LANE_BUSY" "The lane already has a container.",
     LaneUnable "LANE_UNABLE" "The lane cannot take this container.",
     // About attaching.
-    TooManyDevices "TOO_MANY_DEVICES" "The node has as many devices attached as it may; attach to another one.",
+    TooManyDevices "TOO_MANY_DEVICES" "The node has reached its device limit; attach to another node.",
     UnknownLane "UNKNOWN_LANE" "There is no such lane.",
     UnknownDevice "UNKNOWN_DEVICE" "The device is not in the lane's definition.",
-    LaneNotRunning "LANE_NOT_RUNNING" "The lane has no home right now, or this node is cut off; attach again in a moment, at the next node.",
+    LaneNotRunning "LANE_NOT_RUNNING" "No node is running the lane, or this node is partitioned; retry shortly at the next node.",
     LaneElsewhere "LANE_ELSEWHERE" "Another node runs the lane; attach there, or without home_only.",
-    NotHere "NOT_HERE" "The node does not run the lane right now; attach again in a moment.",
-    Overloaded "OVERLOADED" "Too much is waiting; ask again in a moment.",
+    NotHere "NOT_HERE" "This node is not running the lane; retry shortly.",
+    Overloaded "OVERLOADED" "Too many requests are queued; retry shortly.",
     // Why an attachment ended. Whatever it was, the device attaches again.
     LaneMoved "LANE_MOVED" "Another process runs the lane now.",
-    LaneGaveUp "LANE_GAVE_UP" "The lane does not listen to this attachment any more.",
+    LaneGaveUp "LANE_GAVE_UP" "The lane has dropped this attachment.",
     LaneHostLost "LANE_HOST_LOST" "The node that runs the lane cannot be reached.",
-    LaneOverloaded "LANE_OVERLOADED" "The lane did not take what the device said in time.",
-    LaneRedefined "LANE_REDEFINED" "The lane's definition has another device under this id, or none.",
-    NodeStopping "NODE_STOPPING" "The node is stopping; attach to another one.",
-    AttachedAgain "ATTACHED_AGAIN" "The device has attached again, and that attachment counts.",
-    OlderStart "OLDER_START" "A later start of the device is attached.",
-    DeviceSlow "DEVICE_SLOW" "The device did not take its messages in time.",
-    DeviceGone "DEVICE_GONE" "The device has left.",
+    LaneOverloaded "LANE_OVERLOADED" "The lane did not accept the device's messages in time.",
+    LaneRedefined "LANE_REDEFINED" "The device was replaced in, or removed from, the lane's definition.",
+    NodeStopping "NODE_STOPPING" "The node is shutting down; attach to another node.",
+    AttachedAgain "ATTACHED_AGAIN" "A newer attachment of the device has replaced this one.",
+    OlderStart "OLDER_START" "A later boot of the device is attached.",
+    DeviceSlow "DEVICE_SLOW" "The device did not read its messages in time.",
+    DeviceGone "DEVICE_GONE" "The device has disconnected.",
 }
 
 impl DeviceReason {
