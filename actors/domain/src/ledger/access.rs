@@ -1,6 +1,6 @@
 //! Who has which role.
 
-use super::external::check_reason;
+use super::validation::check_reason;
 use super::{Activation, Decision, Ledger};
 use crate::auth::access::{Grant, Name, NameKind, Role};
 use crate::base::id::TerminalId;

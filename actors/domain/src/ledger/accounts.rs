@@ -1,7 +1,7 @@
 //! Which account at the identity provider logs in as which person.
 
-use super::external::check_reason;
 use super::sessions::is_person;
+use super::validation::check_reason;
 use super::{Decision, Ledger};
 use crate::auth::access::Name;
 use crate::base::id::Digest;

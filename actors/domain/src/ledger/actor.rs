@@ -1,6 +1,6 @@
 //! Fencing and deciding what actors ask. Whoever holds the present placement may propose; the ledger grants.
 
-use super::external::invalid;
+use super::validation::invalid;
 use super::{Decision, Ledger, OUTCOMES_KEPT, SequenceWindow};
 use crate::base::id::{CommandNo, Digest, Epoch, InspectionNo, LaneId, PassNo, SampleNo};
 use crate::base::version::Rule;

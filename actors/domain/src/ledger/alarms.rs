@@ -1,6 +1,6 @@
 //! Who may say what about alarms. What is abnormal by the log itself raises them as it happens, in `evolve.rs`.
 
-use super::external::check_reason;
+use super::validation::check_reason;
 use super::{Decision, Ledger};
 use crate::base::id::{Principal, Timestamp};
 use crate::cluster::alarm::{Alarm, AlarmKey, SHELVED_MAX_MS};

@@ -4,7 +4,7 @@
 //! as often as with better ones: what differs is answered. Two things count all the same: a further declaration, known by a
 //! reference of its own, adds its goods; and other goods than those a container was judged by bring it back to an officer.
 
-use super::external::{check_reason, invalid};
+use super::validation::{check_reason, invalid};
 use super::{Decision, Ledger};
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, PassNo, SourceId, TerminalId};

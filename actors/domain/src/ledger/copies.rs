@@ -1,6 +1,6 @@
 //! The zones of nodes, and on how many nodes each raw reading is kept.
 
-use super::external::check_reason;
+use super::validation::check_reason;
 use super::{Decision, Ledger};
 use crate::base::id::NodeId;
 use crate::cluster::replicas::{COPIES, COPIES_MAX, check_zone};

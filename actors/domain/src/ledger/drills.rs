@@ -1,6 +1,6 @@
 //! When a drill may begin: with nothing open, with a margin that the port can lose, and with a second person where it wants one.
 
-use super::external::check_reason;
+use super::validation::check_reason;
 use super::{Decision, Ledger};
 use crate::base::id::{EntryNo, Principal, Timestamp};
 use crate::base::version::Rule;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, Vector};
 
-use super::external::check_reason;
+use super::validation::check_reason;
 use super::{ANSWERS_KEPT_MS, Decision, Ledger};
 use crate::base::codec::canonical;
 use crate::base::finding::FindingCode;

@@ -1,11 +1,11 @@
 //! Deciding what people and systems outside ask.
 
 use super::rulings::Asked;
+use super::validation::{check_reason, invalid};
 use super::{Decision, Ledger};
-use crate::base::id::{CommandNo, Incarnation, InspectionNo, InvalidId, LaneId, NodeId, Principal, SourceId};
+use crate::base::id::{CommandNo, Incarnation, InspectionNo, LaneId, NodeId, Principal, SourceId};
 use crate::base::version::Rule;
 use crate::cluster::roster::{ADDRESS_MAX, has_left, taken};
-use crate::freight::manifest::TEXT_MAX;
 use crate::log::command::ExternalBody;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
@@ -292,24 +292,4 @@ impl Ledger {
 fn busy(lane: LaneId, then: &str) -> Refusal {
     let why = format!("{lane} has a container; close it, wait, and {then} it then");
     Refusal::new(RefusalReason::LaneBusy, "lane.id", why)
-}
-
-/// Decisions of people have a reason.
-pub(super) fn check_reason(reason: &str) -> Result<(), Refusal> {
-    match reason.trim().is_empty() || reason.len() > TEXT_MAX {
-        true => Err(Refusal::new(
-            RefusalReason::InvalidArgument,
-            "reason",
-            format!("a reason of 1 to {TEXT_MAX} bytes is needed"),
-        )),
-        false => Ok(()),
-    }
-}
-
-pub(super) fn invalid(field: &str, error: &InvalidId) -> Refusal {
-    Refusal::new(
-        RefusalReason::InvalidArgument,
-        field,
-        format!("{}: {}", error.value, error.why),
-    )
 }

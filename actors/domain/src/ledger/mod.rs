@@ -35,6 +35,7 @@ mod state;
 #[cfg(test)]
 mod testing;
 mod upgrade;
+mod validation;
 
 use self::answers::Fingerprint;
 use crate::base::codec::{canonical, from_bytes};

@@ -1,6 +1,6 @@
 //! How long readings are kept, and which are deleted.
 
-use super::external::check_reason;
+use super::validation::check_reason;
 use super::{Activation, Decision, Ledger};
 use crate::base::id::{EntryNo, InspectionNo};
 use crate::log::event::Event;

@@ -1,6 +1,6 @@
 //! What officers decide, alone or together.
 
-use super::external::check_reason;
+use super::validation::check_reason;
 use super::{Decision, Ledger};
 use crate::base::id::{CommandNo, InspectionNo, Principal};
 use crate::base::version::Rule;

@@ -1,6 +1,6 @@
 //! Logging in and out.
 
-use super::external::check_reason;
+use super::validation::check_reason;
 use super::{Decision, Ledger};
 use crate::auth::access::{Name, NameKind};
 use crate::auth::session::{Login, Session, Sessions};

@@ -1,0 +1,26 @@
+//! Argument checks shared by several commands.
+
+use crate::base::id::InvalidId;
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::freight::manifest::TEXT_MAX;
+
+/// Checks the reason that a person gives for a decision.
+pub(super) fn check_reason(reason: &str) -> Result<(), Refusal> {
+    match reason.trim().is_empty() || reason.len() > TEXT_MAX {
+        true => Err(Refusal::new(
+            RefusalReason::InvalidArgument,
+            "reason",
+            format!("a reason of 1 to {TEXT_MAX} bytes is needed"),
+        )),
+        false => Ok(()),
+    }
+}
+
+/// The refusal of a field with an invalid value.
+pub(super) fn invalid(field: &str, error: &InvalidId) -> Refusal {
+    Refusal::new(
+        RefusalReason::InvalidArgument,
+        field,
+        format!("{}: {}", error.value, error.why),
+    )
+}
