@@ -13,6 +13,8 @@ use portcullis_identity::authority::replace;
 use portcullis_server::backup::first_folder;
 use serde::{Deserialize, Serialize};
 
+/// Where the package's service reads its configuration.
+pub(crate) const CONFIG_DIR: &str = "/etc/portcullis";
 /// What each begins with, so that people and programs know one when they see it.
 const PREFIX: &str = "portcullis-node-1.";
 /// No token is longer, bytes.

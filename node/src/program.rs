@@ -19,8 +19,8 @@ use tokio_util::sync::CancellationToken;
 use crate::cli::{
     self, Cli, ClientCommand, ClusterCommand, Command, DeviceCommand, NodeCommand, NodeJoinArgs, NodeRunArgs,
 };
-use crate::invitation::Invitation;
-use crate::{bench, demo, device_check, exercise, setup, supervisor};
+use crate::invitation::{CONFIG_DIR, Invitation};
+use crate::{bench, demo, device_check, setup, supervisor};
 
 /// Reads the command line and does what it says.
 pub fn run() -> ExitCode {
@@ -68,7 +68,7 @@ pub fn run() -> ExitCode {
             telemetry::start_quiet();
             on(
                 tokio::runtime::Builder::new_multi_thread(),
-                exercise::run(&cli.global, args),
+                cli::exercise::run(&cli.global, args),
             )
         }
         Command::Bench(command) => {
@@ -113,7 +113,7 @@ fn join(args: &NodeRunArgs) -> anyhow::Result<()> {
 }
 
 fn join_with_token(args: &NodeJoinArgs) -> anyhow::Result<()> {
-    if Path::new(setup::CONFIG_DIR).join("node.toml").exists() {
+    if Path::new(CONFIG_DIR).join("node.toml").exists() {
         eprintln!("portcullis: this node will not run as the system's service; for that, use `portcullis node setup`");
     }
     let invitation = Invitation::read(&args.token)?;

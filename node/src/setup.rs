@@ -10,8 +10,6 @@ use crate::cli::{GlobalOptions, NodeSetupArgs, print_document};
 use crate::invitation::Invitation;
 use crate::ownership::Owner;
 
-/// Where the package's service reads its configuration.
-pub(crate) const CONFIG_DIR: &str = "/etc/portcullis";
 /// The configuration that the package writes without a token. It is the only one that may be replaced.
 const PACKAGED: &str = include_str!("../../deploy/debian/node.toml");
 

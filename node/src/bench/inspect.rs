@@ -18,7 +18,8 @@ use super::report::{LoadResult, Ratio, Report, Results, Round};
 use super::system::{Kind, System};
 use super::tally::Tally;
 use crate::cli::{GlobalOptions, InspectArgs};
-use crate::demo::{Blueprint, Cluster, Happened, Nodes, Port, announce, follow, start_devices};
+use crate::demo::{Blueprint, Cluster};
+use crate::simulated_port::{Happened, Nodes, Port, announce, follow, start_devices};
 use portcullis_server::clock::unix_ms;
 
 /// Every actor has a home after this time, or something is wrong.
@@ -272,7 +273,7 @@ async fn announce_all(port: Arc<Port>, begin: Instant, rate: f64) {
         sleep_until(begin + Duration::from_secs_f64(index as f64 / rate)).await;
         // Ready at once, whenever the plan has it.
         let start = Timestamp(port.clock.now().0.saturating_sub(visit.ready_after_ms));
-        let request = crate::demo::announcement(visit, start);
+        let request = crate::simulated_port::announcement(visit, start);
         let port = port.clone();
         tasks.spawn_local(async move { announce(&port, request, index).await });
     }

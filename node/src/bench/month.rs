@@ -26,7 +26,8 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::visits::{BOOT, NODE, Visits};
-use crate::cli::{Column, Exit, GlobalOptions, MonthArgs, Screen, print_document};
+use crate::cli::{Exit, GlobalOptions, MonthArgs, print_document};
+use crate::screen::{Column, Screen};
 
 /// Containers that are on their way at the same time, each on a lane of its own.
 const LANES: u32 = 64;

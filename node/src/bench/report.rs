@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::machine::Machine;
 use super::stages::Stages;
 use super::tally::Tally;
-use crate::cli::{Column, Screen};
+use crate::screen::{Column, Screen};
 
 /// A system under one kind of load.
 #[derive(Debug, Clone, Serialize)]

@@ -10,15 +10,15 @@ use portcullis_wire::access::{decode_role, encode_role};
 use serde_json::json;
 
 use super::args::RequestOptions;
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::json::to_json;
 use super::looks::LooksArgs;
-use super::output::Output;
 use super::request::{context, encode, entry_text, receipt, report};
-use super::screen::{Column, Screen};
 use super::sessions::{EndArgs, LinkArgs};
 use super::{looks, sessions};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen};
 
 /// Who may do what, in clusters that know names by certificates.
 #[derive(Debug, Clone, Subcommand)]

@@ -6,12 +6,12 @@ use serde_json::json;
 
 use super::announce::port_time;
 use super::args::RequestOptions;
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::json::to_json;
-use super::output::Output;
 use super::request::{context, encode, report};
-use super::screen::{Column, Screen};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen};
 
 /// Alarms.
 #[derive(Debug, Clone, Subcommand)]

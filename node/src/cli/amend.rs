@@ -10,12 +10,12 @@ use serde_json::json;
 
 use super::announce::{amended, port_time, untag_for_older_clusters};
 use super::args::RequestOptions;
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::inspection::equipment;
-use super::output::Output;
 use super::request::{context, encode, report};
 use super::words;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
 
 /// What is to change about an announcement.
 #[derive(Debug, Clone, Args)]

@@ -17,17 +17,16 @@ use portcullis_wire::vocabulary::encode_finding;
 use serde_json::{Value, json};
 
 use super::args::AnnounceArgs;
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::files;
 use super::inspection::equipment;
-use super::output::{Output, remark};
 use super::request::{context, encode, entry_text, receipt};
-use super::screen::{Column, Screen};
 use super::span::parse_span;
-use super::status;
-use super::time;
 use super::words;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::{Output, remark};
+use crate::screen::{Column, Screen};
+use crate::time;
 
 pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: AnnounceArgs) -> Result<Exit, Failure> {
     let named = args.equipment.as_deref().map(equipment).transpose()?;
@@ -286,7 +285,7 @@ pub(super) async fn untag_for_older_clusters(cluster: &Cluster, containers: &mut
     let references: Vec<_> = documents.filter_map(|document| document.reference.as_mut()).collect();
     let is_older = |status: v1::GetStatusResponse| status.cluster_version < Rule::ReferencesHaveTags.since().number();
     // A cluster that gives no status will also fail the write, with the better message.
-    if !references.is_empty() && status::get(cluster).await.is_ok_and(is_older) {
+    if !references.is_empty() && cluster.status().await.is_ok_and(is_older) {
         for reference in references {
             *reference = declaration::untagged(reference).into();
         }
@@ -343,7 +342,7 @@ pub(super) async fn port_time(
     match text.strip_prefix('+') {
         Some(span) => {
             let span = parse_span(span).map_err(|_| bad())?;
-            let now = Timestamp(status::get(cluster).await?.port_time_ms);
+            let now = Timestamp(cluster.status().await?.port_time_ms);
             Ok(Some(
                 now.plus_millis(u64::try_from(span.as_millis()).unwrap_or(u64::MAX)),
             ))

@@ -29,6 +29,7 @@ use super::screening::ScreenArgs;
 use super::shell::ShellCommand;
 use super::span::parse_span;
 use super::wait::WaitArgs;
+use crate::output::Format;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -125,15 +126,6 @@ pub struct GlobalOptions {
         global = true
     )]
     pub output: Option<Format>,
-}
-
-/// Output format.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Format {
-    /// Text and tables for people.
-    Table,
-    /// One JSON document; commands that follow something print one JSON object per line.
-    Json,
 }
 
 /// All commands.
@@ -303,7 +295,7 @@ pub struct NodeSetupArgs {
     #[arg(value_name = "FILE")]
     pub token: PathBuf,
     /// Directory for the configuration, the certificate and the revocation list.
-    #[arg(long, value_name = "DIR", default_value = crate::setup::CONFIG_DIR)]
+    #[arg(long, value_name = "DIR", default_value = crate::invitation::CONFIG_DIR)]
     pub config_dir: PathBuf,
     /// Data directory.
     #[arg(long, value_name = "DIR", default_value = "/var/lib/portcullis/data")]

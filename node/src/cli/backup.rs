@@ -16,12 +16,12 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::args::GlobalOptions;
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
-use super::output::{Output, remark};
-use super::screen::{Column, Screen};
 use super::{readings, this_node};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::{Output, remark};
 use crate::ownership::Owner;
+use crate::screen::{Column, Screen};
 
 const KEEP_DAYS: u32 = 14;
 

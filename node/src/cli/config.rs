@@ -6,9 +6,9 @@ use portcullis_client::channel::chain;
 use portcullis_config::{ConfigError, Loaded, environment};
 use serde_json::{Value, json};
 
-use super::failure::{Exit, Failure};
-use super::output::Output;
-use super::screen::Column;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::Column;
 
 pub(super) fn check(output: &mut Output, file: &Path, set: &[String]) -> Result<Exit, Failure> {
     let loaded = Loaded::load(Some(file), environment(), set).map_err(|error| failure(&error, file))?;

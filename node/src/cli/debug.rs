@@ -14,11 +14,11 @@ use portcullis_client::channel::channel;
 use portcullis_proto::v1;
 use serde_json::json;
 
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::json::to_json;
-use super::output::{Output, remark};
-use super::time;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::{Output, remark};
+use crate::time;
 
 /// Collect what is needed to find a fault.
 #[derive(Debug, Clone, Subcommand)]

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::failure::{Exit, Failure};
+use crate::failure::{Exit, Failure};
 
 /// Fewer digits say too little.
 const DIGITS_MIN: usize = 8;

@@ -14,14 +14,14 @@ use tonic::{Status, Streaming};
 
 use super::args::TailArgs;
 use super::case_file::detail;
-use super::client::{Cluster, stream_may_go_on};
-use super::failure::{CallKind, Exit, Failure, Refusal, plain};
 use super::inspection::equipment;
 use super::json::to_json;
 use super::log::get_head;
-use super::output::{Output, remark};
-use super::screen::Screen;
-use super::time;
+use crate::client::{Cluster, stream_may_go_on};
+use crate::failure::{CallKind, Exit, Failure, Refusal, plain};
+use crate::output::{Output, remark};
+use crate::screen::Screen;
+use crate::time;
 
 /// A stream on which nothing comes for so long, not even a bookmark, is taken for dead.
 const IDLE: Duration = Duration::from_secs(45);

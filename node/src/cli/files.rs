@@ -4,7 +4,7 @@ use std::path::Path;
 
 use portcullis_domain::text_file;
 
-use super::failure::{Exit, Failure};
+use crate::failure::{Exit, Failure};
 
 /// All bytes of a file.
 pub(super) fn read(file: &Path) -> Result<Vec<u8>, Failure> {

@@ -16,10 +16,10 @@ use tokio::time::{Instant, sleep};
 use tonic::Status;
 
 use super::backup::{failed, store_url};
-use super::client::Cluster;
-use super::failure::{CallKind, Exit, Failure};
-use super::output::Output;
 use super::readings;
+use crate::client::Cluster;
+use crate::failure::{CallKind, Exit, Failure};
+use crate::output::Output;
 
 /// Bytes in one message.
 const PART_BYTES: usize = 32 << 10;

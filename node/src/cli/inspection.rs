@@ -8,13 +8,13 @@ use serde_json::json;
 
 use super::args::RequestOptions;
 use super::case_file;
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::json::to_json;
-use super::output::{Output, remark};
 use super::request::{context, encode, report};
-use super::screen::{Column, Screen, or_dash};
 use super::words;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::{Output, remark};
+use crate::screen::{Column, Screen, or_dash};
 
 /// The most inspections of one page.
 const PAGE: usize = 500;

@@ -8,12 +8,12 @@ use portcullis_proto::v1;
 use portcullis_wire::event::encode_event;
 use serde_json::{Value, json};
 
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::json::to_json;
-use super::output::Output;
-use super::screen::Screen;
-use super::time;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::Screen;
+use crate::time;
 
 pub(super) async fn head(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     let head = get_head(cluster).await?;

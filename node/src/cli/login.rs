@@ -15,11 +15,11 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::args::{GlobalOptions, RequestOptions};
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::files;
-use super::output::{Output, remark};
 use super::request::{context, encode};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::{Output, remark};
 
 /// Where a session goes if nobody says.
 const FILE: &str = "portcullis.session";
@@ -45,7 +45,7 @@ pub(super) async fn log_in(global: &GlobalOptions, output: &mut Output, args: Lo
     let visitor = authority.map(|file| Visitor::believing(file)).transpose()?;
     let visitor = visitor.map(|visitor| visitor.with_rules(global.node_rules()));
     identify(Speaker::Person { visitor, session: None });
-    let cluster = &Cluster::new(global)?;
+    let cluster = &global.cluster()?;
 
     let about = cluster.ask(&v1::GetLoginRequest {}).await?;
     if about.claimed {
@@ -154,7 +154,7 @@ pub(super) async fn log_out(
             "name the file that `portcullis login` has written",
         ));
     };
-    let cluster = &Cluster::new(global)?;
+    let cluster = &global.cluster()?;
     let listed = cluster.ask(&v1::ListSessionsRequest::default()).await;
     let own = match listed {
         Ok(listed) => listed.sessions.into_iter().find(|session| session.own),

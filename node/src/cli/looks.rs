@@ -3,12 +3,12 @@
 use portcullis_domain::access::Name;
 use portcullis_proto::v1;
 
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::json::to_json;
-use super::output::{Output, remark};
-use super::screen::{Column, Screen};
-use super::time;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::{Output, remark};
+use crate::screen::{Column, Screen};
+use crate::time;
 
 /// Whose looks, and at what.
 #[derive(Debug, Clone, clap::Args)]

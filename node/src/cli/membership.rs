@@ -7,12 +7,12 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::args::{ClusterCommand, RequestOptions};
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::json::to_json;
-use super::output::{Output, remark};
 use super::request::{context, encode, report};
 use super::{import, readings, status, upgrade};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::{Output, remark};
 
 /// Between two looks at a node that is waited for.
 const LOOK_EVERY: std::time::Duration = std::time::Duration::from_millis(250);
@@ -172,7 +172,7 @@ async fn replace(
     let end = Instant::now() + cluster.timeout();
     let mut told = false;
     let new = loop {
-        let status = status::get(cluster).await?;
+        let status = cluster.status().await?;
         let found = status.nodes.iter().find(|node| is_new(node));
         if let Some(new) = found.filter(|node| node.voter && node.up) {
             if new.id == old.0 {

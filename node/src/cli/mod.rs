@@ -12,14 +12,13 @@ mod args;
 mod backup;
 mod bench;
 mod case_file;
-mod client;
 mod config;
 mod debug;
 mod digest;
 mod doctor;
 mod drill;
 mod events;
-mod failure;
+pub(crate) mod exercise;
 mod fault_spec;
 mod files;
 mod import;
@@ -31,7 +30,6 @@ mod log;
 mod login;
 mod looks;
 mod membership;
-mod output;
 mod pki;
 mod policy;
 mod proof;
@@ -44,14 +42,12 @@ mod restore;
 mod retention;
 mod risk;
 mod ruling;
-mod screen;
 mod screening;
 mod sessions;
 mod shell;
 mod span;
 mod status;
 mod this_node;
-mod time;
 mod upgrade;
 mod wait;
 mod words;
@@ -67,8 +63,8 @@ pub use alarm::AlarmCommand;
 pub use amend::AmendArgs;
 pub use args::{
     AnnounceArgs, Cli, ClientCommand, ClusterCommand, Command, ConfigCommand, DemoArgs, DeviceCheckArgs, DeviceCommand,
-    ErrorsArgs, EventsCommand, ExerciseArgs, Format, GlobalOptions, InspectionCommand, LogCommand, NodeCommand,
-    NodeJoinArgs, NodeRunArgs, NodeSetupArgs, RequestOptions, Ruling, TailArgs, UpgradeCommand,
+    ErrorsArgs, EventsCommand, ExerciseArgs, GlobalOptions, InspectionCommand, LogCommand, NodeCommand, NodeJoinArgs,
+    NodeRunArgs, NodeSetupArgs, RequestOptions, Ruling, TailArgs, UpgradeCommand,
 };
 pub use backup::{BackupArgs, CheckBackupArgs};
 pub use bench::{
@@ -78,26 +74,27 @@ pub use bench::{
 pub use debug::DebugCommand;
 pub use doctor::DoctorArgs;
 pub use drill::DrillCommand;
-pub use failure::Exit;
 pub use fault_spec::{FaultKind, FaultSpec};
 pub use lane::LaneCommand;
 pub use learning::{
     Cargo, Condition, EvaluateCommand, EvaluateFusionArgs, EvaluateLanesArgs, EvaluateRadiationArgs,
     EvaluateRecordedArgs, EvaluateRiskArgs, ImagesTrainArgs, PolicyArgs, PolicyLearnArgs, RiskTrainArgs, Sensors,
 };
+pub use pki::PkiCommand;
+pub use policy::PolicyCommand;
 pub use restore::{RecoverArgs, RestoreArgs};
 pub use retention::RetentionCommand;
+pub use risk::RiskCommand;
 pub use screening::ScreenArgs;
 pub use shell::ShellCommand;
 pub use wait::WaitArgs;
 
-use client::Cluster;
-use failure::Failure;
-use output::{Output, remark};
-pub use pki::PkiCommand;
-pub use policy::PolicyCommand;
-pub use risk::RiskCommand;
-pub(crate) use screen::{Column, Screen};
+use crate::client::Cluster;
+pub use crate::failure::Exit;
+use crate::failure::Failure;
+pub use crate::output::Format;
+use crate::output::{self, Output, remark};
+use crate::screen::Screen;
 
 impl Cli {
     /// Reads the command line. Ends the process with help, version or a usage error where that is what it asks for.
@@ -114,6 +111,11 @@ impl Cli {
 }
 
 impl GlobalOptions {
+    /// A client for the cluster that `--endpoint` and `--timeout` describe.
+    fn cluster(&self) -> Result<Cluster, Failure> {
+        Cluster::new(&self.endpoints, self.timeout)
+    }
+
     /// The rule by which a certificate that `--server-name` matches is a node's. Which node does not matter to a client.
     pub(crate) fn node_rules(&self) -> Vec<portcullis_identity::NameRule> {
         let rule = |pattern: &String| portcullis_identity::NameRule {
@@ -185,7 +187,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
         ClientCommand::Risk(command) => return Box::pin(risk::run(global, output, command)).await,
         _ => {}
     }
-    let cluster = &Cluster::new(global)?;
+    let cluster = &global.cluster()?;
     match command {
         ClientCommand::Cluster(command) => membership::run(cluster, output, command).await,
         ClientCommand::Lane(command) => lane::run(cluster, output, command).await,

@@ -14,9 +14,9 @@ use portcullis_identity::{FileError, describe};
 use serde_json::json;
 
 use self::cluster::Plan;
-use super::failure::{Exit, Failure};
-use super::output::Output;
+use crate::failure::{Exit, Failure};
 use crate::invitation::{Invitation, listen_at};
+use crate::output::Output;
 
 /// Certificates for ports without an authority of their own.
 #[derive(Debug, Clone, Subcommand)]

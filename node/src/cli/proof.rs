@@ -12,12 +12,12 @@ use portcullis_proto::v1;
 use portcullis_wire::event::encode_event;
 use serde_json::json;
 
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::files;
 use super::json::to_json;
-use super::output::Output;
-use super::time;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::time;
 
 pub(super) async fn print(cluster: &Cluster, output: &mut Output, entry: u64) -> Result<Exit, Failure> {
     let proof = cluster.ask(&v1::GetProofRequest { entry }).await?;

@@ -18,12 +18,12 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
-use super::client::Cluster;
-use super::failure::{CallKind, Exit, Failure};
 use super::files;
 use super::json::to_json;
-use super::output::Output;
-use super::screen::Column;
+use crate::client::Cluster;
+use crate::failure::{CallKind, Exit, Failure};
+use crate::output::Output;
+use crate::screen::Column;
 
 /// A node that has looked through all but so many entries is up to date: it does so twice a second.
 const LAG: u64 = 2_048;

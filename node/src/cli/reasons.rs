@@ -5,9 +5,9 @@ use portcullis_domain::message::DeviceReason;
 use portcullis_domain::outcome::RefusalReason;
 use serde_json::{Value, json};
 
-use super::failure::{Exit, Failure};
-use super::output::Output;
-use super::screen::Column;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::Column;
 
 /// Reasons that a node gives on the way to the ledger.
 const OTHERS: &[(&str, &str)] = &[

@@ -10,8 +10,8 @@ use portcullis_learning::input_file;
 use portcullis_learning::recording::{Background, Recording};
 use portcullis_learning::scan_file::{Geometry, Scan};
 
-use super::failure::Failure;
 use super::files;
+use crate::failure::Failure;
 
 /// An image as a scanner would send it.
 pub(super) struct Image {

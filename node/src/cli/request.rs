@@ -6,8 +6,8 @@ use portcullis_wire::context::{Context, encode_context};
 use serde_json::{Value, json};
 
 use super::args::RequestOptions;
-use super::failure::{Exit, Failure};
-use super::output::Output;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
 
 /// The context of a write. Without a request id on the command line it gets `default_id`, else a random one.
 pub(super) fn context(options: &RequestOptions, default_id: Option<RequestId>) -> Result<Context, Failure> {

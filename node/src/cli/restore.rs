@@ -9,9 +9,9 @@ use portcullis_server::backup::{self, Backup};
 use serde_json::json;
 
 use super::backup::{SourceArgs, counted, failed, work_directory, write_privately};
-use super::failure::{Exit, Failure};
-use super::output::Output;
 use super::this_node;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
 use crate::ownership::Owner;
 
 /// `portcullis cluster restore`.

@@ -8,12 +8,12 @@ use portcullis_proto::v1;
 use serde_json::json;
 
 use super::args::RequestOptions;
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::json::to_json;
-use super::output::Output;
 use super::request::{context, encode, report};
-use super::screen::Screen;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::Screen;
 
 /// How long raw readings are kept.
 #[derive(Debug, Clone, Subcommand)]

@@ -11,16 +11,16 @@ use portcullis_proto::v1;
 use serde_json::json;
 
 use super::args::{GlobalOptions, RequestOptions};
-use super::client::Cluster;
 use super::digest::DigestPrefix;
-use super::failure::{Exit, Failure};
 use super::files;
 use super::json::to_json;
 use super::learning::{self, ImagesTrainArgs, RiskTrainArgs, read_model};
-use super::output::Output;
 use super::request::{context, encode, report};
-use super::screen::{Column, short};
 use super::words;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, short};
 
 /// The command that lists the models of the cluster.
 const LIST: &str = "portcullis risk ls";
@@ -73,9 +73,9 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &R
             LearnedModel::Manifest(model) => show(output, &model),
             LearnedModel::Image(model) => show_images(output, &model),
         },
-        RiskCommand::Add { model, options } => add(&Cluster::new(global)?, output, model, options).await,
-        RiskCommand::Ls => ls(&Cluster::new(global)?, output).await,
-        RiskCommand::Export { digest, to } => export(&Cluster::new(global)?, output, digest, to).await,
+        RiskCommand::Add { model, options } => add(&global.cluster()?, output, model, options).await,
+        RiskCommand::Ls => ls(&global.cluster()?, output).await,
+        RiskCommand::Export { digest, to } => export(&global.cluster()?, output, digest, to).await,
     }
 }
 

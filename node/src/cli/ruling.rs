@@ -5,15 +5,15 @@ use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::json;
 
 use super::args::{RequestOptions, Ruling};
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::inspection::get;
 use super::json::to_json;
-use super::output::Output;
 use super::request::{context, encode, report};
-use super::screen::{Column, Screen};
 use super::span::show_span;
 use super::words;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen};
 
 /// What an officer decides.
 pub(super) struct Asked {

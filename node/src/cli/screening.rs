@@ -18,12 +18,12 @@ use portcullis_wire::reading::encode_content;
 use portcullis_wire::vocabulary::{encode_finding, encode_modality};
 use serde_json::json;
 
-use super::failure::{Exit, Failure};
 use super::json::to_json;
 use super::learning::PolicyArgs;
-use super::output::Output;
-use super::screen::Screen;
 use super::{announce, case_file, files, inspection, recordings, words};
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::Screen;
 
 /// `portcullis screen`.
 #[derive(Debug, Clone, Args)]

@@ -7,12 +7,12 @@ use portcullis_wire::login::encode_secret;
 use serde_json::json;
 
 use super::args::RequestOptions;
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::json::to_json;
-use super::output::Output;
 use super::request::{context, encode, entry_text, receipt, report};
-use super::screen::{Column, Screen};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen};
 
 /// For whom a link is.
 #[derive(Debug, Clone, clap::Args)]

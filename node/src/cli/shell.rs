@@ -6,7 +6,7 @@ use clap::{CommandFactory as _, Subcommand};
 use clap_complete::Shell;
 
 use super::Cli;
-use super::failure::{Exit, Failure};
+use crate::failure::{Exit, Failure};
 
 /// Write completions or man pages.
 #[derive(Debug, Clone, Subcommand)]

@@ -7,18 +7,18 @@ use portcullis_proto::v1;
 use portcullis_wire::cluster::no_majority;
 use serde_json::json;
 
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::json::to_json;
-use super::output::Output;
 use super::readings;
-use super::screen::{Column, Screen, or_dash, short};
 use super::span::show_span;
 use super::upgrade::ready;
 use super::words;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen, or_dash, short};
 
 pub(super) async fn show(cluster: &Cluster, output: &mut Output, placements: bool) -> Result<Exit, Failure> {
-    let status = get(cluster).await?;
+    let status = cluster.status().await?;
     let copies = readings::copies(cluster).await;
     let counted = copies.as_ref().map_or(0, |copies| copies.lost);
     let complete = copies.as_ref().is_some_and(readings::is_checked);
@@ -44,11 +44,6 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, placements: boo
         },
     )?;
     Ok(exit)
-}
-
-/// The status, from whichever node answers first.
-pub(super) async fn get(cluster: &Cluster) -> Result<v1::GetStatusResponse, Failure> {
-    cluster.ask(&v1::GetStatusRequest {}).await
 }
 
 /// The alarms about lost readings, each with its count. Empty if they cannot be listed.

@@ -7,8 +7,8 @@ use portcullis_config::NodeConfig;
 use portcullis_server::process;
 
 use super::args::GlobalOptions;
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
 
 /// Reads a node's configuration and certificate. Without `--identity`, this process connects with that certificate from then on.
 pub(super) fn load(file: &Path) -> Result<NodeConfig, Failure> {
@@ -31,14 +31,11 @@ pub(super) fn address(config: &NodeConfig) -> String {
 /// The cluster: through this node and those that it knows, unless there is no configuration or `--endpoint` names others.
 pub(super) fn cluster(global: &GlobalOptions, config: Option<&NodeConfig>) -> Result<Cluster, Failure> {
     let Some(config) = config.filter(|_| !global.endpoints_given) else {
-        return Cluster::new(global);
+        return global.cluster();
     };
     let others = config.others().map(|peer| &peer.address).chain(&config.cluster.join);
-    let endpoints = std::iter::once(address(config))
+    let endpoints: Vec<_> = std::iter::once(address(config))
         .chain(others.map(ToString::to_string))
         .collect();
-    Cluster::new(&GlobalOptions {
-        endpoints,
-        ..global.clone()
-    })
+    Cluster::new(&endpoints, global.timeout)
 }

@@ -4,13 +4,13 @@ use portcullis_proto::v1;
 use serde_json::json;
 
 use super::args::{RequestOptions, UpgradeCommand};
-use super::client::Cluster;
-use super::failure::{Exit, Failure, plain};
 use super::json::to_json;
-use super::output::Output;
 use super::request::{context, encode, report};
-use super::screen::{Column, Screen};
-use super::status::{get, state};
+use super::status::state;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure, plain};
+use crate::output::Output;
+use crate::screen::{Column, Screen};
 
 const FINISH: &str = "portcullis cluster upgrade finish";
 
@@ -62,7 +62,7 @@ pub(super) fn ready(status: &v1::GetStatusResponse) -> String {
 }
 
 async fn status(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
-    let status = get(cluster).await?;
+    let status = cluster.status().await?;
     let Some(upgrade) = &status.upgrade else {
         let what = format!(
             "node-{} runs a program that does not know about upgrades",

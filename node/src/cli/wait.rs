@@ -9,9 +9,9 @@ use serde_json::json;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::args::GlobalOptions;
-use super::failure::{Exit, Failure};
-use super::output::Output;
-use super::{status, this_node};
+use super::this_node;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
 
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
@@ -46,7 +46,7 @@ pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &Wai
     let mut reasons = vec!["no node has answered".to_owned()];
     while Instant::now() < end {
         let asked = began.elapsed();
-        match timeout_at(end, status::get(&cluster)).await {
+        match timeout_at(end, cluster.status()).await {
             Ok(Ok(status)) => {
                 let newest = status.nodes.iter().map(|node| node.applied_command).max().unwrap_or(0);
                 reasons = obstacles(

@@ -2,7 +2,7 @@
 
 use portcullis_proto::v1;
 
-use super::failure::Failure;
+use crate::failure::Failure;
 
 fn word(name: Option<&'static str>, prefix: &str, number: i32) -> String {
     match name.and_then(|name| name.strip_prefix(prefix)) {

@@ -8,18 +8,16 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use ed25519_dalek::SigningKey;
 use fs4::fs_std::FileExt;
+use portcullis_client::loopback::addresses;
 use portcullis_config::PortClock;
-use portcullis_domain::evidence::Modality;
-use portcullis_domain::id::{ClusterId, DeviceId, LaneId, TerminalId};
-use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
+use portcullis_domain::id::{ClusterId, DeviceId, LaneId};
+use portcullis_domain::lane::LaneSpec;
 use portcullis_simulator::Outfit;
 
 use crate::certificates::Certificates;
 use crate::local::{Server, stop_all};
-use portcullis_client::loopback::addresses;
+use crate::simulated_port::demo_lanes;
 
-/// The terminal of the simulated port.
-pub(super) const TERMINAL: &str = "T1";
 /// A node that ends sooner after its start has something wrong with it.
 const SHORT_LIFE: Duration = Duration::from_secs(3);
 
@@ -75,7 +73,7 @@ impl Cluster {
                     .with_context(|| format!("--dir: removing {} of an earlier demo", old.path().display()))?;
             }
         }
-        let (lanes, keys) = lanes(blueprint.lanes, blueprint.outfit)?;
+        let (lanes, keys) = demo_lanes(blueprint.lanes, blueprint.outfit)?;
         let key_dir = dir.join("keys");
         std::fs::create_dir_all(&key_dir)?;
         for (device, key) in &keys {
@@ -155,63 +153,6 @@ impl Cluster {
     pub(super) async fn stop_all(&mut self) {
         stop_all(self.nodes.values_mut()).await;
     }
-}
-
-/// One lane that looks from above is enough for the second looks of so many others.
-const LANES_TO_ONE_ABOVE: u32 = 3;
-
-/// Lanes with a controller and a sensor of each modality of the outfit, and one spare lane whose radiation portal is left to
-/// recorded passes. Where there is every detector, more lanes look from above at what the others leave doubtful.
-fn lanes(count: u32, outfit: Outfit) -> anyhow::Result<(Vec<LaneSpec>, BTreeMap<DeviceId, SigningKey>)> {
-    let mut keys = BTreeMap::new();
-    let lanes = (1..=count).map(|lane| simulated_lane(TERMINAL, lane, outfit, &mut keys));
-    let mut lanes: Vec<_> = lanes.collect::<Result<_, _>>()?;
-    let spare =
-        [Modality::Radiation, Modality::Radiography].map(|one| device(count + 1, DeviceKind::Sensor(one), &mut keys));
-    lanes.push(lane_spec(
-        TERMINAL,
-        count + 1,
-        spare.into_iter().collect::<Result<_, _>>()?,
-        false,
-    )?);
-    if outfit == Outfit::Full {
-        for lane in 1..=count.div_ceil(LANES_TO_ONE_ABOVE) {
-            lanes.push(simulated_lane(TERMINAL, count + 1 + lane, Outfit::Above, &mut keys)?);
-        }
-    }
-    Ok((lanes, keys))
-}
-
-/// A lane with a controller and a sensor of each modality of the outfit. Their keys come to the others.
-pub(crate) fn simulated_lane(
-    terminal: &str,
-    lane: u32,
-    outfit: Outfit,
-    keys: &mut BTreeMap<DeviceId, SigningKey>,
-) -> anyhow::Result<LaneSpec> {
-    let sensors = outfit.modalities().iter().copied().map(DeviceKind::Sensor);
-    let kinds = std::iter::once(DeviceKind::Controller).chain(sensors);
-    let devices = kinds.map(|kind| device(lane, kind, keys)).collect::<Result<_, _>>()?;
-    lane_spec(terminal, lane, devices, true)
-}
-
-fn device(lane: u32, kind: DeviceKind, keys: &mut BTreeMap<DeviceId, SigningKey>) -> anyhow::Result<DeviceSpec> {
-    let id = DeviceId::new(format!("lane-{lane}-{}", kind.as_str()))?;
-    let key = SigningKey::from_bytes(&rand::random());
-    let public_key = key.verifying_key().to_bytes();
-    keys.insert(id.clone(), key);
-    Ok(DeviceSpec { id, kind, public_key })
-}
-
-fn lane_spec(terminal: &str, lane: u32, devices: Vec<DeviceSpec>, scheduled: bool) -> anyhow::Result<LaneSpec> {
-    Ok(LaneSpec {
-        id: LaneId(lane),
-        terminal: TerminalId::new(terminal)?,
-        devices,
-        nodes: Vec::new(),
-        usual_pass_s: 90,
-        scheduled,
-    })
 }
 
 /// Where a demo keeps its files unless it is told otherwise.

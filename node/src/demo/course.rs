@@ -3,24 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// One event of the decision log, as far as the course needs it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Happened {
-    /// Position in the log.
-    pub(crate) entry: u64,
-    /// Port time, milliseconds.
-    pub(crate) at_ms: u64,
-    /// Name of the event.
-    pub(crate) kind: String,
-    /// Inspections it is about.
-    pub(crate) inspections: Vec<u64>,
-    /// The container, where the event names it.
-    pub(crate) equipment: String,
-    /// The lane, where the event names it.
-    pub(crate) lane: Option<u32>,
-    /// The lane took the container because it stood before it.
-    pub(crate) claimed: bool,
-}
+use crate::simulated_port::Happened;
 
 /// What has happened so far.
 #[derive(Debug, Default)]

@@ -8,9 +8,9 @@ use portcullis_proto::v1::{self as pb, fault::Kind};
 use portcullis_server::platform::faults::ANSWERED;
 use tonic::Status;
 
-use super::rpc::{CALL_WITHIN, Nodes, demo_asks};
 use crate::cli::{FaultKind, FaultSpec};
 use crate::local::Server;
+use crate::simulated_port::{CALL_WITHIN, Nodes, demo_asks};
 
 /// A drill that the demo has begun.
 pub(super) struct Drill {

@@ -11,10 +11,10 @@ use portcullis_wire::drill::encode_verdict;
 use tokio::time::Instant;
 
 use super::cluster::Cluster;
-use super::course::{Course, Happened};
+use super::course::Course;
 use super::drill::Drill;
-use super::rpc::Nodes;
 use crate::cli::{FaultKind, FaultSpec};
+use crate::simulated_port::{Happened, Nodes, host_of};
 
 /// A drill has its verdict so long after its fault at the latest.
 const JUDGED_WITHIN: Duration = Duration::from_secs(60);
@@ -105,18 +105,6 @@ fn survivors(status: &pb::GetStatusResponse, dead: u64) -> u64 {
         .map(|node| node.log_size)
         .max()
         .unwrap_or(0)
-}
-
-/// The node that runs a lane.
-pub(crate) fn host_of(lane: u32, status: &pb::GetStatusResponse) -> Option<u64> {
-    let key = Some(pb::ActorKey {
-        key: Some(pb::actor_key::Key::Lane(lane)),
-    });
-    status
-        .placements
-        .iter()
-        .find(|placed| placed.live && placed.key == key)
-        .map(|placed| placed.node)
 }
 
 /// The inspections on a node's lanes, and its fusion shards.

@@ -3,24 +3,13 @@
 
 mod cluster;
 mod course;
-mod device;
 mod drill;
 mod fault;
 mod pace;
 mod progress;
 mod report;
-mod rpc;
 mod run;
-mod scene;
-mod watch;
 
-pub(crate) use cluster::{Blueprint, Cluster, simulated_lane};
+pub(crate) use cluster::{Blueprint, Cluster};
 pub use cluster::{default_dir, key_file};
-pub(crate) use course::Happened;
-pub(crate) use device::{Port, start_devices};
-pub(crate) use fault::host_of;
-pub(crate) use rpc::Nodes;
 pub use run::run;
-pub(crate) use run::{announce, announcement};
-pub(crate) use scene::Scene;
-pub(crate) use watch::follow;

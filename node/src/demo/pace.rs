@@ -6,8 +6,8 @@ use std::time::Instant;
 
 use portcullis_simulator::{PortOptions, PortPlan, ReadingSource};
 
-use super::cluster::TERMINAL;
 use crate::cli::{DemoArgs, Sensors};
+use crate::simulated_port::TERMINAL;
 
 /// Real seconds that a demo with `--until-done` is to take without faults, if it may choose its speed.
 const WORK_S: f64 = 20.0;

@@ -7,29 +7,25 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use portcullis_client::call;
-use portcullis_client::nodes::write_again_after;
 use portcullis_config::{PortClock, all_detectors_policy, shipped_models};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::Tier;
 use portcullis_proto::v1 as pb;
 use portcullis_server::clock::{PortTime, unix_ms};
-use portcullis_simulator::{Assessment, Visit};
-use tokio::sync::Semaphore;
+use portcullis_simulator::Assessment;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::cluster::{Blueprint, Cluster, default_dir};
 use super::course::Course;
-use super::device::{Port, start_devices};
 use super::fault::{Injected, inject};
 use super::pace::choose_speed;
 use super::progress::Progress;
 use super::report::{Containers, Latency, Report, Truth, decisions, replica};
-use super::rpc::Nodes;
 use crate::certificates::Certificates;
 use crate::cli::{Cargo, DemoArgs, Format, Sensors};
+use crate::simulated_port::{Nodes, Port, announce_all, follow, start_devices};
 
 /// A demo that is not ready after this time has failed.
 const READY_WITHIN: Duration = Duration::from_secs(30);
@@ -149,7 +145,7 @@ impl<'a> Demo<'a> {
         self.introduce(ready_s).await?;
 
         start_devices(&self.cluster.lanes, &self.cluster.keys, &self.port);
-        let mut events = super::watch::follow(self.nodes.clone(), self.port.stop.clone());
+        let mut events = follow(self.nodes.clone(), self.port.stop.clone());
         let announcing = tokio::spawn(announce_all(self.port.clone()));
         let wanted = self.args.containers.map(|count| count as usize);
         let mut ticks = tokio::time::interval(Duration::from_millis(100));
@@ -448,59 +444,5 @@ fn tier_of(inspections: &[pb::Inspection], equipment: &EquipmentId) -> Option<Ti
         pb::Tier::Review => Some(Tier::Review),
         pb::Tier::Exam => Some(Tier::Exam),
         pb::Tier::Unspecified => None,
-    }
-}
-
-/// The terminal system of the simulated port: announces each container when it is due, and again until it has an answer.
-async fn announce_all(port: Arc<Port>) {
-    let begin = port.clock.now();
-    let at_once = Arc::new(Semaphore::new(16));
-    for visit in port.plan.visits() {
-        let due = begin.plus_millis(visit.ready_after_ms);
-        let wait = due.millis_since(port.clock.now());
-        tokio::select! {
-            () = port.stop.cancelled() => return,
-            () = tokio::time::sleep(port.clock.rate.real_wait(wait)) => {}
-        }
-        let Ok(permit) = at_once.clone().acquire_owned().await else {
-            return;
-        };
-        let request = announcement(visit, begin);
-        let (port, index) = (port.clone(), visit.index as usize);
-        tokio::spawn(async move {
-            let _permit = permit;
-            announce(&port, request, index).await;
-        });
-    }
-}
-
-/// What the terminal system says about a visit, if the plan starts at `begin`.
-pub(crate) fn announcement(visit: &Visit, begin: Timestamp) -> pb::AnnounceRequest {
-    pb::AnnounceRequest {
-        context: Some(pb::RequestContext {
-            source: "simulated-terminal".to_owned(),
-            request_id: format!("visit-{}", visit.index),
-            principal: "simulated-terminal".to_owned(),
-        }),
-        announcement: Some(portcullis_wire::announcement::encode_announcement(
-            &visit.announcement_from(begin),
-        )),
-    }
-}
-
-/// Announces until there is an answer, at one node after the other.
-pub(crate) async fn announce(port: &Port, request: pb::AnnounceRequest, index: usize) {
-    let limit = Duration::from_secs(3);
-    let mut turn = index;
-    while !port.stop.is_cancelled() {
-        let Err(status) = call(&port.nodes.nth(turn), &request, limit).await else {
-            return;
-        };
-        let Some(again_after) = write_again_after(&status) else {
-            tracing::error!(%status, "an announcement was refused");
-            return;
-        };
-        turn += 1;
-        tokio::time::sleep(again_after.max(Duration::from_millis(50))).await;
     }
 }

@@ -27,8 +27,9 @@ use tonic::transport::Channel;
 use self::judge::{Check, Grade};
 use self::phantom::Phantom;
 use self::tap::Tap;
-use crate::cli::{Column, DeviceCheckArgs, GlobalOptions, print_document};
+use crate::cli::{DeviceCheckArgs, GlobalOptions, print_document};
 use crate::local::{Server, stop_all};
+use crate::screen::Column;
 
 const TERMINAL: &str = "T1";
 const LANE: u32 = 1;

@@ -10,9 +10,8 @@ use portcullis_proto::v1 as pb;
 use portcullis_simulator::Outfit;
 use tokio_util::sync::CancellationToken;
 
-use super::{Exercise, Judges, Outcome, plan};
-use crate::cli::ExerciseArgs;
-use crate::demo::{self, Port, Scene};
+use super::{Exercise, Judges, Options, Outcome, plan};
+use crate::simulated_port::{self, Port, Scene};
 
 /// Between two containers, on the port's clock.
 const EVERY: Duration = Duration::from_secs(60);
@@ -37,27 +36,27 @@ pub(crate) async fn containers_for_drill(
         false => Judges::Engine,
     };
     let (exercise, clock) = Exercise::begin(nodes, SOURCE.to_owned(), judges).await?;
-    let args = ExerciseArgs {
+    let options = Options {
         containers: wanted.containers,
         every: EVERY,
         unmarked: false,
         source: SOURCE.to_owned(),
         threats: 0,
-        seed: None,
+        seed: rand::random(),
     };
     let devices = CancellationToken::new();
     let _ended = devices.clone().drop_guard();
     let port = Port::playing(
-        plan(rand::random(), &args, clock.origin)?,
+        plan(&options, clock.origin)?,
         Outfit::Full,
         clock,
-        demo::Nodes::new(&exercise.nodes.addresses()),
+        simulated_port::Nodes::new(&exercise.nodes.addresses()),
         devices,
     );
     let port = Arc::new(port.in_scene(scene));
     let mut outcomes: Vec<_> = port.plan.visits().iter().map(Outcome::of).collect();
     let ended = tokio::select! {
-        done = exercise.hold(&port, &args, &mut outcomes) => done,
+        done = exercise.hold(&port, &options, &mut outcomes) => done,
         () = stop.cancelled() => Ok(()),
     };
     let told = exercise.look_at_all(&mut outcomes).await;

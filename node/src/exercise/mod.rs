@@ -1,4 +1,4 @@
-//! `portcullis exercise`: simulated containers on simulated lanes of a running cluster.
+//! Exercises: simulated containers on simulated lanes of a running cluster.
 //!
 //! They have a terminal and lanes of their own: the scheduler calls real containers up to real lanes alone, and the simulated lane
 //! controller only ever reports containers of its own plan.
@@ -13,7 +13,6 @@ mod drill;
 mod outcome;
 
 use std::collections::BTreeMap;
-use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -32,9 +31,7 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::drill::containers_for_drill;
 pub(crate) use self::outcome::Outcome;
-use self::outcome::print;
-use crate::cli::{ExerciseArgs, GlobalOptions};
-use crate::demo::{self, Port, Scene, announcement, simulated_lane, start_devices};
+use crate::simulated_port::{self, Port, Scene, announcement, simulated_lane, start_devices};
 
 /// Where exercises take place.
 pub(crate) const TERMINAL: &str = "exercise";
@@ -49,49 +46,65 @@ const TIDY_WITHIN: Duration = Duration::from_secs(600);
 /// A cluster that does not answer for longer ends the exercise.
 const AWAY_AT_MOST: Duration = Duration::from_secs(600);
 
-/// Runs an exercise until officers have decided about all of it, or until it is ended.
+/// The containers of an exercise, and how they arrive.
+pub(crate) struct Options {
+    pub(crate) containers: u32,
+    /// Interval between containers, on the port's clock.
+    pub(crate) every: Duration,
+    /// Officers do not see that a container is simulated until they have decided.
+    pub(crate) unmarked: bool,
+    /// The system that announces the containers.
+    pub(crate) source: String,
+    /// Approximate percentage of containers that hide a threat.
+    pub(crate) threats: u32,
+    pub(crate) seed: u64,
+}
+
+/// Runs an exercise until officers have decided every container, or until `asked_to_stop` resolves.
+///
+/// Returns the outcomes so far, together with the error that interrupted the exercise or its cleanup, if any.
 ///
 /// # Errors
-/// What keeps it from beginning, such as a missing role.
-pub(crate) async fn run(global: &GlobalOptions, args: ExerciseArgs) -> anyhow::Result<ExitCode> {
-    let asked_to_stop = portcullis_client::signal::asked_to_stop();
-    let nodes = Nodes::new(global.endpoints.iter().map(String::as_str), global.timeout)?;
-    let (exercise, clock) = Exercise::begin(nodes, args.source.clone(), Judges::Officers).await?;
+/// If the exercise cannot start, for example because a role is missing.
+pub(crate) async fn run(
+    nodes: Nodes,
+    wanted: &Options,
+    asked_to_stop: impl Future<Output = ()>,
+) -> anyhow::Result<(Vec<Outcome>, anyhow::Result<()>)> {
+    let (exercise, clock) = Exercise::begin(nodes, wanted.source.clone(), Judges::Officers).await?;
 
-    let seed = args.seed.unwrap_or_else(rand::random);
     let stop = CancellationToken::new();
     let _ended = stop.clone().drop_guard();
     let port = Port::playing(
-        plan(seed, &args, clock.origin)?,
+        plan(wanted, clock.origin)?,
         Outfit::Full,
         clock,
-        demo::Nodes::new(&exercise.nodes.addresses()),
+        simulated_port::Nodes::new(&exercise.nodes.addresses()),
         stop.clone(),
     );
     let port = Arc::new(port);
     let mut outcomes: Vec<_> = port.plan.visits().iter().map(Outcome::of).collect();
     let ended = tokio::select! {
-        done = exercise.hold(&port, &args, &mut outcomes) => done,
+        done = exercise.hold(&port, wanted, &mut outcomes) => done,
         () = asked_to_stop => Ok(()),
     };
     let told = exercise.look_at_all(&mut outcomes).await;
     // Whatever happened, and with its devices still there: what is on a lane is finished first.
     let tidied = exercise.tidy().await.context("tidying up");
-    print(global, &outcomes)?;
-    ended.and(told).and(tidied).map(|()| ExitCode::SUCCESS)
+    Ok((outcomes, ended.and(told).and(tidied)))
 }
 
-fn plan(seed: u64, args: &ExerciseArgs, starts_at: Timestamp) -> anyhow::Result<PortPlan> {
+fn plan(wanted: &Options, starts_at: Timestamp) -> anyhow::Result<PortPlan> {
     let mut options = PortOptions::for_terminal(TERMINAL)?;
     options.starts_at = starts_at;
     options.arrivals = Arrivals::Constant {
-        every_ms: u64::try_from(args.every.as_millis())?.max(1_000),
+        every_ms: u64::try_from(wanted.every.as_millis())?.max(1_000),
     };
     // Each family as often as the others: officers are to meet all of them.
-    let honest = 1.0 - f64::from(args.threats) / 100.0;
+    let honest = 1.0 - f64::from(wanted.threats) / 100.0;
     options.threat_permille = [((1.0 - honest.powf(1.0 / 6.0)) * 1000.0) as u32; 6];
     options.swapped_permille = 0;
-    Ok(PortPlan::new(seed, args.containers, options))
+    Ok(PortPlan::new(wanted.seed, wanted.containers, options))
 }
 
 /// The cluster, and what makes the requests of this exercise its own.
@@ -147,8 +160,8 @@ impl Exercise {
     }
 
     /// Puts up the lanes and lets the containers come.
-    async fn hold(&self, port: &Arc<Port>, args: &ExerciseArgs, outcomes: &mut [Outcome]) -> anyhow::Result<()> {
-        let every_s = args.every.as_secs().max(1);
+    async fn hold(&self, port: &Arc<Port>, wanted: &Options, outcomes: &mut [Outcome]) -> anyhow::Result<()> {
+        let every_s = wanted.every.as_secs().max(1);
         let count = (3_600 / every_s).div_ceil(PER_LANE).clamp(1, 16) as u32;
         let taken = self.lanes("").await?;
         let taken = taken.iter().filter_map(|lane| lane.definition.as_ref());
@@ -163,10 +176,10 @@ impl Exercise {
         if matches!(self.judges, Judges::Officers) {
             eprintln!(
                 "{} containers come to terminal {TERMINAL}, one every {every_s} s; officers find those in the queue that are not released. Ctrl-C ends it.",
-                args.containers
+                wanted.containers
             );
         }
-        self.play(port, args.unmarked, outcomes).await
+        self.play(port, wanted.unmarked, outcomes).await
     }
 
     /// Announces each container when it is due, and ends its case once officers have decided.

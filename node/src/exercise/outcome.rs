@@ -2,20 +2,17 @@
 
 use portcullis_proto::v1 as pb;
 use portcullis_simulator::Visit;
-use serde_json::json;
-
-use crate::cli::{Column, GlobalOptions, print_document};
 
 /// What was hidden in a container, what the engine proposed, and what officers decided.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Outcome {
     pub(crate) container: String,
     /// Something is hidden that should be found.
-    threat: bool,
+    pub(crate) threat: bool,
     /// What is really in it.
-    truth: String,
+    pub(crate) truth: String,
     /// Its inspection, once it is announced.
-    pub(super) case: Option<u64>,
+    pub(crate) case: Option<u64>,
     /// Not specified as long as the engine has not concluded.
     pub(crate) proposed: pb::Tier,
     /// How often the one ruling of a simulated officer took effect.
@@ -23,7 +20,7 @@ pub(crate) struct Outcome {
     /// Its case was ended, by whomever.
     ended: bool,
     /// What each officer decided, in order.
-    decided: Vec<(String, pb::Ruling)>,
+    pub(crate) decided: Vec<(String, pb::Ruling)>,
 }
 
 impl Outcome {
@@ -61,7 +58,7 @@ impl Outcome {
     }
 
     /// Whether it ended as it should have; none as long as it has not ended.
-    fn is_right(&self) -> Option<bool> {
+    pub(crate) fn is_right(&self) -> Option<bool> {
         let released = match self.decided.last() {
             Some((_, ruling)) => *ruling == pb::Ruling::Release,
             None if self.proposed == pb::Tier::Release => true,
@@ -69,74 +66,6 @@ impl Outcome {
         };
         Some(released != self.threat)
     }
-
-    fn decisions(&self) -> String {
-        let each = self
-            .decided
-            .iter()
-            .map(|(by, ruling)| format!("{}: {}", by, word(*ruling)));
-        each.collect::<Vec<_>>().join(", ")
-    }
-}
-
-fn word(ruling: pb::Ruling) -> &'static str {
-    match ruling {
-        pb::Ruling::Release => "release",
-        pb::Ruling::Hold => "hold",
-        pb::Ruling::Seize => "seize",
-        pb::Ruling::Unspecified => "",
-    }
-}
-
-fn proposed(tier: pb::Tier) -> &'static str {
-    match tier {
-        pb::Tier::Release => "release",
-        pb::Tier::Review => "review",
-        pb::Tier::Exam => "exam",
-        pb::Tier::Unspecified => "",
-    }
-}
-
-/// Prints what became of all that was announced.
-pub(super) fn print(global: &GlobalOptions, outcomes: &[Outcome]) -> anyhow::Result<()> {
-    let came = || outcomes.iter().filter(|outcome| outcome.case.is_some());
-    let count = |right: bool| came().filter(|one| one.is_right() == Some(right)).count();
-    let (right, wrong) = (count(true), count(false));
-    print_document(
-        global,
-        || {
-            let rows = came().map(|one| {
-                json!({
-                    "container": one.container, "inspection": one.case, "threat": one.threat, "truth": one.truth, "proposed": proposed(one.proposed),
-                    "decided": one.decided.iter().map(|(by, ruling)| json!({ "by": by, "ruling": word(*ruling) })).collect::<Vec<_>>(),
-                    "right": one.is_right(),
-                })
-            });
-            json!({ "containers": rows.collect::<Vec<_>>(), "right": right, "wrong": wrong })
-        },
-        |screen| {
-            let rows = came().map(|one| {
-                let ended = match one.is_right() {
-                    Some(true) => "right",
-                    Some(false) => "wrong",
-                    None => "not decided",
-                };
-                vec![
-                    one.container.clone(),
-                    one.truth.clone(),
-                    proposed(one.proposed).to_owned(),
-                    one.decisions(),
-                    ended.to_owned(),
-                ]
-            });
-            let columns = ["CONTAINER", "WHAT WAS IN IT", "PROPOSED", "DECIDED", "ENDED"].map(Column::key);
-            let table = screen.table(&columns, rows.collect());
-            format!(
-                "{table}\n{}",
-                screen.paragraph(&format!("{right} ended right, {wrong} wrong."))
-            )
-        },
-    )
 }
 
 #[cfg(test)]

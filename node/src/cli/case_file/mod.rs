@@ -6,8 +6,8 @@ use portcullis_domain::explanation::decibans;
 use portcullis_proto::v1;
 
 use super::json::to_json;
-use super::screen::{Column, Screen, or_dash, short};
 use super::words;
+use crate::screen::{Column, Screen, or_dash, short};
 
 /// The most characters of an event's details in a line of the timeline.
 const DETAIL_MAX: usize = 90;
@@ -133,7 +133,7 @@ fn header(inspection: &v1::Inspection, trace: &str, screen: Screen) -> String {
     ]);
     format!(
         "{} (insp-{})\n{facts}\n",
-        super::failure::plain(&inspection.equipment_id),
+        crate::failure::plain(&inspection.equipment_id),
         inspection.number
     )
 }

@@ -4,10 +4,10 @@ use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::explanation::{chance, decibans, threat};
 use portcullis_proto::v1;
 
-use super::super::failure::plain;
-use super::super::screen::{Column, Screen};
 use super::super::words;
 use super::{signed, some_table};
+use crate::failure::plain;
+use crate::screen::{Column, Screen};
 
 /// The explanation for somebody who knows nothing of the program: a sentence, the sum of the family that matters most
 /// with what each source saw, what could not be seen, and what would change it. Empty without a conclusion.

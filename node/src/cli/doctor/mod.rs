@@ -9,9 +9,9 @@ use portcullis_config::{NodeConfig, environment};
 use serde_json::json;
 
 use super::config;
-use super::failure::{Exit, Failure};
-use super::output::Output;
-use super::screen::Column;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::Column;
 
 /// `portcullis doctor`.
 #[derive(Debug, Clone, clap::Args)]

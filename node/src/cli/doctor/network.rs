@@ -18,9 +18,9 @@ use tonic::codegen::http::Uri;
 
 use super::Finding;
 use crate::cli::span::show_span;
-use crate::cli::time;
+use crate::invitation::CONFIG_DIR;
 use crate::ownership::{Owner, SERVICE_USER};
-use crate::setup::CONFIG_DIR;
+use crate::time;
 
 /// How long anybody may take to answer.
 const ANSWER: Duration = Duration::from_secs(2);

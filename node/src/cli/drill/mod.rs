@@ -1,64 +1,24 @@
 //! `portcullis drill`: practise on the cluster that runs what to do when a node is lost, cut off, slow or wrong.
-//!
-//! | file | idea |
-//! |---|---|
-//! | `mod` | the commands |
-//! | `plan` | what a drill would do, and whether it may begin |
-//! | `run` | one run, from its beginning in the log to its verdict |
-//! | `members` | the nodes, each asked by itself |
-//! | `faults` | carries out what the file says |
-//! | `marks` | writes and reads that go on all the time |
-//! | `lanes` | simulated containers |
-//! | `guards` | what stops a drill |
-//! | `standstill` | how long the port's own lanes stand still |
-//! | `recovery` | whether the cluster is as before |
-//! | `log` | the promises, held against the decision log |
-//! | `judge` | the verdict |
-//! | `report`, `page`, `junit` | for people, browsers and build servers |
-//! | `status` | looking at somebody's drill, and stopping it |
 
-mod faults;
-mod guards;
-mod judge;
-mod junit;
-mod lanes;
-mod log;
-mod marks;
-mod members;
-mod page;
 mod plan;
-mod readiness;
-mod recovery;
-mod report;
-mod run;
-mod standstill;
 mod status;
 
-use std::io::Read as _;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use clap::builder::BoolishValueParser;
 use clap::{ArgAction, Subcommand};
-use portcullis_config::{DrillFile, SHIPPED_DRILLS, drill_from_toml};
-use portcullis_domain::drill::PLAN_MAX;
 use portcullis_proto::v1;
 use serde_json::json;
 
-use self::members::Members;
-use self::plan::{hindrances, interrupts, plan, refused};
-use self::report::{Report, Summary};
-use self::run::Run;
+use self::plan::plan;
 use super::args::RequestOptions;
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::files;
-use super::output::{Output, remark};
 use super::request::{self, context, encode};
-use super::screen::Column;
-
-/// A longer file is no plan in any encoding, bytes.
-const FILE_MAX: usize = 4 * PLAN_MAX;
+use crate::client::Cluster;
+use crate::drill::{Members, Report, Run, Summary, find, hindrances, interrupts, refused, shipped};
+use crate::failure::{Exit, Failure};
+use crate::output::{Output, remark};
+use crate::screen::Column;
 
 /// Drills.
 #[derive(Debug, Clone, Subcommand)]
@@ -251,10 +211,6 @@ fn quoted(word: &str) -> String {
     }
 }
 
-fn ms(time: Duration) -> u64 {
-    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
-}
-
 fn exit(verdict: &str) -> Exit {
     match verdict {
         "passed" => Exit::Ok,
@@ -264,44 +220,9 @@ fn exit(verdict: &str) -> Exit {
     }
 }
 
-/// A drill that ships, or one in a file.
-fn find(name: &str) -> Result<DrillFile, Failure> {
-    let bad = |error: String| {
-        Failure::new(Exit::Usage, format!("This is no drill: {error}"))
-            .field(name)
-            .next("to see one that is: portcullis drill show leader-lost")
-    };
-    let shipped = SHIPPED_DRILLS.iter().find_map(|text| {
-        let drill = drill_from_toml(text).ok()?;
-        (drill.name == name).then_some(drill)
-    });
-    if let Some(drill) = shipped {
-        return Ok(drill);
-    }
-    let mut bytes = Vec::new();
-    let read = std::fs::File::open(name).and_then(|file| file.take(FILE_MAX as u64 + 1).read_to_end(&mut bytes));
-    read.map_err(|error| {
-        Failure::new(
-            Exit::NotFound,
-            format!("There is no drill of that name, and no such file: {error}"),
-        )
-        .field(name)
-        .next("to list the drills that ship: portcullis drill ls")
-    })?;
-    if bytes.len() > FILE_MAX {
-        return Err(bad(format!(
-            "it is longer than the {PLAN_MAX} bytes that a plan may have"
-        )));
-    }
-    drill_from_toml(&bytes).map_err(|error| bad(error.to_string()))
-}
-
 fn ls(output: &mut Output) -> Result<Exit, Failure> {
     const COLUMNS: [Column<'_>; 2] = [Column::key("DRILL"), Column::main("WHAT").prose()];
-    let drills: Vec<_> = SHIPPED_DRILLS
-        .iter()
-        .filter_map(|text| drill_from_toml(text).ok())
-        .collect();
+    let drills: Vec<_> = shipped().collect();
     output.document(
         || json!({ "drills": drills.iter().map(|drill| json!({ "name": drill.name, "about": drill.about })).collect::<Vec<_>>() }),
         |screen| {

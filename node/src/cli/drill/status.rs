@@ -1,21 +1,17 @@
 //! The drill that is under way, for those who do not lead it: looking at it, and stopping it.
 
 use portcullis_config::Does;
-use portcullis_domain::drill::DrillVerdict;
 use portcullis_proto::v1;
 use serde_json::json;
-use tonic::Code;
 
-use super::faults::words;
-use super::members::Members;
-use super::run::end;
 use crate::cli::args::RequestOptions;
-use crate::cli::client::Cluster;
-use crate::cli::failure::{CallKind, Exit, Failure};
 use crate::cli::json::to_json;
-use crate::cli::output::Output;
 use crate::cli::request::context;
-use crate::cli::screen::Column;
+use crate::client::Cluster;
+use crate::drill::{self, Members, Stopped, words};
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::Column;
 
 pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     const COLUMNS: [Column<'_>; 4] = [
@@ -119,26 +115,7 @@ fn harm(kind: &v1::fault::Kind) -> String {
 }
 
 pub(super) async fn stop(cluster: &Cluster, output: &mut Output, options: &RequestOptions) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
-    let (members, _) = Members::of(cluster).await?;
-    let (ended, others) = members.end_faults(None).await;
-    if let Some((_, denied)) = others
-        .iter()
-        .find(|(_, status)| status.code() == Code::PermissionDenied)
-        .filter(|_| others.len() == members.0.len())
-    {
-        return Err(Failure::of_status(denied, CallKind::Read)
-            .next("the drill goes on: ask an operator or an administrator to stop it"));
-    }
-    let silent: Vec<u64> = others.into_iter().map(|(node, _)| node).collect();
-    let logged = end(
-        &members,
-        &context,
-        None,
-        DrillVerdict::Aborted,
-        "stopped with `drill stop`",
-    )
-    .await;
+    let Stopped { ended, silent, logged } = drill::stop(cluster, &context(options, None)?).await?;
     output.document(
         || json!({ "ended": ended, "silent": silent, "in_log": logged.is_ok() }),
         |screen| {

@@ -10,11 +10,11 @@ use serde_json::json;
 
 use super::define::{DeviceKindArg, current, send};
 use crate::cli::args::RequestOptions;
-use crate::cli::client::Cluster;
-use crate::cli::failure::{Exit, Failure};
-use crate::cli::output::Output;
 use crate::cli::replay::key;
 use crate::cli::request::{context, report};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
 
 /// Seconds that a pass usually takes, as in a configuration that does not say.
 const USUAL_PASS_S: u32 = 120;

@@ -15,10 +15,10 @@ use portcullis_wire::lane::{decode_lane_spec, encode_lane_spec};
 use serde_json::{Value, json};
 
 use super::super::args::RequestOptions;
-use super::super::client::Cluster;
-use super::super::failure::{Exit, Failure};
-use super::super::output::Output;
 use super::super::request::{context, encode, receipt, report};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
 
 /// A device's public key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

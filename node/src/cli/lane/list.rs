@@ -2,12 +2,12 @@
 
 use portcullis_proto::v1;
 
-use super::super::client::Cluster;
-use super::super::failure::{Exit, Failure};
 use super::super::json::to_json;
-use super::super::output::Output;
-use super::super::screen::{Column, Screen, or_dash};
 use super::super::words;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen, or_dash};
 
 pub(super) async fn ls(cluster: &Cluster, output: &mut Output, terminal: Option<String>) -> Result<Exit, Failure> {
     let lanes = get(cluster, terminal.unwrap_or_default()).await?;

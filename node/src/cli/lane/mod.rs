@@ -20,11 +20,11 @@ use serde_json::json;
 use self::define::DeviceKindArg;
 pub(super) use self::list::get;
 use super::args::RequestOptions;
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
-use super::output::Output;
 use super::replay::{self, ReplayArgs};
 use super::request::{context, encode, report};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
 
 /// `portcullis lane`.
 #[derive(Debug, Clone, Subcommand)]

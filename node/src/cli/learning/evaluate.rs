@@ -13,10 +13,10 @@ use super::figures::{Progress, figure, percent, plain};
 use super::policy::{lane_containers, learned, read, shipped, world};
 use super::risk::{models_of, records};
 use super::{Cargo, EvaluateFusionArgs, EvaluateLanesArgs, EvaluateRadiationArgs, EvaluateRiskArgs, Sensors};
-use crate::cli::failure::{Exit, Failure};
 use crate::cli::files;
-use crate::cli::output::Output;
-use crate::cli::screen::{Column, Screen};
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen};
 
 /// A report as JSON, from which the text for people is made as well: both say the same.
 fn json(report: &impl serde::Serialize) -> Result<Value, Failure> {

@@ -14,8 +14,8 @@ use clap::{Args, Subcommand, ValueEnum};
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_simulator::Outfit;
 
-use super::failure::{Exit, Failure};
-use super::output::Output;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
 
 pub use cargo::{Cargo, Condition};
 pub use policy::PolicyArgs;

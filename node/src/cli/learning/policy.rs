@@ -15,11 +15,11 @@ use serde_json::json;
 use super::figures::{Progress, figure, percent};
 use super::risk::{models_for, models_of};
 use super::{PolicyLearnArgs, Sensors};
-use crate::cli::failure::{Exit, Failure};
 use crate::cli::files;
-use crate::cli::output::Output;
 use crate::cli::policy::{text_of, value};
-use crate::cli::screen::Screen;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::Screen;
 
 /// Containers that a policy is learned from, unless the command says otherwise.
 const WORLD_CONTAINERS: u64 = 200_000;

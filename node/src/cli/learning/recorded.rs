@@ -8,10 +8,10 @@ use portcullis_learning::recorded::{self, Group, Rate, Report};
 
 use super::PolicyArgs;
 use super::figures::Progress;
-use crate::cli::failure::{Exit, Failure};
 use crate::cli::files;
-use crate::cli::output::{Output, remark};
-use crate::cli::screen::{Column, Screen};
+use crate::failure::{Exit, Failure};
+use crate::output::{Output, remark};
+use crate::screen::{Column, Screen};
 
 /// `portcullis evaluate recorded`.
 #[derive(Debug, Clone, Args)]

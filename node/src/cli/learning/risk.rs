@@ -19,9 +19,9 @@ use portcullis_simulator::Cargo;
 use serde_json::json;
 
 use super::figures::Progress;
-use crate::cli::failure::{Exit, Failure};
 use crate::cli::files;
-use crate::cli::output::{Output, remark};
+use crate::failure::{Exit, Failure};
+use crate::output::{Output, remark};
 
 /// `portcullis risk train`.
 #[derive(Debug, Clone, Args)]

@@ -4,10 +4,10 @@ use portcullis_learning::schedule::{LaneModel, ScheduleReport, Traffic, read, sc
 
 use super::EvaluateScheduleArgs;
 use super::figures::Progress;
-use crate::cli::failure::{Exit, Failure};
 use crate::cli::files;
-use crate::cli::output::Output;
-use crate::cli::screen::{Column, Screen};
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen};
 
 /// Most containers that a run may have: more take hours.
 const CONTAINERS_MAX: f64 = 1_000_000.0;

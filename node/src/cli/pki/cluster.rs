@@ -8,10 +8,10 @@ use portcullis_domain::access::{Name, NameKind};
 use portcullis_identity::authority::{Authority, REVOKED, write_secret};
 use serde_json::json;
 
-use crate::cli::failure::{Exit, Failure};
 use crate::cli::files;
-use crate::cli::output::Output;
+use crate::failure::{Exit, Failure};
 use crate::invitation::{Invitation, listen_at};
+use crate::output::Output;
 
 /// The cluster that is wanted.
 pub(super) struct Plan {

@@ -8,9 +8,9 @@ use portcullis_identity::Validity;
 use portcullis_identity::authority::{Authority, Record};
 use serde_json::json;
 
-use crate::cli::failure::Failure;
-use crate::cli::output::Output;
-use crate::cli::screen::{Column, or_dash};
+use crate::failure::Failure;
+use crate::output::Output;
+use crate::screen::{Column, or_dash};
 
 const COLUMNS: [Column<'_>; 5] = [
     Column::key("NAME"),

@@ -5,20 +5,19 @@ use portcullis_proto::v1;
 use serde_json::json;
 
 use crate::cli::args::{GlobalOptions, RequestOptions};
-use crate::cli::client::Cluster;
-use crate::cli::failure::{Exit, Failure};
 use crate::cli::json::to_json;
-use crate::cli::output::Output;
 use crate::cli::request::{context, encode, report};
-use crate::cli::screen::{Column, Screen, or_dash};
 use crate::cli::words;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen, or_dash};
 
 /// Shows every chart.
 pub(super) async fn ls(global: &GlobalOptions, output: &mut Output) -> Result<Exit, Failure> {
     let request = v1::ListChartsRequest {
         consistency: v1::Consistency::Quorum.into(),
     };
-    let charts = Cluster::new(global)?.ask(&request).await?;
+    let charts = global.cluster()?.ask(&request).await?;
     output.document(
         || to_json("ListChartsResponse", &charts),
         |screen| text(&charts, screen),
@@ -34,7 +33,7 @@ pub(super) async fn reset(
     reason: &str,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let cluster = Cluster::new(global)?;
+    let cluster = global.cluster()?;
     let context = context(options, None)?;
     let request = v1::ResetChartRequest {
         context: encode(&context),

@@ -8,10 +8,10 @@ use portcullis_wire::policy::decode_policy;
 
 use super::registry::list;
 use crate::cli::args::GlobalOptions;
-use crate::cli::client::Cluster;
 use crate::cli::digest::DigestPrefix;
-use crate::cli::failure::{Exit, Failure};
 use crate::cli::learning::read_policy;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
 
 /// The command that lists the policies of the cluster.
 const LIST: &str = "portcullis policy ls";
@@ -53,7 +53,7 @@ impl PolicyName {
                 policy: read_policy(file)?,
                 record: None,
             }),
-            Self::Digest(digest) => of_cluster(&Cluster::new(global)?, digest).await,
+            Self::Digest(digest) => of_cluster(&global.cluster()?, digest).await,
         }
     }
 }

@@ -14,10 +14,9 @@ use clap::Subcommand;
 use portcullis_domain::drift::ChartKey;
 
 use super::args::{GlobalOptions, RequestOptions};
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::learning::{self, PolicyLearnArgs};
-use super::output::Output;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
 use lookup::PolicyName;
 
 pub(super) use show::{text_of, value};
@@ -111,7 +110,7 @@ Example:
 pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &PolicyCommand) -> Result<Exit, Failure> {
     match command {
         PolicyCommand::Learn(args) => learning::learn(output, args),
-        PolicyCommand::Outcomes { exams, to } => outcomes::write(&Cluster::new(global)?, output, exams, to).await,
+        PolicyCommand::Outcomes { exams, to } => outcomes::write(&global.cluster()?, output, exams, to).await,
         PolicyCommand::Activate {
             policy,
             reason,

@@ -12,12 +12,12 @@ use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::{Map, Value, json};
 
-use crate::cli::client::Cluster;
-use crate::cli::failure::{Exit, Failure};
 use crate::cli::files;
 use crate::cli::inspection::get;
-use crate::cli::output::Output;
 use crate::cli::words;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
 
 /// What a line of the list of exams says; the rest comes from the log.
 const LISTED: [&str; 4] = ["inspection", "selection", "sampling_probability", "content"];

@@ -10,13 +10,13 @@ use serde_json::json;
 
 use super::show::value;
 use crate::cli::args::{Format, GlobalOptions, RequestOptions};
-use crate::cli::client::Cluster;
-use crate::cli::failure::{Exit, Failure};
 use crate::cli::files;
 use crate::cli::json::to_json;
-use crate::cli::output::Output;
 use crate::cli::request::{context, encode, report};
-use crate::cli::screen::{Column, Screen, or_dash, short};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen, or_dash, short};
 
 /// Makes a policy the active one; the cluster need not know it.
 pub(super) async fn activate(
@@ -26,7 +26,7 @@ pub(super) async fn activate(
     reason: &str,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let cluster = Cluster::new(global)?;
+    let cluster = global.cluster()?;
     let context = context(options, None)?;
     let request = v1::ActivatePolicyRequest {
         context: encode(&context),
@@ -48,7 +48,7 @@ pub(super) async fn list(cluster: &Cluster) -> Result<v1::ListPoliciesResponse, 
 }
 
 pub(super) async fn ls(global: &GlobalOptions, output: &mut Output) -> Result<Exit, Failure> {
-    let policies = list(&Cluster::new(global)?).await?;
+    let policies = list(&global.cluster()?).await?;
     output.document(
         || to_json("ListPoliciesResponse", &policies),
         |screen| text(&policies.policies, screen),

@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 
 use super::lookup::KnownPolicy;
 use super::registry::who;
-use crate::cli::failure::{Exit, Failure};
 use crate::cli::json::to_json;
-use crate::cli::output::Output;
-use crate::cli::screen::{Column, Screen, or_dash};
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen, or_dash};
 
 /// A policy as JSON, in the shape of its file.
 pub(in crate::cli) fn value(policy: &Policy) -> Value {

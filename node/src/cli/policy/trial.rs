@@ -5,12 +5,11 @@ use portcullis_proto::v1;
 use portcullis_wire::policy::encode_policy;
 
 use crate::cli::args::GlobalOptions;
-use crate::cli::client::Cluster;
-use crate::cli::failure::{Exit, Failure};
 use crate::cli::json::to_json;
-use crate::cli::output::Output;
-use crate::cli::screen::{Column, Screen};
 use crate::cli::words;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen};
 
 pub(super) async fn run(
     global: &GlobalOptions,
@@ -23,7 +22,7 @@ pub(super) async fn run(
         containers,
         consistency: v1::Consistency::Local.into(),
     };
-    let tried = Cluster::new(global)?.ask(&request).await?;
+    let tried = global.cluster()?.ask(&request).await?;
     output.document(|| to_json("TryPolicyResponse", &tried), |screen| text(&tried, screen))?;
     Ok(Exit::Ok)
 }

@@ -6,7 +6,7 @@ use ed25519_dalek::SigningKey;
 use ed25519_dalek::pkcs8::DecodePrivateKey as _;
 use portcullis_domain::id::DeviceId;
 
-use crate::cli::failure::{Exit, Failure};
+use crate::failure::{Exit, Failure};
 
 /// The key file of a device. `given` is that file or its directory; by default the directory where the demo puts its keys.
 pub(super) fn path(given: Option<&Path>, device: &DeviceId) -> PathBuf {

@@ -21,14 +21,14 @@ use serde_json::{Value, json};
 
 use self::player::{Crew, Player, ReplayResult, duration_us};
 use self::port_clock::PortClock;
-use super::client::Cluster;
-use super::failure::{Exit, Failure};
 use super::inspection::{equipment, get};
 use super::json::to_json;
-use super::output::{Output, remark};
-use super::screen::Screen;
 use super::span::parse_span;
-use super::{case_file, lane, recordings, status, words};
+use super::{case_file, lane, recordings, words};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::{Output, remark};
+use crate::screen::Screen;
 
 /// `portcullis lane replay`.
 #[derive(Debug, Clone, Args)]
@@ -184,7 +184,7 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
     let files = parts.len();
     parts.extend(idle_sensor(&definition, &lane.absent, &args));
 
-    let status = status::get(cluster).await?;
+    let status = cluster.status().await?;
     let clock = PortClock::new(status.port_time_ms, status.port_speed_permille);
     let crew = Crew::of(parts.len());
     let plays = parts.into_iter().enumerate().map(|(at, part)| {

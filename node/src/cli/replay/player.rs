@@ -18,10 +18,10 @@ use tokio::time::{Instant, sleep, sleep_until};
 use tonic::{Code, Status};
 
 use super::port_clock::PortClock;
-use crate::cli::client::{Cluster, stream_may_go_on};
-use crate::cli::failure::{CallKind, Exit, Failure, plain};
 use crate::cli::inspection::get;
-use crate::cli::output::remark;
+use crate::client::{Cluster, stream_may_go_on};
+use crate::failure::{CallKind, Exit, Failure, plain};
+use crate::output::remark;
 
 /// Readings that may wait to be sent. More would only be stale when the lane says stop.
 const WAITING: usize = 16;

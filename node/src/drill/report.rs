@@ -6,20 +6,20 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::marks::Marks;
-use crate::cli::screen::{Column, Screen, or_dash};
+use crate::screen::{Column, Screen, or_dash};
 
 /// So many earlier runs stand in a report.
 const EARLIER: usize = 10;
 
 /// Everything that is known after a drill.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) struct Report {
+pub(crate) struct Report {
     /// What the drill is called.
     pub(super) drill: String,
     /// What it is about.
     pub(super) about: String,
     /// What it has shown: passed, failed, inconclusive or aborted.
-    pub(super) verdict: String,
+    pub(crate) verdict: String,
     /// In words.
     pub(super) reason: String,
     /// Id of the cluster.
@@ -99,7 +99,7 @@ pub(super) struct FaultReport {
 
 /// A run in one line, for the trend.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) struct Summary {
+pub(crate) struct Summary {
     began_at: String,
     drill: String,
     verdict: String,
@@ -122,7 +122,7 @@ impl Summary {
         ]
     }
 
-    pub(super) fn table(runs: &[Self], screen: Screen) -> String {
+    pub(crate) fn table(runs: &[Self], screen: Screen) -> String {
         const COLUMNS: [Column<'_>; 6] = [
             Column::key("BEGAN (UTC)"),
             Column::key("DRILL"),
@@ -201,7 +201,7 @@ impl FaultReport {
 
 impl Report {
     /// Takes in the last runs of the same drill on the same cluster.
-    pub(super) fn follows(&mut self, runs: &[Summary]) {
+    pub(crate) fn follows(&mut self, runs: &[Summary]) {
         let same = runs
             .iter()
             .filter(|run| run.drill == self.drill && run.cluster == self.cluster);
@@ -220,7 +220,7 @@ impl Report {
         }
     }
 
-    pub(super) fn text(&self, screen: Screen) -> String {
+    pub(crate) fn text(&self, screen: Screen) -> String {
         const FAULTS: [Column<'_>; 6] = [
             Column::key("AT").number(),
             Column::main("NEW LEADER").number(),
@@ -281,7 +281,7 @@ impl Report {
     ///
     /// # Errors
     /// What the file system says.
-    pub(super) fn save(&self, folder: &Path) -> std::io::Result<PathBuf> {
+    pub(crate) fn save(&self, folder: &Path) -> std::io::Result<PathBuf> {
         std::fs::create_dir_all(folder)?;
         let time = self.began_at.replace([':', '-'], "").replace('T', "-");
         let name = format!("{}-{}", self.drill, time.split('.').next().unwrap_or(&time));
@@ -296,7 +296,7 @@ impl Report {
     ///
     /// # Errors
     /// What the file system says.
-    pub(super) fn read_all(folder: &Path) -> std::io::Result<Vec<Summary>> {
+    pub(crate) fn read_all(folder: &Path) -> std::io::Result<Vec<Summary>> {
         let mut reports = Vec::new();
         for file in std::fs::read_dir(folder)? {
             let path = file?.path();

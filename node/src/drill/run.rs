@@ -9,7 +9,7 @@ use portcullis_domain::drill::{DrillVerdict, LASTS_MAX_MS};
 use portcullis_domain::id::RequestId;
 use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_proto::v1;
-use portcullis_wire::context::Context;
+use portcullis_wire::context::{Context, encode_context};
 use portcullis_wire::drill::encode_verdict;
 use tokio::time::{Instant, sleep};
 use tonic::Code;
@@ -25,11 +25,10 @@ use super::recovery::{Alarms, alarms, all_back, new_alarms};
 use super::report::{Report, Writes};
 use super::standstill::Standstill;
 use super::{guards, log, ms};
-use crate::cli::failure::{CallKind, Exit, Failure};
-use crate::cli::output::remark;
-use crate::cli::request::encode;
-use crate::cli::time::{exact, now};
-use crate::demo::Scene;
+use crate::failure::{CallKind, Exit, Failure};
+use crate::output::remark;
+use crate::simulated_port::Scene;
+use crate::time::{exact, now};
 
 /// Before the first fault and after the last, the cluster is watched for so long.
 const WATCHED: Duration = Duration::from_secs(3);
@@ -39,17 +38,17 @@ const CONTAINER: Duration = Duration::from_secs(900);
 const MARGIN: Duration = Duration::from_secs(60);
 
 /// One run of a drill.
-pub(super) struct Run {
-    pub(super) members: Members,
-    pub(super) status: v1::GetStatusResponse,
-    pub(super) drill: DrillFile,
-    pub(super) context: Context,
+pub(crate) struct Run {
+    pub(crate) members: Members,
+    pub(crate) status: v1::GetStatusResponse,
+    pub(crate) drill: DrillFile,
+    pub(crate) context: Context,
     /// Runs it again.
-    pub(super) again: String,
+    pub(crate) again: String,
 }
 
 impl Run {
-    pub(super) async fn run(self) -> Result<Report, Failure> {
+    pub(crate) async fn run(self) -> Result<Report, Failure> {
         let (members, drill) = (&self.members, &self.drill);
         let asked = asked_to_stop();
         let before: Alarms = alarms(members)
@@ -229,7 +228,7 @@ impl Run {
     /// Which entry it begins with.
     async fn begin(&self) -> Result<u64, Failure> {
         let request = v1::BeginDrillRequest {
-            context: encode(&self.context),
+            context: Some(encode_context(&self.context)),
             name: self.drill.name.clone(),
             plan: self.drill.text.clone(),
             lasts_ms: ms(self.longest().mul_f64(self.speed())).clamp(1, LASTS_MAX_MS),
@@ -271,7 +270,7 @@ pub(super) async fn end(
         reason.pop();
     }
     let request = v1::EndDrillRequest {
-        context: encode(&context),
+        context: Some(encode_context(&context)),
         verdict: encode_verdict(verdict).into(),
         reason,
         drill,

@@ -8,13 +8,31 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use super::course::Happened;
 use super::rpc::Nodes;
 
 /// A node sends a bookmark every second; one that is silent for longer is not asked any more.
 const SILENCE: Duration = Duration::from_millis(2500);
 /// Events that may wait to be taken in.
 const WAITING: usize = 4096;
+
+/// One event of the decision log, as far as the course needs it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Happened {
+    /// Position in the log.
+    pub(crate) entry: u64,
+    /// Port time, milliseconds.
+    pub(crate) at_ms: u64,
+    /// Name of the event.
+    pub(crate) kind: String,
+    /// Inspections it is about.
+    pub(crate) inspections: Vec<u64>,
+    /// The container, where the event names it.
+    pub(crate) equipment: String,
+    /// The lane, where the event names it.
+    pub(crate) lane: Option<u32>,
+    /// The lane took the container because it stood before it.
+    pub(crate) claimed: bool,
+}
 
 /// All events from the beginning of the log, in order, each once.
 pub(crate) fn follow(nodes: Nodes, stop: CancellationToken) -> mpsc::Receiver<Happened> {

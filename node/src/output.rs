@@ -2,15 +2,24 @@
 
 use std::io::{self, IsTerminal, Write};
 
+use clap::ValueEnum;
 use serde_json::Value;
 use terminal_size::{Width, terminal_size_of};
 
-use super::args::Format;
-use super::failure::{Exit, Failure};
-use super::screen::Screen;
+use crate::failure::{Exit, Failure};
+use crate::screen::Screen;
+
+/// Output format.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Format {
+    /// Text and tables for people.
+    Table,
+    /// One JSON document; commands that follow something print one JSON object per line.
+    Json,
+}
 
 /// Where data goes.
-pub(super) struct Output {
+pub(crate) struct Output {
     format: Format,
     to: Box<dyn Write>,
     terminal: bool,
@@ -19,7 +28,7 @@ pub(super) struct Output {
 
 impl Output {
     /// Standard output, in the form asked for, else in the one that fits it.
-    pub(super) fn stdout(format: Option<Format>) -> Self {
+    pub(crate) fn stdout(format: Option<Format>) -> Self {
         let stdout = io::stdout();
         let terminal = stdout.is_terminal();
         let width = terminal.then(|| terminal_size_of(&stdout)).flatten();
@@ -32,7 +41,7 @@ impl Output {
     }
 
     /// One document: `json` for programs, `text` for people.
-    pub(super) fn document(
+    pub(crate) fn document(
         &mut self,
         json: impl FnOnce() -> Value,
         text: impl FnOnce(Screen) -> String,
@@ -46,7 +55,7 @@ impl Output {
     }
 
     /// One element of a stream: one JSON object a line for programs, text for people.
-    pub(super) fn element(
+    pub(crate) fn element(
         &mut self,
         json: impl FnOnce() -> Value,
         text: impl FnOnce(Screen) -> String,
@@ -59,7 +68,7 @@ impl Output {
     }
 
     /// A text that is the same for people and programs, such as a file.
-    pub(super) fn verbatim(&mut self, text: &str) -> Result<(), Failure> {
+    pub(crate) fn verbatim(&mut self, text: &str) -> Result<(), Failure> {
         self.line(text)
     }
 
@@ -75,12 +84,12 @@ impl Output {
 }
 
 /// The form that fits where the output goes.
-pub(super) fn usual(terminal: bool) -> Format {
+pub(crate) fn usual(terminal: bool) -> Format {
     if terminal { Format::Table } else { Format::Json }
 }
 
 /// A remark for people, beside the data.
-pub(super) fn remark(text: impl AsRef<str>) {
+pub(crate) fn remark(text: impl AsRef<str>) {
     // Nobody to tell is no reason to stop.
     let _ = writeln!(io::stderr(), "{}", text.as_ref());
 }

@@ -7,8 +7,8 @@ use std::cmp::Reverse;
 
 use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
-use super::failure::plain;
-use super::time;
+use crate::failure::plain;
+use crate::time;
 
 /// Between two columns.
 const GAP: &str = "  ";

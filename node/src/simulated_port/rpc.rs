@@ -11,7 +11,7 @@ use tonic::Status;
 use tonic::transport::Channel;
 
 /// Longest time of one call.
-pub(super) const CALL_WITHIN: Duration = Duration::from_secs(3);
+pub(crate) const CALL_WITHIN: Duration = Duration::from_secs(3);
 /// Longest time in which a node tells the status.
 const STATUS_WITHIN: Duration = Duration::from_secs(1);
 /// So often every node is asked for a write.
@@ -34,12 +34,12 @@ impl Nodes {
     }
 
     /// The n-th node's channel, counting round.
-    pub(super) fn nth(&self, n: usize) -> Channel {
+    pub(crate) fn nth(&self, n: usize) -> Channel {
         self.channels[n % self.channels.len()].1.clone()
     }
 
     /// The channel to the node at this address, which may have come later.
-    pub(super) fn at(&self, address: &str) -> Channel {
+    pub(crate) fn at(&self, address: &str) -> Channel {
         let known = self.channels.iter().find(|(known, _)| known == address);
         known.map_or_else(|| channel(address), |(_, channel)| channel.clone())
     }
@@ -50,7 +50,7 @@ impl Nodes {
     }
 
     /// The status of each node that answers, by itself.
-    pub(super) async fn each(&self) -> Vec<Result<pb::GetNodeStatusResponse, Status>> {
+    pub(crate) async fn each(&self) -> Vec<Result<pb::GetNodeStatusResponse, Status>> {
         let mut all = Vec::new();
         for (_, channel) in &self.channels {
             all.push(call(channel, &pb::GetNodeStatusRequest {}, CALL_WITHIN).await);
@@ -71,12 +71,12 @@ impl Nodes {
     }
 
     /// Has whichever node can take a write.
-    pub(super) async fn write<R: Call>(&self, request: &R) -> Result<(), Status> {
+    pub(crate) async fn write<R: Call>(&self, request: &R) -> Result<(), Status> {
         self.first(request, WRITE_TRIES, CALL_WITHIN).await.map(drop)
     }
 
     /// Brings a manifest risk model in, through whichever node does it.
-    pub(super) async fn add_model(&self, model: &'static [u8]) -> Result<(), Status> {
+    pub(crate) async fn add_model(&self, model: &'static [u8]) -> Result<(), Status> {
         let digest = Digest::of(model).to_string();
         let request = pb::AddModelRequest {
             context: Some(demo_asks(&format!("model-{}", digest.get(..16).unwrap_or(&digest)))),
@@ -86,7 +86,7 @@ impl Nodes {
     }
 
     /// Makes a policy the active one, through whichever node does it.
-    pub(super) async fn activate(&self, policy: &Policy, reason: &str) -> Result<(), Status> {
+    pub(crate) async fn activate(&self, policy: &Policy, reason: &str) -> Result<(), Status> {
         let request = pb::ActivatePolicyRequest {
             context: Some(demo_asks("policy")),
             policy: Some(encode_policy(policy)),
@@ -96,7 +96,7 @@ impl Nodes {
     }
 
     /// All inspections, without details.
-    pub(super) async fn inspections(&self) -> Result<Vec<pb::Inspection>, Status> {
+    pub(crate) async fn inspections(&self) -> Result<Vec<pb::Inspection>, Status> {
         let mut last = Status::unavailable("there are no nodes");
         for (_, channel) in &self.channels {
             match list(channel).await {
@@ -108,12 +108,24 @@ impl Nodes {
     }
 }
 
-pub(super) fn demo_asks(request_id: &str) -> pb::RequestContext {
+pub(crate) fn demo_asks(request_id: &str) -> pb::RequestContext {
     pb::RequestContext {
         source: "simulated-terminal".to_owned(),
         request_id: request_id.to_owned(),
         principal: "demo".to_owned(),
     }
+}
+
+/// The node that runs a lane.
+pub(crate) fn host_of(lane: u32, status: &pb::GetStatusResponse) -> Option<u64> {
+    let key = Some(pb::ActorKey {
+        key: Some(pb::actor_key::Key::Lane(lane)),
+    });
+    status
+        .placements
+        .iter()
+        .find(|placed| placed.live && placed.key == key)
+        .map(|placed| placed.node)
 }
 
 async fn list(channel: &Channel) -> Result<Vec<pb::Inspection>, Status> {

@@ -9,8 +9,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::members::Members;
 use super::report::Check;
-use crate::demo::Scene;
 use crate::exercise::{Outcome, containers_for_drill};
+use crate::simulated_port::Scene;
 
 pub(super) struct Lanes {
     wanted: SimulatedLanes,

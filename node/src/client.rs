@@ -5,24 +5,23 @@ use std::time::Duration;
 use portcullis_client::identity::is_encrypted;
 use portcullis_client::nodes::{Nodes, Unanswered, read_again_after};
 use portcullis_identity::tls::UNNAMED_NODE;
-use portcullis_proto::Call;
+use portcullis_proto::{Call, v1};
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
-use super::args::GlobalOptions;
-use super::failure::{CallKind, Exit, Failure, WriteAnswer, repeat_with};
+use crate::failure::{CallKind, Exit, Failure, WriteAnswer, repeat_with};
 
 /// The cluster, as far as it can be asked.
-pub(super) struct Cluster {
+pub(crate) struct Cluster {
     nodes: Nodes,
 }
 
 impl Cluster {
-    /// The endpoints and the time limit of the command line.
-    pub(super) fn new(global: &GlobalOptions) -> Result<Self, Failure> {
+    /// Prepares calls to `endpoints`, each limited to `timeout`. Blank endpoints are ignored.
+    pub(crate) fn new(endpoints: &[String], timeout: Duration) -> Result<Self, Failure> {
         let endpoints = || {
-            let texts = global.endpoints.iter().map(|text| text.trim());
+            let texts = endpoints.iter().map(|text| text.trim());
             texts.filter(|text| !text.is_empty())
         };
         if endpoints().next().is_none() {
@@ -30,41 +29,46 @@ impl Cluster {
                 Failure::usage("--endpoint", "no endpoint is given").next("specify one, such as 127.0.0.1:7401")
             );
         }
-        let nodes = Nodes::new(endpoints(), global.timeout).map_err(|invalid| {
+        let nodes = Nodes::new(endpoints(), timeout).map_err(|invalid| {
             Failure::usage("--endpoint", invalid.to_string()).next("use HOST:PORT, such as 127.0.0.1:7401")
         })?;
         Ok(Self { nodes })
     }
 
-    pub(super) fn timeout(&self) -> Duration {
+    pub(crate) fn timeout(&self) -> Duration {
         self.nodes.timeout()
     }
 
     /// How many nodes can be asked.
-    pub(super) fn size(&self) -> usize {
+    pub(crate) fn size(&self) -> usize {
         self.nodes.addresses().len()
     }
 
     /// Where the nodes are that can be asked.
-    pub(super) fn addresses(&self) -> Vec<String> {
+    pub(crate) fn addresses(&self) -> Vec<String> {
         self.nodes.addresses()
     }
 
     /// Where the first node is.
-    pub(super) fn first_address(&self) -> String {
+    pub(crate) fn first_address(&self) -> String {
         self.nodes.addresses().into_iter().next().unwrap_or_default()
     }
 
     /// Connects to the endpoint of this number, counted around.
-    pub(super) async fn connect(&self, number: usize) -> Result<(Channel, String), Status> {
+    pub(crate) async fn connect(&self, number: usize) -> Result<(Channel, String), Status> {
         self.nodes.connect(number).await
     }
 
     /// Asks until there is an answer that asking again would not change, or the time is up.
-    pub(super) async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, Failure> {
+    pub(crate) async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, Failure> {
         let call = request.request_id().map_or(CallKind::Read, CallKind::Write);
         let answer = self.nodes.ask(request).await;
         answer.map_err(|unanswered| self.given_up(&unanswered, call))
+    }
+
+    /// The cluster status, from the first node that responds.
+    pub(crate) async fn status(&self) -> Result<v1::GetStatusResponse, Failure> {
+        self.ask(&v1::GetStatusRequest {}).await
     }
 
     fn given_up(&self, unanswered: &Unanswered, call: CallKind<'_>) -> Failure {
@@ -122,7 +126,7 @@ impl Cluster {
 }
 
 /// Statuses after which a stream is worth trying again, here or elsewhere.
-pub(super) fn stream_may_go_on(status: &Status) -> bool {
+pub(crate) fn stream_may_go_on(status: &Status) -> bool {
     read_again_after(status).is_some()
         // A connection that breaks within a stream comes as one of these.
         || (status.get_details_error_info().is_none()
@@ -134,14 +138,8 @@ mod tests {
     use super::*;
 
     fn cluster(endpoints: &[&str]) -> Result<Cluster, Failure> {
-        Cluster::new(&GlobalOptions {
-            identity: None,
-            server_name: None,
-            endpoints: endpoints.iter().map(|text| (*text).to_owned()).collect(),
-            timeout: Duration::from_secs(5),
-            output: None,
-            endpoints_given: false,
-        })
+        let endpoints: Vec<_> = endpoints.iter().map(|text| (*text).to_owned()).collect();
+        Cluster::new(&endpoints, Duration::from_secs(5))
     }
 
     #[test]

@@ -22,7 +22,7 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::cluster::TERMINAL;
+use super::TERMINAL;
 use super::rpc::Nodes;
 use super::scene::Scene;
 
@@ -36,18 +36,18 @@ const FLOOD: u32 = 50;
 /// What all devices of a demo share.
 pub(crate) struct Port {
     pub(crate) plan: PortPlan,
-    pub(super) source: ReadingSource,
+    pub(crate) source: ReadingSource,
     pub(crate) clock: PortTime,
-    pub(super) nodes: Nodes,
+    pub(crate) nodes: Nodes,
     /// Barrier orders that were older than one seen before, and so refused.
-    pub(super) stale_orders: AtomicU64,
-    pub(super) stop: CancellationToken,
+    pub(crate) stale_orders: AtomicU64,
+    pub(crate) stop: CancellationToken,
     /// Containers that somebody else announced are driven up, too.
     strangers: bool,
     /// The drill that its lanes take part in.
     scene: Option<Arc<Scene>>,
     /// Told when a device has said everything about a pass.
-    pub(super) done: Option<mpsc::UnboundedSender<(InspectionNo, Instant)>>,
+    pub(crate) done: Option<mpsc::UnboundedSender<(InspectionNo, Instant)>>,
 }
 
 impl Port {

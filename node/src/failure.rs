@@ -52,7 +52,7 @@ impl From<Exit> for ExitCode {
 
 /// Which of the answers a write got, apart from "applied".
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum WriteAnswer {
+pub(crate) enum WriteAnswer {
     /// Certainly no effect.
     Refused,
     /// May still take effect.
@@ -61,7 +61,7 @@ pub(super) enum WriteAnswer {
 
 /// What a call does, as far as errors depend on it.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum CallKind<'a> {
+pub(crate) enum CallKind<'a> {
     /// Changes nothing.
     Read,
     /// Changes something, under this request id.
@@ -70,21 +70,21 @@ pub(super) enum CallKind<'a> {
 
 /// Why a command ends without having done what it was asked.
 #[derive(Debug, Clone)]
-pub(super) struct Failure {
-    pub(super) exit: Exit,
+pub(crate) struct Failure {
+    pub(crate) exit: Exit,
     /// What happened, one sentence. Empty if there is nothing to say, as when the reader of a pipe has gone.
-    pub(super) what: String,
+    pub(crate) what: String,
     /// UPPER_SNAKE, if the cluster gave one.
-    pub(super) reason: Option<String>,
+    pub(crate) reason: Option<String>,
     /// The field, file or option concerned.
-    pub(super) field: Option<String>,
-    pub(super) write: Option<WriteAnswer>,
+    pub(crate) field: Option<String>,
+    pub(crate) write: Option<WriteAnswer>,
     /// What to do.
-    pub(super) next: Vec<String>,
+    pub(crate) next: Vec<String>,
 }
 
 impl Failure {
-    pub(super) fn new(exit: Exit, what: impl Into<String>) -> Self {
+    pub(crate) fn new(exit: Exit, what: impl Into<String>) -> Self {
         Self {
             exit,
             what: what.into(),
@@ -96,27 +96,27 @@ impl Failure {
     }
 
     /// Ends the command without a word.
-    pub(super) fn silent(exit: Exit) -> Self {
+    pub(crate) fn silent(exit: Exit) -> Self {
         Self::new(exit, "")
     }
 
     /// A value on the command line that cannot be.
-    pub(super) fn usage(option: &str, what: impl Into<String>) -> Self {
+    pub(crate) fn usage(option: &str, what: impl Into<String>) -> Self {
         Self::new(Exit::Usage, what).field(option)
     }
 
-    pub(super) fn field(mut self, field: impl Into<String>) -> Self {
+    pub(crate) fn field(mut self, field: impl Into<String>) -> Self {
         self.field = Some(field.into());
         self
     }
 
-    pub(super) fn next(mut self, next: impl Into<String>) -> Self {
+    pub(crate) fn next(mut self, next: impl Into<String>) -> Self {
         self.next.push(next.into());
         self
     }
 
     /// What a node answered instead of a response.
-    pub(super) fn of_status(status: &Status, call: CallKind<'_>) -> Self {
+    pub(crate) fn of_status(status: &Status, call: CallKind<'_>) -> Self {
         let refusal = Refusal::of(status, call);
         let mut failure = Self::new(
             exit_of(status.code(), refusal.write),
@@ -152,7 +152,7 @@ impl fmt::Display for Failure {
 }
 
 /// Text from elsewhere must not steer the terminal.
-pub(super) fn plain(text: &str) -> String {
+pub(crate) fn plain(text: &str) -> String {
     text.chars()
         .map(|c| match c {
             '\n' | '\t' => ' ',
@@ -166,16 +166,16 @@ pub(super) fn plain(text: &str) -> String {
 
 /// What the details of a status say.
 #[derive(Debug, Clone)]
-pub(super) struct Refusal {
-    pub(super) reason: Option<String>,
-    pub(super) field: Option<String>,
-    pub(super) write: Option<WriteAnswer>,
+pub(crate) struct Refusal {
+    pub(crate) reason: Option<String>,
+    pub(crate) field: Option<String>,
+    pub(crate) write: Option<WriteAnswer>,
     /// The same may be asked again after this time.
-    pub(super) retry_after: Option<Duration>,
+    pub(crate) retry_after: Option<Duration>,
 }
 
 impl Refusal {
-    pub(super) fn of(status: &Status, call: CallKind<'_>) -> Self {
+    pub(crate) fn of(status: &Status, call: CallKind<'_>) -> Self {
         let details = status.get_error_details();
         let info = details.error_info().filter(|info| info.domain == DOMAIN);
         let write = match call {
@@ -224,7 +224,7 @@ fn message_of(status: &Status, reason: Option<&str>) -> String {
 }
 
 /// What to do where nobody knows whether a write took effect.
-pub(super) fn repeat_with(request_id: &str) -> String {
+pub(crate) fn repeat_with(request_id: &str) -> String {
     format!("repeat the command with --request-id {request_id}; it takes effect only once")
 }
 

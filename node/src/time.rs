@@ -5,31 +5,31 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use chrono::{DateTime, NaiveDateTime, SecondsFormat};
 
 /// What a day has of milliseconds.
-pub(super) const DAY_MS: u64 = 86_400_000;
+pub(crate) const DAY_MS: u64 = 86_400_000;
 
 /// The machine's clock, milliseconds since 1970.
-pub(super) fn now() -> u64 {
+pub(crate) fn now() -> u64 {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(now.as_millis()).unwrap_or(u64::MAX)
 }
 
 /// A moment to the millisecond, given in milliseconds since 1970: `2026-03-01T12:00:00.000Z`.
-pub(super) fn exact(ms: u64) -> String {
+pub(crate) fn exact(ms: u64) -> String {
     moment(ms).to_rfc3339_opts(SecondsFormat::Millis, true)
 }
 
 /// A moment to the second, with its day: `2026-03-01 12:00:00Z`.
-pub(super) fn with_day(ms: u64) -> String {
+pub(crate) fn with_day(ms: u64) -> String {
     moment(ms).format("%Y-%m-%d %H:%M:%SZ").to_string()
 }
 
 /// The day alone: `2026-03-01`.
-pub(super) fn day(ms: u64) -> String {
+pub(crate) fn day(ms: u64) -> String {
     moment(ms).format("%Y-%m-%d").to_string()
 }
 
 /// The time of day to the second: `12:00:00Z`.
-pub(super) fn of_day(ms: u64) -> String {
+pub(crate) fn of_day(ms: u64) -> String {
     moment(ms).format("%H:%M:%SZ").to_string()
 }
 
@@ -39,7 +39,7 @@ fn moment(ms: u64) -> DateTime<chrono::Utc> {
 }
 
 /// Reads a day and a time to the minute, second or millisecond. An offset is `+02:00`, `+0200` or `+02`; without one it is UTC.
-pub(super) fn parse(text: &str) -> Option<u64> {
+pub(crate) fn parse(text: &str) -> Option<u64> {
     let text = text.trim().replacen(' ', "T", 1).to_ascii_uppercase();
     let formats = ["%Y-%m-%dT%H:%M:%S%.f", "%Y-%m-%dT%H:%M"];
     let ms = formats.into_iter().find_map(|format| {

@@ -14,8 +14,8 @@ use tonic::Code;
 
 use super::members::{Member, Members};
 use super::ms;
-use crate::cli::output::remark;
-use crate::demo::{Scene, host_of};
+use crate::output::remark;
+use crate::simulated_port::{Scene, host_of};
 
 /// What a node does to itself is over so long after it was last asked for.
 const LEASE: Duration = Duration::from_secs(5);
@@ -377,7 +377,7 @@ fn harms(does: Does, node: u64) -> (Option<Kind>, Option<Kind>) {
 }
 
 /// What happens to a node, for people.
-pub(super) fn words(does: Does) -> String {
+pub(crate) fn words(does: Does) -> String {
     match does {
         Does::End => "ends".to_owned(),
         Does::Stop => "shuts down cleanly".to_owned(),

@@ -8,36 +8,35 @@ use portcullis_client::nodes::{Nodes, write_again_after};
 use portcullis_proto::{Call, v1};
 use tonic::Status;
 
-use crate::cli::client::Cluster;
-use crate::cli::failure::{Exit, Failure};
-use crate::cli::status::get;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
 
 /// How long one node has to answer.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(2);
 
-pub(super) struct Member {
-    pub(super) id: u64,
-    pub(super) address: String,
+pub(crate) struct Member {
+    pub(crate) id: u64,
+    pub(crate) address: String,
     nodes: Nodes,
 }
 
 impl Member {
-    pub(super) async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, Status> {
+    pub(crate) async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, Status> {
         self.nodes.ask(request).await.map_err(|unanswered| unanswered.status)
     }
 
     /// What it knows of drills, and its faults.
-    pub(super) async fn drill(&self) -> Result<v1::GetDrillResponse, Status> {
+    pub(crate) async fn drill(&self) -> Result<v1::GetDrillResponse, Status> {
         self.ask(&v1::GetDrillRequest::default()).await
     }
 }
 
-pub(super) struct Members(pub(super) Vec<Member>);
+pub(crate) struct Members(pub(crate) Vec<Member>);
 
 impl Members {
     /// Those that the cluster has now, where it says that they are.
-    pub(super) async fn of(cluster: &Cluster) -> Result<(Self, v1::GetStatusResponse), Failure> {
-        let status = get(cluster).await?;
+    pub(crate) async fn of(cluster: &Cluster) -> Result<(Self, v1::GetStatusResponse), Failure> {
+        let status = cluster.status().await?;
         let staying = status.nodes.iter().filter(|node| !node.leaving);
         let member = |node: &v1::Node| {
             let address = match node.found_at.is_empty() {
@@ -58,7 +57,7 @@ impl Members {
     }
 
     /// Has the first node that can take a write.
-    pub(super) async fn write<R: Call>(&self, request: &R) -> Result<R::Answer, Status> {
+    pub(crate) async fn write<R: Call>(&self, request: &R) -> Result<R::Answer, Status> {
         let mut last = Status::unavailable("the cluster has no nodes");
         for member in &self.0 {
             match member.ask(request).await {
@@ -71,12 +70,12 @@ impl Members {
     }
 
     /// The cluster as the first node sees it that answers and fits.
-    pub(super) async fn status(&self, fits: impl Fn(&v1::GetStatusResponse) -> bool) -> Option<v1::GetStatusResponse> {
+    pub(crate) async fn status(&self, fits: impl Fn(&v1::GetStatusResponse) -> bool) -> Option<v1::GetStatusResponse> {
         self.status_without(None, fits).await
     }
 
     /// The same without asking one of them, who may not answer or not know better.
-    pub(super) async fn status_without(
+    pub(crate) async fn status_without(
         &self,
         one: Option<u64>,
         fits: impl Fn(&v1::GetStatusResponse) -> bool,
@@ -95,7 +94,7 @@ impl Members {
     }
 
     /// How many entries the longest log has.
-    pub(super) async fn log_size(&self) -> u64 {
+    pub(crate) async fn log_size(&self) -> u64 {
         let request = v1::GetHeadRequest {
             consistency: v1::Consistency::Local.into(),
         };
@@ -104,12 +103,12 @@ impl Members {
     }
 
     /// What each knows of drills.
-    pub(super) async fn drills(&self, request: &v1::GetDrillRequest) -> Vec<Result<v1::GetDrillResponse, Status>> {
+    pub(crate) async fn drills(&self, request: &v1::GetDrillRequest) -> Vec<Result<v1::GetDrillResponse, Status>> {
         join_all(self.0.iter().map(|member| member.ask(request))).await
     }
 
     /// Lets every node take back what it does to itself, for one drill or for any. Says how much there was, and who did not do it.
-    pub(super) async fn end_faults(&self, drill: Option<u64>) -> (u32, Vec<(u64, Status)>) {
+    pub(crate) async fn end_faults(&self, drill: Option<u64>) -> (u32, Vec<(u64, Status)>) {
         let request = v1::EndFaultsRequest { drill };
         let answers = join_all(self.0.iter().map(|member| member.ask(&request))).await;
         let mut ended = (0, Vec::new());

@@ -11,7 +11,7 @@ use portcullis_config::Load;
 use portcullis_domain::id::RequestId;
 use portcullis_proto::v1;
 use portcullis_server::telemetry::calls;
-use portcullis_wire::context::Context;
+use portcullis_wire::context::{Context, encode_context};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -20,7 +20,6 @@ use tonic::{Code, Status};
 
 use super::members::Members;
 use super::ms;
-use crate::cli::request::encode;
 
 /// How long one node has to answer at first, before the next one is asked. Each round gives them as much again.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(1);

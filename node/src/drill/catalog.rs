@@ -1,0 +1,44 @@
+//! Finds a drill by name among the built-in ones, or reads it from a file.
+
+use std::io::Read as _;
+
+use portcullis_config::{DrillFile, SHIPPED_DRILLS, drill_from_toml};
+use portcullis_domain::drill::PLAN_MAX;
+
+use crate::failure::{Exit, Failure};
+
+/// A longer file is no plan in any encoding, bytes.
+const FILE_MAX: usize = 4 * PLAN_MAX;
+
+/// The built-in drills.
+pub(crate) fn shipped() -> impl Iterator<Item = DrillFile> {
+    SHIPPED_DRILLS.iter().filter_map(|text| drill_from_toml(text).ok())
+}
+
+/// A drill that ships, or one in a file.
+pub(crate) fn find(name: &str) -> Result<DrillFile, Failure> {
+    let bad = |error: String| {
+        Failure::new(Exit::Usage, format!("This is no drill: {error}"))
+            .field(name)
+            .next("to see one that is: portcullis drill show leader-lost")
+    };
+    if let Some(drill) = shipped().find(|drill| drill.name == name) {
+        return Ok(drill);
+    }
+    let mut bytes = Vec::new();
+    let read = std::fs::File::open(name).and_then(|file| file.take(FILE_MAX as u64 + 1).read_to_end(&mut bytes));
+    read.map_err(|error| {
+        Failure::new(
+            Exit::NotFound,
+            format!("There is no drill of that name, and no such file: {error}"),
+        )
+        .field(name)
+        .next("to list the drills that ship: portcullis drill ls")
+    })?;
+    if bytes.len() > FILE_MAX {
+        return Err(bad(format!(
+            "it is longer than the {PLAN_MAX} bytes that a plan may have"
+        )));
+    }
+    drill_from_toml(&bytes).map_err(|error| bad(error.to_string()))
+}

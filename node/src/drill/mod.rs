@@ -1,0 +1,51 @@
+//! The drill engine: injects faults into a running cluster, checks its invariants and gives a verdict.
+//!
+//! | file | purpose |
+//! |---|---|
+//! | `catalog` | built-in drills and drill files |
+//! | `plan` | preconditions for starting a drill |
+//! | `run` | one run, from its first log entry to its verdict |
+//! | `stop` | stops a drill that another process leads |
+//! | `members` | a separate connection to each node |
+//! | `faults` | injects the faults of the plan |
+//! | `marks` | continuous probe writes and reads |
+//! | `lanes` | simulated containers |
+//! | `guards` | conditions that abort a drill |
+//! | `readiness` | watches the readiness of the nodes |
+//! | `standstill` | measures how long the real lanes are stalled |
+//! | `recovery` | checks that the cluster has recovered |
+//! | `log` | checks the invariants against the decision log |
+//! | `judge` | the verdict |
+//! | `report`, `page`, `junit` | the report as JSON and text, HTML, and JUnit XML |
+
+mod catalog;
+mod faults;
+mod guards;
+mod judge;
+mod junit;
+mod lanes;
+mod log;
+mod marks;
+mod members;
+mod page;
+mod plan;
+mod readiness;
+mod recovery;
+mod report;
+mod run;
+mod standstill;
+mod stop;
+
+use std::time::Duration;
+
+pub(crate) use catalog::{find, shipped};
+pub(crate) use faults::words;
+pub(crate) use members::Members;
+pub(crate) use plan::{hindrances, interrupts, refused};
+pub(crate) use report::{Report, Summary};
+pub(crate) use run::Run;
+pub(crate) use stop::{Stopped, stop};
+
+fn ms(time: Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
+}

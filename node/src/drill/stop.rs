@@ -1,0 +1,44 @@
+//! Stops the running drill from outside the process that leads it.
+
+use portcullis_domain::drill::DrillVerdict;
+use portcullis_wire::context::Context;
+use tonic::Code;
+
+use super::members::Members;
+use super::run::end;
+use crate::client::Cluster;
+use crate::failure::{CallKind, Failure};
+
+/// The result of stopping a drill.
+pub(crate) struct Stopped {
+    /// Number of faults that were reverted.
+    pub(crate) ended: u32,
+    /// Nodes that did not confirm.
+    pub(crate) silent: Vec<u64>,
+    /// Whether the end of the drill was written to the log, or why not.
+    pub(crate) logged: Result<(), String>,
+}
+
+/// Reverts the faults on every node and records the drill as aborted.
+pub(crate) async fn stop(cluster: &Cluster, context: &Context) -> Result<Stopped, Failure> {
+    let (members, _) = Members::of(cluster).await?;
+    let (ended, others) = members.end_faults(None).await;
+    if let Some((_, denied)) = others
+        .iter()
+        .find(|(_, status)| status.code() == Code::PermissionDenied)
+        .filter(|_| others.len() == members.0.len())
+    {
+        return Err(Failure::of_status(denied, CallKind::Read)
+            .next("the drill goes on: ask an operator or an administrator to stop it"));
+    }
+    let silent: Vec<u64> = others.into_iter().map(|(node, _)| node).collect();
+    let logged = end(
+        &members,
+        context,
+        None,
+        DrillVerdict::Aborted,
+        "stopped with `drill stop`",
+    )
+    .await;
+    Ok(Stopped { ended, silent, logged })
+}

@@ -1,0 +1,27 @@
+//! Drives a simulated port against real nodes over the public API. The demo, exercises, drills and benchmarks share it.
+//!
+//! | file | purpose |
+//! |---|---|
+//! | `lanes` | lane definitions and device keys |
+//! | `device` | lane controllers and detectors that attach over gRPC and sign their readings |
+//! | `terminal` | the terminal operating system, which announces containers |
+//! | `scene` | synchronises the lanes with the faults of a drill |
+//! | `rpc` | calls with deadlines and failover between nodes |
+//! | `watch` | follows the decision log without gaps |
+
+mod device;
+mod lanes;
+mod rpc;
+mod scene;
+mod terminal;
+mod watch;
+
+pub(crate) use device::{Port, start_devices};
+pub(crate) use lanes::{demo_lanes, simulated_lane};
+pub(crate) use rpc::{CALL_WITHIN, Nodes, demo_asks, host_of};
+pub(crate) use scene::Scene;
+pub(crate) use terminal::{announce, announce_all, announcement};
+pub(crate) use watch::{Happened, follow};
+
+/// The terminal of the demo and of benchmarks.
+pub(crate) const TERMINAL: &str = "T1";
