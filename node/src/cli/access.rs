@@ -23,18 +23,18 @@ use crate::screen::{Column, Screen};
 /// Who may do what, in clusters that know names by certificates.
 #[derive(Debug, Clone, Subcommand)]
 pub enum AccessCommand {
-    /// Give a person or system a role.
+    /// Grant a role to a person or system.
     #[command(after_help = "\
 Example:
   portcullis access grant person/ana officer --terminal T2 --reason \"joined the customs office\"")]
     Grant(GrantArgs),
-    /// Take roles from a person or system, at once on every node.
+    /// Revoke roles of a person or system. Takes effect immediately on all nodes.
     #[command(after_help = "\
 Examples:
   portcullis access revoke person/ana --reason \"has left\"
   portcullis access revoke person/ana officer --terminal T2 --reason \"works at T1 now\"")]
     Revoke(RevokeArgs),
-    /// Let an account at the identity provider log in as a person. The person's first, refused login shows its subject.
+    /// Bind an identity provider account to a person. The error of the person's first login attempt shows the subject.
     #[command(after_help = "\
 Example:
   portcullis access bind person/ben --subject 248289761001 --reason \"staff list\"")]
@@ -50,57 +50,59 @@ Example:
         /// Reason, kept in the log.
         #[arg(long)]
         reason: String,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Take a person's account away, and log the person out. Their roles stay.
+    /// Unbind a person's account and log the person out. Their roles are kept.
     Unbind {
         /// Person, such as person/ben.
         name: Name,
         /// Reason, kept in the log.
         #[arg(long)]
         reason: String,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// List who has which role.
+    /// List role grants.
     Ls {
         /// Only this name, such as person/ana.
         name: Option<Name>,
     },
-    /// Make a link by which a person logs in once.
+    /// Create a single-use login link for a person.
     #[command(after_help = "\
 Examples:
   portcullis access link person/ana --reason \"first day\"
-  portcullis access link person/ana --reason \"provider is down\" --identity node-1.pem  on a node's machine, for its administrator")]
+  portcullis access link person/ana --reason \"provider is down\" --identity node-1.pem  run on a node, for its administrator")]
     Link(LinkArgs),
-    /// List who is logged in.
+    /// List active sessions.
     Sessions {
         /// Only this person, such as person/ana.
         name: Option<Name>,
     },
-    /// Log somebody out, at once on every node.
+    /// End a person's sessions immediately on all nodes.
     #[command(after_help = "\
 Example:
-  portcullis access end person/ana --reason \"lost telephone\"")]
+  portcullis access end person/ana --reason \"lost phone\"")]
+    #[command(visible_alias = "logout")]
     End(EndArgs),
-    /// List who has looked at cases and raw readings.
+    /// Show the access log: who viewed which cases and raw readings.
     #[command(after_help = "\
 Examples:
   portcullis access looks --inspection 4711
   portcullis access looks --name person/ana --since 2026-12-01")]
+    #[command(visible_alias = "log")]
     Looks(LooksArgs),
-    /// Say whether somebody may do something, and why.
+    /// Explain whether a person or system may call an API method.
     #[command(after_help = "\
 Example:
   portcullis access explain InspectionService/Announce --name system/tos-1 --terminal T2")]
     Explain {
-        /// Method of the API; without one, say who you are.
+        /// API method; omit it to show your own identity.
         #[arg(default_value = "")]
         method: String,
-        /// Somebody else.
+        /// Check this person or system instead of yourself.
         #[arg(long)]
         name: Option<Name>,
         /// Only at this terminal.
@@ -122,7 +124,7 @@ pub struct GrantArgs {
     /// Reason, kept in the log.
     #[arg(long)]
     reason: String,
-    /// Who asks.
+    /// Request options.
     #[command(flatten)]
     options: RequestOptions,
 }
@@ -140,7 +142,7 @@ pub struct RevokeArgs {
     /// Reason, kept in the log.
     #[arg(long)]
     reason: String,
-    /// Who asks.
+    /// Request options.
     #[command(flatten)]
     options: RequestOptions,
 }

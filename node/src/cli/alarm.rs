@@ -16,13 +16,13 @@ use crate::screen::{Column, Screen};
 /// Alarms.
 #[derive(Debug, Clone, Subcommand)]
 pub enum AlarmCommand {
-    /// List alarms: what is abnormal and wants an answer.
+    /// List alarms: abnormal conditions that need a response.
     Ls {
         /// Also list shelved alarms.
         #[arg(long)]
         shelved: bool,
     },
-    /// Acknowledge an alarm: somebody has seen to it.
+    /// Acknowledge an alarm, to record that someone has attended to it.
     #[command(after_help = "\
 Example:
   portcullis alarm ack node:3 --reason \"power supply replaced\"")]
@@ -32,24 +32,24 @@ Example:
         /// What was found, kept in the log.
         #[arg(long)]
         reason: String,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Shelve an alarm: nothing can be done about it for now.
+    /// Shelve an alarm that cannot be resolved for now.
     #[command(after_help = "\
 Example:
   portcullis alarm shelve lane:2 --until +8h --reason \"the part comes tomorrow\"")]
     Shelve {
         /// Name of the alarm, as listed.
         alarm: String,
-        /// Time when it comes back: 2026-03-01T12:00Z, or +8h for eight hours from now. At most a week.
+        /// When shelving expires: 2026-03-01T12:00Z, or +8h for eight hours from now. At most one week.
         #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
         until: String,
         /// Reason, kept in the log.
         #[arg(long)]
         reason: String,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },

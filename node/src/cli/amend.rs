@@ -40,7 +40,7 @@ pub struct AmendArgs {
     /// Reference of the declaration that the new one replaces, if there are several.
     #[arg(long, value_name = "REFERENCE", requires = "declaration")]
     pub replaces: Option<String>,
-    /// Who asks.
+    /// Request options.
     #[command(flatten)]
     pub options: RequestOptions,
 }

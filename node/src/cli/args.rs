@@ -34,12 +34,12 @@ use crate::output::Format;
 const EXAMPLES: &str = "\
 Examples:
   portcullis demo                                start a port on this machine
-  portcullis screen --image scan.png             judge your own files
+  portcullis screen --image scan.png             screen your own files
   portcullis cluster status                      show health, leader and nodes
-  portcullis inspection ls --stage under_review  list what waits for an officer
+  portcullis inspection ls --stage under_review  list cases awaiting an officer
   portcullis inspection show MSKU1234565         explain a decision
   portcullis events tail -o json | jq .kind      follow events in a script
-  portcullis errors WRONG_STAGE                  look up a reason
+  portcullis errors WRONG_STAGE                  look up a reason code
 
 Times are in UTC. Data goes to standard output, messages to standard error.
 
@@ -47,7 +47,7 @@ Exit codes:
     0  success
     1  error
     2  invalid command line
-    3  no answer in time, or the outcome of a write is unknown
+    3  timeout, or the outcome of a write is unknown
     4  permission denied
     5  not found
     6  precondition failed
@@ -73,7 +73,7 @@ pub struct Cli {
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Global options")]
 pub struct GlobalOptions {
-    /// Nodes to connect to, as HOST:PORT or URL; the first that answers is used. Repeat or separate with commas.
+    /// Nodes to connect to, as HOST:PORT or URL; the first that responds is used. Repeat or separate with commas.
     #[arg(
         long = "endpoint",
         value_name = "URL",
@@ -84,10 +84,10 @@ pub struct GlobalOptions {
         default_values = ["http://127.0.0.1:7401", "http://127.0.0.1:7402", "http://127.0.0.1:7403"]
     )]
     pub endpoints: Vec<String>,
-    /// Endpoints stand on the command line, not only in the environment or among the defaults.
+    /// Whether the endpoints came from the command line rather than the environment or the defaults.
     #[arg(skip)]
     pub endpoints_given: bool,
-    /// Who you are: a certificate of `pki issue`, or what `login` has written; by default connections are not encrypted.
+    /// Client certificate from `pki issue`, or session file from `login`; without one, connections are not encrypted.
     #[arg(
         long,
         value_name = "FILE",
@@ -96,7 +96,8 @@ pub struct GlobalOptions {
         global = true
     )]
     pub identity: Option<PathBuf>,
-    /// What the nodes' certificates name if they come from another CA and not the host that you dial: a URI, or dns:NAME, with one *.
+    /// Name expected in node certificates from another CA that do not name the host you dial: a URI or dns:NAME, with
+    /// one *.
     #[arg(
         long,
         value_name = "PATTERN",
@@ -105,7 +106,7 @@ pub struct GlobalOptions {
         global = true
     )]
     pub server_name: Option<String>,
-    /// Maximum time to wait for an answer, such as 500ms, 10s or 1m.
+    /// Maximum time to wait for a response, such as 500ms, 10s or 1m.
     #[arg(
         long,
         value_name = "TIME",
@@ -141,14 +142,15 @@ Examples:
     /// Run a node.
     #[command(subcommand)]
     Node(NodeCommand),
-    /// Check the driver of a detector.
+    /// Test a detector driver.
     #[command(subcommand)]
     Device(DeviceCommand),
-    /// Bring simulated containers to a running cluster, to train and test officers.
+    /// Send simulated containers to a running cluster, to train and test officers.
     ///
-    /// They come to lanes of their own, at a terminal of their own, so that no real container meets a simulated detector. No barrier
-    /// moves for them, and no statistic counts them. What the engine does not release waits for officers like any other case; once
-    /// they have decided, they read what was in it. With certificates this takes the roles operator and device.
+    /// The containers use separate lanes and a separate terminal, so no real container passes a simulated detector.
+    /// They move no barrier and are excluded from statistics. Containers that the engine does not release join the
+    /// officers' queue like any other case; their true contents are shown after the ruling. With TLS, this requires the
+    /// operator and device roles.
     #[command(after_help = "\
 Examples:
   portcullis exercise --containers 20 --every 1m
@@ -157,7 +159,7 @@ Examples:
     /// Commands that start no node.
     #[command(flatten)]
     Client(ClientCommand),
-    /// Measure speed, failover and restarts on clusters started for the purpose.
+    /// Benchmark throughput, failover and restarts on temporary clusters.
     #[command(subcommand)]
     Bench(BenchCommand),
 }
@@ -189,14 +191,14 @@ pub struct DemoArgs {
     /// Stop once every container has a conclusion, and print a report.
     #[arg(long)]
     pub until_done: bool,
-    /// Cause a fault once PERCENT of the containers have a conclusion. Kinds: kill-leader, kill-lane-host,
+    /// Inject a fault once PERCENT of the containers have a conclusion. Kinds: kill-leader, kill-lane-host,
     /// pause-lane-host. Repeatable.
     #[arg(long = "fault", value_name = "KIND@PERCENT")]
     pub faults: Vec<FaultSpec>,
     /// Directory for configuration, keys and data; by default portcullis-demo in the temporary directory.
     #[arg(long, value_name = "DIR")]
     pub dir: Option<PathBuf>,
-    /// Encrypt everything, and give nodes, devices and people certificates.
+    /// Use mTLS on all connections, and issue certificates for nodes, devices and people.
     #[arg(long)]
     pub tls: bool,
     /// Port of the first node; the other nodes use the next ones. 0 picks free ports.
@@ -210,19 +212,19 @@ pub struct ExerciseArgs {
     /// Number of containers.
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub containers: u32,
-    /// Time between them, on the port's clock.
+    /// Interval between containers, on the port's clock.
     #[arg(long, value_name = "TIME", default_value = "2m", value_parser = parse_span)]
     pub every: Duration,
-    /// Do not mark them as exercises until officers have decided: a test within the work.
-    #[arg(long)]
+    /// Covert test: do not mark the containers as an exercise until officers have decided.
+    #[arg(long, visible_alias = "covert")]
     pub unmarked: bool,
-    /// System that announces them, as officers read it: for a test, the one that announces real containers.
+    /// Announcing system shown to officers. For a covert test, use the system that announces real containers.
     #[arg(long, value_name = "NAME", default_value = "exercise")]
     pub source: String,
-    /// About how many of a hundred hide something.
+    /// Approximate percentage of containers that hide a threat.
     #[arg(long, value_name = "PERCENT", default_value_t = 50, value_parser = clap::value_parser!(u32).range(0..=90))]
     pub threats: u32,
-    /// Random seed; by default every exercise is another one.
+    /// Random seed; different for each exercise by default.
     #[arg(long)]
     pub seed: Option<u64>,
 }
@@ -230,10 +232,10 @@ pub struct ExerciseArgs {
 /// `portcullis device`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum DeviceCommand {
-    /// Run a driver against a lane on this machine, and say what is wrong with what it sends.
+    /// Run a driver against a local lane and report errors in the data it sends.
     ///
-    /// Starts a node with one lane, says where the driver has to attach and what it has to measure, and judges its first pass:
-    /// signatures, numbering, clock, units and orientation. The exit code is 12 if something is wrong.
+    /// Starts a node with one lane, prints where the driver must attach and what it must measure, and checks the first
+    /// pass: signatures, numbering, clock, units and orientation. The exit code is 12 if a check fails.
     #[command(after_help = "\
 Examples:
   portcullis device check --modality radiography
@@ -244,16 +246,16 @@ Examples:
 /// `portcullis device check`.
 #[derive(Debug, Clone, Args)]
 pub struct DeviceCheckArgs {
-    /// What the device measures: radiography, radiation, magnetometer, nqr, trace, weighbridge or ocr.
+    /// Modality of the device: radiography, radiation, magnetometer, nqr, trace, weighbridge or ocr.
     #[arg(long, value_parser = parse_modality)]
     pub modality: Modality,
     /// Device ID that the driver attaches with.
     #[arg(long, value_name = "ID", default_value = "device-1")]
     pub device: String,
-    /// Public key of the driver (Ed25519, 64 hex digits); by default a key is made for the check.
+    /// Public key of the driver (Ed25519, 64 hex digits); by default a key is generated for the check.
     #[arg(long, value_name = "HEX")]
     pub public_key: Option<String>,
-    /// The driver measures something else than the phantom: its readings are not compared.
+    /// Do not compare readings with the phantom (test object), because the driver measures something else.
     #[arg(long)]
     pub no_phantom: bool,
     /// Directory for the phantom and the key; by default portcullis-device-check in the temporary directory.
@@ -262,8 +264,8 @@ pub struct DeviceCheckArgs {
     /// Port on this machine where the driver attaches. 0 picks a free one.
     #[arg(long, default_value_t = 7421)]
     pub port: u16,
-    /// Judge after this long, even if the driver is not done.
-    #[arg(long, value_name = "TIME", default_value = "5m", value_parser = parse_span)]
+    /// Report after this long, even if the driver has not finished.
+    #[arg(long, visible_alias = "max-wait", value_name = "TIME", default_value = "5m", value_parser = parse_span)]
     pub patience: Duration,
 }
 
@@ -275,13 +277,13 @@ pub enum NodeCommand {
 Example:
   portcullis node run --config node.toml --set node.listen=127.0.0.1:7405")]
     Run(NodeRunArgs),
-    /// Set this machine up with a token of `pki invite`, and run its node. It joins the cluster.
+    /// Configure this machine from a `pki invite` token, start its node and join the cluster.
     #[command(after_help = "\
 Examples:
   portcullis node join node-4.token --dir node-4
-  portcullis node run --config node-4/node.toml  from then on")]
+  portcullis node run --config node-4/node.toml  for later starts")]
     Join(NodeJoinArgs),
-    /// Configure the system's service as the node of a token of `pki cluster --tokens` or `pki invite`.
+    /// Configure the system service from a token created by `pki cluster --tokens` or `pki invite`.
     #[command(after_help = "\
 Example:
   portcullis node setup node-1.token  then: systemctl restart portcullis")]
@@ -322,7 +324,7 @@ pub struct NodeRunArgs {
     /// Override a configuration key, such as raft.heartbeat_ms=100. Repeatable.
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
-    /// Also stop when standard input ends: for whoever starts nodes and may be killed.
+    /// Also stop when standard input closes, so that the node exits if its parent process is killed.
     #[arg(long, hide = true)]
     pub stop_with_stdin: bool,
 }
@@ -333,10 +335,10 @@ pub enum ClientCommand {
     /// Show and manage the cluster: health, nodes, leadership, backups.
     #[command(subcommand)]
     Cluster(ClusterCommand),
-    /// Judge one container from its files, without a cluster.
+    /// Screen one container from its files, without a cluster.
     ///
-    /// Runs the interpreters and the fusion rule of a lane on the files given, prints the verdict with its reasons, and lists what was
-    /// not checked. The exit code is 0 whatever the verdict is.
+    /// Runs a lane's interpreters and fusion rule on the given files, prints the verdict with its reasons, and lists
+    /// what was not checked. The exit code is 0 for every verdict.
     #[command(after_help = "\
 Examples:
   portcullis screen --image scan.png --size-type 45G1 --report case.html
@@ -345,7 +347,7 @@ Examples:
     /// List, open and close lanes, or replay a recorded scan.
     #[command(subcommand)]
     Lane(LaneCommand),
-    /// Announce containers, from a customs declaration or by hand.
+    /// Announce containers, from a customs declaration or manually.
     #[command(after_help = "\
 Examples:
   portcullis announce --equipment MSKU1234565 --goods \"cocoa butter\" --due +90m
@@ -354,34 +356,34 @@ Examples:
     /// List, explain and decide inspections.
     #[command(subcommand)]
     Inspection(InspectionCommand),
-    /// List alarms, and say what was done about them.
+    /// List, acknowledge and shelve alarms.
     #[command(subcommand)]
     Alarm(AlarmCommand),
-    /// Practise on the running cluster what happens when a node is lost, cut off, slow or wrong.
+    /// Inject faults into the running cluster to rehearse crashes, network partitions, slow nodes and other failures.
     #[command(subcommand)]
     Drill(DrillCommand),
     /// Show and change how long raw readings are kept.
     #[command(subcommand)]
     Retention(RetentionCommand),
-    /// Show, grant and revoke what people and systems may do.
+    /// Manage roles and sessions, and read the access log.
     #[command(subcommand)]
     Access(AccessCommand),
-    /// Log in as a person who has no certificate.
+    /// Log in without a client certificate.
     ///
-    /// Through the port's identity provider, or with a link that an administrator has made for you (`access link`). Writes a file for
-    /// --identity or PORTCULLIS_IDENTITY.
+    /// Uses the port's identity provider, or a login link from an administrator (`access link`). Writes a session file
+    /// for --identity or PORTCULLIS_IDENTITY.
     #[command(after_help = "\
 Examples:
   portcullis login --endpoint 10.0.0.1:7401 --authority north.pem --to ana.session
   portcullis login --with-link")]
     Login(LoginArgs),
-    /// Log out, on every node, and remove the file of the session.
+    /// Log out on all nodes and delete the session file.
     Logout {
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Make certificates for nodes, devices, systems and people.
+    /// Issue and manage certificates for nodes, devices, systems and people.
     #[command(subcommand)]
     Pki(PkiCommand),
     /// Follow events of the decision log.
@@ -390,32 +392,33 @@ Examples:
     /// Show the decision log and verify its entries.
     #[command(subcommand)]
     Log(LogCommand),
-    /// Learn, compare and activate the policies that decide.
+    /// Train, compare and activate decision policies.
     #[command(subcommand)]
     Policy(PolicyCommand),
-    /// Train and manage the models that rate manifests and X-ray images.
+    /// Train and manage the models that score manifests and X-ray images.
     #[command(subcommand)]
     Risk(RiskCommand),
-    /// Measure how good decisions are, on data whose truth is known.
+    /// Measure decision quality on labelled data.
     #[command(subcommand)]
     Evaluate(EvaluateCommand),
     /// Check the configuration of a node.
     #[command(subcommand)]
     Config(ConfigCommand),
-    /// Check whether this machine is fit for a node: configuration, disk, clock, network and certificate.
+    /// Check that this machine can run a node: configuration, disk, clock, network and certificate.
     ///
-    /// Before a node starts, and while it runs. Each line says what is wrong and what to do. The exit code is 6 if something is bad.
+    /// Works both before a node starts and while it runs. Each problem is listed with its fix. The exit code is 6 if a
+    /// check fails.
     #[command(after_help = "\
 Example:
   portcullis doctor --config node.toml")]
     Doctor(DoctorArgs),
-    /// Collect what is needed to find a fault.
+    /// Collect diagnostics for troubleshooting.
     #[command(subcommand)]
     Debug(DebugCommand),
-    /// Write completions for shells, and man pages.
+    /// Generate shell completions and man pages.
     #[command(subcommand)]
     Shell(ShellCommand),
-    /// Explain the reasons of refusals, and findings.
+    /// Explain error reason codes and finding codes.
     Errors(ErrorsArgs),
 }
 
@@ -424,49 +427,50 @@ Example:
 pub enum ClusterCommand {
     /// Show health, leader, nodes and where actors run.
     ///
-    /// The exit code tells scripts how the cluster is: 0 healthy, 10 no quorum, 11 degraded.
+    /// Exit codes: 0 healthy, 10 no quorum, 11 degraded.
     Status {
         /// List every fusion shard instead of counting them by node.
         #[arg(long)]
         placements: bool,
     },
-    /// Wait until every node is up, ready and has caught up. Gates a rolling upgrade.
+    /// Wait until every node is up, ready and caught up. Use it between the steps of a rolling upgrade.
     ///
-    /// Waits for --timeout at most; the exit code is then 3, with the reasons. Only heartbeats that arrive after the command has started
-    /// count, so a node that has just been stopped does not pass.
+    /// After --timeout, exits with code 3 and prints the reasons. Only heartbeats received after the command starts
+    /// count, so a node that was just stopped does not pass.
     #[command(after_help = "\
 Examples:
   portcullis cluster wait --timeout 2m
   portcullis cluster wait --node 3 --runs 0.3.0 --timeout 2m")]
     Wait(WaitArgs),
-    /// Set on how many nodes each raw reading is kept. Copies go to different zones first.
+    /// Set the number of replicas of each raw reading. Replicas are spread across zones first.
+    #[command(visible_alias = "set-replicas")]
     SetCopies {
-        /// 2 to 9; the default is 2.
+        /// Number of replicas, 2 to 9; the cluster default is 2.
         copies: u32,
         /// Reason, kept in the log.
         #[arg(long)]
         reason: String,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Bring lost raw readings back from a backup or from the data directory of a removed node.
+    /// Recover lost raw readings from a backup or from the data directory of a removed node.
     ///
-    /// The exit code is 11 if some are still lost afterwards.
+    /// The exit code is 11 if readings are still missing afterwards.
     ImportReadings {
-        /// A data directory that no node uses, the directory of a backup, or the URL of a store of backups.
+        /// Unused data directory, backup directory, or URL of a backup store.
         #[arg(long, value_name = "DIR|URL")]
         from: PathBuf,
     },
-    /// Found a new cluster from running nodes that belong to none.
+    /// Bootstrap a new cluster from running nodes that are not in a cluster yet.
     #[command(after_help = "\
 Example:
   portcullis cluster init --members 1=127.0.0.1:7401,2=127.0.0.1:7402,3=127.0.0.1:7403")]
     Init {
-        /// Members of the cluster; by default only the node that answers. Repeat or separate with commas.
+        /// Members of the cluster; by default only the node that receives the request. Repeat or separate with commas.
         #[arg(long, value_name = "ID=HOST:PORT", value_delimiter = ',', value_parser = parse_member)]
         members: Vec<(NodeId, String)>,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
@@ -476,7 +480,7 @@ Example:
     Drain {
         /// Node ID, such as 3.
         node: NodeId,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
@@ -484,22 +488,22 @@ Example:
     Undrain {
         /// Node ID, such as 3.
         node: NodeId,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Remove a node for good. Its ID is never used again.
+    /// Remove a node permanently. Its ID is never reused.
     Remove {
         /// Node ID, such as 3.
         node: NodeId,
-        /// Remove a node that is down even if raw readings may be on no other node.
+        /// Remove a node that is down, even if it may hold the only copy of some raw readings.
         #[arg(long)]
         force: bool,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Replace a node: wait until the new one votes, then remove the old one.
+    /// Replace a node: wait until the new one is a voter, then remove the old one.
     #[command(after_help = "\
 Example:
   portcullis cluster replace 3 --with 127.0.0.1:7404")]
@@ -509,14 +513,14 @@ Example:
         /// ID or address of the new node, which must be running and joining the cluster.
         #[arg(long, value_name = "ID|HOST:PORT")]
         with: String,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Back up a node of this machine: state, decision log and raw readings.
+    /// Back up a node on this machine: state, decision log and raw readings.
     ///
-    /// The node may run. A directory gets a full backup. A URL names a store: it gets only what is new, and old backups in it are
-    /// pruned. The exit code is 1 if readings are missing.
+    /// The node can keep running. A backup to a directory is full. A backup to a store (URL) is incremental and prunes
+    /// old backups. The exit code is 1 if readings are missing.
     #[command(after_help = "\
 Examples:
   portcullis cluster backup --config /etc/portcullis/node.toml --to s3://backups/north
@@ -528,30 +532,31 @@ Examples:
         #[arg(long, value_name = "URL")]
         from: String,
     },
-    /// Check a backup to its last byte, without restoring it. The exit code is 12 if readings are missing.
+    /// Verify every byte of a backup without restoring it. The exit code is 12 if readings are missing.
     CheckBackup(CheckBackupArgs),
-    /// Start a new cluster from a backup, after checking all of it.
+    /// Verify a backup and create a new cluster from it.
     ///
-    /// Writes the data directory of the new cluster's first node. Other nodes join it with empty directories and new IDs. If a node of
-    /// the old cluster is left, `cluster recover` loses less.
+    /// Writes the data directory of the new cluster's first node. Other nodes join it with empty directories and new
+    /// IDs. If a node of the old cluster survives, `cluster recover` loses less data.
     #[command(after_help = "\
 Examples:
   portcullis cluster restore --config /etc/portcullis/node.toml --from s3://backups/north
   portcullis cluster restore --from backup-3 --data-dir data-11 --node-id 11 --address 127.0.0.1:7411")]
     Restore(RestoreArgs),
-    /// Start a new cluster from the last node, after the quorum is lost for good. Keeps everything that this node holds.
+    /// Create a new cluster from the last surviving node after a permanent loss of quorum. Keeps all of that node's
+    /// data.
     ///
     /// Stop the node first. Its data directory is kept beside the new one. The other nodes of the old cluster must never run again.
     Recover(RecoverArgs),
-    /// Hand leadership to another voter.
+    /// Transfer leadership to another voter.
     TransferLeader {
         /// ID of the new leader; by default a healthy, undrained voter.
         node: Option<NodeId>,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Show or finish an upgrade, once all nodes run a new program.
+    /// Show the state of an upgrade, or finish it once all nodes run the new binary.
     #[command(subcommand)]
     Upgrade(UpgradeCommand),
 }
@@ -559,11 +564,11 @@ Examples:
 /// `portcullis cluster upgrade`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum UpgradeCommand {
-    /// Show the active version of rules and formats, and the nodes that do not support the newest one yet.
+    /// Show the active cluster version, and the nodes that do not support the newest one yet.
     Status,
-    /// Activate the newest version of rules and formats. Every node must support it; this cannot be undone.
+    /// Activate the newest cluster version (rules and formats). Every node must support it; this cannot be undone.
     Finish {
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
@@ -590,7 +595,7 @@ Example:
         #[arg(long, default_value_t = 100)]
         limit: usize,
     },
-    /// Show an inspection: why it was decided so, the evidence and the timeline.
+    /// Show an inspection: the reasons for its decision, the evidence and the timeline.
     Show {
         /// Inspection number, or the ID of a container in the port.
         #[arg(value_name = "ID|CONTAINER")]
@@ -601,7 +606,7 @@ Example:
     },
     /// Save the raw readings behind an inspection, as the devices signed them.
     ///
-    /// For each device and pass there are two files: NAME.readings, whose SHA-256 is the digest in the decision log, and
+    /// Writes two files for each device and pass: NAME.readings, whose SHA-256 is the digest in the decision log, and
     /// NAME.jsonl with one reading per line.
     #[command(after_help = "\
 Example:
@@ -610,7 +615,7 @@ Example:
         /// Inspection number, or the ID of a container in the port.
         #[arg(value_name = "ID|CONTAINER")]
         target: String,
-        /// Directory for the files; made if it does not exist.
+        /// Output directory; created if it does not exist.
         #[arg(long, value_name = "DIR")]
         to: PathBuf,
     },
@@ -627,14 +632,14 @@ Example:
         /// Reason for the decision, kept in the log.
         #[arg(long)]
         reason: String,
-        /// Emergency: decide without the second officer whom the policy wants. It raises an alarm.
+        /// Emergency override of the policy's four-eyes approval. Raises an alarm.
         #[arg(long)]
         alone: bool,
-        /// Who asks; the principal is the officer.
+        /// Request options; the principal is the officer.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// List what waits for officers, in the order in which it has to be decided.
+    /// List the cases that need an officer's decision, most urgent first.
     Queue {
         /// Only at this terminal.
         #[arg(long)]
@@ -643,7 +648,7 @@ Example:
         #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=500))]
         limit: u32,
     },
-    /// Reserve a case, so that no other officer begins with it.
+    /// Reserve a case so that no other officer starts on it.
     #[command(after_help = "\
 Example:
   portcullis inspection reserve 126 --minutes 15")]
@@ -651,39 +656,39 @@ Example:
         /// Inspection number, or container ID.
         #[arg(value_name = "ID|CONTAINER")]
         target: String,
-        /// For how long; 0 gives it back.
+        /// Length of the reservation; 0 cancels it.
         #[arg(long, default_value_t = 15, value_parser = clap::value_parser!(u64).range(0..=60))]
         minutes: u64,
-        /// Who asks; the principal is the officer.
+        /// Request options; the principal is the officer.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Let a seized container leave the port without an alarm. The officer who seized it cannot.
+    /// Authorize a seized container to leave the port without an alarm. The seizing officer cannot authorize this.
     AuthorizeRemoval {
         /// Inspection number, or container ID.
         #[arg(value_name = "ID|CONTAINER")]
         target: String,
-        /// The order that it leaves under, kept in the log.
+        /// Order that authorizes the removal, kept in the log.
         #[arg(long)]
         reason: String,
-        /// Who asks; the principal is the officer.
+        /// Request options; the principal is the officer.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Change what was announced about a container.
+    /// Amend the announcement of a container.
     #[command(after_help = "\
 Examples:
   portcullis inspection amend MSKU1234565 --terminal T2 --priority 5
   portcullis inspection amend MSKU1234565 --declaration corrected.xml")]
     Amend(AmendArgs),
-    /// Withdraw an announcement: the container does not come.
+    /// Withdraw the announcement of a container that will not arrive.
     Withdraw {
         /// Container ID.
         container: String,
         /// Reason, kept in the log.
         #[arg(long)]
         reason: String,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
@@ -691,18 +696,18 @@ Examples:
     Depart {
         /// Container ID.
         container: String,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Record that a gate saw a container leave, whether it was free to or not.
+    /// Record that a container left through a gate, whether or not it was cleared to leave.
     Exit {
         /// Container ID.
         container: String,
         /// Name of the gate.
         #[arg(long, default_value = "")]
         gate: String,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
@@ -711,9 +716,9 @@ Examples:
 /// What an officer decides.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Ruling {
-    /// Let the container go.
+    /// Release the container.
     Release,
-    /// Keep the container for an exam.
+    /// Hold the container for examination.
     Hold,
     /// Seize the container.
     Seize,
@@ -722,7 +727,7 @@ pub enum Ruling {
 /// `portcullis events`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum EventsCommand {
-    /// Follow decision-log events. If a node fails, another one continues.
+    /// Follow events of the decision log. Fails over to another node if needed.
     #[command(after_help = "\
 Examples:
   portcullis events tail --kind concluded
@@ -748,7 +753,7 @@ pub struct TailArgs {
     /// Only events of this kind, such as concluded. Repeatable.
     #[arg(long)]
     pub kind: Vec<String>,
-    /// Wait for new events. With false, read the log from its beginning, or from --from, to its present end.
+    /// Wait for new events. With false, read from the start of the log, or from --from, to its current end.
     #[arg(
         long,
         default_value_t = true,
@@ -776,7 +781,7 @@ pub enum LogCommand {
         /// Position in the log, counted from 0.
         entry: u64,
     },
-    /// Print the proof that an entry is in the log.
+    /// Print the inclusion proof of a log entry.
     #[command(after_help = "\
 Example:
   portcullis log proof 2360 > entry-2360.proof
@@ -785,13 +790,13 @@ Example:
         /// Position in the log, counted from 0.
         entry: u64,
     },
-    /// Check a proof on this machine, without any node.
+    /// Verify an inclusion proof offline.
     ///
-    /// The exit code is 12 if the entry does not lead to the root.
+    /// The exit code is 12 if the proof does not match the root.
     Verify {
         /// File with the proof.
         file: PathBuf,
-        /// Root that it must lead to, from whoever you trust; by default the one in the file.
+        /// Expected Merkle root, from a source you trust; by default the root in the file.
         #[arg(long, value_name = "HEX")]
         root: Option<String>,
     },
@@ -803,7 +808,7 @@ pub struct AnnounceArgs {
     /// Customs declaration (WCO Data Model, XML). All its containers are announced.
     #[arg(long, value_name = "FILE", required_unless_present = "equipment")]
     pub declaration: Option<PathBuf>,
-    /// Container ID. With a declaration: announce only this container, or name the one that it leaves out.
+    /// Container ID. With a declaration: announce only this container, or supply the ID if the declaration has none.
     #[arg(long, value_name = "ID")]
     pub equipment: Option<String>,
     /// Description of the goods, without a declaration. Repeatable.
@@ -818,25 +823,25 @@ pub struct AnnounceArgs {
     /// Priority; higher goes first (0 = ordinary).
     #[arg(long, default_value_t = 0)]
     pub priority: u8,
-    /// Exercise: no barrier opens for this container, and no statistic counts it.
+    /// Mark as an exercise: the container opens no barrier and is excluded from statistics.
     #[arg(long)]
     pub simulated: bool,
-    /// Who asks. Without a request id, the same file and options are the same request.
+    /// Request options. Without a request ID, the same file and options count as the same request.
     #[command(flatten)]
     pub options: RequestOptions,
 }
 
-/// Who asks for a write, and as which request.
+/// The sender and the idempotency key of a write.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Request options")]
 pub struct RequestOptions {
     /// System that sends the request.
     #[arg(long, env = "PORTCULLIS_SOURCE", hide_env_values = true, default_value = "cli")]
     pub source: String,
-    /// Unique ID of the request; random by default. Repeating a request with its ID is safe: it takes effect once.
+    /// Idempotency key; random by default. A request that is retried with the same ID takes effect only once.
     #[arg(long, value_name = "ID")]
     pub request_id: Option<String>,
-    /// Person or system responsible, kept in the log; by default the user of this machine.
+    /// Person or system responsible, kept in the log; by default the local user.
     #[arg(long, env = "PORTCULLIS_PRINCIPAL", hide_env_values = true)]
     pub principal: Option<String>,
 }

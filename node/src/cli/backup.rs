@@ -28,19 +28,20 @@ const KEEP_DAYS: u32 = 14;
 /// `portcullis cluster backup`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct BackupArgs {
-    /// Configuration of the node. It gives the data directory, the endpoint and the identity.
+    /// Node configuration file, which supplies the data directory, endpoint and identity.
     #[arg(short, long, value_name = "FILE", conflicts_with = "data_dir")]
     config: Option<PathBuf>,
-    /// Data directory of the node (node.data_dir). While the node runs, --endpoint must name a node that answers.
+    /// Data directory of the node (node.data_dir). If the node is running, --endpoint must name a reachable node.
     #[arg(long, value_name = "DIR", required_unless_present = "config")]
     data_dir: Option<PathBuf>,
     /// Directory to create, or the URL of a store: file:///DIR, s3://BUCKET/PATH, az://CONTAINER/PATH or gs://BUCKET/PATH.
     #[arg(long, value_name = "DIR|URL")]
     to: PathBuf,
-    /// Leave out the raw readings, which are most of a backup.
+    /// Omit the raw readings, which make up most of a backup.
     #[arg(long)]
     without_readings: bool,
-    /// In a store, keep the last backup of each of so many days, besides the twelve newest [default: 14].
+    /// Number of days for which a store keeps the last backup of each day, in addition to the twelve newest [default:
+    /// 14].
     #[arg(long, value_name = "DAYS")]
     keep_days: Option<u32>,
 }
@@ -59,7 +60,7 @@ pub(super) struct SourceArgs {
     /// Directory of the backup, or the URL of a store. A backup in a store is downloaded first.
     #[arg(long, value_name = "DIR|URL")]
     from: PathBuf,
-    /// ID of a backup in the store; by default the newest. A restore needs it if the store holds several clusters.
+    /// ID of a backup in the store; by default the newest. Required for a restore if the store holds several clusters.
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
 }

@@ -12,7 +12,7 @@ use super::span::parse_span;
 /// `portcullis bench`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum BenchCommand {
-    /// Measure writes: clients announce containers one by one, each waiting for its answer.
+    /// Measure writes: clients announce containers one at a time, each waiting for its response.
     #[command(after_help = "\
 Examples:
   portcullis bench commit --clients 1,64 --seconds 4
@@ -24,27 +24,28 @@ Examples:
     Read(ReadArgs),
     /// Kill the leader under load: measure the time until the next write succeeds, and check that none is lost.
     Failover(FailoverArgs),
-    /// Hand over leadership under load: measure the longest pause between writes, and check that no request fails.
+    /// Transfer leadership under load: measure the longest pause between writes, and check that no request fails.
     Handover(HandoverArgs),
     /// Measure whole inspections with simulated devices, from complete evidence to the conclusion.
     Inspect(InspectArgs),
-    /// Measure how nodes start on a long history: time until they serve, catching up, memory.
+    /// Measure startup with a long history: time until ready, catch-up time and memory.
     Restart(RestartArgs),
-    /// Lead a node through weeks of a port within minutes, and see whether its memory and disk level off.
+    /// Soak test: run a node through weeks of port traffic in minutes, and check that memory and disk use level off.
+    #[command(visible_alias = "soak")]
     Month(MonthArgs),
-    /// Measure the limits that this machine's gRPC and disk set.
+    /// Measure this machine's raw gRPC and disk limits.
     Ceiling(CeilingArgs),
-    /// A server that answers with what it is asked; started by the benchmark itself.
+    /// Echo server; started by the benchmark itself.
     #[command(hide = true)]
     EchoServer {
-        /// Where it listens.
+        /// Address to listen on.
         #[arg(long)]
         listen: SocketAddr,
     },
-    /// Runs a command that ends when the given process does; started by the benchmark itself.
+    /// Run a command that exits when the given process does; started by the benchmark itself.
     #[command(hide = true)]
     Tied {
-        /// The process to end with.
+        /// ID of the process to watch.
         #[arg(long)]
         to: u32,
         /// The command.
@@ -72,7 +73,7 @@ pub struct NodesArgs {
     /// Override a configuration key of every node, such as raft.heartbeat_ms=40. Repeatable.
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
-    /// Encrypt everything, by certificates. Another system in the same run cannot be reached then.
+    /// Use mTLS on all connections. Another system cannot be measured in the same run.
     #[arg(long)]
     pub tls: bool,
 }
@@ -80,10 +81,10 @@ pub struct NodesArgs {
 /// The system to compare with, if any.
 #[derive(Debug, Clone, Args)]
 pub struct ComparisonArgs {
-    /// Also measure another system, in turns with Portcullis.
-    #[arg(long, value_enum, conflicts_with = "tls")]
+    /// Also measure another system, alternating with Portcullis.
+    #[arg(long, visible_alias = "compare", value_enum, conflicts_with = "tls")]
     pub beside: Option<OtherSystem>,
-    /// Path of the etcd program.
+    /// Path of the etcd binary.
     #[arg(long, value_name = "FILE", default_value = "etcd")]
     pub etcd: PathBuf,
 }
@@ -147,8 +148,8 @@ pub struct CommitArgs {
     /// Numbers of clients; each number gives a row.
     #[arg(long, value_delimiter = ',', default_values_t = [1, 16, 64, 256], value_parser = clap::value_parser!(u32).range(1..=65536))]
     pub clients: Vec<u32>,
-    /// Send this many requests per second in total, without waiting for answers. Latency then counts from when a request was
-    /// due. By default each client waits for its answer.
+    /// Send this many requests per second in total, without waiting for responses (open loop). Latency then counts from
+    /// when a request was due. By default each client waits for its response.
     #[arg(long, value_name = "PER_S", value_parser = parse_rate)]
     pub rate: Option<f64>,
     /// Let the nodes process announcements too, which takes a second commit for each. By default they only record them.
@@ -191,7 +192,7 @@ pub struct StreamArgs {
 /// What a read must reflect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum ReadConsistency {
-    /// The state of the answering node, which may be behind.
+    /// The state of the responding node, which may be stale.
     Local,
     /// Every acknowledged write, guaranteed by the leader's lease.
     Lease,
@@ -231,7 +232,8 @@ pub struct ReadArgs {
     /// HTTP/2 connections that the clients share evenly (at most one per client).
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=1024))]
     pub connections: u32,
-    /// Send this many requests per second in total, without waiting for answers. By default each client waits for its answer.
+    /// Send this many requests per second in total, without waiting for responses (open loop). By default each client
+    /// waits for its response.
     #[arg(long, value_name = "PER_S", value_parser = parse_rate)]
     pub rate: Option<f64>,
     /// Number of inspections to read from.
@@ -261,8 +263,8 @@ pub struct FailoverArgs {
     /// Pause of each client after a successful write.
     #[arg(long, value_name = "TIME", default_value = "10ms", value_parser = parse_span)]
     pub pause: Duration,
-    /// Try the next node after this long without an answer.
-    #[arg(long, value_name = "TIME", default_value = "100ms", value_parser = parse_span)]
+    /// Try the next node after this long without a response.
+    #[arg(long, visible_alias = "attempt-timeout", value_name = "TIME", default_value = "100ms", value_parser = parse_span)]
     pub try_within: Duration,
     /// Give etcd the same heartbeat and election timeouts as Portcullis, as far as it allows. By default it keeps its own, 100
     /// and 1000 ms.
@@ -279,7 +281,7 @@ pub struct HandoverArgs {
     /// What is measured beside it.
     #[command(flatten)]
     pub other: ComparisonArgs,
-    /// Number of times to hand over leadership.
+    /// Number of leadership transfers.
     #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub rounds: u32,
     /// Clients that write continuously, spread over all nodes.
@@ -305,7 +307,7 @@ pub struct InspectArgs {
     /// Number of lanes with simulated devices.
     #[arg(long, default_value_t = 32, value_parser = clap::value_parser!(u32).range(1..=256))]
     pub lanes: u32,
-    /// Simulated seconds per real second; by default as many as keep the lanes busy two thirds of the time.
+    /// Simulated seconds per real second; by default chosen to keep the lanes busy two thirds of the time.
     #[arg(long, value_name = "FACTOR", value_parser = parse_rate)]
     pub speed: Option<f64>,
     /// Random seed.
@@ -330,13 +332,13 @@ pub struct RestartArgs {
 /// `portcullis bench month`.
 #[derive(Debug, Clone, Args)]
 pub struct MonthArgs {
-    /// Days of the port's clock.
+    /// Number of days to simulate.
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u32).range(1..=3650))]
     pub days: u32,
-    /// Containers a day.
+    /// Containers per day.
     #[arg(long, default_value_t = 5000, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     pub per_day: u64,
-    /// Days for which readings are kept.
+    /// Retention period of raw readings, in days.
     #[arg(long, default_value_t = 7, value_parser = clap::value_parser!(u32).range(1..=3650))]
     pub keep_days: u32,
     /// Directory for the node's data, kept afterwards; by default a temporary one that is removed.

@@ -23,12 +23,12 @@ use crate::time;
 /// Collect what is needed to find a fault.
 #[derive(Debug, Clone, Subcommand)]
 pub enum DebugCommand {
-    /// Collect status, configuration, figures and the last log lines of all nodes in one file.
+    /// Collect status, configuration, metrics and recent log lines of all nodes in one file.
     ///
-    /// Works while nobody leads; of nodes that do not answer it says why. Holds neither keys nor names of people, but names of machines
-    /// and containers: look into it before you give it away.
+    /// Works without a leader, and records the error for each unreachable node. The bundle contains no keys or personal
+    /// names, but does contain host names and container IDs: review it before you share it.
     Bundle {
-        /// File to create; by default portcullis-debug-TIME.tar.gz here.
+        /// File to create; by default portcullis-debug-TIME.tar.gz in the current directory.
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },

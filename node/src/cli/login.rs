@@ -27,13 +27,14 @@ const FILE: &str = "portcullis.session";
 /// `portcullis login`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct LoginArgs {
-    /// Use a link, even if the port has an identity provider. It is read from standard input.
+    /// Read a login link from standard input, even if the port has an identity provider.
     #[arg(long)]
     with_link: bool,
-    /// PEM file with the authority of the nodes' certificates; by default what the file of --identity has.
-    #[arg(long, value_name = "FILE")]
+    /// CA certificate (PEM) that the nodes' certificates are verified against; by default the one in the --identity
+    /// file.
+    #[arg(long, visible_alias = "ca", value_name = "FILE")]
     authority: Option<PathBuf>,
-    /// File for the session; by default that of --identity if it holds one, else portcullis.session here.
+    /// Session file to write; by default the --identity file if it holds a session, otherwise ./portcullis.session.
     #[arg(long, value_name = "FILE")]
     to: Option<PathBuf>,
 }

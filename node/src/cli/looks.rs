@@ -19,7 +19,7 @@ pub struct LooksArgs {
     /// Only this inspection.
     #[arg(long, value_name = "ID", default_value_t = 0, hide_default_value = true)]
     inspection: u64,
-    /// Only from this day or time on (UTC), such as 2026-12-01.
+    /// Only records since this date or time (UTC), such as 2026-12-01.
     #[arg(long, value_name = "TIME", value_parser = parse_moment)]
     since: Option<u64>,
 }

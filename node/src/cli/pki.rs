@@ -21,16 +21,16 @@ use crate::output::Output;
 /// Certificates for ports without an authority of their own.
 #[derive(Debug, Clone, Subcommand)]
 pub enum PkiCommand {
-    /// Make an authority: a key that vouches for everybody else. Keep its folder off the nodes.
+    /// Create a certificate authority (CA). Do not store its directory on the nodes.
     Init {
-        /// Folder for the authority.
+        /// Directory for the CA.
         #[arg(long, value_name = "DIR")]
         dir: PathBuf,
-        /// Name of the port in all certificates: small letters, digits, hyphens and dots.
+        /// Name of the port in all certificates: lowercase letters, digits, hyphens and dots.
         #[arg(long, default_value = "port")]
         name: String,
     },
-    /// Issue a certificate, as one file with its key and the authority's certificate.
+    /// Issue a certificate, in one file with its private key and the CA certificate.
     #[command(after_help = "\
 Examples:
   portcullis pki issue --dir pki node 1 --address 10.0.0.1
@@ -38,43 +38,43 @@ Examples:
   portcullis pki issue --dir pki system tos-1
   portcullis pki issue --dir pki person ana --role officer")]
     Issue {
-        /// Folder of the authority.
+        /// Directory of the CA.
         #[arg(long, value_name = "DIR")]
         dir: PathBuf,
-        /// What it is for.
+        /// Kind of certificate holder.
         kind: Kind,
-        /// Number of the node, or ID of the device, system or person.
+        /// ID of the node, device, system or person.
         id: String,
-        /// Address or host name under which a node is reached, for clients that check it. Repeatable.
+        /// IP address or host name of a node, for clients that verify it. Repeatable.
         #[arg(long = "address", value_name = "HOST")]
         addresses: Vec<String>,
-        /// Role to grant; the command says how.
+        /// Role for the holder; prints the command that grants it.
         #[arg(long)]
         role: Option<Role>,
-        /// Days until it ends.
+        /// Validity in days.
         #[arg(long, default_value_t = 90, value_parser = clap::value_parser!(u32).range(1..=3650))]
         days: u32,
-        /// File to write; by default KIND-ID.pem here.
+        /// File to write; by default KIND-ID.pem in the current directory.
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
-    /// Make the certificates of a whole new cluster: an authority, the nodes, and an administrator.
+    /// Create the certificates of a new cluster: a CA, the nodes and an administrator.
     ///
-    /// What is there already stays, so that the command can be repeated.
+    /// Existing files are kept, so the command is safe to run again.
     #[command(after_help = "\
 Example:
   portcullis pki cluster --dir pki --nodes 10.0.0.1,10.0.0.2,10.0.0.3 --administrator ana --tokens")]
     Cluster {
-        /// Folder of the authority.
+        /// Directory of the CA.
         #[arg(long, value_name = "DIR")]
         dir: PathBuf,
-        /// Addresses or host names of the nodes, in the order of their numbers. Repeat or separate with commas.
+        /// Addresses or host names of the nodes, in order of node ID. Repeat or separate with commas.
         #[arg(long, value_name = "HOST", value_delimiter = ',', required = true)]
         nodes: Vec<String>,
-        /// ID of a person who becomes an administrator; `access.administrator` of the nodes names them.
+        /// ID of the first administrator, as named by `access.administrator` in the nodes' configuration.
         #[arg(long, value_name = "ID")]
         administrator: Option<String>,
-        /// Days until the certificates end.
+        /// Validity of the certificates in days.
         #[arg(long, default_value_t = 90, value_parser = clap::value_parser!(u32).range(1..=3650))]
         days: u32,
         /// Write a token for each node instead of a certificate, for `node setup`. The nodes must be IP addresses.
@@ -83,70 +83,70 @@ Example:
         /// The zone of each node, in the same order.
         #[arg(long, value_name = "ZONE", value_delimiter = ',', requires = "tokens", value_parser = parse_zone)]
         zones: Vec<String>,
-        /// A further address or host name in every node's certificate, such as that of a load balancer. Repeatable.
+        /// Additional address or host name for every node's certificate, such as that of a load balancer. Repeatable.
         #[arg(long = "address", value_name = "HOST")]
         addresses: Vec<String>,
-        /// Folder for the certificates.
+        /// Directory for the certificates.
         #[arg(long, value_name = "DIR", default_value = ".")]
         to: PathBuf,
     },
-    /// Make a token with which a new machine joins the cluster. It holds a key: whoever has it can be that node.
+    /// Create a token that lets a new machine join the cluster. Keep it secret: it contains the node's private key.
     #[command(after_help = "\
 Example:
   portcullis pki invite --dir pki 4 --address 10.0.0.4 --join 10.0.0.1:7401,10.0.0.2:7401")]
     Invite {
-        /// Folder of the authority.
+        /// Directory of the CA.
         #[arg(long, value_name = "DIR")]
         dir: PathBuf,
-        /// Number of the new node, which no other node ever had.
+        /// ID of the new node; it must never have been used before.
         node: u64,
-        /// IP address at which it listens; its port is 7401 unless you give one.
+        /// IP address that the node listens on; the default port is 7401.
         #[arg(long, value_name = "HOST")]
         address: String,
-        /// A further host name in its certificate, such as that of a load balancer. Repeatable.
+        /// Additional host name for the certificate, such as that of a load balancer. Repeatable.
         #[arg(long = "name", value_name = "HOST")]
         names: Vec<String>,
-        /// Nodes of the cluster. Repeat or separate with commas.
+        /// Existing nodes to join through. Repeat or separate with commas.
         #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', required = true)]
         join: Vec<String>,
-        /// Its zone.
+        /// Zone of the new node.
         #[arg(long, value_parser = parse_zone)]
         zone: Option<String>,
-        /// Days until its certificate ends.
+        /// Validity of the certificate in days.
         #[arg(long, default_value_t = 90, value_parser = clap::value_parser!(u32).range(1..=3650))]
         days: u32,
-        /// File to write; by default node-NUMBER.token here.
+        /// File to write; by default node-NUMBER.token in the current directory.
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
-    /// List the newest certificate of each name that an authority has issued, the one that expires first at the top.
+    /// List the newest certificate that the CA issued for each name, earliest expiry first.
     Ls {
-        /// Folder of the authority.
+        /// Directory of the CA.
         #[arg(long, value_name = "DIR")]
         dir: PathBuf,
-        /// Also list those that were renewed since.
+        /// Also list certificates that have since been renewed.
         #[arg(long)]
         all: bool,
     },
-    /// Say whom a certificate names, and when it ends.
+    /// Show the subject and expiry date of a certificate.
     Show {
         /// PEM file.
         file: PathBuf,
     },
-    /// Issue a certificate again that ends soon, into the same file. Nodes notice by themselves.
+    /// Renew a certificate in place. Nodes reload it automatically.
     Renew {
-        /// Folder of the authority.
+        /// Directory of the CA.
         #[arg(long, value_name = "DIR")]
         dir: PathBuf,
-        /// The file.
+        /// Certificate file to renew.
         file: PathBuf,
-        /// Days until it ends; by default as many as the file's certificate had.
+        /// Validity in days; by default the same as the current certificate.
         #[arg(long, value_parser = clap::value_parser!(u32).range(1..=3650))]
         days: Option<u32>,
     },
-    /// Take back all certificates of a name. Nodes have to get the list: it is `tls.revoked` in their configuration.
+    /// Revoke all certificates of a name. Copy the revocation list to every node (`tls.revoked` in its configuration).
     Revoke {
-        /// Folder of the authority.
+        /// Directory of the CA.
         #[arg(long, value_name = "DIR")]
         dir: PathBuf,
         /// Name, such as system/tos-1.
@@ -157,13 +157,13 @@ Example:
 /// What a certificate is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Kind {
-    /// A node, by its number.
+    /// A node, by its ID.
     Node,
     /// A device of a lane.
     Device,
-    /// Another system.
+    /// An external system.
     System,
-    /// A human being.
+    /// A person.
     Person,
 }
 

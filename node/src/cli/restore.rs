@@ -19,13 +19,13 @@ use crate::ownership::Owner;
 pub struct RestoreArgs {
     #[command(flatten)]
     source: SourceArgs,
-    /// Configuration of the new node. It gives the data directory, the ID and the address.
+    /// Configuration file of the new node, which supplies the data directory, ID and address.
     #[arg(short, long, value_name = "FILE", conflicts_with_all = ["data_dir", "node_id", "address"])]
     config: Option<PathBuf>,
     /// Data directory to create.
     #[arg(long, value_name = "DIR", required_unless_present = "config")]
     data_dir: Option<PathBuf>,
-    /// ID of the node. With TLS, it is the one in its certificate.
+    /// ID of the node. With TLS, it must match the node's certificate.
     #[arg(long, value_name = "ID", required_unless_present = "config")]
     node_id: Option<NodeId>,
     /// Address that the node will listen on.
@@ -39,10 +39,10 @@ pub struct RestoreArgs {
 /// `portcullis cluster recover`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct RecoverArgs {
-    /// Configuration of the node that is left.
+    /// Configuration file of the surviving node.
     #[arg(short, long, value_name = "FILE")]
     config: PathBuf,
-    /// Write the new data directory here and leave the old one in place, as it must be if it is a mount point.
+    /// Write the new data directory here and leave the old one in place. Required if the old one is a mount point.
     #[arg(long, value_name = "DIR")]
     to: Option<PathBuf>,
 }

@@ -20,32 +20,32 @@ use crate::screen::Screen;
 pub enum RetentionCommand {
     /// Show how long readings are kept.
     Show,
-    /// Change how long readings are kept. What is not given stays as it is.
+    /// Change how long readings are kept. Omitted options keep their values.
     #[command(after_help = "\
 Example:
   portcullis retention set --released 90 --held 1825 --free 10 --reason \"customs code, article 51\"")]
     Set {
-        /// Days after a released container left, or `forever`.
+        /// Days to keep readings after a released container leaves, or `forever`.
         #[arg(long, value_name = "DAYS")]
         released: Option<Days>,
-        /// Days after a held or examined container left, or `forever`.
+        /// Days to keep readings after a held or examined container leaves, or `forever`.
         #[arg(long, value_name = "DAYS")]
         held: Option<Days>,
-        /// Days after a seized container left, or `forever`.
+        /// Days to keep readings after a seized container leaves, or `forever`.
         #[arg(long, value_name = "DAYS")]
         seized: Option<Days>,
-        /// Percentage of each disk to keep free, or `off`. Readings of released containers are deleted early for it, the oldest
-        /// first, and then those of held ones.
+        /// Percentage of each disk to keep free, or `off`. To free space, readings are deleted early: first those of
+        /// released containers, oldest first, then those of held ones.
         #[arg(long, value_name = "PERCENT")]
         free: Option<Percentage>,
-        /// Whether readings go into the port's archive before they leave the nodes' disks: `on` or `off`. Every node has to know
-        /// it, as `archive.url` of its configuration.
+        /// Archive readings before they are deleted from the nodes: `on` or `off`. Requires `archive.url` in every
+        /// node's configuration.
         #[arg(long, value_name = "ON_OFF")]
         archive: Option<OnOff>,
         /// Reason, kept in the log.
         #[arg(long)]
         reason: String,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
@@ -78,9 +78,9 @@ impl FromStr for Percentage {
 /// Whether something is done.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum OnOff {
-    /// Yes.
+    /// Enabled.
     On,
-    /// No.
+    /// Disabled.
     Off,
 }
 

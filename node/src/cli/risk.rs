@@ -33,12 +33,12 @@ pub enum RiskCommand {
 Example:
   portcullis risk train --train declarations.csv --fields manifest --to fraud.model")]
     Train(RiskTrainArgs),
-    /// Train a model that weighs X-ray images, on images of simulated lanes.
+    /// Train an X-ray image model on images from simulated lanes.
     #[command(after_help = "\
 Example:
   portcullis risk train-images --to images.model")]
     TrainImages(ImagesTrainArgs),
-    /// Show what a model was trained on, and what it looks at.
+    /// Show a model's training data and features.
     Show {
         /// Model file.
         #[arg(value_name = "FILE")]
@@ -49,7 +49,7 @@ Example:
         /// Model file.
         #[arg(value_name = "FILE")]
         model: PathBuf,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },

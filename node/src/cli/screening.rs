@@ -35,10 +35,11 @@ pub struct ScreenArgs {
     /// Container ID; chooses one of several in the declaration.
     #[arg(long, value_name = "ID", requires = "declaration")]
     pub equipment: Option<String>,
-    /// Pass through a radiation portal (ANSI N42.42, 2006 or 2012).
+    /// Recording of a pass through a radiation portal (ANSI N42.42, 2006 or 2012).
     #[arg(long, value_name = "FILE")]
     pub n42: Option<PathBuf>,
-    /// Background of the portal (N42.42); by default the one in the pass's own file, or its quietest part.
+    /// Background measurement of the portal (N42.42); by default the one in the pass file, or the quietest part of the
+    /// pass.
     #[arg(long, value_name = "FILE", requires = "n42")]
     pub background: Option<PathBuf>,
     /// X-ray image from the side (TIFF, PNG, JPEG or PGM; 8 or 16 bits). It may show the whole truck.

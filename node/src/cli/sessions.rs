@@ -19,16 +19,16 @@ use crate::screen::{Column, Screen};
 pub struct LinkArgs {
     /// Person, such as person/ana.
     name: Name,
-    /// Minutes that the link can be used.
+    /// Minutes until the link expires.
     #[arg(long, default_value_t = 15, value_parser = clap::value_parser!(u32).range(1..=10_080))]
     minutes: u32,
-    /// Where the person's browser reaches the console, if not at the endpoint, such as https://customs.port.example.
+    /// Public URL of the web console if it differs from the endpoint, such as https://customs.port.example.
     #[arg(long, value_name = "URL", value_parser = parse_base_url)]
     base_url: Option<String>,
     /// Reason, kept in the log.
     #[arg(long)]
     reason: String,
-    /// Who asks.
+    /// Request options.
     #[command(flatten)]
     options: RequestOptions,
 }
@@ -41,7 +41,7 @@ pub struct EndArgs {
     /// Reason, kept in the log.
     #[arg(long)]
     reason: String,
-    /// Who asks.
+    /// Request options.
     #[command(flatten)]
     options: RequestOptions,
 }

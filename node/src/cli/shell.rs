@@ -16,12 +16,12 @@ pub enum ShellCommand {
 Example:
   portcullis shell completions bash > /etc/bash_completion.d/portcullis")]
     Completions {
-        /// Which shell.
+        /// Shell to generate completions for.
         shell: Shell,
     },
     /// Write a man page for each command.
     ManPages {
-        /// Directory for them.
+        /// Output directory.
         #[arg(value_name = "DIR")]
         dir: PathBuf,
     },

@@ -24,7 +24,7 @@ pub struct WaitArgs {
     /// Also wait until those nodes, or without --node all nodes, run this version, 0.3.0 or later.
     #[arg(long, value_name = "VERSION")]
     runs: Option<String>,
-    /// Take endpoint and identity from the configuration of this machine's node.
+    /// Read the endpoint and identity from this node configuration file.
     #[arg(short, long, value_name = "FILE")]
     config: Option<PathBuf>,
 }

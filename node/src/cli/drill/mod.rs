@@ -23,38 +23,38 @@ use crate::screen::Column;
 /// Drills.
 #[derive(Debug, Clone, Subcommand)]
 pub enum DrillCommand {
-    /// List the drills that ship.
+    /// List the built-in drills.
     Ls,
-    /// Print a drill as a file, to change it.
+    /// Print a drill as a TOML file that you can edit.
     Show {
-        /// Name of a drill, or its file.
+        /// Drill name, or path of a drill file.
         drill: String,
     },
-    /// Show what a drill would do to which node, and whether it may begin.
+    /// Show which faults a drill would inject on which nodes, and whether it can start.
     Plan {
-        /// Name of a drill, or its file.
+        /// Drill name, or path of a drill file.
         drill: String,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Agree that somebody else runs a drill, once, within eight hours.
+    /// Approve one run of a drill by another person within the next eight hours.
     Approve {
-        /// Name of a drill, or its file.
+        /// Drill name, or path of a drill file.
         drill: String,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Say whether drills take a second person at this port.
+    /// Set whether drills require four-eyes approval.
     Rules {
-        /// Somebody other than its leader has to approve each drill.
-        #[arg(long, value_name = "yes|no", required = true, action = ArgAction::Set, value_parser = BoolishValueParser::new(), hide_possible_values = true)]
+        /// Require approval of each drill by someone other than the person who runs it.
+        #[arg(long, visible_alias = "four-eyes", value_name = "yes|no", required = true, action = ArgAction::Set, value_parser = BoolishValueParser::new(), hide_possible_values = true)]
         second_person: bool,
-        /// Why, for the log.
+        /// Reason, kept in the log.
         #[arg(long)]
         reason: String,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
@@ -65,35 +65,36 @@ Examples:
   portcullis drill run my-drill.toml
 
 Exit codes:
-  0   passed: everything held
+  0   passed: all checks held
   13  failed
-  14  inconclusive: the fault did nothing, or too little was answered to tell
-  15  aborted: somebody stopped it, or one of its guards did
-  16  refused: no drill may begin now")]
+  14  inconclusive: the fault had no effect, or too few writes were acknowledged
+  15  aborted: stopped by a user or by a guard
+  16  refused: the drill cannot start now")]
     Run {
-        /// Name of a drill, or its file.
+        /// Drill name, or path of a drill file.
         drill: String,
-        /// Folder for the report: JSON, a page for browsers, and JUnit for build servers.
-        #[arg(long, value_name = "FOLDER")]
+        /// Directory for the report, which is written as JSON, HTML and JUnit XML.
+        #[arg(long, value_name = "DIR")]
         to: Option<PathBuf>,
-        /// Also run a drill that interrupts the port.
+        /// Allow a drill that interrupts port operations.
         #[arg(long)]
         interrupt: bool,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Show the drill that is under way, and the faults of each node.
+    /// Show the running drill and the active faults of each node.
     Status,
-    /// Take everything back at once. Works without a majority, too.
+    /// Stop the drill and revert all faults immediately. Works without a quorum.
     Stop {
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
     /// Compare the reports of earlier runs.
     Report {
-        /// Folder that they were written to.
+        /// Directory that contains the reports.
+        #[arg(value_name = "DIR")]
         folder: PathBuf,
     },
 }

@@ -24,19 +24,19 @@ const USUAL_PASS_S: u32 = 120;
 pub struct AddArgs {
     /// Lane number, such as 1.
     lane: LaneId,
-    /// Its terminal.
+    /// Terminal of the lane.
     #[arg(long)]
     terminal: TerminalId,
-    /// A device and what it is, such as l1-radiation=radiation. Repeatable.
+    /// Device ID and kind, such as l1-radiation=radiation. Repeatable.
     #[arg(long = "device", value_name = "ID=KIND", required = true, value_parser = parse_device)]
     devices: Vec<(DeviceId, DeviceKind)>,
-    /// The scheduler calls no container up to it; trucks come by themselves.
+    /// Exclude the lane from scheduling; trucks arrive without a call-up.
     #[arg(long)]
     unscheduled: bool,
-    /// Directory for the keys. A key that is there already is used.
+    /// Directory for the keys. Existing keys are reused.
     #[arg(long, value_name = "DIR", default_value = ".")]
     keys: PathBuf,
-    /// Who asks.
+    /// Request options.
     #[command(flatten)]
     options: RequestOptions,
 }

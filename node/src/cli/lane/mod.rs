@@ -35,21 +35,21 @@ pub enum LaneCommand {
         #[arg(long)]
         terminal: Option<String>,
     },
-    /// Print how lanes are defined, as a file that `lane define` takes.
+    /// Print lane definitions in the format that `lane define` reads.
     Show {
         /// Lane IDs, such as 3; by default all lanes.
         lanes: Vec<LaneId>,
     },
-    /// Define the lanes of a file, or change them to what stands there. Lanes that are not in the file stay as they are.
+    /// Create or update lanes from a file. Lanes that are not in the file are unchanged.
     #[command(after_help = "\
 Example:
   portcullis lane show 3 > lane-3.toml
   portcullis lane define --file lane-3.toml")]
     Define {
-        /// A file with `[[lanes]]` as in a node's configuration (cluster-config/REFERENCE.md); a node's own file will do.
+        /// File with `[[lanes]]` tables (cluster-config/REFERENCE.md), such as a node's configuration file.
         #[arg(long, value_name = "FILE")]
         file: PathBuf,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
@@ -57,11 +57,11 @@ Example:
     Remove {
         /// Lane ID, such as 3.
         lane: LaneId,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Add a device to a lane, or give it another key, also while the lane works.
+    /// Add a device to a lane or replace its key. The lane can stay in operation.
     #[command(after_help = "\
 Example:
   portcullis lane set-device 3 l3-radiation --key l3-radiation.pub.pem")]
@@ -70,20 +70,20 @@ Example:
         lane: LaneId,
         /// Device ID.
         device: DeviceId,
-        /// Its public key (Ed25519): 64 hex digits, or a PEM file.
+        /// Public key of the device (Ed25519): 64 hex digits, or a PEM file.
         #[arg(long)]
         key: String,
-        /// What a new device is, such as radiation or controller.
+        /// Kind of a new device, such as radiation or controller.
         #[arg(long)]
         kind: Option<DeviceKindArg>,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
     /// Add a lane, with a new signing key for each of its devices.
     ///
-    /// Writes DEVICE.key for each device. Bring it to the device and delete it here. For a key that the device makes itself, use
-    /// `lane set-device`.
+    /// Writes DEVICE.key for each device. Copy it to the device, then delete the local file. If a device generates its
+    /// own key, use `lane set-device`.
     #[command(after_help = "\
 Example:
   portcullis lane add 1 --terminal T1 --device l1-radiation=radiation --device l1-xray=radiography")]
@@ -94,7 +94,7 @@ Example:
         lane: LaneId,
         /// Device ID.
         device: DeviceId,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
@@ -105,18 +105,18 @@ Example:
         /// Reason, kept in the log and shown beside the lane.
         #[arg(long, default_value = "", hide_default_value = true)]
         reason: String,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Close a lane. A container that is already on it is finished.
+    /// Close a lane. A container that is already on it completes its scan.
     Close {
         /// Lane ID, such as 3.
         lane: LaneId,
         /// Reason, kept in the log and shown beside the lane.
         #[arg(long, default_value = "", hide_default_value = true)]
         reason: String,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },

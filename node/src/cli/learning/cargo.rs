@@ -8,7 +8,7 @@ use super::Sensors;
 /// Cargo in simulated X-ray images.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub enum Cargo {
-    /// Cartons, bags, bales, bulk and coils on a truck, seen through a fan beam by scanners that differ.
+    /// Cartons, bags, bales, bulk and coils on a truck, imaged by a variety of fan-beam scanners.
     #[default]
     Realistic,
     /// Flat rectangles in a parallel beam, for comparison and quick tests.
@@ -18,7 +18,7 @@ pub enum Cargo {
 /// A condition under which every container is scanned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Condition {
-    /// None of the others.
+    /// No special condition.
     Plain,
     /// The cab is in the image.
     Cab,

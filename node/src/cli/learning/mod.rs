@@ -27,32 +27,32 @@ pub(super) use risk::{read as read_model, train as train_risk, train_images};
 /// `portcullis evaluate`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum EvaluateCommand {
-    /// Measure a policy on recorded spectra, portal passes and X-ray images whose content is known, by detector.
+    /// Evaluate a policy on labelled recordings of spectra, portal passes and X-ray images, by detector.
     #[command(after_help = "\
 Example:
   portcullis evaluate recorded docs/samples")]
     Recorded(EvaluateRecordedArgs),
-    /// Measure a policy in a world whose statistics are known: missed threats, needless holds, and its own claims.
+    /// Evaluate a policy on a scenario with known statistics: false negatives, false positives and its claimed rates.
     #[command(after_help = "\
 Example:
   portcullis evaluate fusion --world cluster-config/worlds/calm.toml")]
     Fusion(EvaluateFusionArgs),
-    /// Measure a policy on simulated lanes, from raw readings to decisions.
+    /// Evaluate a policy on simulated lanes, from raw readings to decisions.
     #[command(after_help = "\
 Example:
   portcullis evaluate lanes --containers 500")]
     Lanes(EvaluateLanesArgs),
-    /// Train a manifest model on earlier declarations and measure it on later ones.
+    /// Train a manifest model on earlier declarations and test it on later ones.
     #[command(after_help = "\
 Example:
   portcullis evaluate risk --train 2020.csv --test 2021.csv")]
     Risk(EvaluateRiskArgs),
-    /// Measure what gamma spectra of a few seconds tell about a source.
+    /// Evaluate source detection and identification from gamma spectra of a few seconds.
     #[command(after_help = "\
 Example:
   portcullis evaluate radiation --spectra spectra.csv --seconds 5")]
     Radiation(EvaluateRadiationArgs),
-    /// Compare how long containers wait for lanes with how long they would if they were sent in simpler ways.
+    /// Compare waiting times under the lane scheduler with those under simpler dispatch rules.
     #[command(after_help = "\
 Example:
   portcullis evaluate schedule --per-minute 1.2")]
@@ -62,8 +62,8 @@ Example:
 /// `portcullis evaluate fusion`.
 #[derive(Debug, Clone, Args)]
 pub struct EvaluateFusionArgs {
-    /// World file (TOML); see cluster-config/worlds.
-    #[arg(long, value_name = "FILE")]
+    /// Scenario file (TOML); see cluster-config/worlds.
+    #[arg(long, visible_alias = "scenario", value_name = "FILE")]
     pub world: PathBuf,
     /// Number of containers.
     #[arg(long, default_value_t = 200_000, value_parser = clap::value_parser!(u64).range(1..))]
@@ -71,7 +71,7 @@ pub struct EvaluateFusionArgs {
     /// Random seed.
     #[arg(long, default_value_t = 7)]
     pub seed: u64,
-    /// Policy file (TOML); by default a policy learned in the same world from other containers.
+    /// Policy file (TOML); by default a policy trained on other containers of the same scenario.
     #[arg(long, value_name = "FILE")]
     pub policy: Option<PathBuf>,
 }
@@ -79,22 +79,22 @@ pub struct EvaluateFusionArgs {
 /// `portcullis evaluate lanes`.
 #[derive(Debug, Clone, Args)]
 pub struct EvaluateLanesArgs {
-    /// Number of containers. Each takes a fraction of a second of processor time.
+    /// Number of containers. Each takes a fraction of a second of CPU time.
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..))]
     pub containers: u32,
     /// Random seed.
     #[arg(long, default_value_t = 7)]
     pub seed: u64,
-    /// Policy file (TOML); by default the shipped policy for these detectors.
+    /// Policy file (TOML); by default the built-in policy for these detectors.
     #[arg(long, value_name = "FILE")]
     pub policy: Option<PathBuf>,
-    /// Learned model that the policy names, unless it ships with the program. Repeatable.
+    /// Trained model that the policy refers to, unless it is built in. Repeatable.
     #[arg(long = "model", value_name = "FILE")]
     pub models: Vec<PathBuf>,
     /// Detectors on each lane.
     #[arg(long, value_enum, default_value_t)]
     pub sensors: Sensors,
-    /// How unevenly goods are packed, in percent of what models and policy were learned from.
+    /// Cargo clutter (uneven packing), as a percentage of the level that the models and policy were trained on.
     #[arg(long, value_name = "PERCENT", default_value_t = 100, value_parser = clap::value_parser!(u32).range(0..=400))]
     pub clutter: u32,
     /// Cargo in X-ray images [default: realistic].
@@ -111,7 +111,7 @@ pub enum Sensors {
     /// X-ray, radiation spectra, magnetometers, NQR, trace, weighbridge and camera.
     #[default]
     All,
-    /// Radiation counts, weighbridge and camera; needs far less processor time.
+    /// Radiation counts, weighbridge and camera; needs far less CPU time.
     Basic,
 }
 
@@ -131,10 +131,10 @@ pub struct EvaluateRiskArgs {
     /// Declarations to train on, with outcomes, in time order (CSV or xlsx).
     #[arg(long, value_name = "CSV")]
     pub train: PathBuf,
-    /// Later declarations to measure on.
+    /// Later declarations to test on.
     #[arg(long, value_name = "CSV")]
     pub test: PathBuf,
-    /// Declarations between the two, to choose the model with; by default the last part of the training data.
+    /// Validation set, dated between the training and test sets; by default the last part of the training data.
     #[arg(long, value_name = "CSV")]
     pub valid: Option<PathBuf>,
     /// Random seed.
@@ -148,10 +148,10 @@ pub struct EvaluateRadiationArgs {
     /// Spectra of known sources, with columns name, live_time_s and counts by channel.
     #[arg(long, value_name = "CSV")]
     pub spectra: PathBuf,
-    /// Length of each look, in seconds.
+    /// Length of each measurement, in seconds.
     #[arg(long, default_value_t = 5.0)]
     pub seconds: f64,
-    /// Number of looks at each source.
+    /// Number of measurements of each source.
     #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub trials: u32,
     /// Random seed.
@@ -165,16 +165,16 @@ pub struct EvaluateScheduleArgs {
     /// Recorded arrivals (CSV) with columns ready_s, due_s, needs and priority; by default arrivals are generated.
     #[arg(long, value_name = "CSV", conflicts_with_all = ["per_minute", "days"])]
     pub arrivals: Option<PathBuf>,
-    /// Containers a minute.
+    /// Arrivals per minute.
     #[arg(long, value_name = "COUNT", default_value_t = 1.2)]
     pub per_minute: f64,
-    /// Days that are simulated.
+    /// Number of days to simulate.
     #[arg(long, default_value_t = 5.0)]
     pub days: f64,
-    /// Number of lanes. Half of them have an X-ray portal alone, a quarter radiation too, a quarter NQR besides.
+    /// Number of lanes. Half have only X-ray, a quarter add radiation, and a quarter also add NQR.
     #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u32).range(1..=100))]
     pub lanes: u32,
-    /// Runs with other failures and passes, which are taken together.
+    /// Number of runs, each with different random failures and passes; results are pooled.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=1_000))]
     pub runs: u64,
     /// Random seed of the first run.
@@ -185,23 +185,23 @@ pub struct EvaluateScheduleArgs {
 /// `portcullis policy learn`.
 #[derive(Debug, Clone, Args)]
 pub struct PolicyLearnArgs {
-    /// Learn from a world with known statistics (TOML); see cluster-config/worlds.
-    #[arg(long, value_name = "FILE", required_unless_present_any = ["outcomes", "lanes"])]
+    /// Train on a scenario with known statistics (TOML); see cluster-config/worlds.
+    #[arg(long, visible_alias = "scenario", value_name = "FILE", required_unless_present_any = ["outcomes", "lanes"])]
     pub world: Option<PathBuf>,
-    /// Learn from what inspections found (JSON Lines); see docs/evaluate.md.
+    /// Train on inspection outcomes (JSON Lines); see docs/evaluate.md.
     #[arg(long, value_name = "FILE", conflicts_with = "world")]
     pub outcomes: Option<PathBuf>,
-    /// Learn from simulated lanes with every detector.
+    /// Train on simulated lanes with every detector.
     #[arg(long, conflicts_with_all = ["world", "outcomes"])]
     pub lanes: bool,
-    /// Policy (TOML) that supplies what is not learned: findings, ages, passes, required evidence, and families with too
-    /// few outcomes. By default the program's first policy.
+    /// Base policy (TOML) for the parts that are not trained: findings, ages, passes, required evidence, and families
+    /// with too few outcomes. By default the built-in initial policy.
     #[arg(long, value_name = "FILE")]
     pub base: Option<PathBuf>,
-    /// Model that rates manifests for a family, with --lanes. Repeatable.
+    /// Manifest model for a threat family, with --lanes. Repeatable.
     #[arg(long = "model", value_name = "FAMILY=FILE", requires = "lanes", value_parser = risk::family_and_file)]
     pub models: Vec<(ThreatFamily, PathBuf)>,
-    /// Model that weighs X-ray images, with --lanes.
+    /// X-ray image model, with --lanes.
     #[arg(long, value_name = "FILE", requires = "lanes")]
     pub image_model: Option<PathBuf>,
     /// Cargo in X-ray images, with --lanes [default: realistic].
@@ -210,7 +210,7 @@ pub struct PolicyLearnArgs {
     /// Number of containers [default: 200000 with --world, 4000 with --lanes].
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     pub containers: Option<u64>,
-    /// Name of the policy; by default that of the world or file.
+    /// Name of the policy; by default that of the scenario or file.
     #[arg(long)]
     pub name: Option<String>,
     /// Share of innocent containers that may be reviewed, in percent.
@@ -219,13 +219,14 @@ pub struct PolicyLearnArgs {
     /// Share of innocent containers that may be examined, in percent.
     #[arg(long, value_name = "PERCENT", default_value_t = 2.0)]
     pub exam: f64,
-    /// Share of all containers that may be looked at again before an officer has to, in percent; 0 for no second looks. With --lanes.
-    #[arg(long, value_name = "PERCENT", default_value_t = 20.0)]
+    /// Share of all containers that may be rescanned before referral to an officer, in percent; 0 disables rescans.
+    /// With --lanes.
+    #[arg(long, visible_alias = "rescans", value_name = "PERCENT", default_value_t = 20.0)]
     pub second_looks: f64,
     /// File to write the policy to; standard output by default.
     #[arg(long, value_name = "FILE")]
     pub to: Option<PathBuf>,
-    /// Random seed. Keep it different from that of `evaluate`, or the policy is judged on what it was learned from.
+    /// Random seed. Use a different one for `evaluate`, or the policy is tested on its training data.
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
 }

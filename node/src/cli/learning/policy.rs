@@ -28,10 +28,10 @@ const LANE_CONTAINERS: u64 = 4_000;
 /// The policy that files are judged by.
 #[derive(Debug, Clone, clap::Args)]
 pub struct PolicyArgs {
-    /// Policy file (TOML); by default the shipped policy, which the demo uses.
+    /// Policy file (TOML); by default the built-in policy, which the demo uses.
     #[arg(long, value_name = "FILE")]
     pub policy: Option<PathBuf>,
-    /// Trained model that the policy names, unless it is a shipped one. Repeatable.
+    /// Trained model that the policy refers to, unless it is built in. Repeatable.
     #[arg(long = "model", value_name = "FILE", requires = "policy")]
     pub models: Vec<PathBuf>,
 }

@@ -19,7 +19,7 @@ pub struct EvaluateRecordedArgs {
     /// Directory with labels.csv (or labels.xlsx) and the files that it names; see docs/evaluate.md.
     #[arg(value_name = "DIR")]
     pub dir: PathBuf,
-    /// Score only the detector of this name in the column `set`. Repeatable.
+    /// Score only rows with this detector name in the `set` column. Repeatable.
     #[arg(long = "set", value_name = "NAME")]
     pub sets: Vec<String>,
     /// The policy to judge by.

@@ -53,7 +53,7 @@ pub struct RiskTrainArgs {
 /// `portcullis risk train-images`.
 #[derive(Debug, Clone, Args)]
 pub struct ImagesTrainArgs {
-    /// Number of simulated containers. Each takes a fraction of a second of processor time.
+    /// Number of simulated containers. Each takes a fraction of a second of CPU time.
     #[arg(long, default_value_t = 12_000, value_parser = clap::value_parser!(u32).range(1..=10_000_000))]
     pub containers: u32,
     /// File to write the model to.
@@ -73,7 +73,7 @@ pub enum Fields {
     /// All fields: for ranking declarations outside the cluster.
     #[default]
     All,
-    /// Goods code, countries, mass and price: for rating manifests in the cluster.
+    /// Goods code, countries, mass and price: for scoring manifests in the cluster.
     Manifest,
 }
 

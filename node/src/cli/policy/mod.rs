@@ -24,15 +24,16 @@ pub(super) use show::{text_of, value};
 /// `portcullis policy`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum PolicyCommand {
-    /// Learn a policy from inspection outcomes, from simulated lanes, or from a world with known statistics.
+    /// Train a policy on inspection outcomes, simulated lanes, or a scenario with known statistics.
     #[command(after_help = "\
 Examples:
   portcullis policy learn --outcomes march.jsonl --base today.toml --to april.toml
   portcullis policy learn --world cluster-config/worlds/calm.toml --review 10 --exam 2 --to calm.toml")]
+    #[command(visible_alias = "train")]
     Learn(PolicyLearnArgs),
-    /// Add the evidence that the cluster has to a list of exams, for `policy learn --outcomes`.
+    /// Add the cluster's evidence to a list of examination results, for `policy learn --outcomes`.
     Outcomes {
-        /// List of exams (JSON Lines), each with inspection, selection, sampling_probability and content; see
+        /// Examination results (JSON Lines), each with inspection, selection, sampling_probability and content; see
         /// docs/evaluate.md.
         #[arg(long, value_name = "FILE")]
         exams: PathBuf,
@@ -40,10 +41,10 @@ Examples:
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
     },
-    /// Activate a policy. It judges every conclusion from now on.
+    /// Activate a policy. It applies to all conclusions from now on.
     #[command(after_help = "\
 Example:
-  portcullis policy activate april.toml --reason \"learned in March\"")]
+  portcullis policy activate april.toml --reason \"trained in March\"")]
     Activate {
         /// Policy file (TOML), or the digest of a policy in the cluster (8 digits are enough).
         #[arg(value_name = "FILE|DIGEST")]
@@ -51,7 +52,7 @@ Example:
         /// Reason for the change, kept in the log.
         #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
         reason: String,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
@@ -72,7 +73,7 @@ Example:
         #[arg(value_name = "FILE|DIGEST")]
         new: String,
     },
-    /// Judge the last containers by a policy and by the active one, and show where they differ. Changes nothing.
+    /// Dry run: apply a policy to the most recent containers and show where it differs from the active one.
     Try {
         /// Policy file (TOML), or the digest of a policy in the cluster (8 digits are enough).
         #[arg(value_name = "FILE|DIGEST")]
@@ -89,9 +90,9 @@ Example:
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
-    /// Show whether devices and containers still match what the active policy was learned from.
+    /// Show whether devices and containers have drifted from the active policy's training data.
     Drift,
-    /// Reset a drift chart after checking its cause, which ends its alarm.
+    /// Reset a drift chart and clear its alarm, after you have investigated the cause.
     #[command(after_help = "\
 Example:
   portcullis policy reset-chart device:lane-1-radiation --reason \"source check passed\"")]
@@ -101,7 +102,7 @@ Example:
         /// What was checked and found, kept in the log.
         #[arg(long, value_name = "TEXT")]
         reason: String,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },

@@ -40,10 +40,11 @@ pub struct ReplayArgs {
     /// Container ID. The container must be announced.
     #[arg(long, value_name = "ID")]
     pub container: String,
-    /// Pass through a radiation portal (ANSI N42.42, 2006 or 2012).
+    /// Recording of a pass through a radiation portal (ANSI N42.42, 2006 or 2012).
     #[arg(long, value_name = "FILE")]
     pub n42: Option<PathBuf>,
-    /// Background of the portal (N42.42); by default the one in the pass's own file, or its quietest part.
+    /// Background measurement of the portal (N42.42); by default the one in the pass file, or the quietest part of the
+    /// pass.
     #[arg(long, value_name = "FILE", requires = "n42")]
     pub background: Option<PathBuf>,
     /// X-ray image from the side (TIFF, PNG, JPEG or PGM; 8 or 16 bits). It may show the whole truck.
@@ -55,7 +56,7 @@ pub struct ReplayArgs {
     /// Pixel size in millimetres, such as 4 or 5.5x4 (width x height); by default derived from the container's size.
     #[arg(long, value_name = "MM", requires = "image")]
     pub pixel_size: Option<recordings::PixelSize>,
-    /// Send samples as fast as the lane takes them instead of at their recorded pace.
+    /// Send samples as fast as the lane accepts them instead of at their recorded pace.
     #[arg(long)]
     pub fast: bool,
     /// Device ID to act as; by default the lane's sensor for the file. With both files, it names the portal.
@@ -72,7 +73,7 @@ pub struct ReplayArgs {
     #[arg(long, value_name = "FILE", requires_all = ["n42", "image"])]
     pub image_key: Option<PathBuf>,
     /// Give up after this long without progress.
-    #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_span)]
+    #[arg(long, visible_alias = "idle-timeout", value_name = "TIME", default_value = "60s", value_parser = parse_span)]
     pub patience: Duration,
 }
 
