@@ -122,7 +122,7 @@ impl Certificates {
             };
             let made = nodes.ask(&request).await;
             made.map_err(|unanswered| unanswered.status)
-                .with_context(|| format!("making a link for {id}"))?;
+                .with_context(|| format!("creating a login link for {id}"))?;
             let file = self.0.join(format!("person-{id}.pem"));
             // Without encryption, which nobody needs on this machine and whose authority no browser knows.
             lines.push(format!(

@@ -26,7 +26,7 @@ impl Cluster {
         };
         if endpoints().next().is_none() {
             return Err(
-                Failure::usage("--endpoint", "no endpoint is given").next("specify one, such as 127.0.0.1:7401")
+                Failure::usage("--endpoint", "no endpoint was specified").next("specify one, such as 127.0.0.1:7401")
             );
         }
         let nodes = Nodes::new(endpoints(), timeout).map_err(|invalid| {
@@ -83,22 +83,22 @@ impl Cluster {
                     .next("renew it (portcullis pki renew), or connect to another node; if it is current, check this machine's clock")
             }
             true if status.message().contains(UNNAMED_NODE) => {
-                Failure::new(Exit::Denied, format!("The server is not known to be a node: {}", status.message()))
-                    .next("say what the nodes' certificates name, as in their tls.names: --server-name PATTERN, or PORTCULLIS_SERVER_NAME")
+                Failure::new(Exit::Denied, format!("The server's certificate does not identify a node: {}", status.message()))
+                    .next("specify the name in the nodes' certificates, as in their tls.names: --server-name PATTERN, or PORTCULLIS_SERVER_NAME")
             }
             true if status.message().contains("invalid peer certificate") => Failure::new(
                 Exit::Denied,
                 format!(
-                    "The nodes are not known to the authority in your file: {}",
+                    "The nodes' certificates cannot be verified with the CA in your identity file: {}",
                     status.message()
                 ),
             )
-            .next("show the file that this cluster's authority has issued: --identity FILE"),
+            .next("use a certificate issued by this cluster's CA: --identity FILE"),
             true => Failure::new(
                 Exit::Unreachable,
                 match self.size() {
-                    1 => format!("The node does not answer. Check that it runs: {}", status.message()),
-                    nodes => format!("None of the {nodes} nodes answers. Check that they run"),
+                    1 => format!("The node does not respond. Check that it is running: {}", status.message()),
+                    nodes => format!("None of the {nodes} nodes responds. Check that they are running"),
                 },
             )
             .field(format!("--endpoint {}", self.nodes.addresses().join(" ")))

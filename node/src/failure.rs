@@ -216,7 +216,7 @@ fn message_of(status: &Status, reason: Option<&str>) -> String {
         .filter(|(field, _)| field.is_empty() || (field.starts_with(" (") && field.ends_with(')')));
     match (status.code(), shorter.map_or(message, |(_, detail)| detail)) {
         (Code::DeadlineExceeded | Code::Cancelled, "" | "Timeout expired") => {
-            "timed out waiting for an answer".to_owned()
+            "timed out waiting for a response".to_owned()
         }
         (code, "") => code.description().to_owned(),
         (_, message) => message.to_owned(),
@@ -225,7 +225,7 @@ fn message_of(status: &Status, reason: Option<&str>) -> String {
 
 /// What to do where nobody knows whether a write took effect.
 pub(crate) fn repeat_with(request_id: &str) -> String {
-    format!("repeat the command with --request-id {request_id}; it takes effect only once")
+    format!("retry with --request-id {request_id}; the request takes effect only once")
 }
 
 fn advice(refusal: &Refusal, code: Code, call: CallKind<'_>) -> Vec<String> {
@@ -235,21 +235,21 @@ fn advice(refusal: &Refusal, code: Code, call: CallKind<'_>) -> Vec<String> {
             next.push(repeat_with(id));
         }
         (Some(WriteAnswer::Refused), _) if refusal.retry_after.is_some() => {
-            next.push("repeat the command in a moment".to_owned());
+            next.push("retry the command shortly".to_owned());
         }
         _ => {}
     }
     let hint = match refusal.reason.as_deref().unwrap_or_default() {
-        "UNKNOWN_INSPECTION" | "UNKNOWN_CONTAINER" => "list what is in the port: portcullis inspection ls",
+        "UNKNOWN_INSPECTION" | "UNKNOWN_CONTAINER" => "list the open inspections: portcullis inspection ls",
         "UNKNOWN_LANE" => "list the lanes: portcullis lane ls",
         "LANE_CLOSED" => "open the lane: portcullis lane open LANE",
         "REQUEST_ID_REUSED" => "use another --request-id, or omit it; an ID belongs to one request",
         "REQUEST_EXPIRED" => "check whether the request took effect, then use another --request-id",
         "WRONG_STAGE" | "NOT_RELEASED" | "ALREADY_CONCLUDED" => {
-            "see where the container stands: portcullis inspection show CONTAINER"
+            "check the container's stage: portcullis inspection show CONTAINER"
         }
-        "INVALID_ARGUMENT" => "correct the value and repeat the command",
-        "ENTRY_BEYOND_HEAD" => "see how long the log is: portcullis log head",
+        "INVALID_ARGUMENT" => "correct the value and retry",
+        "ENTRY_BEYOND_HEAD" => "check the size of the log: portcullis log head",
         reason if reason.starts_with("TOKEN_") || reason.starts_with("RESUME_TOKEN_") => {
             "start without the token: portcullis inspection ls, then portcullis events tail"
         }
@@ -299,7 +299,7 @@ mod tests {
         assert_eq!(
             failure.to_string(),
             "error: it cannot be [WRONG_STAGE]\n  where: inspection\n  write: refused, without any effect\n  \
-             next:  see where the container stands: portcullis inspection show CONTAINER"
+             next:  check the container's stage: portcullis inspection show CONTAINER"
         );
     }
 

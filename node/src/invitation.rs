@@ -67,15 +67,15 @@ impl Invitation {
     /// Reads a token, as it was typed or pasted: mail and terminals break long lines.
     pub(crate) fn decode(token: &str) -> anyhow::Result<Self> {
         if token.len() > LONGEST {
-            bail!("this is longer than a token");
+            bail!("the input is too long to be a token");
         }
         let token: String = token.chars().filter(|c| !c.is_whitespace()).collect();
         let Some(coded) = token.strip_prefix(PREFIX) else {
-            bail!("this is no token of `portcullis pki invite`, which begins with {PREFIX}");
+            bail!("this is not a token from `portcullis pki invite`, which starts with {PREFIX}");
         };
         let json = URL_SAFE_NO_PAD.decode(coded).ok();
         let read = json.and_then(|json| serde_json::from_slice(&json).ok());
-        read.context("a part of the token is missing; copy all of it")
+        read.context("the token is incomplete; copy all of it")
     }
 
     /// Writes configuration and certificate into a folder, and returns the configuration's path.
@@ -83,7 +83,7 @@ impl Invitation {
         let config = dir.join("node.toml");
         if config.exists() {
             bail!(
-                "{} is there already: start that node with `portcullis node run --config {}`, or choose another folder with --dir",
+                "{} already exists: start that node with `portcullis node run --config {}`, or choose another directory with --dir",
                 config.display(),
                 config.display()
             );
@@ -194,7 +194,7 @@ mod tests {
             Invitation::decode(&token[..token.len() - 9])
                 .unwrap_err()
                 .to_string()
-                .contains("missing")
+                .contains("incomplete")
         );
         assert!(Invitation::decode("hello").unwrap_err().to_string().contains(PREFIX));
     }

@@ -49,7 +49,7 @@ impl Server {
     /// A node of this very program, which stops by itself when this process ends, however that happens. `set` holds
     /// `KEY=VALUE` over its configuration.
     fn node(id: u64, address: String, log: PathBuf, config: &Path, set: &[String]) -> anyhow::Result<Self> {
-        let program = std::env::current_exe().context("finding this program")?;
+        let program = std::env::current_exe().context("locating the portcullis binary")?;
         let mut arguments: Vec<OsString> = ["node", "run", "--stop-with-stdin", "--config"].map(Into::into).into();
         arguments.push(config.into());
         for set in set {

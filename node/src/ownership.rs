@@ -47,7 +47,7 @@ impl Owner {
     /// Gives them everything in a directory that root owns. Follows no link.
     pub(crate) fn take_over(self, directory: &Path) -> anyhow::Result<()> {
         let given = std::fs::canonicalize(directory).and_then(|directory| self.take(&directory));
-        given.with_context(|| format!("giving {} to user {}", directory.display(), self.user))
+        given.with_context(|| format!("changing the owner of {} to user {}", directory.display(), self.user))
     }
 
     fn take(self, path: &Path) -> io::Result<()> {

@@ -105,8 +105,7 @@ fn join(args: &NodeRunArgs) -> anyhow::Result<()> {
     let config = configuration(args)?;
     if config.cluster.join.is_empty() {
         anyhow::bail!(
-            "cluster.join: name at least one node of the running cluster, such as --set \
-             'cluster.join=[\"127.0.0.1:7401\"]'"
+            "cluster.join: specify at least one node of the running cluster, such as --set 'cluster.join=[\"127.0.0.1:7401\"]'"
         );
     }
     serve(config, args)
@@ -114,12 +113,12 @@ fn join(args: &NodeRunArgs) -> anyhow::Result<()> {
 
 fn join_with_token(args: &NodeJoinArgs) -> anyhow::Result<()> {
     if Path::new(CONFIG_DIR).join("node.toml").exists() {
-        eprintln!("portcullis: this node will not run as the system's service; for that, use `portcullis node setup`");
+        eprintln!("portcullis: this node will not run as a system service; for that, use `portcullis node setup`");
     }
     let invitation = Invitation::read(&args.token)?;
     let config = invitation.unpack(&args.dir)?;
     eprintln!(
-        "This machine is node {} now. From the next start on: portcullis node run --config {}",
+        "This machine is now node {}. To start it again later: portcullis node run --config {}",
         invitation.node,
         config.display()
     );
@@ -180,12 +179,12 @@ async fn read_again(mut hangups: Signal, args: NodeRunArgs, lines: Lines, runnin
                     running.log = config.log;
                 });
                 tracing::info!(
-                    "the configuration was read again: lanes and log.filter hold now, anything else from the next start on"
+                    "configuration reloaded: lanes and log.filter apply now, other settings after a restart"
                 );
             }
-            Err(error) => tracing::error!(
-                "the configuration was not taken over, and the node goes on with the one it has: {error:#}"
-            ),
+            Err(error) => {
+                tracing::error!("configuration reload failed; the node keeps its current configuration: {error:#}")
+            }
         }
     }
 }

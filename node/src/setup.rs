@@ -18,7 +18,7 @@ pub(crate) fn run(global: &GlobalOptions, args: &NodeSetupArgs) -> anyhow::Resul
     let config = args.config_dir.join("node.toml");
     if std::fs::read(&config).is_ok_and(|known| known != PACKAGED.as_bytes()) {
         bail!(
-            "{} is this machine's configuration already; move it away to make the machine another node",
+            "{} already configures this machine; move it away to set the machine up as another node",
             config.display()
         );
     }
@@ -34,7 +34,7 @@ pub(crate) fn run(global: &GlobalOptions, args: &NodeSetupArgs) -> anyhow::Resul
     let files = invitation.install(&args.config_dir, &args.data_dir)?;
     if let Some(owner) = owner {
         files.iter().try_for_each(|file| {
-            share(file, owner).with_context(|| format!("letting the service read {}", file.display()))
+            share(file, owner).with_context(|| format!("granting the service read access to {}", file.display()))
         })?;
         if args.data_dir.exists() {
             owner.take_over(&args.data_dir)?;
@@ -45,7 +45,7 @@ pub(crate) fn run(global: &GlobalOptions, args: &NodeSetupArgs) -> anyhow::Resul
         || json!({ "node": invitation.node, "config": config, "data_dir": args.data_dir }),
         |_| {
             format!(
-                "This machine is node {}. Delete the token, which holds its key.\nNext: systemctl restart portcullis",
+                "This machine is node {}. Delete the token, which contains its private key.\nNext: systemctl restart portcullis",
                 invitation.node
             )
         },

@@ -25,7 +25,7 @@ pub(crate) async fn watched() {
     loop {
         beats.tick().await;
         if let Err(error) = say("WATCHDOG=1", &socket) {
-            tracing::warn!(%error, "the supervisor cannot be told that this process is alive");
+            tracing::warn!(%error, "cannot send the watchdog notification to the supervisor");
         }
     }
 }
@@ -45,7 +45,7 @@ pub(crate) fn report_readiness(process: &Process) {
                 Err(why) => format!("STATUS=not ready: {why}"),
             };
             if let Err(error) = say(&message, &socket) {
-                tracing::warn!(%error, "the supervisor cannot be told whether this node is ready");
+                tracing::warn!(%error, "cannot report readiness to the supervisor");
             }
             if readiness.changed().await.is_err() {
                 return;

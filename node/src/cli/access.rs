@@ -255,7 +255,7 @@ async fn revoke(cluster: &Cluster, output: &mut Output, args: &RevokeArgs) -> Re
     };
     if roles.is_empty() {
         return Err(
-            Failure::new(Exit::NotFound, format!("{name} has no role")).next("see who has: portcullis access ls")
+            Failure::new(Exit::NotFound, format!("{name} has no role")).next("list role grants: portcullis access ls")
         );
     }
     let mut revoked = Vec::new();
@@ -283,7 +283,7 @@ async fn revoke(cluster: &Cluster, output: &mut Output, args: &RevokeArgs) -> Re
         let place = place.unwrap_or_default();
         revoked.push((
             told,
-            format!("{name} is not {role}{place} any more ({})", entry_text(applied)),
+            format!("{name} is no longer {role}{place} ({})", entry_text(applied)),
         ));
     }
     let (told, lines): (Vec<_>, Vec<_>) = revoked.into_iter().unzip();
@@ -300,7 +300,7 @@ fn text(grants: &[v1::GrantRecord], screen: Screen) -> String {
         Column::extra("REASON"),
     ];
     if grants.is_empty() {
-        return "Nobody has a role.".to_owned();
+        return "No roles are granted.".to_owned();
     }
     let rows = grants.iter().map(|record| {
         let grant = record.grant.clone().unwrap_or_default();
@@ -340,6 +340,6 @@ mod tests {
         };
         let told = text(&[record(""), record("T2")], Screen::endless());
         assert!(told.contains("senior-officer  all") && told.contains("T2"), "{told}");
-        assert_eq!(text(&[], Screen::endless()), "Nobody has a role.");
+        assert_eq!(text(&[], Screen::endless()), "No roles are granted.");
     }
 }

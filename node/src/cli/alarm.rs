@@ -128,7 +128,7 @@ fn text(alarms: &[v1::Alarm], screen: Screen) -> String {
 fn state(alarm: &v1::Alarm) -> &'static str {
     match (&alarm.shelved, alarm.returned_at_ms, &alarm.acknowledged) {
         (Some(_), ..) => "shelved",
-        (None, Some(_), _) => "over, unacknowledged",
+        (None, Some(_), _) => "cleared, unacknowledged",
         (None, None, Some(_)) => "acknowledged",
         (None, None, None) => "STANDS",
     }
@@ -153,7 +153,7 @@ mod tests {
         };
         let shown = text(&[alarm("node:3"), over], Screen::endless());
         assert!(
-            shown.contains("STANDS") && shown.contains("over, unacknowledged"),
+            shown.contains("STANDS") && shown.contains("cleared, unacknowledged"),
             "{shown}"
         );
         assert_eq!(text(&[], Screen::endless()), "No alarms.");

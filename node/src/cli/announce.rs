@@ -33,7 +33,7 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
     let mut containers = match (&args.declaration, named) {
         (Some(path), named) => declared(path, named)?,
         (None, Some(named)) => vec![by_hand(named, &args.goods)?],
-        (None, None) => return Err(Failure::usage("--equipment", "no container is given")),
+        (None, None) => return Err(Failure::usage("--equipment", "no container was specified")),
     };
     if containers.len() > 1 && args.options.request_id.is_some() {
         let what = format!("one request ID cannot cover {} containers", containers.len());
@@ -161,7 +161,7 @@ impl Announced {
                 "unchanged",
                 match self.answer.unchanged_fields.as_slice() {
                     [] => String::new(),
-                    fields => format!("{}; `inspection amend` changes it", fields.join(", ")),
+                    fields => format!("{}; use `inspection amend` to change it", fields.join(", ")),
                 },
             ),
         ]);
@@ -252,10 +252,7 @@ pub(super) fn containers(
             finding.code != FindingCode::EquipmentMissing && finding.field.starts_with("TransportEquipment")
         });
         let what = match why {
-            Some(finding) => format!(
-                "the declaration names no container that can be used: {}",
-                finding.detail
-            ),
+            Some(finding) => format!("the declaration contains no valid container ID: {}", finding.detail),
             None => "the declaration names no container".to_owned(),
         };
         return Err(Failure::new(Exit::Error, what)
@@ -362,7 +359,7 @@ fn about(failure: Failure, equipment: &EquipmentId, done: usize) -> Failure {
         return failure;
     }
     failure.next(format!(
-        "repeat the command once this is corrected: the {done} containers before it stay announced as they are"
+        "fix this and run the command again; the {done} containers before it remain announced"
     ))
 }
 

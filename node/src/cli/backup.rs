@@ -91,7 +91,7 @@ impl SourceArgs {
                 "{url} holds backups of several clusters; the newest of each: {}",
                 newest.join(", ")
             );
-            return Err(Failure::usage("--backup", why).next("name the backup of the cluster that served last"));
+            return Err(Failure::usage("--backup", why).next("specify a backup of the most recently active cluster"));
         }
         Ok(())
     }
@@ -102,7 +102,7 @@ impl SourceArgs {
             if self.backup.is_some() {
                 return Err(Failure::usage(
                     "--backup",
-                    "a directory holds one backup; this option is for the URL of a store",
+                    "a directory holds only one backup; this option requires the URL of a store",
                 ));
             }
             return Ok(Fetched {
@@ -134,7 +134,7 @@ impl SourceArgs {
 pub(super) fn work_directory(within: &Path) -> anyhow::Result<TempDir> {
     let made = std::fs::create_dir_all(within)
         .and_then(|()| tempfile::Builder::new().prefix("portcullis-work-").tempdir_in(within));
-    made.with_context(|| format!("making a directory in {}", within.display()))
+    made.with_context(|| format!("creating a directory in {}", within.display()))
 }
 
 /// The place as a URL, if it is one.
@@ -157,7 +157,7 @@ impl RunningNodes for Cluster {
             let status = self.ask(&v1::GetStatusRequest {}).await;
             let status = status.map_err(|failure| anyhow::anyhow!("{}", failure.what))?;
             let found = status.nodes.iter().find(|known| known.id == node.0);
-            let found = found.with_context(|| format!("{node} is not a member of the cluster that answers"))?;
+            let found = found.with_context(|| format!("{node} is not a member of the cluster at this endpoint"))?;
             let only = Nodes::new([found.address.as_str()], SNAPSHOT_WITHIN)?;
             let until = Instant::now() + SNAPSHOT_WITHIN;
             let mut position = 0;
@@ -170,7 +170,7 @@ impl RunningNodes for Cluster {
                 position = answer.position;
             }
             anyhow::bail!(
-                "{node} has not written its state in {} s; look at its disk",
+                "{node} has not written its state within {} s; check its disk",
                 SNAPSHOT_WITHIN.as_secs()
             )
         }
@@ -183,7 +183,7 @@ pub(super) async fn make(global: &GlobalOptions, output: &mut Output, args: &Bac
     if url.is_none() && args.keep_days.is_some() {
         return Err(Failure::usage(
             "--keep-days",
-            "only a store is pruned; give --to as a URL, such as file:///srv/backups",
+            "only a store can be pruned; give --to as a URL, such as file:///srv/backups",
         ));
     }
     let config = args.config.as_deref().map(this_node::load).transpose()?;
@@ -205,7 +205,7 @@ pub(super) async fn make(global: &GlobalOptions, output: &mut Output, args: &Bac
         && let Err(error) = backup::note_made(&data_dir, now_ms)
     {
         remark(format!(
-            "The backup is complete, and the node's metrics will not show it: {error:#}"
+            "The backup is complete, but could not be recorded in the node's metrics: {error:#}"
         ));
     }
     // Backing a stopped node up writes a snapshot there.
@@ -252,7 +252,7 @@ async fn into_store(
     )?;
     if with_readings && !stored.missing.is_empty() && !loss_is_acknowledged(cluster, stored.missing.len()).await {
         remark(format!(
-            "The backup lacks {} raw readings that no node gave; the next one retries. See `portcullis cluster status`.",
+            "The backup lacks {} raw readings that no node supplied; the next backup retries them. See `portcullis cluster status`.",
             stored.missing.len()
         ));
         return Ok(Exit::Error);
@@ -276,7 +276,7 @@ fn told_of_stored(stored: &Stored) -> Value {
 
 fn readings_of(stored: &Stored) -> String {
     match stored.missing.len() {
-        _ if stored.readings_through < stored.log_size => "left out".to_owned(),
+        _ if stored.readings_through < stored.log_size => "omitted".to_owned(),
         0 => "all".to_owned(),
         missing => format!("{missing} MISSING"),
     }
@@ -337,18 +337,17 @@ async fn into_directory(
         |screen| {
             let counted = match with_readings {
                 true => counted(&readings),
-                false => "left out".to_owned(),
+                false => "omitted".to_owned(),
             };
             facts(&manifest, to, screen, &[("raw readings", counted)])
         },
     )?;
     if with_readings && !readings.missing.is_empty() {
-        let why = unasked.map_or("no node that was asked has them".to_owned(), |why| {
-            format!("nobody gave them: {why}")
+        let why = unasked.map_or("none of the queried nodes has them".to_owned(), |why| {
+            format!("they could not be fetched: {why}")
         });
         remark(format!(
-            "The backup lacks {} of {} raw readings; {why}. To have them, back the node up again while others run, with \
-             --config, or with --endpoint and a node's or an auditor's --identity.",
+            "The backup lacks {} of {} raw readings; {why}. To include them, repeat the backup while the other nodes are running, with --config, or with --endpoint and a node's or an auditor's --identity.",
             readings.missing.len(),
             readings.count
         ));
@@ -370,7 +369,7 @@ pub(super) async fn check(output: &mut Output, args: &CheckBackupArgs) -> Result
         },
         |screen| {
             let counted = if left_out {
-                format!("{} left out", readings.missing.len())
+                format!("{} omitted", readings.missing.len())
             } else {
                 counted(&readings)
             };

@@ -76,8 +76,8 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DebugCo
     }
     if nodes.is_empty() {
         let why = silent.values().next().cloned().unwrap_or_default();
-        let failure = Failure::new(Exit::Unreachable, format!("no node gave anything: {why}"));
-        return Err(failure.next("name the nodes with --endpoint; the role operator or administrator is needed"));
+        let failure = Failure::new(Exit::Unreachable, format!("no node returned diagnostics: {why}"));
+        return Err(failure.next("specify the nodes with --endpoint; the operator or administrator role is required"));
     }
     let silent: BTreeMap<_, _> = match &status {
         // Where somebody answered under another address, nobody is missing.
@@ -90,10 +90,10 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DebugCo
     write(&to, &bundle.finish()?)?;
     output.document(
         || json!({ "file": to.display().to_string(), "nodes": nodes, "silent": silent }),
-        |_| format!("{} has what {} gave.", to.display(), count(nodes.len())),
+        |_| format!("Wrote {} with diagnostics from {}.", to.display(), count(nodes.len())),
     )?;
     for (address, why) in &silent {
-        remark(format!("nothing from {address}: {why}"));
+        remark(format!("no diagnostics from {address}: {why}"));
     }
     Ok(if silent.is_empty() { Exit::Ok } else { Exit::Degraded })
 }
@@ -112,7 +112,7 @@ fn pretty(json: &serde_json::Value) -> String {
 fn write(to: &Path, bytes: &[u8]) -> Result<(), Failure> {
     let file = OpenOptions::new().write(true).create_new(true).open(to);
     file.and_then(|mut file| file.write_all(bytes)).map_err(|error| {
-        Failure::new(Exit::Error, format!("the file cannot be written: {error}")).field(to.display().to_string())
+        Failure::new(Exit::Error, format!("cannot write the file: {error}")).field(to.display().to_string())
     })
 }
 
@@ -156,5 +156,5 @@ impl Bundle {
 }
 
 fn failed(error: &io::Error) -> Failure {
-    Failure::new(Exit::Error, format!("the bundle cannot be made: {error}"))
+    Failure::new(Exit::Error, format!("cannot create the bundle: {error}"))
 }

@@ -51,7 +51,7 @@ pub(super) async fn tail(cluster: &Cluster, output: &mut Output, args: TailArgs)
     if let Some(entry) = cursor.request.from_entry.filter(|entry| *entry > head) {
         return Err(Failure::new(
             Exit::NotFound,
-            format!("the log has {head} entries so far, so it has no entry {entry}"),
+            format!("entry {entry} does not exist: the log has {head} entries"),
         )
         .field("--from")
         .next("omit --from to follow new events"));
@@ -163,7 +163,7 @@ async fn follow_log(
                     Ok(Err(status)) => break status,
                     Err(_) => {
                         silent_since = Instant::now();
-                        break Status::deadline_exceeded(format!("{address} has been silent for too long"));
+                        break Status::deadline_exceeded(format!("the stream from {address} timed out"));
                     }
                 };
                 silent_since = Instant::now();
@@ -187,7 +187,7 @@ async fn follow_log(
         if node % cluster.size() == cluster.size() - 1 {
             let why = std::error::Error::source(&broken).map_or_else(|| broken.message().to_owned(), chain);
             remark(format!(
-                "No node continues with the events ({}). Retrying ...",
+                "The event stream is unavailable on all nodes ({}). Retrying ...",
                 plain(&why)
             ));
         }

@@ -85,11 +85,11 @@ fn print(global: &GlobalOptions, outcomes: &[Outcome]) -> anyhow::Result<()> {
                     ended.to_owned(),
                 ]
             });
-            let columns = ["CONTAINER", "WHAT WAS IN IT", "PROPOSED", "DECIDED", "ENDED"].map(Column::key);
+            let columns = ["CONTAINER", "CONTENTS", "PROPOSED", "DECIDED", "ENDED"].map(Column::key);
             let table = screen.table(&columns, rows.collect());
             format!(
                 "{table}\n{}",
-                screen.paragraph(&format!("{right} ended right, {wrong} wrong."))
+                screen.paragraph(&format!("{right} correct, {wrong} incorrect."))
             )
         },
     )

@@ -36,7 +36,7 @@ impl Source {
         let Some(url) = store_url(from) else {
             anyhow::ensure!(
                 from.join("blobs").is_dir(),
-                "--from: {} has no directory `blobs`; name a data directory or a backup with readings",
+                "--from: {} has no `blobs` directory; specify a data directory or a backup with readings",
                 from.display()
             );
             return Ok(Self::Directory(StoredReadings::open(Arc::new(StdDisk), from)?));
@@ -82,7 +82,7 @@ pub(super) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) 
                     let sent = send(cluster, lost.inspection, &content).await;
                     sent.map_err(|status| {
                         Failure::of_status(&status, CallKind::Read)
-                            .next(format!("{imported} are imported; run the command again for the rest"))
+                            .next(format!("{imported} were imported; run the command again for the rest"))
                     })?;
                     imported += 1;
                 }
@@ -105,10 +105,10 @@ pub(super) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) 
             let more = if complete {
                 ""
             } else {
-                ". The nodes are still checking what they lack: run this again when they are done"
+                ". The nodes are still checking for missing readings: run this again when they have finished"
             };
             format!(
-                "Imported {imported} readings; {absent} lost ones are not in {}{more}",
+                "Imported {imported} readings; {absent} lost readings were not found in {}{more}",
                 from.display()
             )
         },
@@ -122,7 +122,7 @@ pub(super) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) 
 
 /// Gives one reading to the first node that takes it.
 async fn send(cluster: &Cluster, inspection: u64, content: &Bytes) -> Result<(), Status> {
-    let mut last = Status::unavailable("no node was asked");
+    let mut last = Status::unavailable("no node was queried");
     for number in 0..cluster.size() {
         let part = |data: &[u8]| v1::ImportReadingRequest {
             inspection,

@@ -216,7 +216,7 @@ pub(super) async fn exit(
     });
     let done = match answer.was_free {
         true => format!("{equipment} has left the port"),
-        false => format!("{equipment} was NOT free to leave; see `portcullis alarm ls`"),
+        false => format!("{equipment} was NOT cleared to leave; see `portcullis alarm ls`"),
     };
     report(output, answer.applied, &context, more, &done)
 }

@@ -50,7 +50,7 @@ pub(super) async fn log_in(global: &GlobalOptions, output: &mut Output, args: Lo
 
     let about = cluster.ask(&v1::GetLoginRequest {}).await?;
     if about.claimed {
-        let what = "this cluster takes names as they are claimed; nobody has to log in";
+        let what = "this cluster does not authenticate clients, so no login is needed";
         return Err(Failure::new(Exit::Precondition, what));
     }
     let secret = encode_secret(rand::random());
@@ -84,7 +84,7 @@ pub(super) async fn log_in(global: &GlobalOptions, output: &mut Output, args: Lo
 
 async fn with_link(cluster: &Cluster, secret: &str) -> Result<v1::FinishLoginResponse, Failure> {
     if io::stdin().is_terminal() {
-        remark("Paste the link that an administrator has made for you (`portcullis access link`):");
+        remark("Paste the login link from your administrator (`portcullis access link`):");
     }
     let mut typed = String::new();
     let read = io::stdin().read_line(&mut typed);
@@ -92,9 +92,8 @@ async fn with_link(cluster: &Cluster, secret: &str) -> Result<v1::FinishLoginRes
     let typed = typed.trim();
     let link = typed.split_once("link=").map_or(typed, |(_, secret)| secret);
     if link.is_empty() {
-        return Err(
-            Failure::usage("stdin", "no link was given").next("have one made: portcullis access link person/YOU")
-        );
+        return Err(Failure::usage("stdin", "no link was given")
+            .next("ask an administrator to create one: portcullis access link person/YOU"));
     }
     let request = v1::FinishLoginRequest {
         secret: secret.to_owned(),
@@ -127,7 +126,7 @@ async fn at_provider(cluster: &Cluster, secret: &str) -> Result<v1::FinishLoginR
             return Ok(answer);
         }
     }
-    Err(Failure::new(Exit::Denied, "Nobody has logged in there in time").next("begin again: portcullis login"))
+    Err(Failure::new(Exit::Denied, "The login was not completed in time").next("try again: portcullis login"))
 }
 
 /// The certificates of a PEM file, without the key that may stand beside them.
@@ -152,7 +151,7 @@ pub(super) async fn log_out(
     let Some(file) = file else {
         return Err(Failure::usage(
             "--identity",
-            "name the file that `portcullis login` has written",
+            "specify the session file that `portcullis login` wrote",
         ));
     };
     let cluster = &global.cluster()?;

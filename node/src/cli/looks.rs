@@ -27,7 +27,7 @@ pub struct LooksArgs {
 fn parse_moment(text: &str) -> Result<u64, String> {
     let day = format!("{text}T00:00");
     let moment = time::parse(text).or_else(|| time::parse(&day));
-    moment.ok_or_else(|| "expected a day such as 2026-12-01, or a time such as 2026-12-01T08:00".to_owned())
+    moment.ok_or_else(|| "expected a date such as 2026-12-01, or a time such as 2026-12-01T08:00".to_owned())
 }
 
 pub(super) async fn list(cluster: &Cluster, output: &mut Output, args: &LooksArgs) -> Result<Exit, Failure> {
@@ -47,7 +47,7 @@ pub(super) async fn list(cluster: &Cluster, output: &mut Output, args: &LooksArg
     }
     let silent: Vec<_> = listed.silent.iter().map(|node| format!("node {node}")).collect();
     remark(format!(
-        "{} did not answer; whom it has shown something is missing here",
+        "{} did not respond; its access records are missing from this list",
         silent.join(", ")
     ));
     Ok(Exit::Degraded)
@@ -62,7 +62,7 @@ fn text(looks: &[v1::Look], screen: Screen) -> String {
         Column::extra("DETAIL"),
     ];
     if looks.is_empty() {
-        return "Nobody has looked.".to_owned();
+        return "No access records found.".to_owned();
     }
     let rows = looks.iter().map(|look| {
         let inspection = match look.inspection {

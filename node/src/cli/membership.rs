@@ -43,7 +43,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Cluster
                 reason,
             };
             let done = format!(
-                "Each raw reading is kept on {copies} nodes, if there are as many; `cluster status` shows the copying"
+                "Each raw reading is now replicated to {copies} nodes, if the cluster has that many; `cluster status` shows the progress"
             );
             report(
                 output,
@@ -83,7 +83,7 @@ async fn init(
         .await?;
     output.document(
         || json!({ "cluster_id": founded.cluster_id, "members": members.len().max(1) }),
-        |_| format!("Founded cluster {}", founded.cluster_id),
+        |_| format!("Bootstrapped cluster {}", founded.cluster_id),
     )?;
     Ok(Exit::Ok)
 }
@@ -137,10 +137,10 @@ async fn remove(
         more["replaced_by"] = json!(new);
     }
     let mut done = match removed.left {
-        true => format!("{node} has left the cluster for good"),
-        false if force => format!("{node} is leaving the cluster; the leader completes this on its own"),
+        true => format!("{node} has left the cluster permanently"),
+        false if force => format!("{node} is leaving the cluster; the leader completes the removal automatically"),
         false => format!(
-            "{node} is leaving the cluster, once its raw readings are on other nodes; the leader completes this on its own"
+            "{node} is leaving the cluster once its raw readings are on other nodes; the leader completes the removal automatically"
         ),
     };
     if let Some(copies) = readings::copies_after_a_change(cluster).await {
@@ -166,7 +166,7 @@ async fn replace(
     if wanted == Some(old) {
         return Err(Failure::usage(
             "--with",
-            "a node cannot replace itself; a new node has an ID of its own",
+            "a node cannot replace itself; the new node needs a new ID",
         ));
     }
     let end = Instant::now() + cluster.timeout();

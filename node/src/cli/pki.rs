@@ -193,7 +193,7 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
                 || json!({ "dir": dir, "name": name }),
                 |_| {
                     format!(
-                        "{} holds an authority for {name}. Keep it off the nodes.\nNext: {next}",
+                        "{} now contains the CA for {name}. Do not store it on the nodes.\nNext: {next}",
                         dir.display()
                     )
                 },
@@ -216,9 +216,9 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             let to = to.unwrap_or_else(|| PathBuf::from(format!("{}-{id}.pem", kind.name().as_str())));
             if to.exists() {
                 let next = format!("portcullis pki renew --dir {} {}", dir.display(), to.display());
-                let failure = Failure::new(Exit::Error, format!("{} is there already", to.display()));
+                let failure = Failure::new(Exit::Error, format!("{} already exists", to.display()));
                 return Err(failure
-                    .next(format!("issue it again: {next}"))
+                    .next(format!("renew it: {next}"))
                     .next("or choose another file: --to FILE"));
             }
             if to
@@ -227,7 +227,7 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             {
                 return Err(Failure::usage(
                     "--to",
-                    format!("there is no folder for {}", to.display()),
+                    format!("the directory for {} does not exist", to.display()),
                 ));
             }
             let lives = lifetime(days);
@@ -288,7 +288,7 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             };
             write_secret(&to, &invitation.encode())?;
             let next = format!(
-                "bring it to its machine, and there: portcullis node setup {0}, or without the package: portcullis node join {0}",
+                "copy it to the new machine and run there: portcullis node setup {0}, or without the package: portcullis node join {0}",
                 to.display()
             );
             told(output, &name, &to, issued.ends, Some(next))?;
@@ -308,7 +308,7 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
                 || json!({ "name": name.to_string(), "certificates": count, "list": list }),
                 |_| {
                     let list = list.display();
-                    format!("{count} certificates of {name} do not count any more. Bring {list} to every node (tls.revoked).")
+                    format!("Revoked {count} certificates of {name}. Copy {list} to every node (tls.revoked).")
                 },
             )?;
         }
@@ -329,7 +329,7 @@ fn told(output: &mut Output, name: &Name, file: &Path, ends: SystemTime, next: O
     output.document(
         || json!({ "name": name.to_string(), "file": file, "ends_at_ms": ends_ms, "next": next }),
         |screen| {
-            let mut text = format!("{} is {name} until {}.", file.display(), screen.time(ends_ms));
+            let mut text = format!("{} identifies {name} until {}.", file.display(), screen.time(ends_ms));
             if let Some(next) = &next {
                 text.push_str(&format!("\nNext: {next}"));
             }

@@ -61,7 +61,7 @@ impl Proof {
         }
         match (leaf, root) {
             (Some(leaf), Some(root)) => Ok(Self { leaf, path, root }),
-            _ => Err("the leaf or the root is missing; make the file anew with `portcullis log proof`".to_owned()),
+            _ => Err("the leaf or the root is missing; create the file again with `portcullis log proof`".to_owned()),
         }
     }
 }
@@ -72,8 +72,8 @@ pub(super) fn verify(output: &mut Output, file: &Path, root: Option<&str>) -> Re
     let led_to = follow(&proof.leaf, &proof.path);
     let wanted = root.map_or_else(|| proof.root.to_string(), |root| root.trim().to_lowercase());
     if led_to.to_string() != wanted {
-        let why = format!("the entry does not lead to the root {wanted}, but to {led_to}");
-        return Err(failure(Exit::VerificationFailed, why).next("keep the file, and tell the auditor"));
+        let why = format!("the proof does not match the root {wanted}; it yields {led_to}");
+        return Err(failure(Exit::VerificationFailed, why).next("keep the file and notify the auditor"));
     }
     let leaf: Leaf = from_bytes(&proof.leaf).map_err(|error| failure(Exit::VerificationFailed, error.to_string()))?;
     // Its number is not in its bytes.

@@ -55,10 +55,10 @@ pub(super) async fn save(cluster: &Cluster, output: &mut Output, target: Target,
         .filter_map(|one| Some((one, one.readings.as_ref()?)));
     let measured: Vec<_> = measured.collect();
     if measured.is_empty() {
-        let what = format!("nothing has been measured for inspection {} yet", inspection.number);
+        let what = format!("inspection {} has no readings yet", inspection.number);
         return Err(Failure::new(Exit::NotFound, what));
     }
-    std::fs::create_dir_all(to).map_err(|error| files::failure(to, format!("cannot make the directory: {error}")))?;
+    std::fs::create_dir_all(to).map_err(|error| files::failure(to, format!("cannot create the directory: {error}")))?;
     let (mut saved, mut missing) = (Vec::new(), Vec::new());
     let mut names = BTreeSet::new();
     for (evidence, range) in measured {
@@ -76,7 +76,7 @@ pub(super) async fn save(cluster: &Cluster, output: &mut Output, target: Target,
         let kept = decode_kept(&readings);
         if Digest::of(&kept) != digest {
             let what = format!(
-                "what a node gave for {} is not what the decision log names",
+                "the readings that a node returned for {} do not match the decision log",
                 range.device
             );
             return Err(Failure::new(Exit::VerificationFailed, what));
@@ -160,7 +160,7 @@ fn free_name(pass: u32, device: &str, taken: &mut BTreeSet<String>) -> String {
 
 /// The readings with a digest, from the first node that gives them.
 async fn get(cluster: &Cluster, digest: Digest) -> Result<Vec<v1::SignedReading>, Status> {
-    let mut last = Status::unavailable("no node was asked");
+    let mut last = Status::unavailable("no node was queried");
     for number in 0..cluster.size() {
         let asked = async {
             let (channel, _) = cluster.connect(number).await?;
@@ -179,13 +179,13 @@ async fn get(cluster: &Cluster, digest: Digest) -> Result<Vec<v1::SignedReading>
             }
             match readings.len() == count {
                 true => Ok(readings),
-                false => Err(Status::unavailable("the node gave only a part of the readings")),
+                false => Err(Status::unavailable("the node returned incomplete readings")),
             }
         };
         match timeout(cluster.timeout(), asked).await {
             Ok(Ok(readings)) => return Ok(readings),
             Ok(Err(status)) => last = status,
-            Err(_) => last = Status::deadline_exceeded("no answer in time"),
+            Err(_) => last = Status::deadline_exceeded("timed out"),
         }
     }
     Err(last)
@@ -196,7 +196,7 @@ pub(super) async fn from_elsewhere(cluster: &Cluster, digest: Digest) -> anyhow:
     match get(cluster, digest).await {
         Ok(readings) => {
             let kept = Bytes::from(decode_kept(&readings));
-            anyhow::ensure!(Digest::of(&kept) == digest, "a node gave something else");
+            anyhow::ensure!(Digest::of(&kept) == digest, "a node returned different data");
             Ok(Some(kept))
         }
         Err(status) if status.code() == Code::NotFound || is_away(&status) => Ok(None),
@@ -236,13 +236,13 @@ pub(super) fn is_checked(copies: &v1::GetReadingCopiesResponse) -> bool {
 pub(super) fn in_words(copies: &v1::GetReadingCopiesResponse) -> String {
     let mut said = Vec::new();
     if copies.lost > 0 {
-        said.push(format!("{} LOST, on no node any more", copies.lost));
+        said.push(format!("{} LOST, with no replica left", copies.lost));
     }
     if copies.missing > 0 {
         said.push(format!("{} copies still to be made", copies.missing));
     }
     if !is_checked(copies) {
-        said.push("nodes still look for missing copies, or do not answer".to_owned());
+        said.push("nodes are still checking for missing copies, or do not respond".to_owned());
     }
     match (copies.nodes.len(), said.is_empty()) {
         (0, _) => String::new(),
@@ -291,12 +291,12 @@ mod tests {
         );
         assert_eq!(
             in_words(&copies(both(), 31, 2)),
-            "2 LOST, on no node any more; 31 copies still to be made"
+            "2 LOST, with no replica left; 31 copies still to be made"
         );
         let behind = copies(vec![node(1, 9_000), node(2, 100)], 0, 0);
         assert_eq!(
             in_words(&behind),
-            "nodes still look for missing copies, or do not answer"
+            "nodes are still checking for missing copies, or do not respond"
         );
     }
 }

@@ -13,106 +13,97 @@ use crate::screen::Column;
 const OTHERS: &[(&str, &str)] = &[
     (
         "OUTCOME_UNKNOWN",
-        "The write may still take effect; ask again with the same request id.",
+        "The write may still take effect; retry with the same request ID.",
     ),
-    (
-        "NO_LEADER",
-        "The cluster has no leader right now; ask again in a moment.",
-    ),
+    ("NO_LEADER", "The cluster has no leader; retry shortly."),
     (
         "NO_QUORUM",
-        "The node cannot reach a majority, so it neither takes writes nor vouches for reads; ask again or ask another one.",
+        "The node cannot reach a quorum, so it rejects writes and consistent reads; retry, or use another node.",
     ),
-    ("NODE_STOPPED", "The node is stopping; ask another one."),
+    ("NODE_STOPPED", "The node is shutting down; use another node."),
     (
         "DEADLINE_BEFORE_SUBMIT",
-        "The request waited until its deadline and certainly had no effect; ask again with more time.",
+        "The request timed out while queued and had no effect; retry with a longer timeout.",
     ),
-    ("OVERLOADED", "Too much is waiting; ask again in a moment."),
+    ("OVERLOADED", "The node is overloaded; retry shortly."),
     (
         "COMMAND_TOO_LARGE",
-        "The request is larger than one entry of the log may be.",
+        "The request exceeds the maximum size of a log entry.",
     ),
     (
         "COMMAND_UNREADABLE",
-        "The leader runs a version of the program that cannot read the request; ask again after the upgrade.",
+        "The leader runs a version that cannot read the request; retry after the upgrade.",
     ),
     (
         "ENTRY_NOT_HERE",
-        "The node does not have this part of the log at hand; ask another one.",
+        "This part of the log is not available on the node; use another node.",
     ),
     (
         "INDEX_NOT_READY",
-        "The node opens its index or makes it again from the log; ask again in a moment, or ask another one.",
+        "The node is opening or rebuilding its index; retry shortly, or use another node.",
     ),
     (
         "READING_MISSING",
-        "The readings are not on any node, or not on the one that was asked for its own.",
+        "No node has the readings, or the node that was queried for its local copy has none.",
     ),
     (
         "READING_AWAY",
-        "The readings are on a node that does not answer; ask again when it is back.",
+        "The readings are on an unreachable node; retry when it is back.",
     ),
     (
         "TOO_MANY_READERS",
-        "The node gives readings to as many callers as it may; ask again or ask another one.",
+        "The node has reached its limit of concurrent downloads of readings; retry, or use another node.",
     ),
     (
         "ARCHIVE_UNAVAILABLE",
-        "The readings are in the port's archive, and that does not give them now; ask again later.",
+        "The readings are in the port's archive, which is unavailable; retry later.",
     ),
     (
         "NOT_PERMITTED",
-        "The caller has none of the roles that this takes; see `access explain`, and ask an administrator.",
+        "The caller lacks the required role; see `access explain`, and contact an administrator.",
     ),
     (
         "CERTIFICATE_REFUSED",
-        "The node does not take the certificate: it has ended, is revoked, or is of another authority.",
+        "The node rejected the certificate: it has expired, is revoked, or was issued by another CA.",
     ),
     (
         "NO_CERTIFICATE",
-        "The node wants to know who calls; connect with a certificate, or log in.",
+        "The node requires authentication; connect with a certificate, or log in.",
     ),
-    ("SESSION_ENDED", "The session has ended or was ended; log in again."),
+    ("SESSION_ENDED", "The session has expired or was ended; log in again."),
     (
         "NOT_ENCRYPTED",
-        "A session was shown where others can read it; use https:// and log in again.",
+        "A session was sent over an unencrypted connection; use https:// and log in again.",
     ),
     ("NO_PROVIDER", "The port has no identity provider; log in with a link."),
     (
         "PROVIDER_UNAVAILABLE",
-        "The port's identity provider does not answer, or is not set up for this cluster.",
+        "The port's identity provider is unreachable, or is not configured for this cluster.",
     ),
     (
         "LOGIN_REFUSED",
-        "The identity provider does not say who has logged in; begin again.",
+        "The identity provider did not confirm the login; try again.",
     ),
     (
         "LOOK_NOT_RECORDED",
-        "The node cannot put on record who looks, and so shows nothing; ask another one.",
+        "The node cannot write to the access log, so it withholds the data; use another node.",
     ),
     ("ENTRY_BEYOND_HEAD", "The log does not have that many entries yet."),
-    (
-        "TOKEN_MALFORMED",
-        "The text is not a token that was given out, or not all of it.",
-    ),
-    (
-        "TOKEN_VERSION_UNKNOWN",
-        "A newer version of the program gave the token out.",
-    ),
+    ("TOKEN_MALFORMED", "The token is invalid or incomplete."),
+    ("TOKEN_VERSION_UNKNOWN", "The token was issued by a newer version."),
     (
         "TOKEN_OF_OTHER_CALL",
-        "The token is for listing and was given to a watch, or the other way round.",
+        "A page token was passed to a watch, or a resume token to a list call.",
     ),
-    ("TOKEN_OF_OTHER_CLUSTER", "Another cluster gave the token out."),
+    ("TOKEN_OF_OTHER_CLUSTER", "The token was issued by another cluster."),
     (
         "TOKEN_OF_OTHER_CONDITIONS",
-        "The token was given out for other conditions.",
+        "The token was issued for different filters.",
     ),
-    ("TOKEN_TOO_OLD", "What follows the token is not kept any more."),
+    ("TOKEN_TOO_OLD", "The data after this token is no longer kept."),
     (
         "LANE_NOT_RUNNING",
-        "The lane has no home right now, or this node is cut off; attach again in a moment, at the next node.",
+        "The lane is not running on any node, or this node is partitioned from the others; attach again shortly at the next node.",
     ),
     (
         "LANE_ELSEWHERE",
@@ -120,13 +111,13 @@ const OTHERS: &[(&str, &str)] = &[
     ),
     (
         "TOO_MANY_WATCHERS",
-        "The node follows the log for as many clients as it may; ask another one.",
+        "The node has reached its limit of watch streams; use another node.",
     ),
     (
         "TOO_MANY_DEVICES",
-        "The node has as many devices attached as it may; attach to another one.",
+        "The node has reached its limit of attached devices; attach to another node.",
     ),
-    ("INTERNAL", "A fault of the node; its log tells more."),
+    ("INTERNAL", "Internal error; see the node's log."),
 ];
 
 /// A code with its kind and meaning.
@@ -196,7 +187,7 @@ fn rows(code: Option<&str>) -> Result<Vec<CodeMeaning>, Failure> {
     if found.is_empty() {
         return Err(
             Failure::new(Exit::NotFound, format!("unknown reason or finding {code:?}"))
-                .next("list all that this version knows: portcullis errors"),
+                .next("list all known codes: portcullis errors"),
         );
     }
     Ok(found)

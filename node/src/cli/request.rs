@@ -51,7 +51,7 @@ pub(super) fn receipt(applied: Option<v1::Applied>, context: &Context) -> Value 
 pub(super) fn entry_text(applied: Option<v1::Applied>) -> String {
     match applied.unwrap_or_default().entry {
         Some(entry) => format!("log entry {entry}"),
-        None => "nothing had to change".to_owned(),
+        None => "no change needed".to_owned(),
     }
 }
 

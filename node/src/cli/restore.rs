@@ -94,7 +94,7 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
     let mut next = match &config {
         Some(config) => start_with(config, cluster),
         None => vec![format!(
-            "Off loopback the node needs [tls] with a certificate for node/{0}: portcullis pki issue --dir DIR node {0} --address HOST",
+            "On a non-loopback address the node needs [tls] with a certificate for node/{0}: portcullis pki issue --dir DIR node {0} --address HOST",
             node.0
         )],
     };
@@ -149,11 +149,11 @@ async fn recovered(config: &NodeConfig, to: Option<&Path>) -> anyhow::Result<Res
             kept.push(format!(".of-cluster-{}", backup.manifest.cluster));
             let kept = PathBuf::from(kept);
             std::fs::rename(&old, &kept)
-                .with_context(|| format!("{} cannot be renamed; name a new directory with --to", old.display()))?;
+                .with_context(|| format!("{} cannot be renamed; specify a new directory with --to", old.display()))?;
             if let Err(error) = std::fs::rename(&new, &old) {
                 std::fs::rename(&kept, &old)
                     .with_context(|| format!("the old data directory is now {}; rename it back", kept.display()))?;
-                return Err(error).context("nothing was changed; name a new directory with --to");
+                return Err(error).context("nothing was changed; specify a new directory with --to");
             }
             next.push(format!("The old data directory is kept as {}.", kept.display()));
         }
@@ -199,13 +199,13 @@ fn report(output: &mut Output, restored: Restored) -> Result<Exit, Failure> {
         settings,
     } = restored;
     next.push(
-        "Add nodes under IDs that the old cluster never had: `portcullis pki invite`, or without TLS `cluster join`."
+        "Add nodes with IDs that the old cluster never used: `portcullis pki invite`, or without TLS `cluster join`."
             .to_owned(),
     );
     next.push("Never start another node of the old cluster; with TLS, revoke their certificates.".to_owned());
     if !readings.missing.is_empty() {
         next.push(
-            "Bring the missing readings back from other disks or backups: `portcullis cluster import-readings`."
+            "Recover the missing readings from other disks or backups: `portcullis cluster import-readings`."
                 .to_owned(),
         );
     }

@@ -145,11 +145,13 @@ fn rules(retention: &v1::Retention) -> Vec<String> {
     ];
     if let Some(percent) = retention.free_percent {
         rules.push(format!(
-            "disks                 {percent} % are kept free: readings of released containers are deleted early for it, then of held ones"
+            "disks                 {percent} % kept free by deleting readings early: of released containers first, then of held ones"
         ));
     }
     if retention.archive {
-        rules.push("archive               takes them before they leave the disks, and keeps them".to_owned());
+        rules.push(
+            "archive               receives and keeps readings before they are deleted from the disks".to_owned(),
+        );
     }
     rules
 }
@@ -157,7 +159,7 @@ fn rules(retention: &v1::Retention) -> Vec<String> {
 fn text(kept: &v1::GetRetentionResponse, screen: Screen) -> String {
     let mut lines = rules(&kept.retention.unwrap_or_default());
     if kept.by.is_empty() {
-        lines.push("Nobody has set a rule: `portcullis retention set`.".to_owned());
+        lines.push("No retention rule is set: `portcullis retention set`.".to_owned());
     } else {
         let (by, at, reason) = (&kept.by, screen.time(kept.set_at_ms), &kept.reason);
         lines.push(format!("Set by {by} on {at}: {reason}"));
@@ -180,7 +182,7 @@ mod tests {
     fn the_rules_are_told_and_who_set_them() {
         let nobody = text(&v1::GetRetentionResponse::default(), Screen::endless());
         assert!(
-            nobody.contains("released containers   forever") && nobody.contains("Nobody has set"),
+            nobody.contains("released containers   forever") && nobody.contains("No retention rule"),
             "{nobody}"
         );
         let kept = v1::GetRetentionResponse {
@@ -196,7 +198,7 @@ mod tests {
         };
         let told = text(&kept, Screen::endless());
         assert!(
-            told.contains("90 days") && told.contains("10 % are kept free") && told.contains("ana via ops"),
+            told.contains("90 days") && told.contains("10 % kept free") && told.contains("ana via ops"),
             "{told}"
         );
         assert!(told.contains("file:///srv/readings, not in use"), "{told}");

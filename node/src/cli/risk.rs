@@ -221,7 +221,7 @@ async fn export(cluster: &Cluster, output: &mut Output, digest: &str, to: &Path)
     let answer = cluster.ask(&request).await?;
     let sent = LearnedModel::read(&answer.model).ok();
     if sent.is_none_or(|model| model.digest().0.as_slice() != sha256) {
-        let what = "the node sent something else than the model with this digest";
+        let what = "the node returned a model that does not match this digest";
         return Err(Failure::new(Exit::VerificationFailed, what).field(digest.as_str()));
     }
     files::write(to, &answer.model)?;

@@ -59,7 +59,7 @@ pub(super) async fn adjudicate(
         "inspection": inspection, "ruling": words::ruling(ruling as i32), "awaits_officer": answer.awaits_officer,
     });
     let told = match answer.awaits_officer {
-        true => format!("insp-{inspection} waits for another officer, who decides without seeing this"),
+        true => format!("insp-{inspection} awaits a second officer, who will not see this ruling"),
         false => format!("insp-{inspection} is {done}"),
     };
     report(output, answer.applied, &context, more, &told)
@@ -81,8 +81,8 @@ pub(super) async fn reserve(
     };
     let applied = cluster.ask(&request).await?.applied;
     let told = match minutes {
-        0 => format!("insp-{inspection} is free for others"),
-        minutes => format!("insp-{inspection} is yours for {minutes} min"),
+        0 => format!("insp-{inspection} is no longer reserved"),
+        minutes => format!("insp-{inspection} is reserved for you for {minutes} min"),
     };
     let more = json!({ "inspection": inspection, "minutes": minutes });
     report(output, applied, &context, more, &told)
@@ -133,7 +133,7 @@ fn text(listed: &v1::ListCasesResponse, screen: Screen) -> String {
         Column::main("BECAUSE").prose(),
     ];
     if listed.cases.is_empty() {
-        return "Nothing waits for an officer.".to_owned();
+        return "No cases are waiting for an officer.".to_owned();
     }
     let now = listed.port_time_ms;
     let rows = listed.cases.iter().map(|case| {

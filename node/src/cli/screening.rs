@@ -159,7 +159,7 @@ impl Inputs {
             inputs.size_type_assumed = image.assumed;
             let assumed = image
                 .assumed
-                .map(|code| format!("{code} assumed; give the real one with --size-type"));
+                .map(|code| format!("{code} assumed; specify the real one with --size-type"));
             inputs.facts.extend(assumed.map(|assumed| ("size and type", assumed)));
         }
         if let Some(file) = &args.n42 {

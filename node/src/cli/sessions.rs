@@ -148,7 +148,7 @@ fn text(sessions: &[v1::SessionRecord], screen: Screen) -> String {
         Column::main("ENDS"),
     ];
     if sessions.is_empty() {
-        return "Nobody is logged in.".to_owned();
+        return "No active sessions.".to_owned();
     }
     let rows = sessions.iter().map(|session| {
         let own = if session.own { " (this one)" } else { "" };

@@ -40,6 +40,6 @@ pub(super) fn run(command: &ShellCommand) -> Result<Exit, Failure> {
 fn man_pages(dir: &Path) -> Result<(), Failure> {
     let written = std::fs::create_dir_all(dir).and_then(|()| clap_mangen::generate_to(Cli::command(), dir));
     written.map_err(|error| {
-        Failure::new(Exit::Error, format!("the pages cannot be written: {error}")).field(dir.display().to_string())
+        Failure::new(Exit::Error, format!("cannot write the man pages: {error}")).field(dir.display().to_string())
     })
 }

@@ -150,7 +150,7 @@ fn health(status: &v1::GetStatusResponse, lost: u64) -> (Exit, Vec<String>) {
         exit = Exit::Unhealthy;
         let voters = || status.nodes.iter().filter(|node| node.voter);
         let why = match status.has_quorum {
-            true => "no node leads yet".to_owned(),
+            true => "no leader has been elected yet".to_owned(),
             false => no_majority(voters().filter(|node| node.up).count(), voters().count()),
         };
         troubles.insert(0, why);
@@ -164,7 +164,7 @@ fn doubts(node: &v1::Node) -> Vec<String> {
     let clock = node.clock_error_ms.unwrap_or(0);
     if clock.unsigned_abs() > CLOCK_OFF_MS {
         doubts.push(format!(
-            "the clock of node-{} is {}: set it, by NTP or the like",
+            "the clock of node-{} is {}: synchronize it, for example with NTP",
             node.id,
             off(clock)
         ));
@@ -179,7 +179,7 @@ fn doubts(node: &v1::Node) -> Vec<String> {
     if is_running_full(load.disk_free_bytes, load.disk_bytes) {
         let free = load.disk_free_bytes / 1_000_000;
         doubts.push(format!(
-            "the disk of node-{} is about to be full: {free} MB are free",
+            "the disk of node-{} is almost full: {free} MB are free",
             node.id
         ));
     }
@@ -250,7 +250,7 @@ fn text(status: &v1::GetStatusResponse, readings: &str, lost: u64, placements: b
         (
             "drill",
             drill
-                .map(|drill| format!("{} is under way, led by {}", drill.name, drill.by))
+                .map(|drill| format!("{} is running, started by {}", drill.name, drill.by))
                 .unwrap_or_default(),
         ),
         ("leader", or_dash(status.leader.map(|leader| format!("node-{leader}")))),

@@ -65,12 +65,11 @@ async fn status(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure>
     let status = cluster.status().await?;
     let Some(upgrade) = &status.upgrade else {
         let what = format!(
-            "node-{} runs a program that does not know about upgrades",
+            "node-{} runs a version that does not support upgrades",
             status.answering_node
         );
-        return Err(
-            Failure::new(Exit::Precondition, what).next("ask a node that runs the new program: --endpoint HOST:PORT")
-        );
+        return Err(Failure::new(Exit::Precondition, what)
+            .next("connect to a node that runs the new version: --endpoint HOST:PORT"));
     };
     output.document(
         || {
@@ -135,7 +134,7 @@ async fn finish(cluster: &Cluster, output: &mut Output, options: &RequestOptions
     };
     let finished = cluster.ask(&request).await?;
     let version = finished.cluster_version;
-    let done = format!("Cluster version {version} is active; older programs can no longer take part");
+    let done = format!("Cluster version {version} is active; nodes with older binaries can no longer take part");
     report(
         output,
         finished.applied,

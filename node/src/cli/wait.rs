@@ -43,7 +43,7 @@ pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &Wai
     let began = Instant::now();
     let end = began + cluster.timeout();
     let mut target = None;
-    let mut reasons = vec!["no node has answered".to_owned()];
+    let mut reasons = vec!["no node has responded".to_owned()];
     while Instant::now() < end {
         let asked = began.elapsed();
         match timeout_at(end, cluster.status()).await {
@@ -87,7 +87,7 @@ pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &Wai
         reasons.join("; ")
     );
     Err(Failure::new(Exit::Unreachable, what)
-        .next("stop no other node; see the log of these, or wait longer with --timeout"))
+        .next("do not stop another node; check the logs of these nodes, or wait longer with --timeout"))
 }
 
 /// Why it is not safe yet to stop the next node.
@@ -117,7 +117,7 @@ fn obstacles(status: &v1::GetStatusResponse, mark: Mark, args: &WaitArgs) -> Vec
             _ if !heard => "has sent no heartbeat".to_owned(),
             _ if !node.not_ready.is_empty() => format!("is not ready: {}", node.not_ready),
             _ if node.applied_command < mark.applied.max(1) => "has not caught up".to_owned(),
-            _ if !node.voter => "has no vote yet".to_owned(),
+            _ if !node.voter => "is not a voter yet".to_owned(),
             Some(wanted) => format!("does not run {wanted}"),
             None => continue,
         };

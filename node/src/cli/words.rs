@@ -49,7 +49,7 @@ pub(super) fn parse_stage(text: &str) -> Result<i32, Failure> {
         Some(stage) if stage != v1::Stage::Unspecified => Ok(stage as i32),
         _ => {
             let known: Vec<String> = (1..=11).map(stage).collect();
-            Err(Failure::usage("--stage", format!("{text:?} is no stage"))
+            Err(Failure::usage("--stage", format!("{text:?} is not a valid stage"))
                 .next(format!("stages are {}", known.join(", "))))
         }
     }

@@ -59,7 +59,7 @@ impl Cluster {
         let lock = File::create(dir.join("lock")).with_context(|| format!("--dir: writing to {}", dir.display()))?;
         if !lock.try_lock_exclusive().unwrap_or(false) {
             bail!(
-                "another demo runs in {}; end it, or choose another folder with --dir",
+                "another demo is running in {}; stop it, or choose another directory with --dir",
                 dir.display()
             );
         }
@@ -139,7 +139,7 @@ impl Cluster {
             let Some(status) = node.ended()? else { continue };
             if node.age() < SHORT_LIFE {
                 bail!(
-                    "node {} ended right after its start ({status}); the reason is in {}",
+                    "node {} exited right after it started ({status}); see {}",
                     node.id,
                     node.log.display()
                 );

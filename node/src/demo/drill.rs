@@ -68,7 +68,7 @@ impl Drill {
         };
         if let Err(status) = set.await {
             drill
-                .end(pb::DrillVerdict::Aborted, "the node did not take the fault", nodes)
+                .end(pb::DrillVerdict::Aborted, "the node did not accept the fault", nodes)
                 .await?;
             return Err(status);
         }

@@ -192,10 +192,10 @@ impl<'a> Demo<'a> {
     /// Waits until there is a leader, every node is up and every actor has a home.
     async fn ready(&mut self, started: Instant) -> anyhow::Result<()> {
         let lanes = self.cluster.lanes.len();
-        let mut last = "no node answers".to_owned();
+        let mut last = "no node responds".to_owned();
         while started.elapsed() < READY_WITHIN {
             if let Some(node) = self.cluster.ended()?.first() {
-                bail!("node {node} ended before the cluster was ready");
+                bail!("node {node} exited before the cluster was ready");
             }
             match self.nodes.status().await {
                 Ok(status) => {
@@ -206,9 +206,9 @@ impl<'a> Demo<'a> {
                     if up == self.cluster.nodes.len() && placed == wanted && status.leader.is_some() {
                         return Ok(());
                     }
-                    last = format!("{up} nodes are up, {placed} of {wanted} actors have a home");
+                    last = format!("{up} nodes are up, {placed} of {wanted} actors are placed");
                 }
-                Err(status) => last = format!("no node answers: {}", status.message()),
+                Err(status) => last = format!("no node responds: {}", status.message()),
             }
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
@@ -228,7 +228,7 @@ impl<'a> Demo<'a> {
         let policy = all_detectors_policy().context("the policy that ships for lanes with every detector")?;
         for model in shipped_models() {
             let refused = self.nodes.add_model(model).await;
-            refused.context("bringing in the model that weighs manifests")?;
+            refused.context("adding the manifest model")?;
         }
         let refused = self.nodes.activate(&policy, "the lanes have every detector").await;
         refused.context("activating the policy for lanes with every detector")
@@ -260,7 +260,7 @@ impl<'a> Demo<'a> {
             "SIMULATED DATA. Ready after {ready_s:.1} s; {} port seconds pass in a real one; listening on loopback only, {}.",
             self.clock.rate.speed,
             match self.cluster.certificates {
-                Some(_) => "encrypted, for whoever has a certificate",
+                Some(_) => "encrypted with mTLS",
                 None => "without TLS",
             }
         ));
@@ -308,7 +308,7 @@ impl<'a> Demo<'a> {
     fn restart_ended(&mut self) -> anyhow::Result<()> {
         for node in self.cluster.ended()? {
             self.progress.say(&format!(
-                "node {node} has ended; it starts again in {} s",
+                "node {node} has exited; restarting it in {} s",
                 RESTART_AFTER.as_secs()
             ));
             self.restarts.push((node, Instant::now() + RESTART_AFTER));
@@ -321,7 +321,7 @@ impl<'a> Demo<'a> {
         for node in due {
             if let Some(process) = self.cluster.nodes.get_mut(&node) {
                 process.start()?;
-                self.progress.say(&format!("node {node} is started again"));
+                self.progress.say(&format!("node {node} was restarted"));
             }
         }
         Ok(())
@@ -357,8 +357,9 @@ impl<'a> Demo<'a> {
         if let Some(injected) = inject(due, self.cluster, &self.nodes, &status, &self.course).await? {
             self.progress.say(&format!("fault {due}: node {}", injected.node));
             if let Some(why) = &injected.no_drill {
-                self.progress
-                    .say(&format!("it comes by a signal, as no drill may begin: {why}"));
+                self.progress.say(&format!(
+                    "injecting it with a signal, because no drill can start: {why}"
+                ));
             }
             self.injected.push(injected);
             self.faults.pop();

@@ -18,9 +18,9 @@ pub(crate) fn shipped() -> impl Iterator<Item = DrillFile> {
 /// A drill that ships, or one in a file.
 pub(crate) fn find(name: &str) -> Result<DrillFile, Failure> {
     let bad = |error: String| {
-        Failure::new(Exit::Usage, format!("This is no drill: {error}"))
+        Failure::new(Exit::Usage, format!("Invalid drill file: {error}"))
             .field(name)
-            .next("to see one that is: portcullis drill show leader-lost")
+            .next("see an example: portcullis drill show leader-lost")
     };
     if let Some(drill) = shipped().find(|drill| drill.name == name) {
         return Ok(drill);
@@ -30,15 +30,13 @@ pub(crate) fn find(name: &str) -> Result<DrillFile, Failure> {
     read.map_err(|error| {
         Failure::new(
             Exit::NotFound,
-            format!("There is no drill of that name, and no such file: {error}"),
+            format!("No built-in drill has this name, and it cannot be read as a file: {error}"),
         )
         .field(name)
-        .next("to list the drills that ship: portcullis drill ls")
+        .next("list the built-in drills: portcullis drill ls")
     })?;
     if bytes.len() > FILE_MAX {
-        return Err(bad(format!(
-            "it is longer than the {PLAN_MAX} bytes that a plan may have"
-        )));
+        return Err(bad(format!("it is longer than the limit of {PLAN_MAX} bytes")));
     }
     drill_from_toml(&bytes).map_err(|error| bad(error.to_string()))
 }

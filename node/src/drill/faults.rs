@@ -116,7 +116,7 @@ impl<'a> Faults<'a> {
         if let Some(moment) = fault.during
             && timeout(screening, self.scene.hold(moment)).await != Ok(true)
         {
-            return Err("the moment that it waited for never came");
+            return Err("its trigger never occurred");
         }
         let lane = match fault.on {
             On::LaneHost => timeout(screening, self.scene.lane()).await.ok().flatten(),
@@ -134,7 +134,7 @@ impl<'a> Faults<'a> {
         let mut over = Instant::now();
         for on in turns {
             if away.is_some() && !self.all_back().await {
-                return Err("the other nodes were not back, and without one more there might be no majority");
+                return Err("the other nodes had not recovered, and losing another could have cost the quorum");
             }
             if self.unsure.get() {
                 return Err("a node had not confirmed an earlier fault");
@@ -153,7 +153,7 @@ impl<'a> Faults<'a> {
                 .await
                 .is_empty()
             {
-                return Err("there was no such node");
+                return Err("no such node existed");
             }
         }
         Ok(over)
@@ -257,15 +257,15 @@ impl<'a> Faults<'a> {
         }
         let lasting = async {
             let proof = if fault.does.ends_process() && self.started_again(node, status).await {
-                Ok("another process runs there now".to_owned())
+                Ok("the process was restarted".to_owned())
             } else {
                 let touched: u64 = join_all(leases.into_iter().map(Lease::hold)).await.into_iter().sum();
                 done().ignored = fault.does == Does::FailingDisk && touched > 0;
                 match touched {
-                    0 if fault.does.ends_process() => Err("no other process runs there".to_owned()),
-                    0 => Err("it made no difference".to_owned()),
-                    1 => Ok("it made a difference once".to_owned()),
-                    times => Ok(format!("it made a difference {times} times")),
+                    0 if fault.does.ends_process() => Err("the process was not restarted".to_owned()),
+                    0 => Err("it had no effect".to_owned()),
+                    1 => Ok("it took effect once".to_owned()),
+                    times => Ok(format!("it took effect {times} times")),
                 }
             };
             done().proof = proof;

@@ -15,7 +15,7 @@ use super::members::Member;
 const LOOK: Duration = Duration::from_millis(250);
 /// A node that does not answer for so long is missing.
 const MISSING_AFTER: Duration = Duration::from_secs(3);
-pub(super) const STOPPED: &str = "somebody stopped it";
+pub(super) const STOPPED: &str = "a user stopped it";
 
 /// Resolves with the reason when a guard breaks.
 pub(super) async fn broken(drill: &DrillFile, faults: &Faults<'_>, writers: &Writers) -> String {
@@ -33,7 +33,7 @@ async fn silence(drill: &DrillFile, writers: &Writers) -> String {
         + Duration::from_secs(drill.guards.patience_s.into());
     while writers.silent_for() < most {
         if let Some(why) = &writers.marks().refusal {
-            return format!("the cluster takes no more signs of life: {why}");
+            return format!("the cluster refuses further probe writes: {why}");
         }
         sleep(LOOK).await;
     }
@@ -76,7 +76,10 @@ async fn node(member: &Member, faults: &Faults<'_>) -> String {
             Ok(known) if known.stopped => return STOPPED.to_owned(),
             Err(_) if !faults.hurts(member.id) => {
                 if missed.get_or_insert_with(Instant::now).elapsed() > MISSING_AFTER {
-                    return format!("node-{} does not answer, and that is no part of the drill", member.id);
+                    return format!(
+                        "node-{} does not respond, although the drill did not affect it",
+                        member.id
+                    );
                 }
             }
             _ => missed = None,

@@ -44,7 +44,7 @@ pub(super) fn fault(done: &Done, marks: &Marks, logs: &[Log], speed: f64) -> Fau
 pub(super) fn answering(drill: &DrillFile, (silent, since): (u64, u64)) -> Check {
     let most = u64::from(drill.holds.silent_at_most_ms);
     let found = format!(
-        "{} without an answer at most, from {} on; {} are allowed",
+        "at most {} without a response, starting at {}; the limit is {}",
         seconds(silent),
         seconds(since),
         seconds(most)
@@ -55,7 +55,7 @@ pub(super) fn answering(drill: &DrillFile, (silent, since): (u64, u64)) -> Check
 pub(super) fn back(drill: &DrillFile, back: &Result<Duration, String>) -> Check {
     let found = match back {
         Ok(time) => format!("{} after the last fault", seconds(ms(*time))),
-        Err(missing) => format!("{missing}; {} s are allowed", drill.holds.back_within_s),
+        Err(missing) => format!("{missing}; the limit is {} s", drill.holds.back_within_s),
     };
     Check::new("Every node is back and has no fault", back.is_ok(), found)
 }
@@ -64,7 +64,7 @@ pub(super) fn back(drill: &DrillFile, back: &Result<Duration, String>) -> Check 
 pub(super) fn steady(drill: &DrillFile, when: &str, usual: Option<u64>) -> Check {
     let most = u64::from(drill.steady.answers_within_ms);
     let found = match usual {
-        Some(usual) => format!("the median write took {usual} ms; {most} ms are allowed"),
+        Some(usual) => format!("the median write took {usual} ms; the limit is {most} ms"),
         None => "no write was acknowledged".to_owned(),
     };
     Check::new(
@@ -152,7 +152,7 @@ mod tests {
         };
         assert_eq!(seen.verdict().0, DrillVerdict::Passed);
         let idle = FaultReport {
-            why_not: Some("it made no difference".to_owned()),
+            why_not: Some("it had no effect".to_owned()),
             ..FaultReport::default()
         };
         for doubtful in [

@@ -50,7 +50,7 @@ impl Lanes {
             }
             Ok(Ok(outcomes)) => Ok(checks(&self.wanted, &outcomes, self.scene.spoiled())),
             Ok(Err(error)) => Err(format!("the simulated containers could not be screened: {error:#}")),
-            Err(_) => Err("the simulated port has ended before its time".to_owned()),
+            Err(_) => Err("the simulated port stopped unexpectedly".to_owned()),
         }
     }
 }
@@ -64,8 +64,8 @@ fn checks(wanted: &SimulatedLanes, outcomes: &[Outcome], spoiled: u32) -> Vec<Ch
         "Every simulated container got its decision",
         waiting.is_empty(),
         match waiting.is_empty() {
-            true if spoiled > 0 => format!("{let_go} of {all} let go; scans with the faulty detector: {spoiled}"),
-            true => format!("{let_go} of {all} let go"),
+            true if spoiled > 0 => format!("{let_go} of {all} released; scans with the faulty detector: {spoiled}"),
+            true => format!("{let_go} of {all} released"),
             false => format!("none for {}", waiting.join(", ")),
         },
     )];

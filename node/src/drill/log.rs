@@ -86,7 +86,7 @@ impl Log {
     fn take_in(&mut self, bytes: &[u8]) -> Result<(), Status> {
         let entry = self.end();
         let leaf: Leaf =
-            from_bytes(bytes).map_err(|error| Status::data_loss(format!("this program cannot read it: {error}")))?;
+            from_bytes(bytes).map_err(|error| Status::data_loss(format!("this version cannot read it: {error}")))?;
         self.audit.follow(entry, &leaf);
         let after = leaf.at.millis_since(*self.began_at.get_or_insert(leaf.at));
         let mut sign = None;
@@ -148,7 +148,7 @@ pub(super) async fn of_each(members: &Members, first: u64, last: u64) -> (Vec<Lo
             if tries == TRIES {
                 log.falls_short = status.code() == Code::OutOfRange;
                 let why = format!(
-                    "node-{} does not give entry {stuck_at}: {}",
+                    "node-{} did not return entry {stuck_at}: {}",
                     member.id,
                     status.message()
                 );
@@ -156,7 +156,7 @@ pub(super) async fn of_each(members: &Members, first: u64, last: u64) -> (Vec<Lo
             }
             sleep(AGAIN).await;
         }
-        let too_long = (log.end() <= last).then(|| format!("only the first {ENTRIES_MAX} entries were looked at"));
+        let too_long = (log.end() <= last).then(|| format!("only the first {ENTRIES_MAX} entries were checked"));
         (log, too_long)
     });
     let (logs, unread): (Vec<_>, Vec<_>) = join_all(each).await.into_iter().unzip();

@@ -234,7 +234,7 @@ impl Shared {
                 if head.size <= known {
                     marks
                         .stale
-                        .get_or_insert(format!("node-{id} answered without entry {known}"));
+                        .get_or_insert(format!("node-{id} responded without entry {known}"));
                 }
             }
         }

@@ -44,7 +44,7 @@ impl Members {
                 false => &node.found_at,
             };
             let nodes = Nodes::new([address.as_str()], ANSWERS_WITHIN).map_err(|error| {
-                Failure::new(Exit::Error, format!("node-{} cannot be asked: {error}", node.id)).field(address.clone())
+                Failure::new(Exit::Error, format!("cannot connect to node-{}: {error}", node.id)).field(address.clone())
             })?;
             Ok(Member {
                 id: node.id,

@@ -15,9 +15,9 @@ const CRAWLS_MS: u32 = 1_000;
 const BEARABLE_S: u32 = 30;
 
 pub(crate) fn refused(drill: &DrillFile, why: &[String]) -> Failure {
-    let what = format!("The drill {} may not begin now: {}", drill.name, why.join("; "));
+    let what = format!("The drill {} cannot start now: {}", drill.name, why.join("; "));
     Failure::new(Exit::DrillRefused, what)
-        .next("once that is settled, run it again; `portcullis drill plan` only looks")
+        .next("resolve this and run it again; `portcullis drill plan` checks without starting it")
 }
 
 /// Whether the port may stand still for longer than an election takes.
@@ -43,7 +43,7 @@ pub(crate) async fn hindrances(
         }
     };
     if !status.has_quorum {
-        add("the cluster has no majority".to_owned());
+        add("the cluster has no quorum".to_owned());
     }
     for fault in &drill.faults {
         if let On::Node(node) = fault.on
@@ -62,9 +62,9 @@ pub(crate) async fn hindrances(
         let node = format!("node-{}", member.id);
         match known {
             Err(status) if status.code() == Code::Unimplemented => {
-                add(format!("{node} runs an older program, which knows no drills"))
+                add(format!("{node} runs an older version that does not support drills"))
             }
-            Err(_) => add(format!("{node} at {} does not answer", member.address)),
+            Err(_) => add(format!("{node} at {} does not respond", member.address)),
             Ok(known) => {
                 add(known.not_now);
                 if !known.certified && has(|does| does == Does::CertificateOver) {
@@ -78,7 +78,7 @@ pub(crate) async fn hindrances(
     }
     if !unsupervised.is_empty() {
         add(format!(
-            "nobody is known to start {} again (if somebody does, set PORTCULLIS_SUPERVISED=1 in their environment)",
+            "no supervisor is known to restart {} (if there is one, set PORTCULLIS_SUPERVISED=1 in the nodes' environment)",
             unsupervised.join(", ")
         ));
     }
@@ -86,7 +86,7 @@ pub(crate) async fn hindrances(
         && let Ok(list) = member.ask(&v1::ListLanesRequest::default()).await
         && list.lanes.iter().any(serves_exercise)
     {
-        add("the simulated lanes are taken by an exercise".to_owned());
+        add("the simulated lanes are in use by an exercise".to_owned());
     }
     why.extend(missing_roles(members, drill).await);
     why
@@ -115,7 +115,7 @@ async fn missing_roles(members: &Members, drill: &DrillFile) -> Option<String> {
     grants.dedup();
     (!grants.is_empty()).then(|| {
         format!(
-            "you lack a role for it, which an administrator gives with {}",
+            "you lack a required role; an administrator can grant it with {}",
             grants.join(" and ")
         )
     })

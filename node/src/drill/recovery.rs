@@ -44,7 +44,7 @@ async fn standing(members: &Members, before: &Alarms) -> Option<String> {
     });
     caused
         .next()
-        .map(|alarm| format!("the alarm {} still stands", alarm.name))
+        .map(|alarm| format!("the alarm {} is still active", alarm.name))
 }
 
 /// How often the cause of each alarm has come up.
@@ -83,7 +83,7 @@ async fn missing(members: &Members, entry: u64) -> Option<String> {
     };
     let each = members.0.iter().map(async |member| {
         let Ok(head) = member.ask(&request).await else {
-            return Some(format!("node-{} does not answer", member.id));
+            return Some(format!("node-{} does not respond", member.id));
         };
         if head.size <= entry {
             return Some(format!("node-{} has not caught up", member.id));

@@ -335,7 +335,7 @@ mod tests {
                 what: "ends".to_owned(),
                 after_ms: 5_000,
                 new_leader_ms: Some(900),
-                proof: Some("another process runs there now".to_owned()),
+                proof: Some("the process was restarted".to_owned()),
                 ..FaultReport::default()
             }],
             checks: vec![
@@ -378,7 +378,7 @@ mod tests {
             "FAILED",
             "node-2 ends",
             "0.9 s",
-            "another process",
+            "was restarted",
             "BROKEN",
             "1.2 s",
             "node:2",

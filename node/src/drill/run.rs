@@ -59,7 +59,7 @@ impl Run {
         let entry = self.begin().await?;
         let (begun, began_at) = (Instant::now(), exact(now()));
         remark(format!(
-            "The drill {} has begun, log entry {entry}. Ctrl-C takes everything back.",
+            "The drill {} has started, log entry {entry}. Ctrl-C reverts all faults.",
             drill.name
         ));
         let writers = Writers::start(members, &drill.load, entry, &self.context, begun);
@@ -105,9 +105,7 @@ impl Run {
         tokio::spawn(end_at_once());
         members.end_faults(Some(entry)).await;
         if let Some(why) = &seen.aborted {
-            remark(format!(
-                "Everything is taken back: {why}. Ctrl-C ends this without a report."
-            ));
+            remark(format!("Reverting all faults: {why}. Ctrl-C exits without a report."));
             let back = all_back(members, entry, &before, Instant::now(), self.back_within()).await;
             seen.expected.push(judge::back(drill, &back));
         }
@@ -129,7 +127,7 @@ impl Run {
         let (verdict, reason) = seen.verdict();
         if let Err(why) = end(members, &self.context, Some(entry), verdict, &reason).await {
             remark(format!(
-                "The verdict could not be recorded, and the drill expires by itself: {why}"
+                "The verdict could not be recorded; the drill will expire automatically: {why}"
             ));
         }
         Ok(Report {

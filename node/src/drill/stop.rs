@@ -29,7 +29,7 @@ pub(crate) async fn stop(cluster: &Cluster, context: &Context) -> Result<Stopped
         .filter(|_| others.len() == members.0.len())
     {
         return Err(Failure::of_status(denied, CallKind::Read)
-            .next("the drill goes on: ask an operator or an administrator to stop it"));
+            .next("the drill is still running: ask an operator or an administrator to stop it"));
     }
     let silent: Vec<u64> = others.into_iter().map(|(node, _)| node).collect();
     let logged = end(

@@ -60,7 +60,7 @@ pub(crate) async fn containers_for_drill(
         () = stop.cancelled() => Ok(()),
     };
     let told = exercise.look_at_all(&mut outcomes).await;
-    let tidied = exercise.tidy().await.context("tidying up");
+    let tidied = exercise.tidy().await.context("cleaning up");
     ended.and(told).and(tidied)?;
     Ok(outcomes)
 }

@@ -90,7 +90,7 @@ pub(crate) async fn run(
     };
     let told = exercise.look_at_all(&mut outcomes).await;
     // Whatever happened, and with its devices still there: what is on a lane is finished first.
-    let tidied = exercise.tidy().await.context("tidying up");
+    let tidied = exercise.tidy().await.context("cleaning up");
     Ok((outcomes, ended.and(told).and(tidied)))
 }
 
@@ -127,7 +127,7 @@ enum Judges {
 impl Exercise {
     /// Asks the cluster whether it has a place for one, and for its clock. What an earlier one has left behind is tidied up.
     async fn begin(nodes: Nodes, source: String, judges: Judges) -> anyhow::Result<(Self, PortClock)> {
-        let status = asked(nodes.ask(&pb::GetStatusRequest {}).await).context("asking the cluster")?;
+        let status = asked(nodes.ask(&pb::GetStatusRequest {}).await).context("reading the cluster status")?;
         if status.cluster_version < CLUSTER_VERSION {
             bail!("exercises need cluster version {CLUSTER_VERSION}: see `portcullis cluster upgrade`");
         }
@@ -154,7 +154,7 @@ impl Exercise {
     /// Two at a time would take each other's lanes away.
     async fn refuse_a_second(&self) -> anyhow::Result<()> {
         if self.lanes(TERMINAL).await?.iter().any(serves_exercise) {
-            bail!("an exercise is under way already: end it first, or wait until it has ended");
+            bail!("an exercise is already running: stop it, or wait until it finishes");
         }
         Ok(())
     }
@@ -175,7 +175,7 @@ impl Exercise {
         start_devices(&specs, &keys, port);
         if matches!(self.judges, Judges::Officers) {
             eprintln!(
-                "{} containers come to terminal {TERMINAL}, one every {every_s} s; officers find those in the queue that are not released. Ctrl-C ends it.",
+                "Sending {} containers to terminal {TERMINAL}, one every {every_s} s; those that are not released appear in the officers' queue. Press Ctrl-C to stop.",
                 wanted.containers
             );
         }
@@ -276,7 +276,7 @@ impl Exercise {
             }
             if Instant::now() > end {
                 bail!(
-                    "{left} containers of terminal {TERMINAL} are still on their lanes; run the command again to end them"
+                    "{left} containers of terminal {TERMINAL} are still on their lanes; run the command again to close their cases"
                 );
             }
             sleep(LOOK_EVERY).await;

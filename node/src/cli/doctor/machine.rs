@@ -28,11 +28,11 @@ pub(super) fn memory() -> Finding {
         kilobytes.parse::<u64>().ok()
     });
     match available.map(|kilobytes| kilobytes << 10) {
-        None => Finding::good(about, "this machine does not say how much is free"),
+        None => Finding::good(about, "cannot determine how much memory is free"),
         Some(free) if free < MEMORY => Finding::doubtful(
             about,
             format!("{} MB are free", free / 1_000_000),
-            "a node with two lanes takes 200 to 270 MB: give the machine more, or run less on it",
+            "a node with two lanes needs 200 to 270 MB: add memory, or stop other processes",
         ),
         Some(free) => Finding::good(about, format!("{} MB are free", free / 1_000_000)),
     }
@@ -43,11 +43,11 @@ pub(super) fn files() -> Finding {
     match getrlimit(Resource::Nofile).maximum {
         Some(most) if most < FILES => Finding::doubtful(
             about,
-            format!("a process may have {most}"),
+            format!("the limit per process is {most}"),
             "raise the hard limit to 4096 or more: LimitNOFILE= of the unit, or `ulimit -Hn`",
         ),
-        Some(most) => Finding::good(about, format!("a process may have {most}")),
-        None => Finding::good(about, "a process may have as many as it likes"),
+        Some(most) => Finding::good(about, format!("the limit per process is {most}")),
+        None => Finding::good(about, "there is no limit per process"),
     }
 }
 
@@ -62,15 +62,15 @@ pub(super) fn folder(folder: &Path) -> Vec<Finding> {
     match times(there) {
         Ok(took) => {
             found.push(match there == absolute {
-                true => Finding::good(about, format!("{} can be written", there.display())),
-                false => Finding::good(about, format!("{} can be made", absolute.display())),
+                true => Finding::good(about, format!("{} is writable", there.display())),
+                false => Finding::good(about, format!("{} can be created", absolute.display())),
             });
             found.push(speed(&took));
         }
         Err(error) => found.push(Finding::bad(
             about,
-            format!("{} cannot be written: {error}", there.display()),
-            "give the folder to the user that runs the node, or name another one as node.data_dir",
+            format!("{} is not writable: {error}", there.display()),
+            "make the node's user the owner of the directory, or set node.data_dir to another one",
         )),
     }
     if let Ok(kind) = statfs(there).map(|disk| disk.f_type as u64) {
@@ -83,7 +83,7 @@ pub(super) fn folder(folder: &Path) -> Vec<Finding> {
             true => Finding::bad(
                 "disk space",
                 format!("{free_gb} GB are free"),
-                "a node stops when its disk is full: free space, or take a larger disk",
+                "a node stops when its disk is full: free up space, or use a larger disk",
             ),
             false => Finding::good("disk space", format!("{free_gb} GB are free")),
         });
@@ -98,13 +98,17 @@ fn passing(kind: u64) -> Option<Finding> {
         0x0102_1994 => Finding::bad(
             about,
             "is in memory",
-            "choose a folder on a disk: everything would be gone with the next start of the machine",
+            "choose a directory on a disk: all data would be lost at the next reboot",
         ),
-        0x794c_7630 => Finding::doubtful(about, "belongs to a container and goes with it", "mount a volume there"),
+        0x794c_7630 => Finding::doubtful(
+            about,
+            "is on a container's ephemeral file system",
+            "mount a volume there",
+        ),
         0x6969 | 0xff53_4d42 | 0xfe53_4d42 => Finding::doubtful(
             about,
-            "is on another machine",
-            "take a local disk: one that goes away for moments stops the node",
+            "is on a network file system",
+            "use a local disk: even a brief storage outage stops the node",
         ),
         _ => return None,
     };
@@ -137,7 +141,7 @@ fn speed(times: &[Duration]) -> Finding {
     let (half, most) = (at(50).unwrap_or_default(), at(95).unwrap_or_default());
     let ms = |time: Duration| time.as_secs_f64() * 1000.0;
     let what = format!(
-        "a safe write takes {:.1} ms, and 95 in 100 less than {:.1} ms",
+        "a synced write takes {:.1} ms, and {:.1} ms at the 95th percentile",
         ms(half),
         ms(most)
     );
@@ -145,7 +149,7 @@ fn speed(times: &[Duration]) -> Finding {
         true => Finding::doubtful(
             about,
             what,
-            "take a disk that needs less than 10 ms: every decision waits for it",
+            "use a disk with a sync latency below 10 ms: every decision waits for it",
         ),
         false => Finding::good(about, what),
     }
@@ -160,7 +164,7 @@ mod tests {
     fn a_folder_is_judged_before_it_exists() {
         let dir = tempfile::tempdir().unwrap();
         let found = folder(&dir.path().join("north/data"));
-        assert!(found[0].what.ends_with("north/data can be made"), "{found:?}");
+        assert!(found[0].what.ends_with("north/data can be created"), "{found:?}");
         assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0, "nothing is left");
         assert_eq!(passing(0x0102_1994).unwrap().state, State::Bad);
     }

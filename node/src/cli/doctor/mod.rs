@@ -73,10 +73,7 @@ pub(super) async fn run(output: &mut Output, args: &DoctorArgs) -> Result<Exit, 
     let mut found = vec![machine::memory(), machine::files()];
     match NodeConfig::load(Some(&args.config), environment(), &args.set) {
         Ok(mut config) => {
-            found.insert(
-                0,
-                Finding::good("configuration", "can be read, and every value is possible"),
-            );
+            found.insert(0, Finding::good("configuration", "is readable and valid"));
             found.extend(machine::folder(&config.node.data_dir));
             if config.tls.is_some() {
                 found.push(network::certificate(&mut config, &args.config));
@@ -87,7 +84,11 @@ pub(super) async fn run(output: &mut Output, args: &DoctorArgs) -> Result<Exit, 
             let failure = config::failure(&error, &args.config).to_string().replace('\n', " ");
             found.insert(
                 0,
-                Finding::bad("configuration", failure, "correct it; the rest is not looked at before"),
+                Finding::bad(
+                    "configuration",
+                    failure,
+                    "fix the configuration; the remaining checks were skipped",
+                ),
             );
         }
     }

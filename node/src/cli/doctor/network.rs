@@ -29,12 +29,12 @@ pub(super) fn certificate(config: &mut NodeConfig, file: &Path) -> Finding {
     let about = "certificate";
     let identity = match process::identify(config) {
         Ok(Some(identity)) => identity,
-        Ok(None) => return Finding::good(about, "there is none"),
+        Ok(None) => return Finding::good(about, "none is configured"),
         Err(error) => {
             return Finding::bad(
                 about,
                 format!("{error:#}"),
-                "correct [tls] or its files; the node does not start like this",
+                "fix [tls] or its files; the node cannot start until then",
             );
         }
     };
@@ -62,13 +62,16 @@ pub(super) fn certificate(config: &mut NodeConfig, file: &Path) -> Finding {
     }
     let (warnings, replace) = (
         process::certificate_warnings(&identity).join("; "),
-        "replace the file; the node reloads it by itself",
+        "replace the file; the node reloads it automatically",
     );
     let left = identity.ends().duration_since(SystemTime::now()).unwrap_or_default();
     match warnings.is_empty() {
         _ if identity.is_invalid() => Finding::bad(about, warnings, replace),
         false => Finding::doubtful(about, warnings, replace),
-        true => Finding::good(about, format!("is for {} and ends in {}", identity.name(), span(left))),
+        true => Finding::good(
+            about,
+            format!("is for {} and expires in {}", identity.name(), span(left)),
+        ),
     }
 }
 
@@ -132,24 +135,24 @@ async fn own(config: &NodeConfig) -> Finding {
                 .and_then(|status| Some((status.node?.id, status.program_version)));
             match there {
                 Some((node, version)) if node == config.node.id.0 => {
-                    Finding::good(about, format!("the node runs at {address}, program {version}"))
+                    Finding::good(about, format!("the node runs at {address}, version {version}"))
                 }
                 Some((node, _)) => Finding::bad(
                     about,
                     format!("node {node} runs at {listen}"),
-                    "choose another port as node.listen, or correct node.id",
+                    "set another port in node.listen, or correct node.id",
                 ),
                 None => Finding::bad(
                     about,
-                    format!("another program has {listen}"),
-                    "stop it, or choose another port as node.listen",
+                    format!("another process is listening on {listen}"),
+                    "stop it, or set another port in node.listen",
                 ),
             }
         }
         Err(error) => Finding::bad(
             about,
-            format!("nothing can listen on {listen}: {error}"),
-            "name an address of this machine as node.listen; `ip address` lists them",
+            format!("cannot listen on {listen}: {error}"),
+            "set node.listen to an address of this machine; `ip address` lists them",
         ),
     }
 }
@@ -164,12 +167,12 @@ async fn other(address: &str, name: &str, clock: PortClock) -> (Finding, Option<
             let there = clock.real_nanos(Timestamp(status.port_time_ms)) / 1_000_000;
             let here = asked + u64::try_from(took.as_millis() / 2).unwrap_or(0);
             let ahead = i64::try_from(there).unwrap_or(i64::MAX).saturating_sub_unsigned(here);
-            let finding = Finding::good(about, format!("{name} answers within {}", span(took)));
+            let finding = Finding::good(about, format!("{name} responds within {}", span(took)));
             (finding, Some((name.to_owned(), ahead)))
         }
         Err(status) => {
-            let next = "before the cluster starts that is as it should be; else start it, and open its port in every firewall between";
-            let what = format!("{name} does not answer: {}", status.message());
+            let next = "this is expected before the cluster is started; otherwise start that node and open its port in every firewall on the way";
+            let what = format!("{name} does not respond: {}", status.message());
             (Finding::doubtful(about, what, next), None)
         }
     }
@@ -181,7 +184,7 @@ fn clock(others: &[(String, i64)]) -> Finding {
     match farthest {
         None => Finding::good(
             about,
-            "no other node answers, so nobody knows; keep NTP or the like running",
+            "cannot measure clock skew because no other node responds; keep NTP running",
         ),
         Some((name, ahead)) => {
             let what = format!("{} from that of {name}", show_span(ahead.unsigned_abs()));
@@ -189,7 +192,7 @@ fn clock(others: &[(String, i64)]) -> Finding {
                 true => Finding::bad(
                     about,
                     what,
-                    "set the one that is wrong, by NTP or the like; such a node does not lead",
+                    "synchronize the wrong clock, for example with NTP; a node with clock skew cannot become leader",
                 ),
                 false => Finding::good(about, what),
             }
@@ -204,17 +207,17 @@ async fn service(about: &'static str, url: &str) -> Finding {
         .as_ref()
         .and_then(|uri| Some((uri.host()?, uri.port_u16().unwrap_or(usual))));
     let Some((host, port)) = place else {
-        return Finding::doubtful(about, format!("{url} names no host"), "correct it in the configuration");
+        return Finding::doubtful(about, format!("{url} has no host"), "correct it in the configuration");
     };
     let why = match timeout(ANSWER, TcpStream::connect((host.trim_matches(['[', ']']), port))).await {
-        Ok(Ok(_)) => return Finding::good(about, format!("{url} can be reached")),
+        Ok(Ok(_)) => return Finding::good(about, format!("{url} is reachable")),
         Ok(Err(error)) => error.to_string(),
-        Err(_) => "no answer in time".to_owned(),
+        Err(_) => "timed out".to_owned(),
     };
     Finding::doubtful(
         about,
-        format!("{url} cannot be reached: {why}"),
-        "the node runs without it, and tries again; look at the firewall and the address",
+        format!("{url} is unreachable: {why}"),
+        "the node runs without it and retries; check the firewall and the address",
     )
 }
 

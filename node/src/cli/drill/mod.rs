@@ -109,7 +109,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DrillCo
         DrillCommand::Plan { drill, options } => plan(cluster, output, &find(&drill)?, &context(&options, None)?).await,
         DrillCommand::Approve { drill, options } => {
             let (drill, context) = (find(&drill)?, context(&options, None)?);
-            let done = format!("Somebody else may run {} once", drill.name);
+            let done = format!("Approved one run of {} by another person", drill.name);
             let request = v1::ApproveDrillRequest {
                 context: encode(&context),
                 name: drill.name,
@@ -131,9 +131,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DrillCo
             };
             let applied = cluster.ask(&request).await?.applied;
             let done = if second_person {
-                "Drills take a second person"
+                "Drills require four-eyes approval"
             } else {
-                "One person may run a drill"
+                "Drills require no approval"
             };
             request::report(
                 output,
@@ -168,12 +168,12 @@ async fn lead(
     let (members, status) = Members::of(cluster).await?;
     let mut why = hindrances(&members, &status, &drill, &context).await;
     if interrupts(&drill) && !interrupt {
-        why.push("it interrupts the port (to run it all the same, add --interrupt)".to_owned());
+        why.push("it interrupts port operations (add --interrupt to run it anyway)".to_owned());
     }
     if !why.is_empty() {
         return Err(refused(&drill, &why));
     }
-    let unfit = |folder, error| files::failure(folder, format!("cannot keep reports in this folder: {error}"));
+    let unfit = |folder, error| files::failure(folder, format!("cannot write reports to this directory: {error}"));
     let (mut earlier, mut again) = (Vec::new(), format!("portcullis drill run {}", quoted(name)));
     if let Some(folder) = to {
         // Before anything is hurt for a report that could not be kept.
@@ -236,12 +236,12 @@ fn ls(output: &mut Output) -> Result<Exit, Failure> {
 
 fn compare(output: &mut Output, folder: &Path) -> Result<Exit, Failure> {
     let reports = Report::read_all(folder).map_err(|error| {
-        Failure::new(Exit::NotFound, format!("The reports cannot be read: {error}")).field(folder.display().to_string())
+        Failure::new(Exit::NotFound, format!("Cannot read the reports: {error}")).field(folder.display().to_string())
     })?;
     output.document(
         || json!({ "reports": reports }),
         |screen| match reports.is_empty() {
-            true => "There is no report here.".to_owned(),
+            true => "No reports found.".to_owned(),
             false => Summary::table(&reports, screen),
         },
     )?;

@@ -14,15 +14,15 @@ use crate::screen::Column;
 fn coming(lanes: &SimulatedLanes) -> String {
     let wrong = lanes.wrong.map(|(detector, wrong)| {
         let does = match wrong {
-            Wrong::Silent => "measures nothing",
-            Wrong::Forging => "sends what somebody else has signed",
-            Wrong::Replaying => "sends what was measured before",
-            Wrong::Flooding => "sends everything many times over",
+            Wrong::Silent => "sends no readings",
+            Wrong::Forging => "sends readings with a forged signature",
+            Wrong::Replaying => "replays earlier readings",
+            Wrong::Flooding => "floods the lane with duplicate readings",
         };
         format!(" Their detector ({detector}) {does}.")
     });
     format!(
-        "Simulated containers come to lanes of their own, {} in all.{}{}",
+        "Simulated containers are sent to separate lanes, {} in total.{}{}",
         lanes.containers,
         wrong.unwrap_or_default(),
         if lanes.officer {
@@ -49,7 +49,7 @@ pub(super) async fn plan(
     let why = hindrances(&members, &status, drill, context).await;
     let on = |on: On| match on {
         On::Leader => format!("the leader, now node-{}", status.leader.unwrap_or_default()),
-        On::Follower => "a node that does not lead".to_owned(),
+        On::Follower => "a follower".to_owned(),
         On::EveryNode => "every node at once".to_owned(),
         On::LaneHost => "the node that runs a simulated lane".to_owned(),
         On::Node(node) => format!("node-{node}"),
@@ -83,11 +83,11 @@ pub(super) async fn plan(
         },
         |screen| {
             let may = match (why.is_empty(), interrupts(drill)) {
-                (false, _) => format!("It may not begin now: {}.", why.join("; ")),
+                (false, _) => format!("The drill cannot start now: {}.", why.join("; ")),
                 (true, true) => {
-                    "It may begin now, and interrupts the port: for a while nothing may be decided.".to_owned()
+                    "The drill can start now. It interrupts port operations: decisions may stop for a while.".to_owned()
                 }
-                (true, false) => "It may begin now.".to_owned(),
+                (true, false) => "The drill can start now.".to_owned(),
             };
             let faults = (!drill.faults.is_empty()).then(|| screen.table(&COLUMNS, faults().collect()));
             let lanes = drill.lanes.as_ref().map(|lanes| screen.paragraph(&coming(lanes)));

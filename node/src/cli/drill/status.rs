@@ -17,8 +17,8 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("NODE"),
         Column::main("FAULT").prose(),
-        Column::main("FOR ANOTHER").number(),
-        Column::main("MADE A DIFFERENCE").number(),
+        Column::main("REMAINING").number(),
+        Column::main("TRIGGERED").number(),
     ];
     let (members, _) = Members::of(cluster).await?;
     let known: Vec<_> = members
@@ -40,12 +40,7 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
             for (member, known) in &known {
                 let node = format!("node-{}", member.id);
                 let Ok(known) = known else {
-                    rows.push(vec![
-                        node,
-                        "it does not answer".to_owned(),
-                        String::new(),
-                        String::new(),
-                    ]);
+                    rows.push(vec![node, "no response".to_owned(), String::new(), String::new()]);
                     continue;
                 };
                 for fault in known.faults.iter().filter(|fault| fault.left_ms > 0) {
@@ -60,16 +55,16 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
             }
             let mut drill = match &drill {
                 Some(drill) => format!(
-                    "{} is under way since {}, led by {}.",
+                    "{} has been running since {}, started by {}.",
                     drill.name,
                     screen.time(drill.began_at_ms),
                     drill.by
                 ),
-                None => "No drill is under way.".to_owned(),
+                None => "No drill is running.".to_owned(),
             };
             if let Some(known) = known.iter().find_map(|(_, known)| known.as_ref().ok()) {
                 if known.second_person {
-                    drill += "\nDrills take a second person here.";
+                    drill += "\nDrills require four-eyes approval.";
                 }
                 for one in &known.approvals {
                     drill += &format!(
@@ -100,7 +95,7 @@ fn harm(kind: &v1::fault::Kind) -> String {
     };
     match kind {
         Kind::CutOff(cut) if cut.from.is_empty() => words(Does::Mute),
-        Kind::CutOff(cut) => format!("does not reach {}", nodes(cut)),
+        Kind::CutOff(cut) => format!("cannot reach {}", nodes(cut)),
         Kind::SlowLinkMs(by) => words(Does::SlowLink(*by)),
         Kind::SlowDiskMs(by) => words(Does::SlowDisk(*by)),
         Kind::FullDisk(_) => words(Does::FullDisk),
@@ -110,7 +105,7 @@ fn harm(kind: &v1::fault::Kind) -> String {
         Kind::Stop(_) => words(Does::Stop),
         Kind::FailingDisk(_) => words(Does::FailingDisk),
         Kind::CertificateOver(of) if of.from.is_empty() => words(Does::CertificateOver),
-        Kind::CertificateOver(of) => format!("does not take the certificate of {}", nodes(of)),
+        Kind::CertificateOver(of) => format!("rejects the certificate of {}", nodes(of)),
     }
 }
 
@@ -119,14 +114,14 @@ pub(super) async fn stop(cluster: &Cluster, output: &mut Output, options: &Reque
     output.document(
         || json!({ "ended": ended, "silent": silent, "in_log": logged.is_ok() }),
         |screen| {
-            let mut text = format!("Faults taken back: {ended}.");
+            let mut text = format!("Faults reverted: {ended}.");
             for node in &silent {
                 text.push_str(&format!(
-                    " node-{node} does not answer; it takes back by itself what nobody asks for any more."
+                    " node-{node} does not respond; its faults expire automatically."
                 ));
             }
             if let Err(why) = &logged {
-                text.push_str(&format!(" The log does not have it yet: {why}."));
+                text.push_str(&format!(" The stop is not recorded in the log yet: {why}."));
             }
             screen.paragraph(&text)
         },

@@ -46,7 +46,7 @@ fn parse_device(text: &str) -> Result<(DeviceId, DeviceKind), String> {
         .split_once('=')
         .ok_or("expected ID=KIND, such as l1-radiation=radiation")?;
     if id.contains('/') {
-        return Err("the ID names the file of its key, so it cannot have a /".to_owned());
+        return Err("the ID is used as the name of its key file, so it cannot contain /".to_owned());
     }
     Ok((
         DeviceId::new(id).map_err(|error| error.to_string())?,
@@ -57,7 +57,7 @@ fn parse_device(text: &str) -> Result<(DeviceId, DeviceKind), String> {
 pub(super) async fn add(cluster: &Cluster, output: &mut Output, args: &AddArgs) -> Result<Exit, Failure> {
     let context = context(&args.options, None)?;
     if current(cluster).await?.iter().any(|known| known.id == args.lane) {
-        let failure = Failure::new(Exit::Precondition, format!("{} exists already", args.lane));
+        let failure = Failure::new(Exit::Precondition, format!("{} already exists", args.lane));
         return Err(failure.next("change it with `portcullis lane set-device` or `lane define`"));
     }
     let (mut devices, mut files) = (Vec::new(), Vec::new());
@@ -83,11 +83,7 @@ pub(super) async fn add(cluster: &Cluster, output: &mut Output, args: &AddArgs) 
         scheduled: !args.unscheduled,
     };
     let applied = send(cluster, &context, &spec).await?;
-    let done = format!(
-        "{} is added; bring each device its key: {}",
-        args.lane,
-        files.join(", ")
-    );
+    let done = format!("Added {}; copy each key to its device: {}", args.lane, files.join(", "));
     report(
         output,
         applied,

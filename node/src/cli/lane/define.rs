@@ -32,7 +32,7 @@ impl FromStr for DeviceKey {
         if hex::decode_to_slice(text.trim(), &mut bytes).is_ok() {
             return VerifyingKey::from_bytes(&bytes)
                 .map(|_| Self(bytes))
-                .map_err(|_| "these 32 bytes are no Ed25519 public key".to_owned());
+                .map_err(|_| "these 32 bytes are not a valid Ed25519 public key".to_owned());
         }
         let content = std::fs::read_to_string(text)
             .map_err(|error| format!("expected 64 hex digits or a PEM file, and there is no file {text:?}: {error}"))?;
@@ -41,9 +41,9 @@ impl FromStr for DeviceKey {
         }
         match content.contains("PRIVATE KEY") {
             true => Err(format!(
-                "{text} is a private key, which stays with the device; give its public key: openssl pkey -in {text} -pubout"
+                "{text} is a private key, which must stay on the device; extract its public key: openssl pkey -in {text} -pubout"
             )),
-            false => Err(format!("{text} holds no Ed25519 public key in PEM")),
+            false => Err(format!("{text} contains no Ed25519 public key in PEM format")),
         }
     }
 }
@@ -74,12 +74,9 @@ pub(super) async fn current(cluster: &Cluster) -> Result<Vec<LaneSpec>, Failure>
     };
     let lanes = cluster.ask(&request).await?.lanes.into_iter();
     let specs = lanes.filter_map(|lane| lane.definition).map(decode_lane_spec);
-    specs.collect::<Result<_, _>>().map_err(|invalid| {
-        Failure::new(
-            Exit::Error,
-            format!("the node answered with a lane that cannot be: {invalid}"),
-        )
-    })
+    specs
+        .collect::<Result<_, _>>()
+        .map_err(|invalid| Failure::new(Exit::Error, format!("the node returned an invalid lane: {invalid}")))
 }
 
 async fn lane(cluster: &Cluster, wanted: LaneId) -> Result<LaneSpec, Failure> {
@@ -88,7 +85,7 @@ async fn lane(cluster: &Cluster, wanted: LaneId) -> Result<LaneSpec, Failure> {
 }
 
 fn missing(lane: LaneId) -> Failure {
-    Failure::new(Exit::NotFound, format!("there is no {lane}")).next("see which there are: portcullis lane ls")
+    Failure::new(Exit::NotFound, format!("{lane} does not exist")).next("list the lanes: portcullis lane ls")
 }
 
 pub(super) async fn show(cluster: &Cluster, output: &mut Output, wanted: &[LaneId]) -> Result<Exit, Failure> {
@@ -131,7 +128,7 @@ pub(super) async fn define(
             .await
             .map_err(|failure| match told.is_empty() {
                 true => failure,
-                false => failure.next(format!("what was done before that stays: {}", told.join(", "))),
+                false => failure.next(format!("earlier changes remain in effect: {}", told.join(", "))),
             })?;
         told.push(format!("{} is {change}", spec.id));
         let mut receipt = receipt(applied, &context);
@@ -166,7 +163,7 @@ pub(super) async fn set_device(
         }
         None => {
             let kind = kind.ok_or_else(|| {
-                let what = format!("{id} has no {device} yet; say what it is");
+                let what = format!("{id} has no {device} yet; specify its kind");
                 Failure::usage("--kind", what).next(format!("one of {}", DeviceKind::WORDS.join(", ")))
             })?;
             spec.devices.push(DeviceSpec {
@@ -190,7 +187,7 @@ pub(super) async fn remove_device(
     let mut spec = lane(cluster, id).await?;
     if spec.device(device).is_none() {
         return Err(Failure::new(Exit::NotFound, format!("{id} has no {device}"))
-            .next(format!("see its devices: portcullis lane show {}", id.0)));
+            .next(format!("list its devices: portcullis lane show {}", id.0)));
     }
     spec.devices.retain(|known| known.id != *device);
     let done = format!("{device} is removed from {id}");
@@ -246,7 +243,7 @@ mod tests {
         assert!(
             file("private.pem", &private)
                 .unwrap_err()
-                .contains("stays with the device")
+                .contains("must stay on the device")
         );
         assert!("nowhere.pem".parse::<DeviceKey>().unwrap_err().contains("nowhere.pem"));
     }

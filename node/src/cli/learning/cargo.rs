@@ -36,7 +36,7 @@ impl Cargo {
     /// The cargo that `--cargo` chose, or why the option has no use with these sensors.
     pub(crate) fn chosen(option: Option<Self>, sensors: Sensors) -> Result<simulator::Cargo, &'static str> {
         match (option, sensors) {
-            (Some(_), Sensors::Basic) => Err("--sensors basic has no X-ray scanner; leave out one of the two options"),
+            (Some(_), Sensors::Basic) => Err("--sensors basic has no X-ray scanner; omit one of the two options"),
             _ => Ok(option.unwrap_or_default().into()),
         }
     }

@@ -87,8 +87,8 @@ fn lanes_text(report: &Value, screen: Screen) -> String {
         screen.section("Rates, with 95 % intervals", |screen| {
             rates(&[("THIS POLICY", report)], screen)
         }),
-        screen.section("By way of hiding", |screen| families(&report["by_hiding"], screen)),
-        screen.section("Second looks", |screen| second_looks(&report["second_looks"], screen)),
+        screen.section("By concealment method", |screen| families(&report["by_hiding"], screen)),
+        screen.section("Rescans", |screen| second_looks(&report["second_looks"], screen)),
         screen.section(PRACTICE, |screen| practice(report, screen)),
     ]
     .concat()
@@ -96,7 +96,7 @@ fn lanes_text(report: &Value, screen: Screen) -> String {
 
 fn second_looks(looks: &Value, screen: Screen) -> String {
     const COLUMNS: [Column<'_>; 3] = [
-        Column::key("LOOKED AT AGAIN").number(),
+        Column::key("RESCANNED").number(),
         Column::key("MEAN MINUTES").number(),
         Column::main("THREATS RELEASED"),
     ];
@@ -104,7 +104,7 @@ fn second_looks(looks: &Value, screen: Screen) -> String {
         return String::new();
     }
     let facts = screen.facts(&[
-        ("looked at again", figure(&looks["share"], percent)),
+        ("rescanned", figure(&looks["share"], percent)),
         ("threats released without", figure(&looks["missed_without"], percent)),
         ("innocent held without", figure(&looks["needless_without"], percent)),
     ]);
@@ -172,7 +172,7 @@ fn rates(policies: &[(&str, &Value)], screen: Screen) -> String {
         row("AUC", &|report| figure(&report["auc"], plain)),
         row("calibration error", &|report| figure(&report["ece"], plain)),
         row("minutes in the lane", &minutes("mean")),
-        row("  95 % take less than", &minutes("p95")),
+        row("  95th percentile", &minutes("p95")),
     ]);
     let mut columns = vec![Column::key("")];
     columns.extend(policies.iter().enumerate().map(|(at, (name, _))| match at {
@@ -195,7 +195,7 @@ fn families(by: &Value, screen: Screen) -> String {
     screen.table(&COLUMNS, rows.collect())
 }
 
-const PRACTICE: &str = "Published practice, and this policy at the same share of needless holds";
+const PRACTICE: &str = "Published practice, and this policy at the same false positive rate";
 
 fn practice(report: &Value, screen: Screen) -> String {
     const COLUMNS: [Column<'_>; 4] = [
@@ -300,7 +300,7 @@ pub(super) fn radiation(output: &mut Output, args: &EvaluateRadiationArgs) -> Re
 
 fn radiation_text(report: &Value, screen: Screen) -> String {
     let facts = screen.facts(&[
-        ("length of a look", figure(&report["seconds"], |s| format!("{s} s"))),
+        ("measurement time", figure(&report["seconds"], |s| format!("{s} s"))),
         ("sources detected", figure(&report["detection"], percent)),
         ("false alarms", figure(&report["false_alarms"], percent)),
     ]);

@@ -54,7 +54,7 @@ pub(in crate::cli) fn read(file: &Path) -> Result<Policy, Failure> {
 pub(super) fn shipped(sensors: Sensors) -> Result<Policy, Failure> {
     match sensors {
         Sensors::All => {
-            all_detectors_policy().map_err(|error| Failure::new(Exit::Error, format!("the shipped policy: {error}")))
+            all_detectors_policy().map_err(|error| Failure::new(Exit::Error, format!("the built-in policy: {error}")))
         }
         Sensors::Basic => Ok(Policy::first()),
     }
@@ -229,19 +229,19 @@ pub(in crate::cli) fn learn(output: &mut Output, args: &PolicyLearnArgs) -> Resu
             [
                 text_of(&learned.policy, &digest, &[], screen),
                 of_outcomes.unwrap_or_default(),
-                screen.section("Rates that it claims, measured on containers set aside", |screen| {
+                screen.section("Claimed rates, measured on held-out containers", |screen| {
                     screen.facts(&[
                         ("threats released", claim("missed")),
-                        ("needless reviews", claim("needless_review")),
-                        ("needless exams", claim("needless_exam")),
+                        ("false positive reviews", claim("needless_review")),
+                        ("false positive exams", claim("needless_exam")),
                     ])
                 }),
                 screen.section(
-                    "No longer required, because no container was seen by such a sensor",
+                    "No longer required, because the training data has no readings from such a sensor",
                     |_| left_out,
                 ),
                 screen.section(
-                    "Findings that no longer lead to a review by themselves, because that held more for nothing than it was worth",
+                    "Findings that no longer trigger a review on their own, because they caused too many false positives",
                     |_| rules_left_out,
                 ),
                 format!("\nWrote the policy to {}\n", to.display()),

@@ -53,7 +53,7 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateRecordedArgs) -> Resu
         return Ok(Exit::Ok);
     }
     remark(format!(
-        "{} of {} files could not be read, and are in no rate.",
+        "{} of {} files could not be read and are excluded from the rates.",
         report.unreadable.len(),
         labels.len()
     ));

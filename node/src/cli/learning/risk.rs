@@ -130,9 +130,9 @@ pub(super) fn models_of(policy: &Policy, files: &[PathBuf]) -> Result<LearnedMod
     let of_manifests = of_manifests.map(|one| (format!("manifests for {}", one.family), one.model));
     let mut named = of_manifests.chain(policy.image_model.map(|model| ("X-ray images".to_owned(), model)));
     if let Some((what, model)) = named.find(|(_, model)| find(model).is_none()) {
-        let why = format!("the policy weighs {what} by model {model}, which does not ship with the program");
+        let why = format!("the policy scores {what} with model {model}, which is not built in");
         return Err(Failure::usage("--model", why)
-            .next("give its file with --model; a cluster that has it writes one: portcullis risk export"));
+            .next("specify its file with --model; to get it from a cluster: portcullis risk export"));
     }
     Ok(LearnedModels::of(policy, find))
 }
@@ -150,7 +150,7 @@ pub(super) fn models_for(
         let LearnedModel::Manifest(read) = read(file)? else {
             return Err(files::failure(
                 file,
-                "it weighs images and not manifests; give it with --image-model",
+                "this is an image model, not a manifest model; pass it with --image-model",
             ));
         };
         policy.manifest_models.retain(|one| one.family != *family);
@@ -165,7 +165,7 @@ pub(super) fn models_for(
         let LearnedModel::Image(read) = read(file)? else {
             return Err(files::failure(
                 file,
-                "it rates manifests and not images; give it with --model",
+                "this is a manifest model, not an image model; pass it with --model",
             ));
         };
         policy.image_model = Some(read.digest());
@@ -272,7 +272,7 @@ pub(in crate::cli) fn train(output: &mut Output, args: &RiskTrainArgs) -> Result
             })
         },
         |screen| {
-            let too_large = format!(", more than the {MODEL_BYTES_MAX} that a cluster takes");
+            let too_large = format!(", more than the {MODEL_BYTES_MAX} that a cluster accepts");
             screen.facts(&[
                 ("model", to.display().to_string()),
                 ("digest", digest.clone()),

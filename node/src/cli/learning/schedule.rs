@@ -26,8 +26,9 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateScheduleArgs) -> Resu
             };
             let expected = args.per_minute * args.days * 24.0 * 60.0;
             if !(args.per_minute > 0.0 && args.days > 0.0 && expected <= CONTAINERS_MAX) {
-                let why =
-                    format!("{expected:.0} containers would come; give more than none and at most {CONTAINERS_MAX:.0}");
+                let why = format!(
+                    "this would generate {expected:.0} containers; the number must be above 0 and at most {CONTAINERS_MAX:.0}"
+                );
                 return Err(Failure::usage("--per-minute", why));
             }
             seeds.map(|seed| (seed, traffic.arrivals(seed))).collect()
@@ -73,6 +74,6 @@ fn text(report: &ScheduleReport, screen: Screen) -> String {
     ]);
     let table = screen.table(&COLUMNS, rows.collect());
     format!(
-        "{facts}\n\nMinutes; idle: of all lanes together, while somebody waited whom they could have scanned\n{table}\n"
+        "{facts}\n\nTimes in minutes. Idle: total time that lanes stood empty while a container they could scan was waiting\n{table}\n"
     )
 }

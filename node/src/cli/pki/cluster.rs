@@ -47,7 +47,7 @@ pub(super) fn make(output: &mut Output, dir: &Path, plan: &Plan, to: &Path) -> R
         .enumerate()
         .any(|(at, listen)| listens[..at].contains(listen))
     {
-        return Err(Failure::usage("--nodes", "an address is there twice"));
+        return Err(Failure::usage("--nodes", "an address is listed twice"));
     }
     let authority = match Authority::exists(dir) {
         true => Authority::open(dir)?,
@@ -101,16 +101,16 @@ pub(super) fn make(output: &mut Output, dir: &Path, plan: &Plan, to: &Path) -> R
     }
     let next = match plan.tokens {
         true => {
-            "bring each machine its token and no other one, and install node 1 first: PORTCULLIS_TOKEN=/PATH/node-1.token apt install ./portcullis.deb"
+            "copy only its own token to each machine, and install node 1 first: PORTCULLIS_TOKEN=/PATH/node-1.token apt install ./portcullis.deb"
         }
-        false => "bring each node its file (tls.certificate), and no other one",
+        false => "copy only its own file to each node (tls.certificate)",
     };
     output.document(
         || json!({ "dir": dir, "files": written }),
         |_| {
             let files: Vec<_> = written.iter().map(|file| file.display().to_string()).collect();
             format!(
-                "{}\nNext: {next}\nKeep {} off the nodes, and back it up.",
+                "{}\nNext: {next}\nBack up {}, and do not store it on the nodes.",
                 files.join("\n"),
                 dir.display()
             )

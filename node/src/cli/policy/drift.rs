@@ -58,7 +58,7 @@ fn text(charts: &v1::ListChartsResponse, screen: Screen) -> String {
         Column::extra("ENTRY").number(),
     ];
     if charts.limit_micro_nats == 0 {
-        return "The active policy does not watch for drift; one learned from outcomes does.".to_owned();
+        return "The active policy has no drift monitoring; policies trained on outcomes do.".to_owned();
     }
     let share = |sum: u64| format!("{} %", sum * 100 / u64::from(charts.limit_micro_nats));
     let rows = charts.charts.iter().map(|chart| {
@@ -120,6 +120,6 @@ device:l1-radiation  ADRIFT: falls     0 %    100 %  2026-03-01 12:00:00Z  revie
 share:held           steady           25 %      0 %  -                     -             5000  -           -";
         assert_eq!(text(&charts, Screen::endless()), expected);
         let nothing = text(&v1::ListChartsResponse::default(), Screen::endless());
-        assert!(nothing.contains("does not watch"), "{nothing}");
+        assert!(nothing.contains("no drift monitoring"), "{nothing}");
     }
 }

@@ -73,7 +73,7 @@ async fn of_cluster(cluster: &Cluster, digest: &DigestPrefix) -> Result<KnownPol
     };
     let answer = cluster.ask(&request).await?;
     let policy = decode_policy(answer.policy.unwrap_or_default()).map_err(|invalid| {
-        let what = format!("this version of the program cannot read the policy: {}", invalid.reason);
+        let what = format!("this version of portcullis cannot read the policy: {}", invalid.reason);
         Failure::new(Exit::Error, what).field(invalid.field)
     })?;
     if policy.digest().0 != *sha256 {

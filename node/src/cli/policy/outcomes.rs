@@ -53,13 +53,16 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, exams: &Path, 
 fn listed(line: &str) -> Result<(u64, Map<String, Value>), String> {
     let value: Value = serde_json::from_str(line).map_err(|error| error.to_string())?;
     let Value::Object(mut fields) = value else {
-        return Err(format!("give an object with {}", LISTED.join(", ")));
+        return Err(format!("expected an object with {}", LISTED.join(", ")));
     };
     if let Some(unknown) = fields.keys().find(|key| !LISTED.contains(&key.as_str())) {
-        return Err(format!("field {unknown}: unknown; known are {}", LISTED.join(", ")));
+        return Err(format!(
+            "field {unknown}: unknown; valid fields are {}",
+            LISTED.join(", ")
+        ));
     }
     let inspection = fields.remove("inspection").and_then(|number| number.as_u64());
-    let inspection = inspection.ok_or("field inspection: give its number, such as 41")?;
+    let inspection = inspection.ok_or("field inspection: expected an inspection number, such as 41")?;
     Ok((inspection, fields))
 }
 

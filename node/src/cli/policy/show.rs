@@ -83,7 +83,7 @@ pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, Str
                 thousandths(stopping.exam_margin)
             ),
         ),
-        ("two officers", two_officers(policy)),
+        ("four-eyes approval", two_officers(policy)),
     ];
     let facts: Vec<_> = facts.into_iter().chain(known.iter().cloned()).collect();
     let required = policy.required.iter().map(|one| {
@@ -102,8 +102,7 @@ pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, Str
     let models = models.collect::<Vec<_>>().join("\n");
     let again = policy.look_again.map(|again| {
         format!(
-            "by {} where {} could not see, or from odds of {} dB on; afterwards an officer is asked from odds that are {} dB lower. \
-             After {} s the first look decides",
+            "by {} where {} could not see, or from odds of {} dB; after a rescan, the review threshold is {} dB lower. After {} s the first scan decides",
             again.with,
             again.makes_up_for,
             thousandths(again.from),
@@ -121,12 +120,12 @@ pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, Str
             shares(policy, screen)
         }),
         screen.section("Required evidence", |_| required),
-        screen.section("Manifests rated by learned models", |_| models),
-        screen.section("X-ray images weighed by the learned model", |_| images),
-        screen.section("Looked at again before an officer is asked", |screen| {
+        screen.section("Manifest models", |_| models),
+        screen.section("X-ray image model", |_| images),
+        screen.section("Rescans before referral to an officer", |screen| {
             again.map(|again| screen.paragraph(&again)).unwrap_or_default()
         }),
-        screen.section("Watched for drift", |screen| watched(policy, screen)),
+        screen.section("Drift monitoring", |screen| watched(policy, screen)),
     ]
     .concat()
 }
@@ -179,8 +178,7 @@ fn watched(policy: &Policy, screen: Screen) -> String {
         format!("{} at most {percent:.2} %", one.share)
     });
     let follows = format!(
-        "An alarm comes at {:.2} nats. While a device is adrift, what rests on it goes to {} at least; while the port is \
-         adrift, every container goes to {} at least.",
+        "The alarm threshold is {:.2} nats. While a device is drifting, decisions that rely on it go to {} at least; while the port is drifting, every container goes to {} at least.",
         f64::from(watch.limit) / 1_000_000.0,
         watch.device_tier,
         watch.port_tier,

@@ -53,7 +53,7 @@ fn text(tried: &v1::TryPolicyResponse, screen: Screen) -> String {
     let counts = screen.table(&COUNTS, counts.collect());
     if tried.differences.is_empty() {
         return format!(
-            "{counts}\n\nAll {} containers come out as they do now.",
+            "{counts}\n\nAll {} containers get the same result as now.",
             tried.containers
         );
     }

@@ -33,7 +33,7 @@ pub(in crate::cli) fn load(path: &Path, option: &str) -> Result<SigningKey, Fail
         Failure::new(Exit::Error, format!("cannot read the device's key: {error}"))
             .field(path.display().to_string())
             .next(format!(
-                "give the key with {option}; a demo prints where its keys are when it starts"
+                "specify the key with {option}; a demo prints the location of its keys at startup"
             ))
     })?;
     // The text must not turn up in an error: it is a secret.

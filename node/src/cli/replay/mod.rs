@@ -169,7 +169,7 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
         let image = recordings::image(file, args.size_type.as_deref().unwrap_or(announced), args.pixel_size)?;
         let assumed = image
             .assumed
-            .map(|code| format!("; size {code} assumed, give the real one with --size-type"));
+            .map(|code| format!("; size {code} assumed, specify the real one with --size-type"));
         let (total, lane, id) = (image.strips.len(), args.lane, device.id());
         remark(format!(
             "Replaying {total} image strips on {lane} as {id}{}.",
@@ -336,7 +336,7 @@ fn device(definition: &v1::LaneDefinition, choice: Choice<'_>) -> Result<Author,
             format!("the key does not match the one that {lane} knows for {}", device.id()),
         )
         .field(path.display().to_string())
-        .next(format!("give the device's own key with {key_option}")));
+        .next(format!("specify the device's own key with {key_option}")));
     }
     Ok(device)
 }

@@ -173,10 +173,10 @@ impl Player<'_> {
         )
         .field(format!("{} of {}, after {passes} passes", self.device.id(), self.lane))
         .next(format!(
-            "see where the container stands: portcullis inspection show {}",
+            "check the container's stage: portcullis inspection show {}",
             self.inspection
         ))
-        .next("see what the lane is doing: portcullis lane ls; or wait longer with --patience")
+        .next("check the lane: portcullis lane ls; or wait longer with --patience")
     }
 
     async fn attach(&self, node: usize) -> Result<Attachment, Status> {
@@ -190,7 +190,7 @@ impl Player<'_> {
         };
         let attached = Attachment::open(channel, hello, WAITING, self.cluster.timeout()).await;
         attached.map_err(|status| match status.code() {
-            Code::DeadlineExceeded => Status::deadline_exceeded(format!("{address} did not take the device in time")),
+            Code::DeadlineExceeded => Status::deadline_exceeded(format!("{address} did not accept the device in time")),
             _ => status,
         })
     }
@@ -351,7 +351,7 @@ impl Player<'_> {
             };
             let mut failure = Failure::new(exit, detail).field(field);
             failure.next.push(format!(
-                "see where the container stands: portcullis inspection show {}",
+                "check the container's stage: portcullis inspection show {}",
                 self.inspection
             ));
             failure.reason = Some(reason.to_string());
