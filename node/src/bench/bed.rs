@@ -48,15 +48,12 @@ impl Bed {
                 tempfile::Builder::new()
                     .prefix("portcullis-bench-")
                     .tempdir()
-                    .context("making a folder for temporary files; choose another place with --dir")?,
+                    .context("creating a temporary directory; choose another location with --dir")?,
             ),
             Some(dir) => {
-                std::fs::create_dir_all(dir).with_context(|| format!("--dir: making {}", dir.display()))?;
+                std::fs::create_dir_all(dir).with_context(|| format!("--dir: creating {}", dir.display()))?;
                 if std::fs::read_dir(dir)?.next().is_some() {
-                    bail!(
-                        "--dir: {} is not empty; name a new folder, so that nothing is mixed or lost",
-                        dir.display()
-                    );
+                    bail!("--dir: {} is not empty; specify a new directory", dir.display());
                 }
                 // The nodes run elsewhere than this process.
                 Folder::Given(dir.canonicalize()?)
@@ -93,7 +90,7 @@ impl Bed {
         self.systems.push(if global.endpoints_given {
             self.machine
                 .warnings
-                .push("the cluster was running before; it is not known on what it ran".to_owned());
+                .push("the cluster was already running, so its hardware is unknown".to_owned());
             System::existing(&global.endpoints)
         } else {
             System::portcullis(&dir, args, actors)?
@@ -168,7 +165,7 @@ impl Bed {
         if let Folder::Temporary(dir) = self.folder
             && let Err(error) = dir.close()
         {
-            eprintln!("portcullis: the folder for temporary files was not removed: {error}");
+            eprintln!("portcullis: cannot remove the temporary directory: {error}");
         }
     }
 }

@@ -168,7 +168,7 @@ pub(super) async fn rows(
 ) -> anyhow::Result<Vec<LoadResult>> {
     let address = addresses(1, 0)?[&1].to_string();
     let arguments = ["bench", "echo-server", "--listen", &address].map(Into::into).into();
-    let program = std::env::current_exe().context("finding this program")?;
+    let program = std::env::current_exe().context("locating the portcullis binary")?;
     let mut server = Server::new(1, address, bed.dir().join("echo.txt"), program, arguments);
     server.start()?;
     let rows = with_server(bed, &server, clients, connections, pace).await;
@@ -186,10 +186,7 @@ async fn with_server(
     let deadline = Instant::now() + READY_WITHIN;
     while tokio::net::TcpStream::connect(&server.address).await.is_err() {
         if Instant::now() > deadline {
-            bail!(
-                "the echo server does not come up; the reason is in {}",
-                server.log.display()
-            );
+            bail!("the echo server did not start; see {}", server.log.display());
         }
         tokio::time::sleep(Duration::from_millis(10)).await;
     }

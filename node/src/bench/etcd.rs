@@ -39,8 +39,7 @@ pub(super) fn find(program: &Path) -> anyhow::Result<PathBuf> {
     };
     found.with_context(|| {
         format!(
-            "--beside etcd: there is no {} on this machine. Install it (Debian, Ubuntu: apt-get install etcd-server) or \
-             name the program with --etcd FILE",
+            "--beside etcd: {} was not found on this machine. Install it (Debian, Ubuntu: apt-get install etcd-server) or specify the binary with --etcd FILE",
             program.display()
         )
     })
@@ -82,7 +81,7 @@ pub(super) fn lay_out(
             arguments.extend([option.into(), value.into()]);
         }
         arguments.extend(flags.iter().map(Into::into));
-        let tie = std::env::current_exe().context("finding this program")?;
+        let tie = std::env::current_exe().context("locating the portcullis binary")?;
         let server = Server::new(id, client.to_string(), folder.join("log.txt"), tie, arguments);
         servers.insert(id, server);
     }
@@ -95,11 +94,7 @@ pub(super) async fn ready(servers: &mut BTreeMap<u64, Server>) -> anyhow::Result
     loop {
         for server in servers.values_mut() {
             if let Some(status) = server.ended()? {
-                bail!(
-                    "etcd {} ended ({status}); the reason is in {}",
-                    server.id,
-                    server.log.display()
-                );
+                bail!("etcd {} exited ({status}); see {}", server.id, server.log.display());
             }
         }
         let mut states = Vec::new();

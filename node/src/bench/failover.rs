@@ -24,11 +24,11 @@ const FINISH_WITHIN: Duration = Duration::from_secs(20);
 pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &FailoverArgs) -> anyhow::Result<Report> {
     anyhow::ensure!(
         !global.endpoints_given,
-        "bench failover kills nodes, and only those that it has started itself: leave out --endpoint"
+        "bench failover only kills nodes that it started itself: omit --endpoint"
     );
     anyhow::ensure!(
         args.bed.nodes >= 3,
-        "--nodes: after the leader is killed a majority has to be left, which takes 3 nodes or more"
+        "--nodes: 3 nodes or more are needed to keep a quorum after the leader is killed"
     );
     bed.expect(u64::from(args.kills) * args.other.systems());
     let flags = if args.same_timing {

@@ -62,7 +62,7 @@ impl Flow<'_> {
             tally.add(part);
         }
         if tally.answered() == 0 {
-            bail!("no request was answered as it should be: {}", tally.first_failure());
+            bail!("no request succeeded: {}", tally.first_failure());
         }
         Ok(tally)
     }
@@ -95,7 +95,7 @@ async fn one_stream(
     let batch = exchange.batch();
     while in_flight > 0 {
         let Ok(answer) = timeout_at(until + ANSWERS_WITHIN, answers.message()).await else {
-            let why = format!("no answer within {} s after the end", ANSWERS_WITHIN.as_secs());
+            let why = format!("no response within {} s after the run ended", ANSWERS_WITHIN.as_secs());
             tally.failed(in_flight * batch, why);
             break;
         };

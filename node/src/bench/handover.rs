@@ -28,9 +28,12 @@ const WITHIN: Duration = Duration::from_secs(10);
 pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &HandoverArgs) -> anyhow::Result<Report> {
     anyhow::ensure!(
         !global.endpoints_given,
-        "bench handover moves the leadership of nodes that it has started itself: leave out --endpoint"
+        "bench handover only transfers leadership between nodes that it started itself: omit --endpoint"
     );
-    anyhow::ensure!(args.bed.nodes >= 2, "--nodes: a leader needs somebody to hand over to");
+    anyhow::ensure!(
+        args.bed.nodes >= 2,
+        "--nodes: at least 2 nodes are needed to transfer leadership"
+    );
     bed.expect(u64::from(args.rounds) * args.other.systems());
     bed.start(global, &args.bed, &args.other, false, &[]).await?;
     let manner = Manner {
@@ -77,7 +80,7 @@ async fn one_round(system: &mut System, writers: &Writers) -> anyhow::Result<Dur
     let begin = Instant::now();
     timeout(WITHIN, hand_over(system, leader, to))
         .await
-        .with_context(|| format!("no answer within {} s", WITHIN.as_secs()))??;
+        .with_context(|| format!("no response within {} s", WITHIN.as_secs()))??;
     // Until somebody's write was both tried and answered after it.
     let done = Instant::now();
     writers
@@ -121,7 +124,7 @@ async fn hand_over(system: &System, leader: u64, to: u64) -> anyhow::Result<()> 
         Kind::Etcd => {
             let target = etcd::status(system.address(to)?).await.and_then(|status| status.header);
             let request = etcd::pb::MoveLeaderRequest {
-                target_id: target.context("the follower does not answer")?.member_id,
+                target_id: target.context("the follower does not respond")?.member_id,
             };
             let mut client = etcd::pb::maintenance_client::MaintenanceClient::new(connect(address)?);
             client.move_leader(request).await.map(drop)

@@ -97,16 +97,16 @@ impl Observations {
 pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &InspectArgs) -> anyhow::Result<Report> {
     anyhow::ensure!(
         !global.endpoints_given,
-        "bench inspect brings lanes and devices of its own, and so starts its own nodes: leave out --endpoint"
+        "bench inspect starts its own nodes, lanes and devices: omit --endpoint"
     );
     if args.node_down {
         anyhow::ensure!(
             args.seconds >= 25.0,
-            "--node-down needs --seconds 25 or more: half of it comes after the loss, and 10 s of that are for settling"
+            "--node-down needs --seconds 25 or more: the node is killed halfway, and the next 10 s are not measured"
         );
         anyhow::ensure!(
             args.bed.nodes >= 3,
-            "--node-down needs --nodes 3 or more, so that a majority is left"
+            "--node-down needs --nodes 3 or more, to keep a quorum"
         );
     }
     bed.expect(args.seconds.ceil() as u64);
@@ -202,9 +202,7 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &InspectArg
     if let Some((_, at)) = killed {
         let settled = at + SETTLING;
         if settled >= until {
-            bail!(
-                "the node was killed so late that nothing is left to measure after 10 s of settling: give more --seconds"
-            );
+            bail!("the node was killed too late to measure anything after 10 s of settling: increase --seconds");
         }
         let down = rows(&observed.concluded, "inspect node down", args, settled, until);
         report.ratios.extend(
@@ -258,7 +256,7 @@ async fn actors_have_homes(nodes: &Nodes, lanes: usize) -> anyhow::Result<()> {
         }
         if Instant::now() > deadline {
             bail!(
-                "{placed} of {wanted} actors have a home after {} s",
+                "{placed} of {wanted} actors are placed after {} s",
                 READY_WITHIN.as_secs()
             );
         }

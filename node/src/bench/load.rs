@@ -85,11 +85,11 @@ impl Load<'_> {
         clients.shutdown().await;
         let mut tally = tally.take();
         if outstanding.get() > 0 {
-            let why = format!("no answer within {} s after the end", ANSWERS_WITHIN.as_secs());
+            let why = format!("no response within {} s after the run ended", ANSWERS_WITHIN.as_secs());
             tally.failed(outstanding.get(), why);
         }
         if tally.answered() == 0 {
-            bail!("no request was answered as it should be: {}", tally.first_failure());
+            bail!("no request succeeded: {}", tally.first_failure());
         }
         Ok(tally)
     }

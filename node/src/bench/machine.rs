@@ -43,16 +43,15 @@ impl Machine {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let mut warnings = Vec::new();
         if cfg!(debug_assertions) {
-            warnings.push("the program was built for development; build it with --release to measure".to_owned());
+            warnings.push("this is a development build; build with --release to measure".to_owned());
         }
         if file_system.starts_with("tmpfs") || file_system.starts_with("ramfs") {
-            warnings.push(
-                "the directory is in memory, so that nothing was made durable; choose a disk with --dir".to_owned(),
-            );
+            warnings
+                .push("the directory is in memory, so writes were not durable; choose a disk with --dir".to_owned());
         }
         if load_average > 0.5 {
             warnings.push(format!(
-                "something else ran: the load average was {load_average} at the beginning"
+                "the machine was busy: the load average was {load_average} at the start"
             ));
         }
         Ok(Self {

@@ -59,7 +59,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &MonthArgs) -> anyhow::Res
     let folder = match &args.dir {
         Some(folder) => folder.as_path(),
         None => {
-            temporary = tempfile::tempdir().context("making a temporary folder")?;
+            temporary = tempfile::tempdir().context("creating a temporary directory")?;
             temporary.path()
         }
     };
@@ -110,7 +110,7 @@ impl Port {
         settings.keep_entries /= u64::from(LANES);
         let consensus = Consensus::open(settings, tcp_connector()).await?;
         let alone = BTreeMap::from([(NODE.0, Member::new(ADDRESS))]);
-        consensus.initialize(alone).await.context("founding the cluster")?;
+        consensus.initialize(alone).await.context("bootstrapping the cluster")?;
         while !consensus.leads() {
             sleep(Duration::from_millis(10)).await;
         }
@@ -222,7 +222,7 @@ impl Port {
 
     fn look(&self, number: u32, data: &Path) -> anyhow::Result<Day> {
         let memory = (Platform::real().memory)();
-        ensure!(memory > 0, "this system does not say how much memory a process has");
+        ensure!(memory > 0, "this system does not report the memory use of a process");
         let size = |folder: &str| super::restart::size_of(&data.join(folder));
         Ok(Day {
             number,

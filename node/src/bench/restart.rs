@@ -31,11 +31,11 @@ const CALL_WITHIN: Duration = Duration::from_millis(500);
 pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &RestartArgs) -> anyhow::Result<Report> {
     anyhow::ensure!(
         !global.endpoints_given,
-        "bench restart makes data folders and starts nodes on them: leave out --endpoint"
+        "bench restart creates its own data directories and nodes: omit --endpoint"
     );
     anyhow::ensure!(
         args.bed.nodes >= 3,
-        "--nodes: all but one start with the history and have to be a majority, which takes 3 nodes or more"
+        "--nodes: 3 nodes or more are needed, because all but one start with the history and must form a quorum"
     );
     bed.expect(5);
     bed.say(&format!("writing a history of {} closed inspections", args.closed));
@@ -156,7 +156,7 @@ async fn serves(system: &mut System, deadline: Instant) -> anyhow::Result<()> {
     loop {
         for address in system.addresses.values() {
             if Instant::now() > deadline {
-                bail!("the nodes do not serve in time; their logs are beside their data, keep them with --dir");
+                bail!("the nodes were not ready in time; their logs are next to their data, keep them with --dir");
             }
             if serves_at(address, series, number).await? {
                 return Ok(());

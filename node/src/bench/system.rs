@@ -166,7 +166,7 @@ impl System {
         for server in self.servers.values_mut() {
             if let Some(status) = server.ended()? {
                 bail!(
-                    "{} {} ended ({status}); the reason is in {}",
+                    "{} {} exited ({status}); see {}",
                     self.kind.name(),
                     server.id,
                     server.log.display()
@@ -181,7 +181,10 @@ impl System {
         // Round and round, so that each has its turn.
         let after = self.addresses.keys().find(|node| **node > leader);
         let first = self.addresses.keys().find(|node| **node != leader);
-        after.or(first).copied().context("one node alone has no follower")
+        after
+            .or(first)
+            .copied()
+            .context("a single-node cluster has no follower")
     }
 
     /// The process of a node.
@@ -250,7 +253,7 @@ impl System {
             let call = tokio::time::timeout(CALL_WITHIN, client.get_status(pb::GetStatusRequest {}));
             let status = call
                 .await
-                .with_context(|| format!("{address} does not answer"))?
+                .with_context(|| format!("{address} does not respond"))?
                 .map_err(|status| anyhow::anyhow!("{address}: {}", status.message()))?
                 .into_inner();
             if let Some(down) = status.nodes.iter().find(|node| !node.up) {
@@ -261,7 +264,7 @@ impl System {
         }
         let leader = leaders.first().context("there are no nodes")?.0;
         if leaders.iter().any(|(other, ..)| *other != leader) {
-            bail!("the nodes do not agree who leads");
+            bail!("the nodes disagree about the leader");
         }
         // Of a cluster that was running, only the nodes given with --endpoint are known.
         leaders
@@ -269,7 +272,7 @@ impl System {
             .find(|(_, node, _)| *node == leader)
             .map(|(_, _, at)| *at)
             .with_context(|| {
-                format!("node {leader} leads and is not among the endpoints; name it with --endpoint, too")
+                format!("node {leader} is the leader but is not among the endpoints; add it with --endpoint")
             })
     }
 

@@ -174,6 +174,9 @@ async fn one_try(shared: &Shared, node: &mut Grpc<Channel>, body: Bytes) -> Resu
     match timeout(shared.manner.try_within, unary(node, shared.write.path(), body)).await {
         Ok(Ok(answer)) => shared.write.check(answer),
         Ok(Err(status)) => Err(status.to_string()),
-        Err(_) => Err(format!("no answer within {} ms", shared.manner.try_within.as_millis())),
+        Err(_) => Err(format!(
+            "no response within {} ms",
+            shared.manner.try_within.as_millis()
+        )),
     }
 }

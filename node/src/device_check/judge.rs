@@ -74,7 +74,7 @@ impl Check {
 pub(super) fn judge(heard: &Heard, key: &VerifyingKey, phantom: Option<&Phantom>) -> Vec<Check> {
     let Some(hello) = &heard.hello else {
         let mend = "open `LaneService.Attach` at the endpoint, and send `hello` first";
-        return vec![Check::wrong("attach", "no device came", mend)];
+        return vec![Check::wrong("attach", "no device attached", mend)];
     };
     let mut checks = vec![attach(heard, hello)];
     if heard.turned_away.is_some() && heard.start.is_none() {
@@ -98,7 +98,7 @@ pub(super) fn judge(heard: &Heard, key: &VerifyingKey, phantom: Option<&Phantom>
     };
     if heard.readings.is_empty() {
         let mend = "send readings after `start_pass`, and `pass_ended` after the last one";
-        checks.push(Check::wrong("readings", "none came", mend));
+        checks.push(Check::wrong("readings", "none received", mend));
         return checks;
     }
     checks.push(signatures(&heard.readings, key));
@@ -160,7 +160,7 @@ fn attach(heard: &Heard, hello: &pb::Hello) -> Check {
         Some(why) if heard.start.is_none() => Check::wrong(
             "attach",
             format!("{who}: {why}"),
-            "say lane and device as this check shows them",
+            "send the lane and device IDs that this check prints",
         ),
         _ if hello.boot == 0 => {
             let mend = "count the starts of the device in a file, from 1; readings of an older start are refused";
@@ -229,7 +229,7 @@ fn signatures(readings: &[HeardReading], key: &VerifyingKey) -> Check {
         None if first.signed.signature.len() != 64 => {
             format!("a signature has 64 bytes, not {}", first.signed.signature.len())
         }
-        None => "they are of another key, or the body was changed after it was signed".to_owned(),
+        None => "they were signed with another key, or the body was changed after signing".to_owned(),
     };
     Check::wrong(
         "signatures",
@@ -257,7 +257,7 @@ fn numbers(hello: &pb::Hello, readings: &[(&HeardReading, &pb::ReadingBody)]) ->
 fn clock(readings: &[(&HeardReading, &pb::ReadingBody)]) -> Check {
     let off = |(heard, body): &(&HeardReading, &pb::ReadingBody)| body.captured_at_ms.abs_diff(heard.at_ms);
     let Some((heard, body)) = readings.iter().max_by_key(|reading| off(reading)) else {
-        return Check::good("clock", "no reading to see it by");
+        return Check::good("clock", "no readings to check");
     };
     let (captured, now) = (body.captured_at_ms, heard.at_ms);
     let off_ms = captured.abs_diff(now);
@@ -317,7 +317,7 @@ fn samples(readings: &[&pb::ReadingBody]) -> Check {
     let (Some(first), Some(last)) = (numbers.first(), numbers.last()) else {
         return Check::wrong(
             "samples",
-            "none came",
+            "none received",
             "send what is measured while the container is there",
         );
     };
@@ -365,7 +365,7 @@ fn findings(heard: &Heard) -> Vec<Check> {
     };
     let view = match report.ability() {
         pb::Ability::Clear => "the lane saw clearly",
-        pb::Ability::Degraded => "the lane saw with reservations",
+        pb::Ability::Degraded => "the lane's view was degraded",
         pb::Ability::Shielded => "the lane could not see",
         pb::Ability::Unspecified => "the lane saw nothing",
     };
@@ -377,7 +377,7 @@ fn findings(heard: &Heard) -> Vec<Check> {
     let mend = if grade == Grade::Good {
         ""
     } else {
-        "see what was odd, below"
+        "see the findings below"
     };
     let odd = report.findings.iter().map(|finding| {
         let found = format!("{} {}: {}", finding.code, finding.field, finding.detail);
@@ -507,9 +507,9 @@ mod tests {
 
     #[test]
     fn nobody_and_nothing_are_said_to_be_missing() {
-        assert!(wrong(&Heard::default())[0].contains("no device came"));
+        assert!(wrong(&Heard::default())[0].contains("no device attached"));
         let mut silent = heard(|_| {});
         silent.readings.clear();
-        assert!(wrong(&silent)[0].contains("none came"));
+        assert!(wrong(&silent)[0].contains("none received"));
     }
 }

@@ -57,7 +57,7 @@ pub(crate) async fn run(global: &GlobalOptions, args: DeviceCheckArgs) -> anyhow
     let played = phantom.as_ref().map(|phantom| phantom.write(&dir)).transpose()?;
 
     let address = *addresses(1, args.port)?.first_entry().context("no address")?.get();
-    let data = tempfile::tempdir().context("making a directory for the node")?;
+    let data = tempfile::tempdir().context("creating a directory for the node")?;
     let spec = LaneSpec {
         id: LaneId(LANE),
         terminal: TerminalId::new(TERMINAL)?,
@@ -119,7 +119,7 @@ fn key(args: &DeviceCheckArgs, dir: &std::path::Path) -> anyhow::Result<(Verifyi
     if let Some(text) = &args.public_key {
         let bytes = hex::decode(text.trim()).ok().and_then(|bytes| bytes.try_into().ok());
         let bytes: [u8; 32] = bytes.context("--public-key: an Ed25519 public key has 64 hexadecimal digits")?;
-        let key = VerifyingKey::from_bytes(&bytes).context("--public-key: this is no Ed25519 public key")?;
+        let key = VerifyingKey::from_bytes(&bytes).context("--public-key: this is not a valid Ed25519 public key")?;
         return Ok((key, None));
     }
     let file = dir.join("device.key");
@@ -150,7 +150,7 @@ async fn announce(node: &Channel) -> anyhow::Result<()> {
         match call(node, &request, CALL).await {
             Ok(_) => return Ok(()),
             Err(status) if Instant::now() > deadline => {
-                return Err(anyhow::Error::new(status).context("the node of the check does not serve"));
+                return Err(anyhow::Error::new(status).context("the test node is not ready"));
             }
             Err(_) => sleep(Duration::from_millis(100)).await,
         }
@@ -172,7 +172,10 @@ fn tell(
     eprintln!("  device     {device}");
     eprintln!("  container  {CONTAINER}");
     if let Some(key) = key {
-        eprintln!("  key        {} (Ed25519 seed, made for this check)", key.display());
+        eprintln!(
+            "  key        {} (Ed25519 seed, generated for this check)",
+            key.display()
+        );
     }
     if let (Some(file), Some(phantom)) = (played, phantom) {
         eprintln!(

@@ -92,7 +92,7 @@ impl Phantom {
                 picture::ROWS.end,
             ),
             Self::Weighbridge => "  one weighing of a truck".to_owned(),
-            Self::Ocr => "  what a camera read, with how sure it was".to_owned(),
+            Self::Ocr => "what a camera read, with its confidence".to_owned(),
         }
     }
 
@@ -229,7 +229,7 @@ fn radiation<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
         false => Check::new(
             "background",
             Grade::Advice,
-            "none came",
+            "none received",
             "send `radiation_background` while nothing is in the portal; without it weak sources are not seen",
         ),
     });
