@@ -7,8 +7,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use ed25519_dalek::{Signature, VerifyingKey};
-use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::id::{DeviceId, InspectionNo, LaneId, PassNo};
+use portcullis_domain::id::{DeviceId, LaneId};
 use portcullis_domain::lane::DeviceSpec;
 use portcullis_domain::message::{DeviceReason, FromDevice, ToDevice};
 use portcullis_domain::reading::{SignedReading, Untaken};
@@ -16,7 +15,7 @@ use thiserror::Error;
 use tokio::sync::{Semaphore, mpsc};
 
 use crate::bounded::BoundedRef;
-use crate::lane::LaneMessage;
+use crate::lane::{DeviceInput, LaneMessage};
 use crate::ports::{BoxFuture, ReadingDecoder};
 use crate::shell::Signal;
 use crate::source::Authentic;
@@ -58,16 +57,6 @@ impl AttachRefused {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 #[error("the lane has given the device up; attach again")]
 pub struct PortClosed;
-
-/// What a device says, once it is known to be the device.
-#[derive(Debug)]
-pub(crate) enum DeviceInput {
-    Reading(Box<Authentic>),
-    /// A reading that nobody can vouch for, or that is none.
-    Unfit(Untaken),
-    Arrived(EquipmentId),
-    PassEnded(InspectionNo, PassNo),
-}
 
 /// A device's way into its lane. Dropping it detaches the device.
 pub struct DevicePort {

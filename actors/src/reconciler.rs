@@ -31,7 +31,7 @@ use crate::placement::PlacementActor;
 use crate::ports::{LedgerView, Ports};
 use crate::router::Router;
 use crate::scheduler::SchedulerActor;
-use crate::shell::{Role, Shell, Signal, Start};
+use crate::shell::{Role, Routing, Shell, Signal, Start};
 use crate::wake_flag::WakeFlag;
 
 const BACKOFF_FIRST: Duration = Duration::from_millis(200);
@@ -96,7 +96,7 @@ struct Crashed {
 
 pub(crate) struct ReconcilerState {
     setup: Setup,
-    router: Router,
+    router: Arc<dyn Routing>,
     me: Reconciling,
     /// Of all fusion shards here.
     models: Arc<Models>,
@@ -141,7 +141,7 @@ impl Actor for Reconciler {
         };
         Ok(ReconcilerState {
             setup,
-            router,
+            router: Arc::new(router),
             me: Reconciling { rung, to: myself },
             models: Arc::default(),
             leader: None,
@@ -425,7 +425,7 @@ impl ReconcilerState {
             epoch,
             config: Arc::clone(&self.setup.config),
             ports: self.setup.ports.clone(),
-            router: self.router.clone(),
+            router: Arc::clone(&self.router),
             wake_flag: Arc::clone(&wake_flag),
             admission: admission.clone(),
             setup,

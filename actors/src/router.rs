@@ -1,5 +1,6 @@
 //! Takes a message to an actor wherever it runs. At most once: what must not be lost is ledger state.
 
+use portcullis_domain::id::{DeviceId, LaneId};
 use portcullis_domain::message::{Envelope, Message};
 use portcullis_domain::placement::ActorKey;
 use tracing::debug;
@@ -7,18 +8,17 @@ use tracing::debug;
 use crate::config::Identity;
 use crate::directory::Directory;
 use crate::ports::Ports;
+use crate::shell::Routing;
 
 /// The way to other actors.
-#[derive(Clone)]
 pub(crate) struct Router {
     pub(crate) identity: Identity,
     pub(crate) directory: Directory,
     pub(crate) ports: Ports,
 }
 
-impl Router {
-    /// Looks up where the ledger says the actor runs, and sends.
-    pub(crate) fn tell(&self, from: &ActorKey, to: &ActorKey, traceparent: &str, message: Message) {
+impl Routing for Router {
+    fn tell(&self, from: &ActorKey, to: &ActorKey, traceparent: &str, message: Message) {
         let ledger = self.ports.ledger.ledger();
         let Some(placement) = ledger.placement(to).filter(|placement| placement.live) else {
             debug!(%to, "message dropped: the actor has no home");
@@ -42,5 +42,9 @@ impl Router {
         } else if let Err(error) = self.ports.link.tell(placement.node, envelope) {
             debug!(%to, node = %placement.node, %error, "message dropped");
         }
+    }
+
+    fn say_absent(&self, lane: LaneId, devices: Vec<DeviceId>) {
+        self.directory.say_absent(lane, devices);
     }
 }

@@ -22,7 +22,6 @@ use crate::bounded::{Admission, BoundedRef, Env};
 use crate::command_stream::{CommandStream, Settled, Unanswerable};
 use crate::config::HostConfig;
 use crate::ports::Ports;
-use crate::router::Router;
 use crate::wake_flag::WakeFlag;
 
 /// What reaches an actor.
@@ -68,6 +67,15 @@ pub(crate) trait Role: Sized + Send + 'static {
     fn stopping(&mut self) {}
 }
 
+/// An actor's outgoing messages. A trait, because the router depends on the message types of all roles, and the roles
+/// depend on this module.
+pub(crate) trait Routing: Send + Sync {
+    /// Sends a message to the node on which the ledger places `to`. Delivery is at most once.
+    fn tell(&self, from: &ActorKey, to: &ActorKey, traceparent: &str, message: Message);
+    /// Reports to the host which devices of a lane are not attached.
+    fn say_absent(&self, lane: LaneId, devices: Vec<DeviceId>);
+}
+
 /// What every role has.
 pub(crate) struct Context<R: Role> {
     pub(crate) key: ActorKey,
@@ -77,7 +85,7 @@ pub(crate) struct Context<R: Role> {
     pub(crate) commands: CommandStream<R::Ticket>,
     /// Trace context of the message being handled.
     traceparent: String,
-    router: Router,
+    router: Arc<dyn Routing>,
     me: BoundedRef<Signal<R::Message>>,
     tasks: JoinSet<()>,
 }
@@ -95,7 +103,7 @@ impl<R: Role> Context<R> {
 
     /// Devices of a lane that are not attached, for whoever asks the host.
     pub(crate) fn say_absent(&self, lane: LaneId, devices: Vec<DeviceId>) {
-        self.router.directory.say_absent(lane, devices);
+        self.router.say_absent(lane, devices);
     }
 
     /// Sends a command; false if too many are under way.
@@ -126,7 +134,7 @@ pub(crate) struct Start<R: Role> {
     pub(crate) epoch: Epoch,
     pub(crate) config: Arc<HostConfig>,
     pub(crate) ports: Ports,
-    pub(crate) router: Router,
+    pub(crate) router: Arc<dyn Routing>,
     pub(crate) wake_flag: Arc<WakeFlag>,
     pub(crate) admission: Admission,
     pub(crate) setup: R::Setup,

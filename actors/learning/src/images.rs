@@ -19,7 +19,7 @@ use portcullis_detectors::radiography::{Customary, ImageModel, ImageParts, Look,
 use thiserror::Error;
 
 use crate::boosting::{self, Boosted, Calibration, Choice, Growth, MILLI_DECIBANS, Matrix, Rows, fit};
-use crate::lanes::Hiding;
+use crate::hiding::Hiding;
 
 /// One image in so many decides, and is not learned from before.
 const DECIDES: usize = 4;

@@ -18,6 +18,7 @@ pub mod binormal;
 mod boosting;
 mod estimate;
 pub mod evaluate;
+mod hiding;
 pub mod images;
 pub mod input_file;
 pub mod lanes;

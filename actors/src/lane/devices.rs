@@ -1,8 +1,9 @@
 //! The devices of a lane: which are attached, what they are told and what they say.
 
 use portcullis_domain::command::AbortCause;
+use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
-use portcullis_domain::id::DeviceId;
+use portcullis_domain::id::{DeviceId, InspectionNo, PassNo};
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, Lane};
 use portcullis_domain::ledger::DeviceMark;
 use portcullis_domain::message::{DeviceReason, ToDevice};
@@ -11,9 +12,18 @@ use tokio::sync::mpsc;
 use tracing::{debug, info};
 
 use super::LaneActor;
-use crate::device::DeviceInput;
 use crate::pass::Phase;
-use crate::source::Source;
+use crate::source::{Authentic, Source};
+
+/// A message from an attached device, after its signature was checked.
+#[derive(Debug)]
+pub(crate) enum DeviceInput {
+    Reading(Box<Authentic>),
+    /// A reading with an invalid signature or an undecodable body.
+    Unfit(Untaken),
+    Arrived(EquipmentId),
+    PassEnded(InspectionNo, PassNo),
+}
 
 /// A device that is attached.
 pub(super) struct AttachedDevice {

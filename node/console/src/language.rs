@@ -15,7 +15,6 @@ use maud::{Markup, html};
 
 use crate::browser::{cookie, is_encrypted, keep};
 use crate::form::Fields;
-use crate::words::number;
 
 /// The cookie with the language that somebody has chosen.
 const CHOSEN: &str = "portcullis-language";
@@ -139,6 +138,23 @@ fn own_page(address: &str) -> &str {
 /// The language of whoever reads.
 pub(crate) fn language() -> Language {
     READER.try_with(|reader| reader.language).unwrap_or(Language::English)
+}
+
+/// Formats an integer with the thousands separator of the reader's language.
+pub(crate) fn number(value: u64) -> String {
+    let between = match language() {
+        Language::English => ',',
+        Language::German => '.',
+    };
+    let digits = value.to_string();
+    let mut text = String::new();
+    for (at, digit) in digits.chars().enumerate() {
+        if at > 0 && (digits.len() - at).is_multiple_of(3) {
+            text.push(between);
+        }
+        text.push(digit);
+    }
+    text
 }
 
 /// Where the port is; one that nobody knows is as if it were not said.

@@ -6,6 +6,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::event::Details;
 
+pub(crate) use crate::language::number;
 use crate::language::{Language, language, of_code, say, zone};
 
 const MINUTE: u64 = 60_000;
@@ -125,23 +126,6 @@ pub(crate) fn chance(ppm: u32) -> String {
         }
         0 => say!("chance-tiny"),
     }
-}
-
-/// In groups of three.
-pub(crate) fn number(value: u64) -> String {
-    let between = match language() {
-        Language::English => ',',
-        Language::German => '.',
-    };
-    let digits = value.to_string();
-    let mut text = String::new();
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            text.push(between);
-        }
-        text.push(digit);
-    }
-    text
 }
 
 /// With one decimal.

@@ -9,7 +9,7 @@ use super::fusion::{FamilyMeasure, by_family};
 use super::measure::{Judged, Measure, measure};
 use super::practice::{self, Practice};
 use crate::estimate::{Estimate, Share, Tally};
-use crate::lanes::Hiding;
+use crate::hiding::Hiding;
 use crate::policy::{Claims, Labelled, again, look};
 
 /// What a second look takes, minutes: the way to the other lane, the wait there and the pass. Assumed.

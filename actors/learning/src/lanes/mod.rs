@@ -6,7 +6,6 @@
 //! the simulator leaves out is left out here too.
 
 mod declarations;
-mod hiding;
 mod pass;
 mod scenario;
 
@@ -20,8 +19,8 @@ use crate::images::Image;
 use crate::parallel;
 use crate::policy::Labelled;
 
+pub use crate::hiding::Hiding;
 pub use declarations::declarations;
-pub use hiding::Hiding;
 pub use scenario::Scenario;
 
 /// The terminal of the port.

@@ -28,7 +28,7 @@ use portcullis_domain::ruling::TwoOfficers;
 use serde::Serialize;
 
 use crate::estimate::Estimate;
-use crate::lanes::Hiding;
+use crate::hiding::Hiding;
 use crate::world::{Stratified, World};
 
 pub use guarantee::Guarantee;
