@@ -55,7 +55,7 @@ impl AttachRefused {
 
 /// The lane has given the device up; attach again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
-#[error("the lane has given the device up; attach again")]
+#[error("the lane has detached the device; attach again")]
 pub struct PortClosed;
 
 /// A device's way into its lane. Dropping it detaches the device.
@@ -110,7 +110,10 @@ impl DevicePort {
             .zip(Signature::from_slice(&signed.signature).ok())
             .is_some_and(|(key, signature)| key.verify_strict(&signed.digest().0, &signature).is_ok());
         if !portcullis_domain::mutant!(SignaturesUnchecked, true, verified) {
-            let detail = format!("the signature is not one of {} over this reading", self.device);
+            let detail = format!(
+                "the signature of this reading does not match the key of {}",
+                self.device
+            );
             return DeviceInput::Unfit(Untaken::new(DeviceReason::SignatureInvalid, detail));
         }
         match self.decoder.decode(&signed.body) {

@@ -21,16 +21,16 @@ use crate::wake_flag::WakeFlag;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum Refused {
     /// The actor runs here under another placement.
-    #[error("the actor runs here under {current}")]
+    #[error("the actor runs on this node under {current}")]
     WrongEpoch {
         /// That one.
         current: Epoch,
     },
     /// Too many messages wait for it.
-    #[error("too many messages wait for the actor")]
+    #[error("the actor's mailbox is full")]
     Overloaded,
     /// It does not run here, or does not take such messages.
-    #[error("the actor does not run here")]
+    #[error("the actor does not run on this node")]
     NotHere,
 }
 

@@ -286,7 +286,7 @@ impl FusionActor {
         watched.trim();
         let Some(sample) = stop else { return };
         watched.stopped = true;
-        info!(inspection = %case.no, sample = sample.0, "enough is known");
+        info!(inspection = %case.no, sample = sample.0, "evidence is sufficient");
         let steer = Steer {
             inspection: case.no,
             pass: feature.pass,
@@ -397,7 +397,7 @@ fn conclusion(ledger: &Ledger, case: &Inspection) -> Option<ActorBody> {
         verdict,
     );
     if let Some(again) = ledger.second_look_due(case, policy, &verdict) {
-        info!(inspection = %case.no, with = %again.with, "to be looked at again");
+        info!(inspection = %case.no, with = %again.with, "rescan required");
         return Some(ActorBody::LookAgain {
             inspection: case.no,
             policy: digest,

@@ -27,7 +27,7 @@ use crate::watcher::watch;
 
 /// The host could not start.
 #[derive(Debug, Error)]
-#[error("the actors' supervisor did not start: {0}")]
+#[error("the actor supervisor failed to start: {0}")]
 pub struct StartError(String);
 
 /// The actors of one process. Cheap to clone; all clones are the same host.
@@ -142,11 +142,11 @@ impl Host {
         let ledger = self.inner.ports.ledger.ledger();
         let lane = ledger
             .lane(id)
-            .ok_or_else(|| AttachRefused::new(DeviceReason::UnknownLane, format!("there is no {id}")))?;
+            .ok_or_else(|| AttachRefused::new(DeviceReason::UnknownLane, format!("{id} does not exist")))?;
         let spec = lane.spec.device(&device).ok_or_else(|| {
             AttachRefused::new(
                 DeviceReason::UnknownDevice,
-                format!("{device} does not belong to {id}; define the lane with it"),
+                format!("{device} does not belong to {id}; add it to the lane's definition"),
             )
         })?;
         let not_here = || AttachRefused::new(DeviceReason::NotHere, format!("{id} is not run by this node"));
@@ -172,7 +172,7 @@ impl Host {
             Ok(()) => Ok(port),
             Err(NotTaken::Overloaded) => Err(AttachRefused::new(
                 DeviceReason::Overloaded,
-                format!("{id} has too much to do; try again"),
+                format!("{id} is overloaded; try again"),
             )),
             Err(NotTaken::Gone) => Err(not_here()),
         }

@@ -45,7 +45,7 @@ fn read(ledger: &Ledger, policy: &Policy) -> LearnedModels {
             Ok(model) => Some(model),
             Err(why) => {
                 // The gateway refuses what it cannot read, so another version took it in.
-                error!(model = %digest, %why, "this version cannot read a model that the policy names");
+                error!(model = %digest, %why, "this version cannot read a model that the policy refers to");
                 None
             }
         }

@@ -143,7 +143,7 @@ impl PlacementActor {
             portcullis_domain::mutant!(NeverDown, continue);
             let subject = Subject::Down(node, boot);
             if self.may_propose(&subject) {
-                warn!(%node, %boot, "node is silent, declaring it down");
+                warn!(%node, %boot, "node is unresponsive, declaring it down");
                 self.propose(subject, ClusterCommand::NodeDown { node, boot });
             }
         }

@@ -56,7 +56,7 @@ pub trait LedgerView: Send + Sync + 'static {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum LinkError {
     /// The link to the node has no room.
-    #[error("the link to the node has no room")]
+    #[error("the send queue to the node is full")]
     Overloaded,
     /// There is no link to the node.
     #[error("there is no link to the node")]
@@ -74,7 +74,7 @@ pub trait Link: Send + Sync + 'static {
 
 /// Why readings were not kept.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[error("readings could not be kept: {0}")]
+#[error("readings could not be stored: {0}")]
 pub struct BlobError(
     /// The reason, for a person.
     pub String,

@@ -200,7 +200,7 @@ impl Actor for Reconciler {
             SupervisionEvent::ActorTerminated(cell, _, reason) => {
                 // Whom the reconciler stopped is off the list already.
                 if let Some((key, entry)) = state.setup.directory.remove_ended(cell.get_id()) {
-                    debug!(%key, epoch = entry.epoch.0, ?reason, "actor ended by itself");
+                    debug!(%key, epoch = entry.epoch.0, ?reason, "actor exited on its own");
                     state.over.insert(key, entry.epoch);
                     state.me.wake();
                 }
@@ -343,7 +343,7 @@ impl ReconcilerState {
             }
         }
         for (key, expect) in asks {
-            info!(%key, expect = expect.0, "asking for a new epoch after a crash");
+            info!(%key, expect = expect.0, "requesting a new epoch after a crash");
             let command = ClusterCommand::Place {
                 key: key.clone(),
                 expect,

@@ -21,7 +21,7 @@ impl Routing for Router {
     fn tell(&self, from: &ActorKey, to: &ActorKey, traceparent: &str, message: Message) {
         let ledger = self.ports.ledger.ledger();
         let Some(placement) = ledger.placement(to).filter(|placement| placement.live) else {
-            debug!(%to, "message dropped: the actor has no home");
+            debug!(%to, "message dropped: the actor is not placed on a live node");
             return;
         };
         let envelope = Envelope {

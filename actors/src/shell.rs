@@ -182,7 +182,7 @@ impl<R: Role> ShellState<R> {
                 let outcome = match outcome {
                     Ok(outcome) => outcome,
                     Err(why) => {
-                        error!(%sequence, %why, "command given up, starting again");
+                        error!(%sequence, %why, "command abandoned, restarting the actor");
                         return Err(Halt::Stale(why.to_string()));
                     }
                 };
@@ -263,7 +263,7 @@ impl<R: Role> Actor for Shell<R> {
         match halt {
             Ok(()) => Ok(()),
             Err(Halt::Fenced) => {
-                span.in_scope(|| info!("fenced: the placement is over"));
+                span.in_scope(|| info!("fenced: the placement has ended"));
                 myself.stop(Some("fenced".to_owned()));
                 Ok(())
             }

@@ -330,7 +330,7 @@ impl Source {
         };
         let about = |code, detail: String| Finding::new(code, self.device.as_str(), detail);
         let detail = format!(
-            "no reading of it was taken; one was refused as {}: {}",
+            "none of its readings was accepted; one was rejected as {}: {}",
             first.field, first.detail
         );
         let clock = noted(&[FindingCode::ClockOff]).map(|off| about(off.code, off.detail.clone()));

@@ -111,7 +111,7 @@ fn by_signature(head: &[u8], is_text: bool) -> Option<&'static str> {
         "rar" => "a RAR archive",
         "tar" => "a tar archive",
         "sqlite" => "an SQLite database",
-        "elf" | "exe" | "mach" => "a program",
+        "elf" | "exe" | "mach" => "an executable",
         "mp4" | "m4v" | "mkv" | "webm" | "mov" | "avi" | "wmv" => "a video",
         _ => return None,
     })

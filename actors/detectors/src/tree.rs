@@ -92,7 +92,7 @@ impl Tree {
         let count = self.nodes.len();
         match self.nodes.first() {
             None => return Err("a tree has no nodes".to_owned()),
-            Some(root) if root.value != 0 => return Err("the root of a tree is not worth 0".to_owned()),
+            Some(root) if root.value != 0 => return Err("the root of a tree has a value other than 0".to_owned()),
             Some(_) => {}
         }
         // The sum of steps to each node; filled in from above, since children come later.
@@ -103,7 +103,7 @@ impl Tree {
         let mut most = 0;
         for (at, node) in self.nodes.iter().enumerate() {
             if node.value.unsigned_abs() > NODE_LIMIT {
-                return Err(format!("node {at} is worth more than {NODE_LIMIT} milli-decibans"));
+                return Err(format!("the value of node {at} exceeds {NODE_LIMIT} milli-decibans"));
             }
             let Some(so_far) = steps.get(at).copied().flatten() else {
                 return Err(format!("no split leads to node {at}"));
@@ -112,14 +112,14 @@ impl Tree {
             let Some(split) = node.split else { continue };
             if usize::from(split.feature) >= features {
                 return Err(format!(
-                    "node {at} asks for feature {}, which is not there",
+                    "node {at} refers to feature {}, which does not exist",
                     split.feature
                 ));
             }
             for child in [split.left, split.right] {
                 let child = usize::from(child);
                 let (Some(below), Some(step)) = (self.nodes.get(child), steps.get_mut(child)) else {
-                    return Err(format!("node {at} leads to node {child}, which is not there"));
+                    return Err(format!("node {at} leads to node {child}, which does not exist"));
                 };
                 if child <= at || step.is_some() {
                     return Err(format!("node {at} leads back to node {child}"));
@@ -164,7 +164,7 @@ pub(crate) fn take_list<T>(
 ) -> Result<Vec<T>, CodecError> {
     let count = u32::take(from)? as usize;
     if count > most {
-        let why = format!("{count} of them; at most {most} are allowed");
+        let why = format!("{count} entries; at most {most} are allowed");
         return Err(CodecError::Invalid { what, why });
     }
     if count > from.remaining() {

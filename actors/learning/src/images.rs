@@ -52,7 +52,10 @@ pub struct Image {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ImagesError {
     /// Too few images.
-    #[error("{honest} honest containers and {hiding} of one way of hiding; at least {IMAGES_MIN} of each are needed")]
+    #[error(
+        "too few images: {honest} of innocent containers and {hiding} of one concealment method; at least \
+         {IMAGES_MIN} of each are needed"
+    )]
     TooFew {
         /// Images of honest containers.
         honest: usize,
@@ -60,7 +63,7 @@ pub enum ImagesError {
         hiding: usize,
     },
     /// The model that came of it is not sound.
-    #[error("the learned model is refused: {0}")]
+    #[error("the trained model is invalid: {0}")]
     Model(String),
 }
 

@@ -16,7 +16,7 @@ pub const BYTES_MAX: u64 = 512 << 20;
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     let too_large = || {
         io::Error::other(format!(
-            "it is larger than {} MiB; split or downscale it",
+            "the file is larger than {} MiB; split or downscale it",
             BYTES_MAX >> 20
         ))
     };

@@ -22,14 +22,15 @@ pub enum RecordingError {
     #[error(transparent)]
     Unreadable(#[from] n42::N42Error),
     /// It has no pass.
-    #[error("the record has no measurement of a vehicle, only backgrounds or calibrations; give it as the background")]
+    #[error("the record has no measurement of a vehicle, only backgrounds or calibrations; use it as the background")]
     NoPass,
     /// It has no background.
-    #[error("the record has no counts that could be a background")]
+    #[error("the record has no counts that can serve as a background")]
     NoBackground,
     /// Pass and background do not belong together.
     #[error(
-        "the pass has {pass} gamma detectors and the background has {background}, with other names; give a background of the same instrument"
+        "the pass has {pass} gamma detectors and the background has {background}, with different names; use a \
+         background from the same instrument"
     )]
     OtherInstrument {
         /// Gamma detectors of the pass.

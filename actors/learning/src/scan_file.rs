@@ -43,7 +43,7 @@ const AIR_SPREAD: f64 = 0.93;
 #[non_exhaustive]
 pub enum ScanError {
     /// The file is of another type.
-    #[error("the file is {}; give a TIFF, PNG, JPEG or PGM image", .0.unwrap_or("of an unknown type"))]
+    #[error("the file is {}; provide a TIFF, PNG, JPEG or PGM image", .0.unwrap_or("of an unknown type"))]
     OtherType(Option<&'static str>),
     /// The file cannot be decoded.
     #[error("the image cannot be decoded ({0}); export it again as 8-bit or 16-bit greyscale")]
@@ -55,23 +55,25 @@ pub enum ScanError {
     #[error("the image has {0} x {1} pixels; export the scan with {SIDE:?} pixels along each side")]
     Size(u32, u32),
     /// The image is in false colour.
-    #[error("the image is in false colour, which does not give transmission; export it as greyscale")]
+    #[error("the image is in false colour, which does not show transmission; export it as greyscale")]
     FalseColour,
     /// Air is dark.
     #[error("the image is inverted or blank: the air above the vehicle is dark; export it with air as white")]
     Inverted,
     /// The pixel size cannot be derived.
     #[error(
-        "no container was found in the image, so its pixel size is unknown; give a side view, or state the pixel size"
+        "no container was found in the image, so its pixel size is unknown; provide a side view, or specify the \
+         pixel size"
     )]
     NoContainer,
     /// The pixel size cannot be derived from a part of the container.
     #[error(
-        "an end of the container is outside the image, so its pixel size is unknown; give the whole scan, or state the pixel size"
+        "an end of the container is outside the image, so its pixel size is unknown; provide the whole scan, or \
+         specify the pixel size"
     )]
     Cropped,
     /// The stated geometry cannot be used.
-    #[error("{field} cannot be used: {why}")]
+    #[error("{field} is invalid: {why}")]
     Geometry {
         /// The field of [`Geometry`].
         field: &'static str,
@@ -179,7 +181,7 @@ impl Scan {
         if !ENDPOINTS_KEV.contains(&endpoint_kev) {
             return Err(ScanError::Geometry {
                 field: "endpoint_kev",
-                why: format!("{endpoint_kev} keV is outside {ENDPOINTS_KEV:?} keV; a beam of 6 MV has 6000"),
+                why: format!("{endpoint_kev} keV is outside {ENDPOINTS_KEV:?} keV; use 6000 for a 6 MV beam"),
             });
         }
         let container_rows = geometry.container_rows.map(|rows| RowRange {
@@ -190,7 +192,7 @@ impl Scan {
             return Err(ScanError::Geometry {
                 field: "container_rows",
                 why: format!(
-                    "give a range within the {} rows of the image",
+                    "specify a range within the {} rows of the image",
                     self.height * self.binning
                 ),
             });

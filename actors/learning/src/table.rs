@@ -36,7 +36,7 @@ pub enum TableError {
         found: String,
     },
     /// Columns are missing.
-    #[error("line {line}: there is no column {missing}; between {separator} there are {found}")]
+    #[error("line {line}: there is no column {missing}; the columns, separated by {separator}, are {found}")]
     Column {
         /// Line of the header, from 1.
         line: u64,
@@ -64,7 +64,8 @@ pub enum TableError {
     },
     /// Numbers contradict each other.
     #[error(
-        "line {}, column {:?}: {:?} has a decimal point, and {:?} in line {}, column {:?} has a decimal comma; write all numbers in one way",
+        "line {}, column {:?}: {:?} has a decimal point, but {:?} in line {}, column {:?} has a decimal comma; \
+         use one decimal separator throughout",
         .point.line, .point.column, .point.value, .comma.value, .comma.line, .comma.column
     )]
     Marks {
@@ -74,7 +75,7 @@ pub enum TableError {
         comma: Box<Place>,
     },
     /// A file of another type.
-    #[error("this is {0}, not a table; give a CSV file or an Excel workbook (.xlsx)")]
+    #[error("this is {0}, not a table; provide a CSV file or an Excel workbook (.xlsx)")]
     FileType(&'static str),
     /// A damaged workbook.
     #[error("the Excel workbook cannot be read: {0}; save it again, or as CSV")]
@@ -88,7 +89,7 @@ pub enum TableError {
         limit: u64,
     },
     /// Columns are missing from the sheet that has the most of them.
-    #[error("sheet {sheet:?}, row {line}: there is no column {missing}; there are {found}")]
+    #[error("sheet {sheet:?}, row {line}: there is no column {missing}; the columns are {found}")]
     SheetColumn {
         /// Name of the sheet, shortened.
         sheet: String,
@@ -393,7 +394,7 @@ mod tests {
         let message = |text: &str| cells(text.as_bytes()).unwrap_err().to_string();
         assert_eq!(
             message("Name;Net Mass\nA;1\n"),
-            "line 1: there is no column \"Price\"; between semicolons there are Name, Net Mass"
+            "line 1: there is no column \"Price\"; the columns, separated by semicolons, are Name, Net Mass"
         );
         assert!(message("a,b\n1,2\n").contains("no header with the columns \"Name\", \"Net Mass\", \"Price\""));
         assert!(message("").contains("the first line is \"\""));
@@ -402,7 +403,7 @@ mod tests {
         assert!(message("Name,Net Mass,Price\nA,1\n").contains("line 2 has 2 values and the header has 3"));
         let both = message("Name;Net Mass;Price\nA;1.5;2\nB;1;2,5\n");
         assert!(
-            both.contains("\"1.5\" has a decimal point, and \"2,5\" in line 3"),
+            both.contains("\"1.5\" has a decimal point, but \"2,5\" in line 3"),
             "{both}"
         );
         let mut page = b"Name,Net Mass,Price\nCaf".to_vec();

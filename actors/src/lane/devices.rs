@@ -45,7 +45,7 @@ impl LaneActor {
         };
         if let Some(old) = self.devices.get(&id) {
             if old.boot > boot {
-                info!(device = %id, boot, attached = old.boot, "an older start of the device is not taken");
+                info!(device = %id, boot, attached = old.boot, "rejected a device with an older boot id");
                 let reason = DeviceReason::OlderStart;
                 let _ = outgoing.try_send(ToDevice::Detached { reason });
                 return;

@@ -56,7 +56,7 @@ impl LaneActor {
         };
         times.check(&reading.reading)?;
         if let (Some(last), Some(source)) = (gap, self.source(id)) {
-            let detail = format!("numbers {} to {} are missing", last + 1, header.sequence - 1);
+            let detail = format!("sequence numbers {} to {} are missing", last + 1, header.sequence - 1);
             portcullis_domain::mutant!(
                 GapsOverlooked,
                 (),
@@ -91,7 +91,7 @@ impl LaneActor {
         let bytes_max = self.context.config.pass_bytes_max;
         let running = self.pass.as_mut().filter(|pass| pass.phase == Phase::Measuring);
         let Some(pass) = running else {
-            let detail = format!("no pass is under way on {}", self.id);
+            let detail = format!("no pass is in progress on {}", self.id);
             return Err(Untaken::new(DeviceReason::NoPass, detail));
         };
         let (inspection, no, taken) = (pass.inspection, pass.pass, reading.reading.header.sample);
@@ -105,14 +105,14 @@ impl LaneActor {
         let sources = u32::try_from(pass.sources.len()).unwrap_or(u32::MAX);
         let case = Arc::clone(&pass.case);
         let Some(source) = pass.sources.get_mut(id).filter(|source| !source.ended) else {
-            let detail = format!("{id} does not take part in this pass, or has ended it");
+            let detail = format!("{id} is not part of this pass, or has already ended it");
             return Err(Untaken::new(DeviceReason::NoPass, detail));
         };
         if too_large {
             return Err(pass_too_large(bytes_max));
         }
         if taken < source.last_sample {
-            let detail = format!("sample {taken} comes after sample {}", source.last_sample);
+            let detail = format!("sample {taken} arrived after sample {}", source.last_sample);
             return Err(Untaken::new(DeviceReason::SampleOutOfOrder, detail));
         }
         let declared = Declared {
@@ -172,6 +172,6 @@ impl LaneActor {
 
 fn pass_too_large(bytes_max: usize) -> Untaken {
     let detail =
-        format!("the readings of one pass may have {bytes_max} bytes together, those of one sensor {SOURCE_BYTES_MAX}");
+        format!("the readings of one pass are limited to {bytes_max} bytes in total and {SOURCE_BYTES_MAX} per sensor");
     Untaken::new(DeviceReason::PassTooLarge, detail)
 }

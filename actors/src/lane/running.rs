@@ -32,7 +32,7 @@ const LARGE: usize = 256 << 10;
 /// Keeps readings, and tries again until it works.
 async fn keep(blobs: Arc<dyn Blobs>, inspection: InspectionNo, readings: Vec<(Digest, Arc<[u8]>)>) {
     while let Err(error) = blobs.put(inspection, readings.clone()).await {
-        warn!(%inspection, %error, "trying again");
+        warn!(%inspection, %error, "storing the readings failed, retrying");
         tokio::time::sleep(KEEP_AGAIN).await;
     }
 }
@@ -164,10 +164,10 @@ impl LaneActor {
         let ledger = self.context.ledger();
         let Some((_, policy)) = ledger.policy() else { return };
         let Some(sample) = pass.enough(policy, self.context.now()) else {
-            debug!(inspection = %steer.inspection, sample = steer.sample.0, "not enough is known here, going on");
+            debug!(inspection = %steer.inspection, sample = steer.sample.0, "evidence is not yet sufficient, continuing");
             return;
         };
-        info!(inspection = %steer.inspection, sample = sample.0, "enough is known, stopping");
+        info!(inspection = %steer.inspection, sample = sample.0, "evidence is sufficient, stopping");
         let running: Vec<DeviceId> = pass
             .sources
             .iter()
@@ -233,7 +233,7 @@ impl LaneActor {
         let (inspection, no) = (pass.inspection, pass.pass);
         let readings = pass.take_readings();
         let on_their_way = std::mem::take(&mut pass.on_their_way);
-        debug!(%inspection, pass = no.0, sources = readings.len(), "keeping readings");
+        debug!(%inspection, pass = no.0, sources = readings.len(), "storing readings");
         let blobs = Arc::clone(&self.context.ports.blobs);
         self.context.later(async move {
             let mut kept = tokio::time::timeout(KEEP_WITHIN, keep(blobs, inspection, readings))
@@ -255,7 +255,7 @@ impl LaneActor {
             .as_ref()
             .is_some_and(|pass| pass.phase == Phase::Recording && (pass.inspection, pass.pass) == (inspection, no));
         if waits {
-            warn!(%inspection, pass = no.0, "the readings of the pass could not be kept in {KEEP_WITHIN:?}");
+            warn!(%inspection, pass = no.0, "the readings of the pass could not be stored within {KEEP_WITHIN:?}");
             self.break_off(AbortCause::TimedOut);
         }
     }
@@ -312,7 +312,7 @@ impl LaneActor {
         }
         pass.phase = Phase::Aborting(cause);
         let inspection = pass.inspection;
-        warn!(%inspection, pass = pass.pass.0, cause = cause.as_str(), "breaking off the pass");
+        warn!(%inspection, pass = pass.pass.0, cause = cause.as_str(), "aborting the pass");
         self.stop_sensors();
         self.report_pass(true);
         self.context

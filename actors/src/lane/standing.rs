@@ -32,7 +32,7 @@ pub(super) struct Arrival {
 
 impl LaneActor {
     pub(super) fn arrived(&mut self, by: &DeviceId, equipment: EquipmentId) {
-        info!(%equipment, "container stands before the lane");
+        info!(%equipment, "container arrived at the lane");
         let now = Instant::now();
         let ledger = self.context.ledger();
         let gone = |order: &BarrierOrder| {
@@ -70,7 +70,10 @@ impl LaneActor {
         let equipment = standing.equipment.clone();
         let Some(case) = ledger.open_inspection(&equipment) else {
             if standing.since_real.elapsed() >= UNKNOWN_GRACE {
-                self.turn_away(DeviceReason::UnknownContainer, format!("nobody announced {equipment}"));
+                self.turn_away(
+                    DeviceReason::UnknownContainer,
+                    format!("{equipment} has not been announced"),
+                );
             }
             return;
         };
@@ -92,7 +95,7 @@ impl LaneActor {
             let detail = format!("{} has called up {next}, and {equipment} is {}", self.id, case.stage);
             self.turn_away(DeviceReason::NotCalledUp, detail);
         } else if !lane.open {
-            self.turn_away(DeviceReason::LaneClosed, format!("{} takes no containers now", self.id));
+            self.turn_away(DeviceReason::LaneClosed, format!("{} is closed to containers", self.id));
         } else {
             self.claim(case);
         }
@@ -112,7 +115,7 @@ impl LaneActor {
             Stage::Announced => {
                 if self.is_past(standing.since, standing.since_real, self.context.config.standing_ms) {
                     let detail = format!(
-                        "the manifest of {} was not weighed in time; report it again",
+                        "the manifest of {} was not scored in time; report the arrival again",
                         case.equipment
                     );
                     self.turn_away(DeviceReason::NotProfiled, detail);

@@ -63,7 +63,7 @@ pub async fn call<R: Call>(node: &Channel, request: &R, limit: Duration) -> Resu
 }
 
 pub(crate) fn decode<A: Message + Default>(answer: Bytes) -> Result<A, Status> {
-    A::decode(answer).map_err(|error| Status::internal(format!("the answer cannot be read: {error}")))
+    A::decode(answer).map_err(|error| Status::internal(format!("the response cannot be decoded: {error}")))
 }
 
 /// The same for a request that is encoded already.
@@ -84,7 +84,7 @@ pub fn call_raw(
         });
         match answered.await {
             Ok(answer) => Ok(answer?.into_inner()),
-            Err(_) => Err(Status::deadline_exceeded("no answer in time")),
+            Err(_) => Err(Status::deadline_exceeded("the request timed out")),
         }
     })
 }

@@ -43,14 +43,14 @@ pub fn endpoint(address: &str) -> Result<Endpoint, InvalidAddress> {
         Some(address) if is_encrypted() => format!("http://{address}"),
         Some(_) => {
             return Err(invalid(
-                "an encrypted connection takes a certificate or a session: --identity FILE",
+                "a TLS connection requires a certificate or a session; pass --identity FILE",
             ));
         }
         None => url,
     };
     if !url.starts_with("http://") {
         return Err(invalid(
-            "expected HOST:PORT, with http:// or https:// before it if you like",
+            "expected HOST:PORT, optionally prefixed with http:// or https://",
         ));
     }
     let endpoint = Endpoint::from_shared(url).map_err(|error| invalid(&chain(&error)))?;

@@ -179,7 +179,9 @@ impl Attachment {
                 heard: Instant::now(),
                 pinged: None,
             }),
-            Err(_) => Err(Status::deadline_exceeded("the node did not take the device in time")),
+            Err(_) => Err(Status::deadline_exceeded(
+                "timed out waiting for the node to accept the device",
+            )),
         }
     }
 
@@ -227,7 +229,7 @@ impl Attachment {
         loop {
             if let Some(nonce) = self.pinged {
                 let room = self.to_lane.0.reserve().await;
-                let room = room.map_err(|_| Detached::Lost(Status::unavailable("the stream broke")))?;
+                let room = room.map_err(|_| Detached::Lost(Status::unavailable("the stream failed")))?;
                 room.send(encode_device_message(&DeviceFrame::Pong(nonce)));
                 self.pinged = None;
             }
@@ -235,7 +237,7 @@ impl Attachment {
                 Ok(Ok(Some(message))) => message,
                 Ok(Ok(None)) => return Err(Detached::Lost(Status::unavailable("the stream ended"))),
                 Ok(Err(status)) => return Err(Detached::Lost(status)),
-                Err(_) => return Err(Detached::Lost(Status::deadline_exceeded("the node fell silent"))),
+                Err(_) => return Err(Detached::Lost(Status::deadline_exceeded("the node stopped responding"))),
             };
             self.heard = Instant::now();
             match decode_lane_message(message) {
@@ -243,7 +245,7 @@ impl Attachment {
                 Ok(LaneFrame::Message(ToDevice::Detached { reason })) => return Err(Detached::ByLane(reason)),
                 Ok(LaneFrame::Message(message)) => return Ok(message),
                 // A later release may say more than this one knows.
-                Err(invalid) => tracing::warn!(%invalid, "a message of the lane was not understood"),
+                Err(invalid) => tracing::warn!(%invalid, "a message from the lane could not be decoded"),
             }
         }
     }

@@ -69,7 +69,7 @@ impl Speaker {
         };
         let session = format!("Bearer {secret}").parse().map_err(|_| FileError {
             path: path.to_owned(),
-            why: "the session in it is damaged; log in again".to_owned(),
+            why: "the session in this file is corrupt; log in again".to_owned(),
         })?;
         Ok(Self::Person {
             // Without authorities it is one on this machine.

@@ -30,7 +30,8 @@ pub fn free_port() -> anyhow::Result<SocketAddr> {
         })
         .with_context(|| {
             format!(
-                "no free port was found on 127.0.0.1 from {} to {}; end what listens there, or choose one with --port",
+                "no free port was found on 127.0.0.1 from {} to {}; stop the processes that listen there, or \
+                 choose a port with --port",
                 FREE_PORTS.start,
                 FREE_PORTS.end - 1
             )
@@ -49,7 +50,7 @@ pub fn addresses(count: u32, first: u16) -> anyhow::Result<BTreeMap<u64, SocketA
                 first => {
                     let port = first
                         .checked_add(u16::try_from(index)?)
-                        .with_context(|| format!("--port: there are no {count} ports from {first} on"))?;
+                        .with_context(|| format!("--port: {count} ports starting at {first} exceed the valid range"))?;
                     unused(port)?
                 }
             };
@@ -63,8 +64,8 @@ fn unused(port: u16) -> anyhow::Result<SocketAddr> {
     match TcpListener::bind(address) {
         Ok(_) => Ok(address),
         Err(error) if error.kind() == std::io::ErrorKind::AddrInUse => Err(anyhow::anyhow!(
-            "port {port} on 127.0.0.1 is in use, perhaps by another demo; end it, or choose others with --port (0 takes \
-             free ones)"
+            "port {port} on 127.0.0.1 is in use, perhaps by another demo; stop it, or choose other ports with \
+             --port (0 picks free ones)"
         )),
         Err(error) => Err(anyhow::Error::new(error).context(format!("--port: cannot listen on {address}"))),
     }

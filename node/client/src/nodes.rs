@@ -118,7 +118,7 @@ impl Nodes {
             }
             Ok(Err(error)) => Err(Status::unavailable(format!("{address} {}", chain(&error)))),
             Err(_) => Err(Status::deadline_exceeded(format!(
-                "{address} did not take the connection in time"
+                "the connection to {address} timed out"
             ))),
         }
     }
@@ -153,7 +153,7 @@ impl Nodes {
             let mut said = None;
             for round in 0.. {
                 let mut nobody = true;
-                let mut last = Status::unavailable("there is no node to ask");
+                let mut last = Status::unavailable("no node address is configured");
                 let mut wait = PAUSE;
                 // While a CA is replaced, one node may refuse a certificate that the next one takes.
                 let (mut refused, mut taken) = (None, false);
@@ -172,7 +172,8 @@ impl Nodes {
                             };
                             if let Some(alert) = turned_away(&status) {
                                 let why = format!(
-                                    "the node does not take your certificate ({alert}): it has ended, is revoked, or is of another authority"
+                                    "the node rejected your certificate ({alert}): it has expired, is revoked, \
+                                     or was issued by another CA"
                                 );
                                 refused = Some(denied(Code::Unauthenticated, "CERTIFICATE_REFUSED", &why));
                                 *self.nodes[number].connected() = None;

@@ -10,7 +10,7 @@ pub fn asked_to_stop() -> impl Future<Output = ()> + Send + 'static {
         let (mut interrupt, mut terminate) = match taken {
             Ok(taken) => taken,
             Err(error) => {
-                tracing::error!("signals cannot be received ({error}); stop this process with SIGKILL");
+                tracing::error!("cannot install signal handlers ({error}); stop this process with SIGKILL");
                 return std::future::pending().await;
             }
         };

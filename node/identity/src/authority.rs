@@ -97,14 +97,14 @@ impl Authority {
         if domain.is_empty() || domain.len() > 64 || !domain.chars().all(known) {
             return Err(failed(
                 folder,
-                format!("{domain:?} is no name for a port: expected a-z, 0-9, - and ."),
+                format!("{domain:?} is not a valid trust domain: expected a-z, 0-9, - and ."),
             ));
         }
         let (certificate_file, key_file) = (folder.join(CERTIFICATE), folder.join(KEY));
         if certificate_file.exists() || key_file.exists() {
             return Err(failed(
                 folder,
-                "there is an authority already; use it, or choose another folder",
+                "a CA already exists; use it, or choose another directory",
             ));
         }
         std::fs::create_dir_all(folder).map_err(|error| failed(folder, error))?;
@@ -131,7 +131,7 @@ impl Authority {
         let (certificate_file, key_file) = (folder.join(CERTIFICATE), folder.join(KEY));
         let read = |path: &Path| {
             std::fs::read_to_string(path)
-                .map_err(|error| failed(path, format!("{error}; `portcullis pki init` makes an authority")))
+                .map_err(|error| failed(path, format!("{error}; create a CA with `portcullis pki init`")))
         };
         let certificate = read(&certificate_file)?;
         let key = KeyPair::from_pem(&read(&key_file)?).map_err(|error| failed(&key_file, error))?;
@@ -140,7 +140,12 @@ impl Authority {
         let named = webpki::EndEntityCert::try_from(&der).map_err(|error| failed(&certificate_file, error))?;
         let domain = named.valid_uri_names().find_map(|uri| uri.strip_prefix("spiffe://"));
         let domain = domain
-            .ok_or_else(|| failed(&certificate_file, "it names no port"))?
+            .ok_or_else(|| {
+                failed(
+                    &certificate_file,
+                    "the CA certificate has no trust domain (spiffe:// URI)",
+                )
+            })?
             .to_owned();
         let subject = x509_cert::Certificate::from_der(&der).map_err(|error| failed(&certificate_file, error))?;
         let subject = subject.tbs_certificate().subject().to_string();
@@ -172,7 +177,7 @@ impl Authority {
         params.subject_alt_names.push(SanType::URI(text(&uri, &self.folder)?));
         for host in hosts {
             if !is_host(host) {
-                let why = format!("{host:?} is no address and no name of a machine; write it without http:// and port");
+                let why = format!("{host:?} is not an IP address or host name; omit http:// and the port");
                 return Err(bad(&why));
             }
             params.subject_alt_names.push(match host.parse::<IpAddr>() {
@@ -243,7 +248,7 @@ impl Authority {
         let none = || {
             failed(
                 &self.folder,
-                format!("nothing was issued to {name}; use `portcullis pki issue`"),
+                format!("no certificate was issued to {name}; use `portcullis pki issue`"),
             )
         };
         self.issued(name)?.pop().ok_or_else(none)
@@ -257,7 +262,7 @@ impl Authority {
     pub fn revoke(&self, name: &Name) -> Result<(usize, PathBuf), FileError> {
         let issued = self.issued(name)?;
         if issued.is_empty() {
-            return Err(failed(&self.folder, format!("nothing was issued to {name}")));
+            return Err(failed(&self.folder, format!("no certificate was issued to {name}")));
         }
         let numbers = self.folder.join(NUMBERS);
         for Record { serial, .. } in &issued {
@@ -367,7 +372,7 @@ fn lives(params: &mut CertificateParams, time: Duration) -> SystemTime {
 
 fn text(text: &str, folder: &Path) -> Result<Ia5String, FileError> {
     text.try_into()
-        .map_err(|_| failed(folder, format!("{text:?} cannot stand in a certificate")))
+        .map_err(|_| failed(folder, format!("{text:?} is not allowed in a certificate")))
 }
 
 /// The library's own choice is several times slower in every handshake.

@@ -101,16 +101,16 @@ impl Files {
         };
         let chain = certificates(&self.certificate)?;
         if chain.is_empty() {
-            return Err(error(&self.certificate, "it holds no certificate in PEM or DER"));
+            return Err(error(&self.certificate, "the file contains no PEM or DER certificate"));
         }
         if chain.len() > 1 && signed_by_itself(&chain[0]) {
-            let why = "it begins with the authority's certificate; put your own before it";
+            let why = "the file starts with the CA certificate; put your own certificate first";
             return Err(error(&self.certificate, why));
         }
         let key_file = self.key.as_ref().unwrap_or(&self.certificate);
         only_for_its_owner(key_file)?;
         let key = PrivateKeyDer::from_pem_slice(&read(key_file)?)
-            .map_err(|_| error(key_file, "it holds no private key in PEM that is not encrypted"))?;
+            .map_err(|_| error(key_file, "the file contains no unencrypted PEM private key"))?;
         let authorities = match &self.authorities {
             Some(path) => certificates(path)?,
             None => chain[1..].to_vec(),
@@ -119,7 +119,7 @@ impl Files {
             let path = self.authorities.as_ref().unwrap_or(&self.certificate);
             return Err(error(
                 path,
-                "it holds no certificate of an authority, so nobody would be believed",
+                "the file contains no CA certificate, so no peer would be trusted",
             ));
         }
         let revoked = match &self.revoked {
@@ -135,14 +135,16 @@ impl Files {
                 if lists.as_ref().is_some_and(Vec::is_empty) {
                     return Err(error(
                         path,
-                        "it holds no revocation list in PEM or DER; get the CA's current list",
+                        "the file contains no PEM or DER revocation list; get the CA's current list",
                     ));
                 }
                 let revoked = lists.and_then(|lists| Revocations::read(&lists));
-                Arc::new(
-                    revoked
-                        .ok_or_else(|| error(path, "a revocation list in it is damaged; get the CA's current list"))?,
-                )
+                Arc::new(revoked.ok_or_else(|| {
+                    error(
+                        path,
+                        "a revocation list in the file is corrupt; get the CA's current list",
+                    )
+                })?)
             }
         };
         Ok(Material {
@@ -171,7 +173,7 @@ pub fn read_secret(path: &Path) -> Result<String, FileError> {
         false => Ok(line),
         true => Err(FileError {
             path: path.to_owned(),
-            why: "nothing stands in its first line".to_owned(),
+            why: "the first line is empty".to_owned(),
         }),
     }
 }
@@ -185,7 +187,7 @@ pub(crate) fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, 
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&read).collect();
     found.map_err(|_| FileError {
         path: path.to_owned(),
-        why: "a certificate in it is damaged; write the file again".to_owned(),
+        why: "a certificate in the file is corrupt; write the file again".to_owned(),
     })
 }
 
@@ -203,7 +205,7 @@ fn read_up_to(path: &Path, longest: u64) -> Result<Vec<u8>, FileError> {
     let taken = file.take(longest + 1).read_to_end(&mut content);
     match taken.map_err(|failed| error(failed.to_string()))? as u64 > longest {
         true => Err(error(format!(
-            "it is longer than {} MiB, the limit for such a file: is it the right one?",
+            "the file exceeds the limit of {} MiB; check the path",
             longest >> 20
         ))),
         false => Ok(unmarked(content)),
@@ -238,7 +240,7 @@ fn only_for_its_owner(path: &Path) -> Result<(), FileError> {
     match about.permissions().mode() & 0o007 {
         0 => Ok(()),
         _ => Err(error(format!(
-            "every account of this machine may read the key in it; `chmod o= {}` ends that",
+            "the key is readable by all users of this machine; run `chmod o= {}`",
             path.display()
         ))),
     }
@@ -281,7 +283,7 @@ mod tests {
         assert!(
             written(turned.as_bytes())
                 .unwrap_err()
-                .contains("put your own before it")
+                .contains("put your own certificate first")
         );
         std::fs::write(folder.path().join("revoked.pem"), "garbage").unwrap();
         written(text.as_bytes()).unwrap();
@@ -290,11 +292,7 @@ mod tests {
             ..Files::one(&path)
         };
         let refused = files.material().map(|_| ()).unwrap_err();
-        assert!(refused.why.contains("no revocation list"), "{refused}");
-        assert!(
-            material(Path::new("/dev/zero"))
-                .unwrap_err()
-                .contains("longer than 1 MiB")
-        );
+        assert!(refused.why.contains("no PEM or DER revocation list"), "{refused}");
+        assert!(material(Path::new("/dev/zero")).unwrap_err().contains("limit of 1 MiB"));
     }
 }

@@ -62,7 +62,7 @@ pub fn name_of(certificate: &CertificateDer<'_>, rules: &[NameRule]) -> Result<N
 }
 
 fn named(certificate: &CertificateDer<'_>, rules: &[NameRule], domains: Option<&[String]>) -> Result<Name, String> {
-    let certificate = EndEntityCert::try_from(certificate).map_err(|error| format!("it cannot be read: {error}"))?;
+    let certificate = EndEntityCert::try_from(certificate).map_err(|error| format!("it cannot be parsed: {error}"))?;
     let uris: Vec<String> = certificate.valid_uri_names().map(str::to_owned).collect();
     let hosts = certificate.valid_dns_names().map(|host| format!("dns:{host}"));
     let found: Vec<String> = uris.iter().cloned().chain(hosts).collect();
@@ -81,7 +81,7 @@ fn named(certificate: &CertificateDer<'_>, rules: &[NameRule], domains: Option<&
         );
         if let (true, Some(foreign)) = (names.is_empty(), uris.iter().find(|uri| own(uri).is_some())) {
             return Err(format!(
-                "{foreign} is of another trust domain; a rule in tls.names can let it in"
+                "{foreign} belongs to another trust domain; add a rule to tls.names to accept it"
             ));
         }
     }
@@ -89,16 +89,16 @@ fn named(certificate: &CertificateDer<'_>, rules: &[NameRule], domains: Option<&
     match &names[..] {
         [name] => name
             .parse()
-            .map_err(|error| format!("{name:?} is no name of the cluster: {error}")),
+            .map_err(|error| format!("{name:?} is not a valid name in this cluster: {error}")),
         [] => Err(format!(
-            "it names nobody of this cluster, but {}; see tls.names",
+            "it maps to no name in this cluster (found: {}); see tls.names",
             if found.is_empty() {
                 "nothing".to_owned()
             } else {
                 found.join(", ")
             }
         )),
-        names => Err(format!("it names several: {}", names.join(", "))),
+        names => Err(format!("it maps to several names: {}", names.join(", "))),
     }
 }
 

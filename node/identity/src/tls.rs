@@ -115,7 +115,7 @@ impl Identity {
         if now.name != name {
             return Err(FileError {
                 path: self.0.files.certificate.clone(),
-                why: format!("it is that of {}, and this is {name}", now.name),
+                why: format!("the certificate belongs to {}, but this is {name}", now.name),
             });
         }
         let revoked = Arc::clone(&now.revoked);
@@ -315,7 +315,7 @@ where
     let stream = TlsConnector::from(config).connect(host, stream).await?;
     let chain = stream.get_ref().1.peer_certificates();
     let first = chain.and_then(|chain| chain.first());
-    let first = first.ok_or_else(|| refused("the node shows no certificate"))?;
+    let first = first.ok_or_else(|| refused("the node presented no certificate"))?;
     let name = match naming.name_of(first) {
         Ok(name) => name,
         Err(_) if expected == Expected::AnyNode && dialled.is_some_and(|host| is_for_host(first, host)) => {
@@ -329,7 +329,7 @@ where
     };
     match fits {
         true => Ok(stream),
-        false => Err(refused(&format!("{name} answers there, and not {expected}"))),
+        false => Err(refused(&format!("the server is {name}, but {expected} was expected"))),
     }
 }
 
@@ -423,7 +423,7 @@ pub fn describe(path: &std::path::Path) -> Result<(Name, SystemTime), FileError>
     let chain = certificates(path)?;
     let (first, more) = chain
         .split_first()
-        .ok_or_else(|| bad("it holds no certificate in PEM or DER".to_owned()))?;
+        .ok_or_else(|| bad("the file contains no PEM or DER certificate".to_owned()))?;
     let name = name_of(first, &[]).map_err(bad)?;
     Ok((name, Validity::of(first, more.iter()).map_err(bad)?.ends))
 }
@@ -530,7 +530,10 @@ mod tests {
         assert_eq!(meet(&one, second, &two).await, Ok(Some(one.name())));
         assert_eq!(meet(&tos, Expected::AnyNode, &two).await, Ok(Some(tos.name())));
         let wrong = meet(&two, second, &one).await.unwrap_err();
-        assert!(wrong.contains("node/1 answers there, and not node/2"), "{wrong}");
+        assert!(
+            wrong.contains("the server is node/1, but node/2 was expected"),
+            "{wrong}"
+        );
         // Who is no node cannot pass for one.
         assert!(meet(&one, Expected::AnyNode, &tos).await.is_err());
     }
@@ -610,9 +613,9 @@ mod tests {
         let path = folder.path().join("node-1");
         let whole = std::fs::read_to_string(&path).unwrap();
         for (odd, what) in [
-            ("", "no certificate"),
-            (authority.certificate(), "no private key"),
-            (&whole[..whole.len() - 40], "damaged"),
+            ("", "no PEM or DER certificate"),
+            (authority.certificate(), "no unencrypted PEM private key"),
+            (&whole[..whole.len() - 40], "corrupt"),
         ] {
             std::fs::write(&path, odd).unwrap();
             let why = node.reread().unwrap_err();
@@ -622,6 +625,6 @@ mod tests {
         let stranger = Authority::found(&folder.path().join("other"), "north").unwrap();
         let foreign = stranger.issue(&node.name(), &[], DAY).unwrap().pem;
         std::fs::write(&path, foreign.replace(stranger.certificate(), authority.certificate())).unwrap();
-        assert!(node.reread().unwrap_err().why.contains("no trusted CA"));
+        assert!(node.reread().unwrap_err().why.contains("not issued by a trusted CA"));
     }
 }

@@ -28,7 +28,8 @@ impl Validity {
         first: &CertificateDer<'_>,
         others: impl Iterator<Item = &'a CertificateDer<'a>>,
     ) -> Result<Self, String> {
-        let first = Certificate::from_der(first).map_err(|error| format!("the certificate cannot be read: {error}"))?;
+        let first =
+            Certificate::from_der(first).map_err(|error| format!("the certificate cannot be parsed: {error}"))?;
         let others: Vec<Certificate> = others.filter_map(|other| Certificate::from_der(other).ok()).collect();
         let period = |certificate: &Certificate, authority| {
             let validity = certificate.tbs_certificate().validity();

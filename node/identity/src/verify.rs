@@ -70,17 +70,22 @@ impl Verifier {
             (KeyUsage::server_auth(), "serverAuth"),
             (KeyUsage::client_auth(), "clientAuth"),
         ] {
-            self.path(first, more, UnixTime::now(), usage).map_err(|error| match error {
-                webpki::Error::RequiredEkuNotFoundContext(_) => {
-                    format!("its extended key usage lacks {word}; a node needs both serverAuth and clientAuth")
-                }
-                webpki::Error::CertNotValidYet { .. } => "it is not valid yet; check this machine's clock".to_owned(),
-                webpki::Error::CertExpired { .. } => "a certificate of its chain has expired; renew it".to_owned(),
-                webpki::Error::UnknownIssuer | webpki::Error::InvalidSignatureForPublicKey => {
-                    "no trusted CA has issued it; add the intermediate certificates to this file, or its CA to tls.authorities".to_owned()
-                }
-                other => format!("its chain is not valid: {other}"),
-            })?;
+            self.path(first, more, UnixTime::now(), usage)
+                .map_err(|error| match error {
+                    webpki::Error::RequiredEkuNotFoundContext(_) => {
+                        format!("its extended key usage lacks {word}; a node needs both serverAuth and clientAuth")
+                    }
+                    webpki::Error::CertNotValidYet { .. } => {
+                        "it is not valid yet; check this machine's clock".to_owned()
+                    }
+                    webpki::Error::CertExpired { .. } => "a certificate of its chain has expired; renew it".to_owned(),
+                    webpki::Error::UnknownIssuer | webpki::Error::InvalidSignatureForPublicKey => {
+                        "it was not issued by a trusted CA; add the intermediate certificates to this file, or its \
+                     CA to tls.authorities"
+                            .to_owned()
+                    }
+                    other => format!("its chain is not valid: {other}"),
+                })?;
         }
         Ok(())
     }

@@ -33,7 +33,7 @@ impl Visitor {
     pub fn believing(authorities: &Path) -> Result<Self, FileError> {
         let found = certificates(authorities)?;
         let visitor = match found.is_empty() {
-            true => Err("it holds no certificate in PEM or DER".to_owned()),
+            true => Err("the file contains no PEM or DER certificate".to_owned()),
             false => Self::new(&found, None),
         };
         visitor.map_err(|why| FileError {

@@ -29,9 +29,7 @@ impl Web {
     /// When there are none.
     pub fn believing(authorities: Option<&Path>) -> Result<Self, FileError> {
         let error = |why: &str| FileError {
-            path: authorities
-                .unwrap_or(Path::new("the machine's certificates"))
-                .to_owned(),
+            path: authorities.unwrap_or(Path::new("the system trust store")).to_owned(),
             why: why.to_owned(),
         };
         let believed = match authorities {
@@ -42,7 +40,7 @@ impl Web {
         // Machines have some that no library reads.
         roots.add_parsable_certificates(believed);
         if roots.is_empty() {
-            return Err(error("no authority is in there: nobody would be believed"));
+            return Err(error("no CA certificate was found, so no server would be trusted"));
         }
         // With every curve: under TLS 1.2 a server with a P-384 certificate needs that group offered.
         let config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()))

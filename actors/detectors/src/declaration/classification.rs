@@ -69,7 +69,7 @@ impl Reader {
             self.note(
                 FindingCode::CommodityCodeOdd,
                 &here("Classification"),
-                "there is no commodity code",
+                "the commodity code is missing",
             );
             return String::new();
         };
@@ -88,7 +88,7 @@ impl Reader {
             self.note(FindingCode::CommodityCodeOdd, field, detail);
         } else if !main.is_known() {
             let detail = format!(
-                "{written:?} of unknown type {:?} was taken as the commodity code",
+                "{written:?} of unknown type {:?} was used as the commodity code",
                 shortened(&main.kind)
             );
             self.note(FindingCode::CommodityCodeOdd, field, detail);

@@ -51,14 +51,17 @@ impl Declaration {
                     findings.push(Finding::new(
                         FindingCode::SharedManifest,
                         "TransportEquipment",
-                        format!("{} containers share goods; masses were left out", self.equipment_named),
+                        format!(
+                            "{} containers share the goods; masses were ignored",
+                            self.equipment_named
+                        ),
                     ));
                 }
                 if let Some(grams) = self
                     .gross_mass_g
                     .filter(|_| !self.is_alone() && !shared && lacks_masses)
                 {
-                    let detail = format!("{grams} g is the mass in all containers together, and was not used");
+                    let detail = format!("{grams} g is the total mass of all containers and was ignored");
                     findings.push(Finding::new(
                         FindingCode::ElementUnused,
                         "Declaration/TotalGrossMassMeasure",

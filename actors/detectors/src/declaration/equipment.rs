@@ -44,7 +44,7 @@ impl Reader {
                 return Ok(ContainerReference::Known(id.clone()));
             }
             let detail = format!(
-                "equipment {:?} has no id, so it names no container",
+                "equipment {:?} has no id, so it identifies no container",
                 shortened(sequence)
             );
             self.note(FindingCode::ElementMissing, "TransportEquipment/ID", detail);
@@ -54,7 +54,8 @@ impl Reader {
             Ok(id) => id,
             Err(error) => {
                 let detail = format!(
-                    "{error}; at most {EQUIPMENT_ID_MAX} letters and digits; this container was left out, with the goods that name it"
+                    "{error}; at most {EQUIPMENT_ID_MAX} letters and digits are allowed; this container and its \
+                     goods were ignored"
                 );
                 self.note(FindingCode::ValueUnreadable, "TransportEquipment/ID", detail);
                 containers.unreadable.insert(shortened(written));

@@ -56,7 +56,7 @@ impl Reader {
             self.note(
                 FindingCode::ElementMisplaced,
                 &here("TransportEquipment"),
-                "the container stands under Commodity and not under Consignment; it was read there",
+                "the container is listed under Commodity instead of Consignment; it was accepted",
             );
             match self.equipment(named, containers)? {
                 ContainerReference::Known(id) if !own.contains(&id) => own.push(id),
@@ -109,7 +109,7 @@ impl Reader {
         let mut text = normalised(&texts.join("; "));
         if let Some((end, _)) = text.char_indices().nth(TEXT_MAX) {
             let detail = format!(
-                "the text has {} characters and was cut to {TEXT_MAX}",
+                "the text has {} characters and was truncated to {TEXT_MAX}",
                 text.chars().count()
             );
             self.note(FindingCode::ValueUnreadable, &here("Description"), detail);
@@ -152,7 +152,7 @@ impl Reader {
         if let (Some(gross), Some(net)) = (gross, net)
             && net > gross
         {
-            let detail = format!("net {net} g is above gross {gross} g");
+            let detail = format!("net mass {net} g exceeds gross mass {gross} g");
             self.note(FindingCode::MassInconsistent, &here("GoodsMeasure"), detail);
         }
         (gross, net)
@@ -189,7 +189,7 @@ impl Reader {
             (sum.currency == line.currency).then_some(Amount { hundredths, ..sum })
         });
         if sum.is_none() {
-            let detail = "the invoice lines are in different currencies; they were left out";
+            let detail = "the invoice lines are in different currencies and were ignored";
             self.note(FindingCode::ValueUnreadable, &here("ItemChargeAmount"), detail);
         }
         sum

@@ -109,14 +109,14 @@ pub enum DeclarationError {
     Xml(#[from] XmlError),
     /// Another kind of document.
     #[error(
-        "root element {root} is neither MetaData nor Declaration and has none of them in it; send a WCO Data Model declaration"
+        "root element {root} is not MetaData or Declaration and contains neither; send a WCO Data Model declaration"
     )]
     Root {
         /// The local name of the root.
         root: String,
     },
     /// More than one declaration.
-    #[error("there are {count} declarations in {root}; send each of them by itself")]
+    #[error("{root} contains {count} declarations; send each one separately")]
     Several {
         /// The local name of the root.
         root: String,
@@ -125,7 +125,8 @@ pub enum DeclarationError {
     },
     /// An answer of customs.
     #[error(
-        "this is an answer of customs (WCOTypeName {kind}, Response), not a declaration; send it to the intake of notifications"
+        "this is a customs response (WCOTypeName {kind}, Response), not a declaration; send it to the \
+         notification intake"
     )]
     Answer {
         /// The stated type.
@@ -140,7 +141,7 @@ pub enum DeclarationError {
         why: &'static str,
     },
     /// A value that makes it another kind of message.
-    #[error("{element} {place} cannot be used: {why}; correct the declaration")]
+    #[error("{element} {place} is invalid: {why}; correct the declaration")]
     Value {
         /// The element's local name.
         element: &'static str,
@@ -158,7 +159,7 @@ pub enum DeclarationError {
         limit: usize,
     },
     /// A file of another type.
-    #[error("this is {found}, not a declaration; give a WCO Data Model declaration (XML)")]
+    #[error("this is {found}, not a declaration; provide a WCO Data Model declaration (XML)")]
     FileType {
         /// What it is, with its article.
         found: &'static str,
@@ -167,7 +168,9 @@ pub enum DeclarationError {
     #[error("this is a correction of an earlier declaration; amend the announcement with it")]
     Correction,
     /// A correction that cannot take the place of the declaration.
-    #[error("this correction holds only what changes; amend the announcement with the complete corrected declaration")]
+    #[error(
+        "this correction contains only the changes; amend the announcement with the complete corrected declaration"
+    )]
     PartialCorrection,
     /// A cancellation.
     #[error("this is a cancellation of an earlier declaration (FunctionCode {code}); withdraw the announcement")]
@@ -218,7 +221,7 @@ fn read_as(bytes: &[u8], accepted: &[Function]) -> Result<Declaration, Declarati
     }
     let declaration = declaration.ok_or(DeclarationError::Missing {
         path: "MetaData/Declaration",
-        why: "it holds everything that is declared",
+        why: "it contains all declared data",
     })?;
     let function = Function::of(declaration)?;
     if function == Function::Correction && !function::is_complete(declaration) {
@@ -232,7 +235,7 @@ fn read_as(bytes: &[u8], accepted: &[Function]) -> Result<Declaration, Declarati
         reader.note(
             FindingCode::ElementMisplaced,
             outermost.name,
-            format!("the declaration stands in {}", shortened(root.name)),
+            format!("the declaration is nested in {}", shortened(root.name)),
         );
     } else if !document
         .namespace

@@ -68,19 +68,23 @@ impl Reader {
 
     pub(super) fn declaration(&mut self, root: &Element<'_>) -> Result<Declaration, DeclarationError> {
         if root.child("FunctionCode").is_none() {
-            self.note(FindingCode::ElementMissing, "FunctionCode", "taken as 9, an original");
+            self.note(
+                FindingCode::ElementMissing,
+                "FunctionCode",
+                "assumed to be 9 (original)",
+            );
         }
         let shipments: Vec<&Element<'_>> = root.children("GoodsShipment").collect();
         let shipment = *shipments.first().ok_or(DeclarationError::Missing {
             path: "Declaration/GoodsShipment",
-            why: "it holds containers and goods",
+            why: "it contains the containers and goods",
         })?;
         if shipments.len() > 1 {
             self.note(
                 FindingCode::ElementMisplaced,
                 "GoodsShipment",
                 format!(
-                    "there are {}; all were read, and what is in the first holds for all",
+                    "{} were found and read; the values of the first apply to all",
                     shipments.len()
                 ),
             );
@@ -90,7 +94,7 @@ impl Reader {
             self.note(
                 FindingCode::ElementMissing,
                 "FunctionalReferenceID",
-                "there is no trader's reference",
+                "the trader's reference is missing",
             );
         }
         let mut containers = Containers::default();
@@ -123,7 +127,7 @@ impl Reader {
         if goods.is_empty() {
             return Err(DeclarationError::Missing {
                 path: "Declaration/GoodsShipment/GovernmentAgencyGoodsItem",
-                why: "a declaration without goods declares nothing",
+                why: "at least one goods item is required",
             });
         }
         if let [Goods { item, .. }] = goods.as_mut_slice()
@@ -140,7 +144,7 @@ impl Reader {
             Some("0") => self.note(
                 FindingCode::NotContainerised,
                 "ContainerCode",
-                "0: the goods are said not to be in a container",
+                "0: the goods are declared as not containerised",
             ),
             Some(other) => {
                 let detail = format!("{other:?} is neither 0 nor 1");
@@ -149,14 +153,14 @@ impl Reader {
             None => self.note(
                 FindingCode::ElementMissing,
                 "ContainerCode",
-                "nothing says whether there is a container",
+                "the declaration does not state whether the goods are containerised",
             ),
         }
         if containers.known.is_empty() {
             self.note(
                 FindingCode::EquipmentMissing,
                 "TransportEquipment",
-                "no container is named",
+                "no container is listed",
             );
         }
         let items = shipments
@@ -199,7 +203,7 @@ impl Reader {
         let mut of_items = goods.iter().map(|goods| goods.item.gross_mass_g);
         let sum = of_items.try_fold(0_u64, |sum, mass| sum.checked_add(mass?));
         if let Some(sum) = sum.filter(|sum| *sum != total) {
-            let detail = format!("{total} g is stated for everything, and the goods items have {sum} g together");
+            let detail = format!("the declared total is {total} g, but the goods items add up to {sum} g");
             self.note(FindingCode::MassInconsistent, "TotalGrossMassMeasure", detail);
         }
         Some(total)
@@ -223,7 +227,7 @@ impl Reader {
                 self.note(
                     FindingCode::CountDiffers,
                     name,
-                    format!("{stated:?} is stated, {found} were found"),
+                    format!("{stated:?} is stated, but {found} were found"),
                 );
             }
         }

@@ -503,7 +503,7 @@ fn what_is_no_declaration_is_refused_with_the_reason() {
             SOUND.replace("MetaData", "Invoice").replace("Declaration>", "Bill>"),
             "Invoice",
         ),
-        (SOUND.replace(">DEC<", ">RES<"), "answer of customs"),
+        (SOUND.replace(">DEC<", ">RES<"), "customs response"),
         (SOUND.replace("Declaration>", "Other>"), "MetaData/Declaration"),
         (
             SOUND.replace("<FunctionCode>9<", "<FunctionCode>13<"),

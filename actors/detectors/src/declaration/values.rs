@@ -30,7 +30,7 @@ impl Reader {
             }
             Some(code) => Unit::of(&code).or_else(|| {
                 let detail = format!(
-                    "{:?} is no unit of mass of UN/ECE Recommendation 20; the mass was left out",
+                    "{:?} is not a UN/ECE Recommendation 20 unit of mass; the mass was ignored",
                     shortened(&code)
                 );
                 self.note(FindingCode::ValueUnreadable, &field, detail);
@@ -42,7 +42,7 @@ impl Reader {
             self.note(
                 FindingCode::ValueUnreadable,
                 &field,
-                "the mass is too large; it was left out",
+                "the mass is too large and was ignored",
             );
             return None;
         };
@@ -55,7 +55,7 @@ impl Reader {
     pub(super) fn amount(&mut self, element: &Element<'_>, here: &impl Fn(&str) -> String) -> Option<Amount> {
         self.mark_used(element);
         let field = here(element.name);
-        let hundredths = self.number(element.trimmed(), 2, &field, "sum of money")?;
+        let hundredths = self.number(element.trimmed(), 2, &field, "monetary amount")?;
         let currency = element.attribute("currencyID").unwrap_or_default().to_ascii_uppercase();
         let proper = currency.len() == 3 && currency.bytes().all(|byte| byte.is_ascii_uppercase());
         match i64::try_from(hundredths) {
@@ -65,7 +65,7 @@ impl Reader {
             }),
             _ => {
                 let (written, currency) = (shortened(element.trimmed()), shortened(&currency));
-                let detail = format!("{written:?} in currency {currency:?} cannot be used; it was left out");
+                let detail = format!("{written:?} in currency {currency:?} is invalid and was ignored");
                 self.note(FindingCode::ValueUnreadable, &field, detail);
                 None
             }
@@ -84,11 +84,11 @@ impl Reader {
             (Ok(plain), Some(_)) => (FindingCode::ValueSpelling, format!("{written:?} was read as {plain}")),
             (Err(NotPlain::Ambiguous), _) => (
                 FindingCode::ValueUnreadable,
-                format!("{written:?} has a comma before three digits, so it can be two numbers; it was left out"),
+                format!("{written:?} is ambiguous (a comma before three digits) and was ignored"),
             ),
             _ => (
                 FindingCode::ValueUnreadable,
-                format!("{written:?} is not a {what}; it was left out"),
+                format!("{written:?} is not a {what} and was ignored"),
             ),
         };
         self.note(code, field, detail);
@@ -110,7 +110,7 @@ impl Reader {
             self.note(
                 FindingCode::CountryUnknown,
                 field,
-                format!("{written:?} is not a country code in use"),
+                format!("{written:?} is not a current country code"),
             );
         }
         let shaped = code.len() == 2 && code.bytes().all(|byte| byte.is_ascii_uppercase());
@@ -122,7 +122,7 @@ impl Reader {
         let mut text = normalised(self.take(parent.child(name)?)?);
         if text.len() > TEXT_MAX {
             let end = (0..=TEXT_MAX).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0);
-            let detail = format!("the text has {} bytes and was cut to {end}", text.len());
+            let detail = format!("the text has {} bytes and was truncated to {end}", text.len());
             self.note(FindingCode::ValueUnreadable, name, detail);
             text.truncate(end);
         }

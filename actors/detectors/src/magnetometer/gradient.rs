@@ -57,7 +57,7 @@ impl Gradient {
     pub(super) fn new(profile: &MagneticProfile) -> Result<Self, (&'static str, String)> {
         let metres = |mm: i32| f64::from(mm) / 1_000.0;
         if !(1_000..=20_000).contains(&profile.box_length_mm) {
-            let why = format!("{} mm is no length of a container", profile.box_length_mm);
+            let why = format!("{} mm is not a plausible container length", profile.box_length_mm);
             return Err(("box_length_mm", why));
         }
         let strength = profile
@@ -68,7 +68,10 @@ impl Gradient {
             .sqrt();
         // The field at the ground is 22 to 67 microtesla everywhere (International Geomagnetic Reference Field).
         if !(15e6..=80e6).contains(&strength) {
-            return Err(("earth_pt", format!("{strength:.0} pT is not the field of the Earth")));
+            return Err((
+                "earth_pt",
+                format!("{strength:.0} pT is implausible for the Earth's field"),
+            ));
         }
         let samples = profile.positions_mm.len();
         let sensors = profile.sensors.len();
@@ -79,7 +82,7 @@ impl Gradient {
             return Err(("sensors", "not every sensor has a value at each position".to_owned()));
         }
         if !profile.positions_mm.is_sorted() {
-            return Err(("positions_mm", "they go back".to_owned()));
+            return Err(("positions_mm", "the positions are not in ascending order".to_owned()));
         }
         let length = f64::from(profile.box_length_mm) / 1_000.0;
         let (first, last) = profile

@@ -107,12 +107,12 @@ pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretati
         }
         let detail = if blur.is_finite() {
             format!(
-                "in {} % of the container, {blur:.0} A m2 are no stronger than the noise",
+                "in {} % of the container, a dipole of {blur:.0} A m2 does not exceed the noise",
                 100 - 10 * tenths
             )
         } else {
             format!(
-                "in {} % of the container, nothing can be told from the vehicle",
+                "in {} % of the container, the vehicle masks any signal",
                 100 - 10 * tenths
             )
         };
@@ -136,7 +136,7 @@ pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretati
         let [behind, across, height] = dipole.place;
         let side = if across < 0.0 { "right" } else { "left" };
         let detail = format!(
-            "{:.1} A m2, {behind:.1} m behind the front, {:.1} m {side} of the middle, {height:.1} m up, power {:.0}",
+            "{:.1} A m2, {behind:.1} m from the front, {:.1} m {side} of centre, {height:.1} m up, power {:.0}",
             dipole.size(),
             across.abs(),
             dipole.power

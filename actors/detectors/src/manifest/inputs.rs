@@ -56,7 +56,7 @@ impl<'a> Screening<'a> {
             self.convert_price(model, goods, &mut item);
         }
         if !Input::Code.is_missing(&item) && !model.has_seen(Input::Code, &item) && !model.expects_new_goods() {
-            let why = "these goods are not in the training data, so rules weighed them instead of the model";
+            let why = "these goods are not in the training data, so rules were used instead of the model";
             self.remark(FindingCode::InputNotWeighed, Input::Code, goods, why);
             return None;
         }
@@ -115,8 +115,8 @@ fn objection(model: &RiskModel, input: Input, item: &DeclaredItem) -> Option<&'s
     let lacks = |needed: Input| model.reads(needed) && needed.is_missing(item);
     match input {
         _ if input.is_missing(item) => (input != Input::Price).then_some("not stated"),
-        Input::Mass | Input::Price if lacks(Input::Code) => Some("it cannot be judged without a known commodity code"),
-        Input::Price if lacks(Input::Mass) => Some("it cannot be judged without a usable mass"),
+        Input::Mass | Input::Price if lacks(Input::Code) => Some("it cannot be scored without a known commodity code"),
+        Input::Price if lacks(Input::Mass) => Some("it cannot be scored without a usable mass"),
         _ => (!model.has_seen(input, item)).then_some("outside the training data"),
     }
 }

@@ -47,11 +47,11 @@ pub(super) fn weigh(
         .iter()
         .map(|(what, adds)| format!("{what} {}", decibans(i64::from(*adds))))
         .collect();
-    terms.push(format!("all else {}", decibans(rest)));
+    terms.push(format!("other factors {}", decibans(rest)));
     let capped = if i64::from(weight) == ratio {
         String::new()
     } else {
-        format!(", of which {} dB count", decibans(i64::from(weight)))
+        format!(", capped at {} dB", decibans(i64::from(weight)))
     };
     let detail = format!(
         "{family}, goods item {}: {} dB{capped} = {}",
@@ -159,7 +159,7 @@ mod tests {
         let said = &known.findings.last().unwrap().detail;
         assert_eq!(
             said,
-            "narcotics, goods item 2: +5.500 dB = origin: past finds +5.000, mass +1.000, all else -0.500"
+            "narcotics, goods item 2: +5.500 dB = origin: past finds +5.000, mass +1.000, other factors -0.500"
         );
     }
 
@@ -180,7 +180,7 @@ mod tests {
         let known = interpret(&manifest(&["CO"]), &number(), &narcotics(60_000));
         assert_eq!(known.weights.of(ThreatFamily::Narcotics), LEARNED_CAP);
         let said = &known.findings.last().unwrap().detail;
-        assert!(said.contains("+60.500 dB, of which +15.000 dB count"), "{said}");
+        assert!(said.contains("+60.500 dB, capped at +15.000 dB"), "{said}");
     }
 
     #[test]

@@ -143,7 +143,7 @@ fn weigh(
         known.findings.push(Finding::new(
             FindingCode::ModelUnreadable,
             family.as_str(),
-            "rules weighed it instead; bring all nodes to one version, or train the model again",
+            "rules were used instead; upgrade all nodes to the same version, or retrain the model",
         ));
     }
     known

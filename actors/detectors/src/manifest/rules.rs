@@ -38,13 +38,8 @@ const CHAPTERS: [(&str, ThreatFamily, i32, &str); 4] = [
         "explosives, fireworks or matches are declared",
     ),
     ("93", ThreatFamily::Weapons, 3_000, "arms or ammunition are declared"),
-    (
-        "08",
-        ThreatFamily::Narcotics,
-        1_000,
-        "fresh fruit, a favoured cover load",
-    ),
-    ("44", ThreatFamily::Narcotics, 500, "wood, a favoured cover load"),
+    ("08", ThreatFamily::Narcotics, 1_000, "fresh fruit, a common cover load"),
+    ("44", ThreatFamily::Narcotics, 500, "wood, a common cover load"),
 ];
 
 /// Headings (first four digits) of the same kind.
@@ -120,19 +115,14 @@ pub fn applied(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Applied> {
     );
     rule(
         any(net_above_gross),
-        "a net mass above the gross mass",
+        "the net mass exceeds the gross mass",
         undeclared,
         1_000,
     );
-    rule(
-        any(is_vague),
-        "goods described in words that say nothing",
-        undeclared,
-        1_500,
-    );
+    rule(any(is_vague), "a vague goods description", undeclared, 1_500);
     rule(
         any(|item| !item.commodity_code.is_empty() && odd_code(item)),
-        "a goods code of odd length",
+        "a malformed commodity code",
         undeclared,
         1_000,
     );
@@ -140,7 +130,7 @@ pub fn applied(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Applied> {
     rule(odd_id, "the container number deviates from ISO 6346", undeclared, 500);
     rule(
         manifest.empty && !goods.is_empty(),
-        "goods in a container said to be empty",
+        "goods in a container declared empty",
         undeclared,
         2_000,
     );
@@ -210,12 +200,12 @@ fn findings(manifest: &Manifest) -> Vec<Finding> {
     each(
         FindingCode::MassInconsistent,
         net_above_gross,
-        "the net mass is above the gross mass",
+        "the net mass exceeds the gross mass",
     );
     each(
         FindingCode::CommodityCodeOdd,
         odd_code,
-        "the goods code is missing or of odd length",
+        "the commodity code is missing or malformed",
     );
     if !manifest.empty && manifest.goods.is_empty() {
         findings.push(Finding::new(

@@ -121,7 +121,7 @@ impl Scale {
                 false => {
                     if !(model.is_empty() || is("Polynomial")) {
                         notes.add(FindingCode::CalibrationOdd, "Model", || {
-                            format!("{:?} is not known; a polynomial was assumed", shortened(model))
+                            format!("{:?} is unknown; a polynomial was assumed", shortened(model))
                         });
                     }
                     Self::Polynomial(values)
@@ -195,7 +195,7 @@ impl Scale {
                 for (meant, as_what) in [(fraction, "fractions of the full range"), (million, "MeV")] {
                     if (300.0..=HIGHEST_KEV).contains(&evaluate(&meant, size)) {
                         notes.add(FindingCode::CalibrationOdd, "Coefficients", || {
-                            format!("a spectrum would end at {highest:.0} keV; they were taken as {as_what}")
+                            format!("a spectrum would end at {highest:.0} keV; the coefficients were interpreted as {as_what}")
                         });
                         return known(meant);
                     }
@@ -226,7 +226,7 @@ impl Scale {
                 if edges.len() != channels + 1 {
                     notes.add(FindingCode::CalibrationOdd, "edges", || {
                         format!(
-                            "{} edges do not fit {channels} channels; they were left out",
+                            "{} edges do not match {channels} channels and were ignored",
                             edges.len()
                         )
                     });
@@ -340,7 +340,7 @@ fn polynomial(text: &str, field: &str, notes: &mut Notes) -> Option<Vec<f64>> {
     let values = numbers(text, COEFFICIENTS_MAX, field, notes)?;
     if values.len() != 3 {
         notes.add(FindingCode::CalibrationOdd, field, || {
-            format!("{} coefficients where the standard has 3", values.len())
+            format!("{} coefficients; the standard specifies 3", values.len())
         });
     }
     Some(values)
@@ -385,7 +385,7 @@ pub(super) fn numbers(text: &str, most: usize, field: &str, notes: &mut Notes) -
 
 fn odd(notes: &mut Notes, field: &str) {
     notes.add(FindingCode::CalibrationOdd, field, || {
-        "the calibration cannot be read and was left out".to_owned()
+        "the calibration is unreadable and was ignored".to_owned()
     });
 }
 

@@ -228,7 +228,9 @@ fn thorough(text: &str, tally: &mut Tally, mut words: Option<&mut Vec<u32>>, lim
         }
     }
     if tally.zero_waits {
-        return Err(BadCounts::Value("it ends in the middle of a run of zeros".to_owned()));
+        return Err(BadCounts::Value(
+            "the data ends in the middle of a run of zeros".to_owned(),
+        ));
     }
     Ok(())
 }

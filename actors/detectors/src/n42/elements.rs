@@ -85,7 +85,10 @@ pub(super) fn start_time(element: &Element<'_>, names: &[&str], notes: &mut Note
         Ok(Some(start)) => Some(start),
         Ok(None) => {
             notes.add(FindingCode::TimesMixed, found.name, || {
-                format!("{:?} has no time zone, so the instant is unknown", found.trimmed())
+                format!(
+                    "{:?} has no time zone, so the absolute time is unknown",
+                    found.trimmed()
+                )
             });
             None
         }

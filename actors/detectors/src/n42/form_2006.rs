@@ -150,7 +150,7 @@ pub(super) fn read<'e>(
                 None => instrument = Some(found),
                 Some(first) if *first != found => {
                     notes.add(FindingCode::ValueUnreadable, "InstrumentInformation", || {
-                        "it differs between measurements; the first was kept".to_owned()
+                        "the value differs between measurements; the first was kept".to_owned()
                     });
                 }
                 Some(_) => {}
@@ -178,7 +178,10 @@ pub(super) fn read<'e>(
     let mut corrected = scales.deviations.keys();
     if let Some(name) = corrected.find(|name| !name.is_empty() && samples.kind_of(name).is_none()) {
         notes.add(FindingCode::ElementUnused, "NonlinearityCorrection", || {
-            format!("it is of detector {:?}, which has no spectrum", values::shortened(name))
+            format!(
+                "it refers to detector {:?}, which has no spectrum",
+                values::shortened(name)
+            )
         });
     }
     if instrument.is_none() {
@@ -188,7 +191,7 @@ pub(super) fn read<'e>(
     }
     if instrument.is_none() {
         notes.add(FindingCode::ElementMissing, "InstrumentInformation", || {
-            "nothing says which instrument measured".to_owned()
+            "the instrument is not identified".to_owned()
         });
     }
     Ok(instrument.unwrap_or_default())
@@ -314,7 +317,10 @@ fn spectrum<'e>(
         .filter(|data| !channel_text(data).trim().is_empty())
     else {
         notes.add(FindingCode::ElementMissing, "ChannelData", || {
-            format!("a spectrum of detector {:?} has none; it was left out", here.detector)
+            format!(
+                "a spectrum of detector {:?} has no channel data and was ignored",
+                here.detector
+            )
         });
         return Ok(());
     };
@@ -322,7 +328,7 @@ fn spectrum<'e>(
     if detector_type.is_some_and(|name| has(name, "GMTube") || has(name, "Geiger")) {
         notes.add(FindingCode::ValueUnreadable, "DetectorType", || {
             format!(
-                "detector {:?} is a Geiger tube, which measures dose; it was left out",
+                "detector {:?} is a Geiger tube, which measures dose; it was ignored",
                 here.detector
             )
         });
@@ -472,7 +478,7 @@ fn gross_counts(
     if kind == DetectorKind::Other {
         notes.add(FindingCode::ElementMissing, "DetectorType", || {
             format!(
-                "nothing says what detector {:?} counts; its counts were not used",
+                "the type of detector {:?} is not stated; its counts were ignored",
                 here.detector
             )
         });
@@ -552,7 +558,7 @@ fn detector_name<'e>(element: &'e Element<'_>, notes: &mut Notes) -> Option<&'e 
     }
     let name = element.attribute("Sensor")?;
     notes.add(FindingCode::AttributeSpelling, "Sensor", || {
-        format!("detector {name:?} is named by Sensor and not by Detector")
+        format!("detector {name:?} is named by the Sensor attribute instead of Detector")
     });
     Some(name)
 }

@@ -81,7 +81,7 @@ pub(super) fn read<'e>(
         match windows.attribute("id").zip(Windows::of_2012(windows)) {
             Some((id, read)) => _ = references.windows.entry(id).or_insert(read),
             None => notes.add(FindingCode::ElementUnused, "EnergyWindows", || {
-                "it lacks an id, or an end above each start, and was not used".to_owned()
+                "the element was ignored: it lacks an id, or a window does not end above its start".to_owned()
             }),
         }
     }
@@ -110,12 +110,12 @@ pub(super) fn read<'e>(
         };
         if known {
             once::note(notes, "DerivedData", || {
-                "it was derived from measurements that are there themselves, and was left out".to_owned()
+                "the derived data was ignored because the original measurements are present".to_owned()
             });
             continue;
         }
         notes.add(FindingCode::ElementMisplaced, "DerivedData", || {
-            "nothing else was measured, so counts that software derived were taken".to_owned()
+            "the record has no other measurements, so the derived counts were used".to_owned()
         });
         // Several results for one interval are one exposure.
         let times = (derived.text_at(&["StartDateTime"]), derived.text_at(&[REAL[0]]));
@@ -200,7 +200,7 @@ fn spectrum<'e>(
         (None, Some((id, scale))) if references.scales.len() == 1 => {
             notes.add(FindingCode::CalibrationOdd, "energyCalibrationReference", || {
                 format!(
-                    "{:?} is not there; the only calibration, {id:?}, was used",
+                    "{:?} was not found; the only calibration, {id:?}, was used",
                     values::shortened(reference)
                 )
             });
@@ -268,7 +268,7 @@ fn gross_counts<'e>(
     };
     if kind == DetectorKind::Other {
         notes.add(FindingCode::ElementMissing, "RadDetectorCategoryCode", || {
-            format!("nothing says what detector {detector:?} counts; its counts were not used")
+            format!("the type of detector {detector:?} is not stated; its counts were ignored")
         });
     }
     let (real, live) = around.times(element, &REAL, &LIVE, notes)?;
@@ -290,7 +290,7 @@ fn counted<'e, 'a>(element: &'e Element<'a>, name: &'static str, notes: &mut Not
     let data = element.child(name).filter(|data| !channel_text(data).trim().is_empty());
     if data.is_none() {
         notes.add(FindingCode::ElementMissing, name, || {
-            format!("{} without it was left out", element.name)
+            format!("{} lacks this element and was ignored", element.name)
         });
     }
     data
@@ -315,7 +315,7 @@ fn kind(text: Option<&str>) -> DetectorKind {
 fn class(measurement: &Element<'_>, notes: &mut Notes) -> SampleClass {
     let Some(code) = measurement.text_at(&["MeasurementClassCode"]) else {
         notes.add(FindingCode::ElementMissing, "MeasurementClassCode", || {
-            "a measurement does not say what it is of".to_owned()
+            "a measurement has no class code".to_owned()
         });
         return SampleClass::Unspecified;
     };

@@ -179,15 +179,15 @@ pub enum N42Error {
     },
     /// Another kind of document.
     #[error(
-        "root element {root} is neither N42InstrumentData (2006) nor RadInstrumentData (2012) and has none of them in it; send an \
-         N42.42 document"
+        "root element {root} is not N42InstrumentData (2006) or RadInstrumentData (2012) and contains neither; \
+         send an N42.42 document"
     )]
     Root {
         /// The local name of the root.
         root: String,
     },
     /// Nothing was measured.
-    #[error("{element} holds no counts and no spectrum{instead}; send the record with its measurements")]
+    #[error("{element} contains no counts and no spectrum{instead}; send the record with its measurements")]
     Empty {
         /// The element that should hold them.
         element: &'static str,
@@ -195,7 +195,7 @@ pub enum N42Error {
         instead: String,
     },
     /// A value without which the counts mean nothing.
-    #[error("{element} {place} cannot be used: {why}; correct the value at the device")]
+    #[error("{element} {place} is invalid: {why}; correct the value at the device")]
     Value {
         /// The element's local name.
         element: String,
@@ -222,11 +222,11 @@ fn advice(name: &str) -> &'static str {
     if is(&["spectrum"]) {
         "convert it to N42 with the instrument's software or a converter such as InterSpec"
     } else if is(&["image"]) {
-        "give it as the X-ray image, and the portal's N42 file here"
+        "use it as the X-ray image, and provide the portal's N42 file here"
     } else if is(&["declaration"]) {
-        "give it as the declaration, and the portal's N42 file here"
+        "use it as the declaration, and provide the portal's N42 file here"
     } else if is(&["archive", "compressed", "UFF"]) {
-        "unpack it and give the N42 file in it"
+        "unpack it and provide the N42 file inside"
     } else {
         "export the measurement as N42 from the portal's software"
     }
@@ -295,7 +295,7 @@ fn read_record(bytes: &[u8], spectra: Spectra) -> Result<RadiationRecord, N42Err
         .map(str::to_owned);
     if form == Form::Form2012 && document_id.is_none() {
         notes.add(FindingCode::DocumentIdEmpty, "n42DocUUID", || {
-            "it is empty or missing".to_owned()
+            "the document id is empty or missing".to_owned()
         });
     }
     schema::report_unused(form, &records, &mut notes);
@@ -332,23 +332,20 @@ fn records<'e, 'a>(
     let found: Vec<&Element<'_>> = all().filter(|element| form_of(element) == Some(form)).collect();
     if all().any(|element| form_of(element).is_some_and(|other| other != form)) {
         once::note(notes, Form::Form2006.root(), || {
-            "there are records of both editions; that of 2012 was read".to_owned()
+            "the file has both 2006 and 2012 records; the 2012 record was read".to_owned()
         });
     }
     if form_of(root) != Some(form) {
         notes.add(FindingCode::ElementMisplaced, form.root(), || {
             format!(
-                "the record stands in {}",
+                "the record is nested in {}",
                 root.name.chars().take(80).collect::<String>()
             )
         });
     }
     if found.len() > 1 {
         notes.add(FindingCode::ElementMisplaced, form.root(), || {
-            format!(
-                "there are {} records in one another or after each other; they were read as one",
-                found.len()
-            )
+            format!("{} nested or consecutive records were read as one", found.len())
         });
     }
     Ok((form, found))
@@ -373,7 +370,7 @@ fn nothing_measured(form: Form, records: &[&Element<'_>]) -> N42Error {
         .find(|name| all().any(|element| element.name == *name));
     N42Error::Empty {
         element,
-        instead: found.map_or_else(String::new, |name| format!(" (but there is {name})")),
+        instead: found.map_or_else(String::new, |name| format!(" (found {name} instead)")),
     }
 }
 
@@ -449,7 +446,7 @@ fn note_local_times(element: &Element<'_>, notes: &mut Notes) {
         if child.name == "Remark" && child.text.contains("Local") && child.text.contains("Time") {
             notes.add(FindingCode::TimesMixed, "Remark", || {
                 format!(
-                    "{:?} stands beside start times with a zone; it was ignored",
+                    "{:?} was ignored because the start times have a time zone",
                     child.trimmed()
                 )
             });

@@ -72,9 +72,7 @@ fn drop_copies(samples: &mut Vec<Open<'_>>, notes: &mut Notes) {
         }
     }
     if !copies.is_empty() {
-        note(notes, "sample", || {
-            format!("{} samples are copies of others", copies.len())
-        });
+        note(notes, "sample", || format!("{} samples are duplicates", copies.len()));
         let mut at = 0..;
         samples.retain(|_| !at.next().is_some_and(|at| copies.contains(&at)));
     }
@@ -111,7 +109,7 @@ fn drop_exact_sums(samples: &mut Vec<Open<'_>>, notes: &mut Notes) {
     };
     if let Some(at) = samples.iter().position(is_sum) {
         note(notes, "sample", || {
-            "a sample has the counts of all others together and was left out".to_owned()
+            "a sample is the sum of all others and was ignored".to_owned()
         });
         samples.remove(at);
     }
@@ -181,7 +179,7 @@ fn drop_sums_in_time(samples: &mut [Open<'_>], notes: &mut Notes) {
         if parts_ms * 2 >= length {
             note(notes, "sample", || {
                 format!(
-                    "sample {} is the sum of {} others and was left out",
+                    "sample {} is the sum of {} others and was ignored",
                     whole.number,
                     within.len()
                 )
@@ -190,7 +188,7 @@ fn drop_sums_in_time(samples: &mut [Open<'_>], notes: &mut Notes) {
         } else {
             note(notes, "sample", || {
                 format!(
-                    "{} samples are parts of sample {} and were left out",
+                    "{} samples are parts of sample {} and were ignored",
                     within.len(),
                     whole.number
                 )
@@ -278,13 +276,15 @@ fn drop_sums_of_detectors(samples: &mut [Open<'_>], notes: &mut Notes) {
         summed.insert(*kind);
         if suspect.only_spectra {
             note(notes, "Detector", || {
-                format!("detector {name:?} has the spectrum of what the others count; they were left out")
+                format!(
+                    "detector {name:?} has the spectrum of the other detectors' counts; those detectors were ignored"
+                )
             });
             let others = suspects.keys().filter(|(other, of)| other == kind && of != name);
             gone.extend(others.cloned());
         } else {
             note(notes, "Detector", || {
-                format!("detector {name:?} is the sum of the others and was left out")
+                format!("detector {name:?} is the sum of the others and was ignored")
             });
             gone.insert((*kind, name.clone()));
         }
@@ -303,7 +303,7 @@ fn drop_sums_of_detectors(samples: &mut [Open<'_>], notes: &mut Notes) {
         };
         if what.is_some_and(has_total) {
             note(notes, "Detector", || {
-                format!("detector {name:?} is a figure about the total and was left out")
+                format!("detector {name:?} is derived from the total and was ignored")
             });
             gone.insert((*kind, name.clone()));
             gone.retain(|(_, name)| !name.to_ascii_lowercase().starts_with("total"));

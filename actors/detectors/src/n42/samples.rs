@@ -280,12 +280,12 @@ impl<'e> Samples<'e> {
                     why,
                 },
                 BadCounts::TooMany if limit == CHANNELS_MAX => N42Error::Limit {
-                    what: "channels of one spectrum",
+                    what: "channels in one spectrum",
                     limit,
                     place,
                 },
                 BadCounts::TooMany => N42Error::Limit {
-                    what: "channels of one record",
+                    what: "channels in one record",
                     limit: RECORD_CHANNELS_MAX,
                     place,
                 },
@@ -294,7 +294,7 @@ impl<'e> Samples<'e> {
         self.channels_left -= read.len;
         if read.fractional {
             notes.add(FindingCode::CountsFractional, "ChannelData", || {
-                format!("detector {detector:?} has counts that are not whole; they were rounded")
+                format!("detector {detector:?} has fractional counts; they were rounded")
             });
         }
         let mut counted_zeros = counted_zeros;
@@ -379,7 +379,8 @@ impl<'e> Samples<'e> {
                 Some(before) if interval.certain || before.repeats(&share) => {
                     once::note(notes, element.name, || {
                         format!(
-                            "detector {detector:?} states one interval several times; the fullest spectrum was taken"
+                            "detector {detector:?} reports one interval several times; the fullest spectrum was \
+                             used"
                         )
                     });
                     if share.worth() > before.worth() {
@@ -453,13 +454,13 @@ impl<'e> Samples<'e> {
         self.complete_descriptions();
         for name in self.declared.difference(&self.heard) {
             notes.add(FindingCode::DetectorSilent, "Detector", || {
-                format!("detector {name:?} is declared and sent nothing")
+                format!("detector {name:?} is declared but sent no data")
             });
         }
         if !self.declared.is_empty() {
             for name in self.heard.difference(&self.declared) {
                 notes.add(FindingCode::DetectorUndeclared, "Detector", || {
-                    format!("detector {name:?} sent data and is not declared")
+                    format!("detector {name:?} sent data but is not declared")
                 });
             }
         }
@@ -495,7 +496,7 @@ impl<'e> Samples<'e> {
             .collect();
         if flags.len() == 1 {
             notes.add(FindingCode::OccupancyUnusable, "Occupied", || {
-                "it has one value in every sample, so it cannot tell background from vehicle".to_owned()
+                "the flag is the same in every sample, so it cannot separate background from vehicle".to_owned()
             });
         }
         let disorder = self
@@ -533,19 +534,19 @@ fn check_times(interval: Interval, share: &DetectorSample, notes: &mut Notes) {
     let real = share.real_time_us.or(interval.real_time_us);
     match (share.live_time_us, real) {
         (None, _) => notes.add(FindingCode::LiveTimeMissing, "LiveTime", || {
-            format!("detector {detector:?} gives no live time; rates fall back to real time")
+            format!("detector {detector:?} reports no live time; rates fall back to real time")
         }),
         (Some(0), _) => notes.add(FindingCode::LiveTimeMissing, "LiveTime", || {
-            format!("detector {detector:?} gives a live time of zero: it was dead throughout")
+            format!("detector {detector:?} reports a live time of zero (100 % dead time)")
         }),
         (Some(live), Some(real)) if live > real => {
             notes.add(FindingCode::LiveTimeImpossible, "LiveTime", || {
-                format!("detector {detector:?} was live {live} us of {real} us")
+                format!("detector {detector:?} reports a live time of {live} us in a real time of {real} us")
             });
         }
         (Some(live), Some(real)) if live < real - real / 10 => {
             notes.add(FindingCode::DeadTimeHigh, "LiveTime", || {
-                format!("detector {detector:?} was live {live} us of {real} us")
+                format!("detector {detector:?} reports a live time of {live} us in a real time of {real} us")
             });
         }
         _ => {}

@@ -324,7 +324,8 @@ impl<'e, 'a> Audit<'e, 'a, '_> {
                     .is_some_and(|mode| !["", "0", "false"].contains(&mode)))
         {
             self.notes.add(FindingCode::ElementUnused, "ChannelData", || {
-                "its attribute Start or ListMode is not used; values were read as channels from the first on".to_owned()
+                "the Start or ListMode attribute was ignored; values were read as channels, starting at the first"
+                    .to_owned()
             });
         }
     }
@@ -334,7 +335,7 @@ impl<'e, 'a> Audit<'e, 'a, '_> {
             Unknown::Entered if !element.children.is_empty() => self.check(element, scope),
             Unknown::Searched if !has_data(element) => {}
             _ if element.children.is_empty() && element.attributes.is_empty() && element.trimmed().is_empty() => {}
-            _ => self.report(element, parent, "is not known there and was not used"),
+            _ => self.report(element, parent, "is not expected there and was not used"),
         }
     }
 
@@ -348,7 +349,7 @@ impl<'e, 'a> Audit<'e, 'a, '_> {
         let kind = calibration.attribute("Type").filter(|kind| !kind.is_empty());
         let kind = kind.unwrap_or("Energy").to_ascii_lowercase();
         if kind != "energy" && kind != "fwhm" {
-            return Err("is of neither energy nor resolution and is not used");
+            return Err("is neither an energy nor a resolution calibration and is not used");
         }
         if parent.name == "Spectrum" {
             return first(kind)
@@ -365,7 +366,7 @@ impl<'e, 'a> Audit<'e, 'a, '_> {
             .or_insert(calibration);
         same(known, calibration)
             .then_some(())
-            .ok_or("has the id of a different one; only the first was used")
+            .ok_or("has the same id as a different calibration; only the first was used")
     }
 
     fn report(&mut self, element: &Element<'a>, parent: &Element<'a>, why: &str) {

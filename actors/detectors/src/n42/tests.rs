@@ -675,7 +675,7 @@ fn what_cannot_be_used_is_refused_with_element_and_reason() {
         ("<gpx/>".to_owned(), "gpx"),
         (form_2012(""), "RadMeasurement"),
         (form_2012("<RadMeasurement/>"), "RadMeasurement"),
-        (form_2012("<AnalysisResults/>"), "but there is AnalysisResults"),
+        (form_2012("<AnalysisResults/>"), "found AnalysisResults instead"),
         (form_2006(""), "Measurement"),
         (
             spectrum("<RealTime>soon</RealTime><ChannelData>1</ChannelData>"),
@@ -694,7 +694,7 @@ fn what_cannot_be_used_is_refused_with_element_and_reason() {
         ),
         (
             spectrum("<ChannelData Compression='CountedZeroes'>0 4000000000</ChannelData>"),
-            "channels of one spectrum",
+            "channels in one spectrum",
         ),
     ] {
         let error = read_text(&text).unwrap_err().to_string();
@@ -711,7 +711,7 @@ fn runs_of_zeros_cannot_fill_memory() {
         matches!(
             error,
             N42Error::Limit {
-                what: "channels of one record",
+                what: "channels in one record",
                 ..
             }
         ),

@@ -62,7 +62,7 @@ fn duration_us(text: &str) -> Result<u64, String> {
     while !rest.is_empty() {
         if let Some(time) = rest.strip_prefix('T') {
             if in_time {
-                return why("it has two T");
+                return why("it contains T twice");
             }
             in_time = true;
             rest = time;

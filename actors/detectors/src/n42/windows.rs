@@ -164,10 +164,10 @@ pub(super) fn counts(
     if let Some(rate) = text.to_ascii_lowercase().strip_suffix("cps") {
         let rate: Option<f64> = rate.trim().parse().ok().filter(|rate| (0.0..=1e9).contains(rate));
         let (Some(rate), Some(time_us)) = (rate, time_us) else {
-            return Err(format!("{:?} is not a rate over a known time", shortened(text)));
+            return Err(format!("{:?} is not a rate with a known duration", shortened(text)));
         };
         notes.add(FindingCode::ValueSpelling, "CountData", || {
-            format!("{:?} is a rate; counts were worked out from it", shortened(text))
+            format!("{:?} is a rate; counts were calculated from it", shortened(text))
         });
         return Ok(Gross::of_total((rate * time_us as f64 / 1e6).round() as u64));
     }
@@ -192,13 +192,13 @@ pub(super) fn counts(
     // Neutrons are not counted by energy, but in several tubes.
     if kind == DetectorKind::Neutron && windows.is_none() {
         once::note(notes, "CountData", || {
-            format!("{} values are of tubes; they were added", read.len)
+            format!("{} per-tube values were summed", read.len)
         });
         return Ok(Gross::of_total(read.total));
     }
     once::note(notes, "CountData", || {
         let values = read.len;
-        format!("{values} values are of energy windows that are not described; the greatest was taken as their total")
+        format!("{values} values belong to undefined energy windows; the largest was used as their total")
     });
     let total = values.iter().position(|counts| 2 * counts == read.total);
     let total = total.filter(|_| read.len > 2).map(|at| values.remove(at));

@@ -140,7 +140,7 @@ impl NqrInterpreter {
         let mut ability = Ability::Clear;
         if train.quality < QUALITY_DEGRADED {
             let detail = format!(
-                "{:.0} % of the quality of the empty coil is left",
+                "the Q factor is {:.0} % of that of the empty coil",
                 100.0 * train.quality
             );
             findings.push(Finding::new(FindingCode::NqrMetalLoad, "quality_factor", detail));
@@ -158,7 +158,7 @@ impl NqrInterpreter {
             ability = Ability::Degraded;
         }
         if train.reference.is_empty() {
-            let detail = "only tones in the echoes themselves are noticed";
+            let detail = "interference can be detected only in the echoes themselves";
             findings.push(Finding::new(FindingCode::NqrReferenceMissing, "reference", detail));
             ability = Ability::Degraded;
         }
@@ -180,13 +180,17 @@ impl NqrInterpreter {
             .flat_map(|(_, search)| search.left_out.iter().copied())
             .collect();
         if let Some(first) = left_out.first() {
-            let detail = format!("{} places, the first at {:.2} kHz", left_out.len(), first / 1_000.0);
+            let detail = format!(
+                "{} frequencies, the first at {:.2} kHz",
+                left_out.len(),
+                first / 1_000.0
+            );
             findings.push(Finding::new(FindingCode::NqrInterference, "echo_train", detail));
         }
         let visible = searches.iter().map(|(_, search)| search.visible).fold(0.0, f64::max);
         if visible < SCORE_BLIND {
             let detail = if searches.is_empty() {
-                "no line that is looked for can be near this carrier".to_owned()
+                "no target line can be near this carrier frequency".to_owned()
             } else {
                 format!("{VISIBLE_KG:.0} kg would have a score of {visible:.1}")
             };
@@ -210,7 +214,7 @@ impl NqrInterpreter {
                     FindingCode::NqrLineFound
                 };
                 let detail = format!(
-                    "at {:.2} kHz, score {:.1} over {alarm:.1}",
+                    "at {:.2} kHz, score {:.1}, threshold {alarm:.1}",
                     best.hertz / 1_000.0,
                     best.score
                 );

@@ -58,7 +58,7 @@ impl Train {
             .map(|millikelvin| millikelvin / 1_000.0);
         let quality = loaded / empty;
         if quality > 1.25 {
-            let why = format!("{loaded} around goods is more than {empty} of the empty coil");
+            let why = format!("the loaded Q factor {loaded} exceeds that of the empty coil, {empty}");
             return Err(("quality_factor", why));
         }
         let samples = waveform.echo_train.len();
@@ -67,8 +67,9 @@ impl Train {
         }
         let count = waveform.echoes as usize;
         if count < ECHOES_MIN || !samples.is_multiple_of(count) {
-            let why =
-                format!("{samples} samples are not at least {ECHOES_MIN} windows of one length: {count} are stated");
+            let why = format!(
+                "{samples} samples do not divide into {count} windows of equal length, or there are fewer than {ECHOES_MIN} windows"
+            );
             return Err(("echoes", why));
         }
         let length = samples / count;
@@ -76,7 +77,7 @@ impl Train {
             let (low, high) = (WINDOW_SAMPLES.start(), WINDOW_SAMPLES.end());
             return Err((
                 "echo_train",
-                format!("windows of {length} samples; {low} to {high} are read"),
+                format!("windows of {length} samples; {low} to {high} are supported"),
             ));
         }
         let start_s = f64::from(waveform.window_start_us) * 1e-6;

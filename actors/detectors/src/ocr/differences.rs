@@ -8,7 +8,7 @@ pub(super) const SAME_TO_CHECK_DIGIT: [&str; 10] = ["AKU", "BLV", "CMW", "DNX", 
 /// The rest of a sentence about what was read.
 pub(super) fn differences(read: &[Symbol], announced: &[Symbol]) -> String {
     if read.len() != announced.len() {
-        return format!(": {} characters for {}", read.len(), announced.len());
+        return format!(": {} characters instead of {}", read.len(), announced.len());
     }
     let unread = read.iter().filter(|symbol| !symbol.is_legible()).count();
     if unread > 0 {
@@ -22,12 +22,12 @@ pub(super) fn differences(read: &[Symbol], announced: &[Symbol]) -> String {
         && read.get(first) == announced.get(second)
         && read.get(second) == announced.get(first)
     {
-        return format!(": characters {} and {} are exchanged", first + 1, second + 1);
+        return format!(": characters {} and {} are transposed", first + 1, second + 1);
     }
     let pairs = || at.iter().filter_map(|at| read.get(*at).zip(announced.get(*at)));
     let mut text = format!(": {} characters differ", at.len());
     if !at.is_empty() && pairs().all(|(a, b)| same_to_check_digit(*a, *b)) {
-        text.push_str("; the check digit cannot tell these letters apart");
+        text.push_str("; the check digit cannot distinguish these letters");
     }
     text
 }
@@ -48,13 +48,13 @@ mod tests {
     fn the_officer_is_told_what_differs() {
         for (read, wanted) in [
             ("CBHU6192O31", ": 1 characters differ"),
-            ("CBHU6129031", ": characters 7 and 8 are exchanged"),
+            ("CBHU6129031", ": characters 7 and 8 are transposed"),
             ("CBHU61?2031", ": 1 characters could not be read"),
-            ("CBHU61", ": 6 characters for 11"),
+            ("CBHU61", ": 6 characters instead of 11"),
             ("LBHU6192031", ": 1 characters differ"),
             (
                 "CLHU6192031",
-                ": 1 characters differ; the check digit cannot tell these letters apart",
+                ": 1 characters differ; the check digit cannot distinguish these letters",
             ),
         ] {
             assert_eq!(differences(&symbols(read), &symbols("CBHU6192031")), wanted, "{read}");

@@ -245,11 +245,11 @@ fn judge(
     let mut detail = format!("read {read}, announced {announced}");
     let (ability, code) = match another {
         Some(_) if exact || ratio >= DECISIVE => {
-            detail.push_str("; looks at the same box disagree, so look at the pictures");
+            detail.push_str("; reads of this container disagree, so check the images");
             (Ability::Degraded, FindingCode::OcrUncertain)
         }
         Some(_) if !comparable => {
-            detail.push_str(", which is not an ISO 6346 number to compare with");
+            detail.push_str(", which is not an ISO 6346 number and cannot be compared");
             (Ability::Degraded, FindingCode::OcrMismatch)
         }
         Some(_) => {

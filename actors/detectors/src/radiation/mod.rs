@@ -263,7 +263,7 @@ impl RadiationInterpreter {
             None if passed => note(
                 FindingCode::BackgroundMissing,
                 "background",
-                "no background was measured and the pass does not show the empty lane".to_owned(),
+                "no background was measured, and the pass has no empty-lane samples".to_owned(),
             ),
             Some(Background {
                 origin: Origin::Pass,
@@ -273,7 +273,7 @@ impl RadiationInterpreter {
                 FindingCode::BackgroundFromPass,
                 "background",
                 format!(
-                    "taken from the quieter end of the pass: {:.0} gamma counts/s",
+                    "estimated from the quieter end of the pass: {:.0} gamma counts/s",
                     gamma.map_or(0.0, |rate| rate.cps)
                 ),
             ),
@@ -286,35 +286,39 @@ impl RadiationInterpreter {
             note(
                 FindingCode::NeutronsAbsent,
                 "neutron",
-                "no neutron counts came".to_owned(),
+                "no neutron counts were received".to_owned(),
             );
         }
         if passed && view.neutron_seen && view.neutron.is_none() && self.background().is_some() {
-            let detail = "neutrons were counted and their background is not known".to_owned();
+            let detail = "neutrons were counted, but the neutron background is unknown".to_owned();
             note(FindingCode::BackgroundMissing, "neutron", detail);
         }
         if view.samples > 0 && !view.gamma_seen {
-            note(FindingCode::DetectorSilent, "gamma", "no gamma counts came".to_owned());
+            note(
+                FindingCode::DetectorSilent,
+                "gamma",
+                "no gamma counts were received".to_owned(),
+            );
         }
         if let Some((found, wanted)) = view.detectors_differ {
             note(
                 FindingCode::DetectorSilent,
                 "detectors",
-                format!("{found} detectors counted; the background is of {wanted} and was scaled"),
+                format!("{found} detectors reported counts; the background covers {wanted} and was scaled"),
             );
         }
         if let Some(name) = self.verdict.as_ref().and_then(|verdict| verdict.dead_panels.first()) {
             note(
                 FindingCode::DetectorSilent,
                 "panel",
-                format!("panel {name:.40} counted nothing"),
+                format!("panel {name:.40} reported no counts"),
             );
         }
         if view.live_share_min < 0.9 {
             note(
                 FindingCode::DeadTimeHigh,
                 "live_time",
-                format!("live for {:.0} % of a sample", view.live_share_min * 100.0),
+                format!("live time was {:.0} % of a sample", view.live_share_min * 100.0),
             );
         }
         if let Some(share) = view.gamma.as_ref().and_then(|scan| scan.suppression()) {
@@ -347,7 +351,7 @@ impl RadiationInterpreter {
 
 /// Where a background of neutrons comes from that was not measured.
 fn neutrons_from_pass(cps: f64) -> String {
-    format!("taken from the quieter end of the pass: {cps:.1} neutrons/s")
+    format!("estimated from the quieter end of the pass: {cps:.1} neutrons/s")
 }
 
 #[cfg(test)]

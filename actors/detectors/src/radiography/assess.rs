@@ -31,14 +31,14 @@ impl RadiographyInterpreter {
         let (own, mut ability) = match self.passed.then(|| self.weigh_image(manifest, &mut findings)) {
             Some(Some((own, ability))) => (own, ability.max(opinion.ability)),
             Some(None) if !self.reports.is_empty() => {
-                let detail = "a report came about an image that did not";
+                let detail = "a threat report was received without its image";
                 findings.push(Finding::new(FindingCode::ImageUnusable, "image", detail));
                 (Own::default(), Ability::Shielded)
             }
             _ => (Own::default(), Ability::Shielded),
         };
         if let Some(why) = &self.why_refused {
-            let detail = format!("{} strips left out; the first: {why}", self.strips_refused);
+            let detail = format!("{} strips were rejected; the first: {why}", self.strips_refused);
             findings.push(Finding::new(FindingCode::ImageUnusable, "image_strip", detail));
         }
         // Could not see is not saw nothing: a shielded view speaks for a threat or not at all.
@@ -55,7 +55,7 @@ impl RadiographyInterpreter {
             findings.push(Finding::new(
                 FindingCode::ModelUnreadable,
                 "image",
-                "rules weighed it instead; bring all nodes to one version, or train the model again",
+                "rules were used instead; upgrade all nodes to the same version, or retrain the model",
             ));
             ability = ability.max(Ability::Degraded);
         }
@@ -161,7 +161,7 @@ fn about_the_whole(study: &Study<'_>, unmarked: bool) -> Option<Finding> {
         return verified.then(|| Finding::new(FindingCode::EmptyVerified, "image", detail));
     }
     if load.mass_comparable && study::declared_kg(manifest).is_none() {
-        let detail = "the manifest declares no mass, so that of the image is not weighed";
+        let detail = "the manifest declares no mass to compare with the mass in the image";
         return Some(Finding::new(FindingCode::MassUnknown, "gross_mass_g", detail));
     }
     let mass = study.mass.as_ref().filter(|mass| mass.differs())?;
@@ -171,7 +171,7 @@ fn about_the_whole(study: &Study<'_>, unmarked: bool) -> Option<Finding> {
         FindingCode::MassUnderDeclared
     };
     let detail = format!(
-        "{:.0} kg in the image, {:.0} kg declared of what was seen, sigma {:.0} kg",
+        "{:.0} kg in the image, {:.0} kg declared for the scanned part, sigma {:.0} kg",
         load.goods_kg, mass.declared_kg, mass.sigma_kg
     );
     Some(Finding::new(code, "image", detail))

@@ -66,14 +66,14 @@ impl Subject {
 
     pub(super) fn words(self) -> &'static str {
         match self {
-            Self::Thicker => "a thicker place",
-            Self::Thinner => "a thinner place",
-            Self::Load => "how the load lies",
-            Self::Dark => "dark parts",
-            Self::Bodies => "shapes of bodies",
-            Self::Machinery => "the reefer unit",
-            Self::Mass => "the mass",
-            Self::Kind => "unlike such goods",
+            Self::Thicker => "dense anomaly",
+            Self::Thinner => "low-density anomaly",
+            Self::Load => "load distribution",
+            Self::Dark => "dark areas",
+            Self::Bodies => "human shapes",
+            Self::Machinery => "reefer unit",
+            Self::Mass => "cargo mass",
+            Self::Kind => "mismatch with declared goods",
         }
     }
 

@@ -172,13 +172,13 @@ pub struct ImageParts {
 
 impl ViewParts {
     fn check(&self) -> Result<(), String> {
-        within("ways of hiding", self.ways.len(), WAYS)?;
+        within("concealment methods", self.ways.len(), WAYS)?;
         within("chapters", self.customary.chapters.len(), CHAPTERS)?;
         if !self.customary.chapters.is_sorted_by(|a, b| a.0 < b.0) {
-            return Err("chapters are not in order, or named twice".to_owned());
+            return Err("chapters are unsorted or duplicated".to_owned());
         }
         for way in &self.ways {
-            within("bytes in the name of a way", way.name.len(), NAME)?;
+            within("bytes in the name of a concealment method", way.name.len(), NAME)?;
             tree::check_sizes(&way.trees)?;
             let mut sum = i64::from(way.bias).abs();
             for (at, tree) in way.trees.iter().enumerate() {
@@ -187,7 +187,10 @@ impl ViewParts {
                     .map_err(|why| format!("{}, tree {at}: {why}", way.name))?;
             }
             if sum > SUM_LIMIT {
-                return Err(format!("{}: a walk may add up to {sum} milli-decibans", way.name));
+                return Err(format!(
+                    "{}: the trees can add up to {sum} milli-decibans, which exceeds the limit",
+                    way.name
+                ));
             }
         }
         Ok(())
@@ -263,7 +266,7 @@ impl ImageModel {
             return Ok(Vec::new());
         }
         let Some([side, above]) = &self.training else {
-            return Err("the model does not record its training data; train it again".to_owned());
+            return Err("the model does not record its training data; retrain it".to_owned());
         };
         if let Some(why) = if view == View::Side { side } else { above }.unlike(look) {
             return Err(why);
@@ -343,7 +346,7 @@ impl Score<'_> {
             rest -= sum;
             terms.push(format!("{} {:+.1}", subject.words(), f64::from(*sum) / 1_000.0));
         }
-        terms.push(format!("all else {:+.1}", f64::from(rest) / 1_000.0));
+        terms.push(format!("other factors {:+.1}", f64::from(rest) / 1_000.0));
         let detail = format!(
             "{}: {:+.1} dB = {}",
             self.way.name,
@@ -391,7 +394,7 @@ fn take_view(from: &mut Reader<'_>) -> Result<ViewParts, CodecError> {
                 Ok((u8::take(from)?, take_looks(from)?))
             })?,
         },
-        ways: take_list(from, WAYS, "ways of hiding", |from| {
+        ways: take_list(from, WAYS, "concealment methods", |from| {
             Ok(Way {
                 family: ThreatFamily::take(from)?,
                 name: String::take(from)?,
@@ -416,12 +419,12 @@ impl Canonical for ImageModel {
         const WHAT: &str = "image model";
         let invalid = |why: String| CodecError::Invalid { what: WHAT, why };
         if from.array(WHAT)? != MAGIC {
-            return Err(invalid("the bytes do not begin as those of an image model".to_owned()));
+            return Err(invalid("the data does not start with an image model header".to_owned()));
         }
         let algorithm = u16::take(from)?;
         if !(UNRECORDED..=ALGORITHM).contains(&algorithm) {
             return Err(invalid(format!(
-                "algorithm {algorithm} is not known; this version knows {ALGORITHM}: train the model again"
+                "algorithm {algorithm} is unknown; this version supports {ALGORITHM}: retrain the model"
             )));
         }
         let parts = ImageParts {

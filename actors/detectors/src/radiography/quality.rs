@@ -50,7 +50,9 @@ impl RadiographyInterpreter {
         }
         if let Length::Misfit { seen_mm, declared_mm } = load.length {
             let (seen, declared) = (seen_mm / 1_000.0, declared_mm / 1_000.0);
-            let detail = format!("the container is {seen:.1} m long in the image and {declared:.1} m by its size code");
+            let detail = format!(
+                "the container is {seen:.1} m long in the image, but {declared:.1} m according to its size code"
+            );
             note(FindingCode::OutlineUnknown, "size_type", detail);
         } else if grid.raster().has_hole() || (grid.outlined() && load.coverage < COVERAGE_CLEAR) {
             let detail = format!("{:.0} % of the load was scanned", load.coverage * 100.0);
@@ -58,7 +60,7 @@ impl RadiographyInterpreter {
         }
         if self.strips_disordered > 0 {
             let detail = format!(
-                "{} strips did not begin where the last one ended",
+                "{} strips did not start where the previous one ended",
                 self.strips_disordered
             );
             note(FindingCode::ColumnsDisordered, "first_column", detail);
@@ -79,20 +81,23 @@ impl RadiographyInterpreter {
             note(FindingCode::ImageUnusable, "references", detail);
         }
         if load.dark_share > DARK_CLEAR {
-            let detail = format!("{:.0} % of what was seen of the load", load.dark_share * 100.0);
+            let detail = format!("{:.0} % of the scanned load", load.dark_share * 100.0);
             note(FindingCode::NotPenetrated, "image", detail);
         }
     }
 }
 
-/// Such as `12.2 m box with a reefer unit (pixels 10,35 to 438,228)`.
+/// Such as `12.2 m container with a reefer unit (pixels 10,35 to 438,228)`.
 fn describe(vehicle: &Vehicle, grid: &Grid, load: &Load) -> String {
     let outline = load.outline(grid, vehicle);
     let (left, top) = outline.boxes.first().map_or((0, 0), |corners| corners[0]);
     let (right, bottom) = outline.boxes.last().map_or((0, 0), |corners| corners[2]);
     let boxes = match vehicle.bodies.as_slice() {
-        [body] => format!("{:.1} m box", body.columns.len() as f64 * grid.cell_mm().0 / 1_000.0),
-        _ => "two boxes".to_owned(),
+        [body] => format!(
+            "{:.1} m container",
+            body.columns.len() as f64 * grid.cell_mm().0 / 1_000.0
+        ),
+        _ => "two containers".to_owned(),
     };
     let unit = match (load.machinery, load.reefer_declared) {
         (None, _) => "",

@@ -50,10 +50,12 @@ impl Geometry {
     fn of(strip: &ImageStrip) -> Result<Self, String> {
         let pitches = [strip.column_um, strip.row_um];
         if !pitches.iter().all(|pitch| PITCH_UM.contains(pitch)) {
-            return Err(format!("pixels of {pitches:?} micrometres; {PITCH_UM:?} can be used"));
+            return Err(format!(
+                "the pixel size is {pitches:?} micrometres; {PITCH_UM:?} is supported"
+            ));
         }
         if u64::from(strip.height) * u64::from(strip.row_um) > HEIGHT_MAX_UM {
-            return Err(format!("{} rows are higher than any portal", strip.height));
+            return Err(format!("{} rows exceed the height of any portal", strip.height));
         }
         let rows = strip
             .container_rows
@@ -63,12 +65,14 @@ impl Geometry {
         }
         let mut endpoints_kev = [0; 2];
         if strip.energies.is_empty() || strip.energies.len() > endpoints_kev.len() {
-            return Err(format!("{} energies; 1 or 2 can be used", strip.energies.len()));
+            return Err(format!("{} energies; 1 or 2 are supported", strip.energies.len()));
         }
         for (endpoint, energy) in endpoints_kev.iter_mut().zip(&strip.energies) {
             *endpoint = energy.endpoint_kev;
             if !ENDPOINTS_KEV.contains(endpoint) {
-                return Err(format!("a beam of {endpoint} keV; {ENDPOINTS_KEV:?} keV can be used"));
+                return Err(format!(
+                    "the beam energy is {endpoint} keV; {ENDPOINTS_KEV:?} keV is supported"
+                ));
             }
         }
         Ok(Self {
@@ -227,20 +231,23 @@ impl Raster {
 
     fn check(&self, strip: &ImageStrip) -> Result<(), String> {
         if Geometry::of(strip)? != self.geometry {
-            return Err("its geometry is not that of the strips before".to_owned());
+            return Err("its geometry differs from that of the previous strips".to_owned());
         }
         let pixels = u64::from(strip.width) * u64::from(strip.height);
         if strip.width == 0 || strip.energies.iter().any(|energy| energy.pixels.len() as u64 != pixels) {
-            return Err(format!("its pixels are not {} x {}", strip.width, strip.height));
+            return Err(format!(
+                "its pixel count does not match {} x {}",
+                strip.width, strip.height
+            ));
         }
         let end = u64::from(strip.first_column) + u64::from(strip.width);
         if end * u64::from(strip.column_um) > LENGTH_MAX_UM {
-            return Err(format!("column {end} is beyond the longest vehicle"));
+            return Err(format!("column {end} exceeds the maximum vehicle length"));
         }
         let rows = strip.height as usize;
         let mut references = strip.energies.iter().filter_map(|energy| energy.references.as_ref());
         if references.any(|references| references.dark.len() != rows || references.air.len() != rows) {
-            return Err(format!("its references are not of {rows} rows"));
+            return Err(format!("its references do not have {rows} rows"));
         }
         Ok(())
     }

@@ -54,7 +54,7 @@ impl Opinion {
             self.findings.push(finding);
         };
         if let Some(abort) = &report.abort {
-            incomplete(format!("{who} broke off: {abort}"));
+            incomplete(format!("{who} aborted: {abort}"));
         } else if report.decision == AlarmDecision::Unknown {
             incomplete(format!("{who} could not decide"));
         }

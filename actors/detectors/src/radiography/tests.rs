@@ -165,7 +165,7 @@ fn somebody_among_goods_is_lighter_than_they_are_and_heavier_than_nothing() {
         let like_a_body = result
             .findings
             .iter()
-            .any(|finding| finding.detail.contains("like a body"));
+            .any(|finding| finding.detail.contains("possible person"));
         (result.weights.of(ThreatFamily::People), like_a_body)
     };
     let (weight, like_a_body) = people(with_somebody);

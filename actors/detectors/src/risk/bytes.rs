@@ -185,14 +185,13 @@ impl Canonical for RiskModel {
         if from.array("risk model")? != MAGIC {
             return Err(invalid(
                 "risk model",
-                "the bytes do not begin as those of a risk model".to_owned(),
+                "the data does not start with a risk model header".to_owned(),
             ));
         }
         let algorithm = u16::take(from)?;
         if !(FIRST_ALGORITHM..=ALGORITHM).contains(&algorithm) {
-            let why = format!(
-                "algorithm {algorithm} is not known; this version knows up to {ALGORITHM}: train the model again"
-            );
+            let why =
+                format!("algorithm {algorithm} is unknown; this version supports up to {ALGORITHM}: retrain the model");
             return Err(invalid("risk model", why));
         }
         let parts = ModelParts {

@@ -131,7 +131,7 @@ impl RiskModel {
     /// Records the currency of the prices that it was trained on, an ISO 4217 code.
     pub fn priced_in(mut self, currency: &str) -> Result<Self, InvalidModel> {
         let data = self.training_data.take().ok_or_else(|| InvalidModel {
-            why: "a model of algorithm 1 cannot record a currency; train it again".to_owned(),
+            why: "a model of algorithm 1 cannot record a currency; retrain it".to_owned(),
         })?;
         self.trained_on(TrainingData {
             currency: Some(currency.to_owned()),
@@ -230,12 +230,12 @@ fn check(parts: &ModelParts) -> Result<(), String> {
     bytes::check_sizes(parts)?;
     for (at, table) in parts.categories.iter().enumerate() {
         if !table.categories.is_sorted_by(|a, b| a.key < b.key) {
-            return Err(format!("category table {at} is not sorted, or names a value twice"));
+            return Err(format!("category table {at} is unsorted or has a duplicate value"));
         }
     }
     for (at, table) in parts.prices.iter().enumerate() {
         if !table.prices.is_sorted_by(|a, b| a.key < b.key) {
-            return Err(format!("price table {at} is not sorted, or names a value twice"));
+            return Err(format!("price table {at} is unsorted or has a duplicate value"));
         }
     }
     for (at, feature) in parts.features.iter().enumerate() {
@@ -246,7 +246,7 @@ fn check(parts: &ModelParts) -> Result<(), String> {
             .price_table()
             .is_some_and(|table| usize::from(table) >= parts.prices.len());
         if category || price {
-            return Err(format!("feature {at} reads a table that is not there"));
+            return Err(format!("feature {at} refers to a table that does not exist"));
         }
     }
     let mut sum = i64::from(parts.bias).abs() + i64::from(parts.prior).abs();
@@ -257,7 +257,7 @@ fn check(parts: &ModelParts) -> Result<(), String> {
     }
     if sum > SUM_LIMIT {
         return Err(format!(
-            "a walk may add up to {sum} milli-decibans; at most {SUM_LIMIT} are allowed"
+            "the trees can add up to {sum} milli-decibans; at most {SUM_LIMIT} are allowed"
         ));
     }
     Ok(())

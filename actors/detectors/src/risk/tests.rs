@@ -167,7 +167,7 @@ fn bytes_that_are_cut_short_or_of_something_else_are_refused() {
     assert_eq!(from_bytes::<RiskModel>(&longer), Err(CodecError::Trailing { count: 1 }));
     let error = from_bytes::<RiskModel>(b"not a model at all").unwrap_err();
     assert!(
-        error.to_string().contains("do not begin as those of a risk model"),
+        error.to_string().contains("does not start with a risk model header"),
         "{error}"
     );
 }
@@ -177,7 +177,7 @@ fn a_model_for_another_way_of_scoring_is_refused() {
     let mut bytes = to_bytes(&RiskModel::new(parts()).unwrap());
     bytes[7] = 3;
     let error = from_bytes::<RiskModel>(&bytes).unwrap_err();
-    assert!(error.to_string().contains("algorithm 3 is not known"), "{error}");
+    assert!(error.to_string().contains("algorithm 3 is unknown"), "{error}");
 }
 
 #[test]
@@ -195,21 +195,21 @@ fn what_is_not_a_tree_is_refused() {
     assert!(node(0, split(0, 0, 0, 0, 2)).contains("node 0 leads back to node 0"));
     assert!(node(4, split(400, 2, 0, 3, 6)).contains("node 4 leads back to node 3"));
     assert!(node(1, split(-700, 1, 0, 2, 4)).contains("node 1 leads back to node 2"));
-    assert!(node(4, split(400, 2, 0, 5, 7)).contains("node 7, which is not there"));
+    assert!(node(4, split(400, 2, 0, 5, 7)).contains("node 7, which does not exist"));
     assert!(node(4, leaf(400)).contains("no split leads to node 5"));
-    assert!(node(4, split(400, 3, 0, 5, 6)).contains("feature 3, which is not there"));
+    assert!(node(4, split(400, 3, 0, 5, 6)).contains("feature 3, which does not exist"));
     assert!(node(0, split(1, 0, 0, 1, 2)).contains("root"));
-    assert!(node(5, leaf(100_001)).contains("worth more than 100000"));
+    assert!(node(5, leaf(100_001)).contains("exceeds 100000"));
     assert!(refused(|parts| parts.trees[0].nodes.clear()).contains("no nodes"));
 }
 
 #[test]
 fn tables_out_of_order_and_features_without_their_table_are_refused() {
-    assert!(refused(|parts| parts.categories[0].categories.reverse()).contains("not sorted"));
+    assert!(refused(|parts| parts.categories[0].categories.reverse()).contains("unsorted"));
     let twice = |parts: &mut ModelParts| parts.categories[0].categories[1].key = "BE".to_owned();
-    assert!(refused(twice).contains("names a value twice"));
-    assert!(refused(|parts| parts.features[0] = Feature::Odds(1)).contains("feature 0 reads a table"));
-    assert!(refused(|parts| parts.features[2] = Feature::Overprice(1)).contains("feature 2 reads a table"));
+    assert!(refused(twice).contains("has a duplicate value"));
+    assert!(refused(|parts| parts.features[0] = Feature::Odds(1)).contains("feature 0 refers to a table"));
+    assert!(refused(|parts| parts.features[2] = Feature::Overprice(1)).contains("feature 2 refers to a table"));
 }
 
 #[test]
@@ -221,7 +221,7 @@ fn a_model_whose_sums_could_overflow_is_refused() {
         };
         parts.trees = vec![tree; 10_001];
     };
-    assert!(refused(deep).contains("may add up to"));
+    assert!(refused(deep).contains("can add up to"));
 }
 
 fn any_item() -> impl Strategy<Value = DeclaredItem> {

@@ -96,7 +96,7 @@ impl TraceInterpreter {
             SwabPurpose::Blank => {
                 for alarm in &analysis.alarms {
                     self.degraded = true;
-                    let detail = format!("the instrument itself alarms for {} on a blank", alarm.substance);
+                    let detail = format!("the instrument reports an alarm for {} on a blank", alarm.substance);
                     self.note(FindingCode::BlankContaminated, &alarm.substance, detail);
                 }
             }
@@ -125,13 +125,13 @@ impl TraceInterpreter {
             self.note(
                 FindingCode::BlankMissing,
                 &analysis.swab,
-                "nothing shows that the instrument was clean".to_owned(),
+                "no blank confirms that the instrument was clean".to_owned(),
             );
         }
         for ion in IONS.iter().filter(|ion| ion.polarity == analysis.polarity) {
             let Some(peaks) = scaled.peaks(ion.reduced_mobility, SIGNIFICANCE) else {
                 self.degraded = true;
-                let detail = format!("the drift time of {} is not in the spectrum", ion.substance);
+                let detail = format!("the drift time of {} is outside the spectrum", ion.substance);
                 self.note(FindingCode::TraceUnusable, ion.substance, detail);
                 continue;
             };
@@ -218,7 +218,7 @@ impl TraceInterpreter {
                 Polarity::Positive => ("positive", ThreatFamily::Explosives),
                 Polarity::Negative => ("negative", ThreatFamily::Narcotics),
             };
-            let detail = format!("{sign} ions only: {} were not looked for", missed.as_str());
+            let detail = format!("{sign} ions only: {} were not tested for", missed.as_str());
             findings.push(Finding::new(FindingCode::ElementMissing, "polarity", detail));
         }
         let ability = match (self.seen.is_empty(), self.alarms) {

@@ -61,7 +61,7 @@ impl<'a> Scaled<'a> {
         let points = &spectrum.intensities;
         if !(POINTS_MIN..=DRIFT_POINTS_MAX).contains(&points.len()) {
             let why = format!(
-                "{} points; {POINTS_MIN} to {DRIFT_POINTS_MAX} can be used",
+                "{} points; {POINTS_MIN} to {DRIFT_POINTS_MAX} are supported",
                 points.len()
             );
             return Err(Unusable::Spectrum(why));
@@ -76,7 +76,7 @@ impl<'a> Scaled<'a> {
             return Err(Unusable::Spectrum(why));
         }
         let Some(calibrant) = &spectrum.calibrant else {
-            return Err(Unusable::Calibrant("the instrument states none".to_owned()));
+            return Err(Unusable::Calibrant("the instrument reports no calibrant".to_owned()));
         };
         let mobility = f64::from(calibrant.reduced_mobility) / 1e4;
         if !(0.3..=4.0).contains(&mobility) {

@@ -207,7 +207,7 @@ fn that_a_sign_is_missing_is_known_once_the_last_swab_was_analysed() {
     assert_eq!(codes(&one), [FindingCode::ElementMissing]);
     assert_eq!(
         one.findings[0].detail,
-        "positive ions only: explosives were not looked for"
+        "positive ions only: explosives were not tested for"
     );
     // Both were analysed, and one cannot be used: that is what is said.
     let mut uncalibrated = analyses;

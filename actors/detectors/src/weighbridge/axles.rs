@@ -40,7 +40,10 @@ impl Axles {
             return Self::None;
         }
         if let Some(at) = axles_kg.iter().position(|kg| *kg <= 0.0) {
-            return Self::Silent(format!("axle {} weighs nothing: lifted, or its sensor is dead", at + 1));
+            return Self::Silent(format!(
+                "axle {} reports no load: it is lifted, or its sensor has failed",
+                at + 1
+            ));
         }
         // Three or more that agree to the kilogram are one value repeated.
         if axles_kg.len() >= 3 && axles_kg.windows(2).all(|pair| pair.first() == pair.last()) {
@@ -88,7 +91,7 @@ impl Sound {
             .find(|(_, kg)| beyond(**kg, SINGLE_MAX_KG, 1.0))
         {
             return Some(format!(
-                "axle {} carries {kg:.0} kg, of {SINGLE_MAX_KG:.0} kg allowed",
+                "axle {} carries {kg:.0} kg; the limit is {SINGLE_MAX_KG:.0} kg",
                 at + 1
             ));
         }
@@ -96,14 +99,14 @@ impl Sound {
         let limit = if count == 2 { TANDEM_MAX_KG } else { TRIPLE_MAX_KG };
         if beyond(group, limit, count as f64) {
             return Some(format!(
-                "{count} axles of the trailer carry {group:.0} kg, of {limit:.0} kg allowed"
+                "{count} axles of the trailer carry {group:.0} kg; the limit is {limit:.0} kg"
             ));
         }
         let gross: f64 = self.axles_kg.iter().sum();
         let count = self.axles_kg.len();
         let (_, limit) = TRAINS_MAX_KG.into_iter().find(|(axles, _)| *axles == count)?;
         beyond(gross, limit, count as f64)
-            .then(|| format!("a vehicle of {count} axles weighs {gross:.0} kg, of {limit:.0} kg allowed"))
+            .then(|| format!("a vehicle of {count} axles weighs {gross:.0} kg; the limit is {limit:.0} kg"))
     }
 
     /// What the axles of the trailer carry, kilograms, and how many they are.

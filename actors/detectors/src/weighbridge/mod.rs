@@ -89,7 +89,7 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
     };
     if let Some(grams) = manifest.tare_mass_g.filter(|grams| !is_tare(*grams)) {
         let detail = format!(
-            "no container has a tare of {} kg; {:.0} kg was assumed",
+            "a tare of {} kg is implausible; {:.0} kg was assumed",
             grams / 1_000,
             container.kg
         );
@@ -97,7 +97,7 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
     }
     if weighing.vehicle_mass_kg.is_none() {
         let axles = weighing.axles_kg.len();
-        let detail = format!("a vehicle of {axles} axles was taken to have {:.0} kg", vehicle.kg);
+        let detail = format!("a vehicle of {axles} axles was assumed to weigh {:.0} kg", vehicle.kg);
         findings.push(Finding::new(FindingCode::ElementMissing, "vehicle_mass_kg", detail));
         ability = Ability::Degraded;
     }
@@ -126,11 +126,11 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
 fn declared_kg(manifest: &Manifest) -> Result<f64, Finding> {
     let detail = match manifest.declared_mass_g().map(|grams| grams as f64 / 1_000.0) {
         Some(kg) if kg > GROSS_MAX_KG as f64 => {
-            format!("no container holds the declared {kg:.0} kg, so the weighing proves nothing")
+            format!("the declared {kg:.0} kg exceeds any container's capacity, so the weighing is inconclusive")
         }
         Some(kg) if kg > 0.0 => return Ok(kg),
         _ if manifest.empty => return Ok(0.0),
-        _ => "the manifest declares no mass, so the weighing proves nothing".to_owned(),
+        _ => "the manifest declares no mass, so the weighing is inconclusive".to_owned(),
     };
     Err(Finding::new(FindingCode::MassUnknown, "gross_mass_g", detail))
 }
@@ -142,7 +142,7 @@ fn impossible(weighing: &Weighing) -> Option<String> {
     }
     match weighing.vehicle_mass_kg {
         Some(vehicle) if vehicle < 0 || vehicle > gross => Some(format!(
-            "a vehicle of {vehicle} kg does not fit a gross mass of {gross} kg"
+            "a vehicle mass of {vehicle} kg is inconsistent with a gross mass of {gross} kg"
         )),
         _ => None,
     }
@@ -158,7 +158,9 @@ fn believe(axles: Axles) -> (Option<Sound>, f64, Option<Finding>) {
             (None, 0.0, Some(finding))
         }
         Axles::Differ(off_kg) => {
-            let detail = format!("together they are {off_kg:+.0} kg off the gross mass; have the scale checked");
+            let detail = format!(
+                "the sum of the axle loads differs from the gross mass by {off_kg:+.0} kg; have the scale checked"
+            );
             let finding = Finding::new(FindingCode::AxlesDiffer, "axles_kg", detail);
             // One of the two is wrong, and nobody knows which.
             (None, off_kg.abs() / 2.0, Some(finding))
@@ -169,9 +171,9 @@ fn believe(axles: Axles) -> (Option<Sound>, f64, Option<Finding>) {
 fn over_rating(box_kg: f64, sigma: f64) -> Option<Finding> {
     let surely = box_kg - 2.0 * sigma;
     let what = if surely > RATING_MAX_KG {
-        format!("more than the {RATING_MAX_KG:.0} kg that any container may weigh")
+        format!("more than the maximum container rating of {RATING_MAX_KG:.0} kg")
     } else if surely > RATING_USUAL_KG {
-        format!("more than the {RATING_USUAL_KG:.0} kg of most containers; see its CSC plate")
+        format!("more than the usual rating of {RATING_USUAL_KG:.0} kg; check the CSC plate")
     } else {
         return None;
     };
@@ -206,7 +208,7 @@ fn position(sound: Option<&Sound>, goods_kg: f64, container: Tare, manifest: &Ma
         let (metres, sigma) = (offset.metres.abs(), offset.sigma_m);
         let end = if offset.metres > 0.0 { "doors" } else { "front" };
         let detail =
-            format!("its centre of mass lies {metres:.1} m (sigma {sigma:.1} m) from the middle, towards the {end}");
+            format!("the centre of mass is {metres:.1} m (sigma {sigma:.1} m) from the middle, towards the {end}");
         Finding::new(FindingCode::LoadUneven, "axles_kg", detail)
     });
     (offset.log_ratio(length), finding)

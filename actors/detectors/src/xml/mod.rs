@@ -80,7 +80,7 @@ impl fmt::Display for Place {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum XmlError {
     /// Larger than the limit.
-    #[error("the document has {size} bytes and {limit} are allowed; send it in parts")]
+    #[error("the document has {size} bytes and the limit is {limit}; send it in parts")]
     TooLarge {
         /// Its size in bytes.
         size: usize,
@@ -88,10 +88,10 @@ pub enum XmlError {
         limit: usize,
     },
     /// Nothing but white space and comments.
-    #[error("the document has no root element; nothing was sent, or it is not XML")]
+    #[error("the document has no root element; it is empty or not XML")]
     NoRoot,
     /// Not text in an encoding that is read.
-    #[error("the text cannot be decoded at byte {offset}: {detail}; declare the encoding it has, or send it as UTF-8")]
+    #[error("the text cannot be decoded at byte {offset}: {detail}; declare its actual encoding, or send it as UTF-8")]
     Encoding {
         /// Bytes from the start.
         offset: usize,
@@ -99,7 +99,7 @@ pub enum XmlError {
         detail: String,
     },
     /// A document type, which could declare entities.
-    #[error("a DOCTYPE stands {place}; document types are refused because they can declare entities: remove it")]
+    #[error("a DOCTYPE was found {place}; document types are rejected because they can declare entities: remove it")]
     Doctype {
         /// Where.
         place: Place,
@@ -125,7 +125,7 @@ pub enum XmlError {
         place: Place,
     },
     /// The document ends early.
-    #[error("the document ends {place}, before that element is closed; it was cut off: send it again in full")]
+    #[error("the document ends {place}, before that element is closed; it is truncated: send it again in full")]
     Truncated {
         /// The innermost open element, and where the document ends.
         place: Place,

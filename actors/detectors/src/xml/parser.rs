@@ -83,7 +83,7 @@ impl<'a> Parser<'a> {
 
     fn open(&mut self, tag: &BytesStart<'a>, offset: usize) -> Result<(), XmlError> {
         if self.root.is_some() && !self.joined {
-            return Err(self.malformed("a second root element; send each document by itself", offset));
+            return Err(self.malformed("a second root element; send each document separately", offset));
         }
         self.count(
             self.open.len() >= self.limits.depth,
@@ -107,14 +107,14 @@ impl<'a> Parser<'a> {
             .get(offset + 1..)
             .and_then(|rest| rest.get(..tag.len()));
         let content = content.filter(|content| *content == &**tag);
-        let content = content.ok_or_else(|| self.malformed("a tag that is not where it was read", offset))?;
+        let content = content.ok_or_else(|| self.malformed("a tag is not at its expected offset", offset))?;
         let mut attributes = Vec::new();
         for attribute in Attributes::new(content, qualified_len).with_checks(false) {
             let attribute = attribute.map_err(|error| self.malformed(&error.to_string(), offset))?;
             let seen = attributes.len() + self.scope.iter().filter(|(at, ..)| *at == depth).count();
             self.count(
                 seen >= self.limits.attributes,
-                "attributes of one element",
+                "attributes in one element",
                 self.limits.attributes,
                 offset,
             )?;
@@ -146,7 +146,7 @@ impl<'a> Parser<'a> {
         let qualified = content.get(..qualified_len).unwrap_or_default();
         let name = self.local(qualified);
         if !name.starts_with(|c: char| c.is_alphabetic() || c == '_') {
-            return Err(self.malformed("a tag without a proper name", offset));
+            return Err(self.malformed("a tag without a valid name", offset));
         }
         if depth == 0 {
             let prefix = qualified.split_once(':').map_or("", |(prefix, _)| prefix);
@@ -272,14 +272,14 @@ impl<'a> Parser<'a> {
             findings.push(Finding::new(
                 FindingCode::ByteOrderMark,
                 "document",
-                "it starts with a byte-order mark",
+                "the document starts with a byte-order mark",
             ));
         }
         if self.leading_whitespace {
             findings.push(Finding::new(
                 FindingCode::LeadingWhitespace,
                 "document",
-                "white space stands before the first markup",
+                "white space precedes the first markup",
             ));
         }
         if !self.declaration {
@@ -293,7 +293,7 @@ impl<'a> Parser<'a> {
             findings.push(Finding::new(
                 FindingCode::ValueSpelling,
                 "encoding",
-                format!("{label:?} is declared, and the text is UTF-8"),
+                format!("{label:?} is declared, but the text is UTF-8"),
             ));
         }
         findings.extend(self.undeclared.iter().map(|(prefix, name)| {

@@ -57,7 +57,7 @@ impl<'a> Source<'a> {
                 let text = encoding.decode_without_bom_handling_and_without_replacement(rest);
                 source.text = text.ok_or_else(|| XmlError::Encoding {
                     offset: first_malformed(encoding, rest),
-                    detail: format!("it is not valid {label}, which is declared"),
+                    detail: format!("it is not valid {label}, the declared encoding"),
                 })?;
                 return Ok(source);
             }
@@ -94,7 +94,7 @@ impl<'a> Source<'a> {
         let whole = bytes.get(..bytes.len() & !1).unwrap_or_default();
         let text = text_file::decode(whole).map_err(|error| XmlError::Encoding {
             offset: error.offset,
-            detail: "it starts like UTF-16 and is not valid UTF-16".to_owned(),
+            detail: "it starts like UTF-16 but is not valid UTF-16".to_owned(),
         })?;
         Ok(Self {
             text,
@@ -127,7 +127,7 @@ impl<'a> Source<'a> {
         parser.run()?;
         let (root, namespace) = parser.root.take().ok_or(XmlError::NoRoot)?;
         if let Some(offset) = self.cut_at {
-            let detail = "the last character is cut in half".to_owned();
+            let detail = "the last character is truncated".to_owned();
             return Err(XmlError::Encoding { offset, detail });
         }
         Ok(Document {

@@ -178,7 +178,7 @@ fn every_limit_is_refused_by_name() {
     for (text, what) in [
         ("<a><a><a><a><a/></a></a></a></a>".to_owned(), "levels of elements"),
         (format!("<a>{}</a>", "<b/>".repeat(10)), "elements"),
-        ("<a b='1' c='1' d='1' e='1'/>".to_owned(), "attributes of one element"),
+        ("<a b='1' c='1' d='1' e='1'/>".to_owned(), "attributes in one element"),
         (format!("<a>{}</a>", "x".repeat(17)), "bytes of text in one element"),
     ] {
         match error(&text) {

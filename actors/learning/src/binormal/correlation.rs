@@ -12,8 +12,8 @@ pub struct Correlation {
 /// A matrix that no set of scores can have as correlations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the correlations contradict each other (the matrix is not symmetric with ones on its diagonal and positive \
-     definite, first seen in row {row}); bring them nearer to 0"
+    "the correlations are inconsistent (the matrix must be symmetric and positive definite with a unit \
+     diagonal; the first violation is in row {row}); move them closer to 0"
 )]
 pub struct NotPositiveDefinite {
     /// First row, from 0, at which it shows.

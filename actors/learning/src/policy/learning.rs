@@ -200,11 +200,11 @@ fn check(samples: &[Labelled], options: &LearnOptions) -> Result<(), LearnError>
     if !budgets.iter().all(|budget| (0.0..=1.0).contains(budget)) || budgets.iter().sum::<f64>() > 1.0 {
         return bad(
             "needless",
-            "budgets are shares of innocent containers; give 0 to 1, together at most 1",
+            "each budget is a fraction of the innocent containers; it must be from 0 to 1, and their sum at most 1",
         );
     }
     if !(options.alpha > 0.0 && options.alpha < 1.0) {
-        return bad("alpha", "give a share between 0 and 1");
+        return bad("alpha", "must be greater than 0 and less than 1");
     }
     for (name, share) in [
         ("missed_by_stopping", options.missed_by_stopping),
@@ -212,19 +212,19 @@ fn check(samples: &[Labelled], options: &LearnOptions) -> Result<(), LearnError>
         ("second_looks", options.second_looks),
     ] {
         if !(0.0..=1.0).contains(&share) {
-            return bad(name, "give a share, 0 to 1");
+            return bad(name, "must be from 0 to 1");
         }
     }
     if !(1_000.0..=1e12).contains(&options.false_alarm_every) {
-        return bad("false_alarm_every", "give a number of containers, 1,000 to 10^12");
+        return bad("false_alarm_every", "must be from 1,000 to 10^12 containers");
     }
     if !options.harm.iter().all(|harm| harm.is_finite() && *harm >= 0.0) {
-        return bad("harm", "give numbers of at least 0");
+        return bad("harm", "every value must be at least 0");
     }
     for (index, sample) in samples.iter().enumerate() {
         let refused = |why: String| LearnError::Sample { index, why };
         if !(sample.weight > 0.0 && sample.weight.is_finite()) {
-            return Err(refused("its weight is not above 0".to_owned()));
+            return Err(refused("its weight must be greater than 0".to_owned()));
         }
         for evidence in &sample.evidence {
             evidence.check().map_err(|error| refused(error.to_string()))?;

@@ -140,7 +140,7 @@ pub struct Learned {
 #[derive(Debug, thiserror::Error)]
 pub enum LearnError {
     /// Too few of a kind.
-    #[error("{what}: there are {found}, at least {needed} are needed in each third of the samples")]
+    #[error("too few {what}: found {found}, but at least {needed} are needed in each third of the samples")]
     TooFew {
         /// Of what.
         what: &'static str,
@@ -166,7 +166,7 @@ pub enum LearnError {
         why: String,
     },
     /// The policy that was made contradicts itself, which the base policy may cause.
-    #[error("the learned policy is refused: {0}")]
+    #[error("the trained policy is invalid: {0}")]
     Policy(#[from] portcullis_domain::policy::InvalidPolicy),
 }
 

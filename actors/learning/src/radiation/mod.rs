@@ -62,7 +62,7 @@ pub enum RadiationError {
     #[error(transparent)]
     Spectra(#[from] SpectraError),
     /// A setting out of range.
-    #[error("{field} cannot be used: {why}")]
+    #[error("{field} is invalid: {why}")]
     Setting {
         /// Which.
         field: &'static str,
@@ -242,19 +242,19 @@ fn check(settings: &Settings) -> Result<(), RadiationError> {
     let positive = |value: f64| value.is_finite() && value > 0.0;
     let bad = |field, why| Err(RadiationError::Setting { field, why });
     if !positive(settings.seconds) || settings.seconds > 3_600.0 {
-        return bad("seconds", "give more than 0 and at most 3600");
+        return bad("seconds", "must be greater than 0 and at most 3600");
     }
     if settings.trials == 0 || settings.trials > 1_000_000 {
-        return bad("trials", "give 1 to 1000000");
+        return bad("trials", "must be from 1 to 1000000");
     }
     if !(settings.false_alarm_rate > 0.0 && settings.false_alarm_rate < 1.0) {
-        return bad("false_alarm_rate", "give a share between 0 and 1");
+        return bad("false_alarm_rate", "must be greater than 0 and less than 1");
     }
     if !positive(settings.background_seconds) || settings.background_seconds > 1e6 {
-        return bad("background_seconds", "give more than 0 and at most a million");
+        return bad("background_seconds", "must be greater than 0 and at most 1000000");
     }
     if !positive(settings.kev_per_channel) {
-        return bad("kev_per_channel", "give the width of a channel in keV");
+        return bad("kev_per_channel", "must be the channel width in keV, greater than 0");
     }
     Ok(())
 }

@@ -51,7 +51,7 @@ impl ReferenceSpectrum {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum SpectraError {
     /// It is no table with the columns that are needed.
-    #[error("{0}; the header must name name, live_time_s and c0, c1 and so on")]
+    #[error("{0}; the header must contain name, live_time_s and c0, c1 and so on")]
     Table(#[from] TableError),
     /// A value that cannot be used.
     #[error("line {line}, column {column}: {value:?} {why}; correct the value in the table")]
@@ -98,12 +98,12 @@ pub fn read(csv: &(impl AsRef<[u8]> + ?Sized)) -> Result<Vec<ReferenceSpectrum>,
             };
             let number = row.number(at).map_err(|why| match why {
                 NotPlain::Number => bad("is not a number"),
-                NotPlain::Ambiguous => bad("has a mark that can part thousands or decimals"),
+                NotPlain::Ambiguous => bad("has a separator that could mark thousands or decimals"),
             })?;
             if number.is_finite() && number >= 0.0 {
                 Ok(number)
             } else {
-                Err(bad("is not 0 or more"))
+                Err(bad("must be 0 or more"))
             }
         };
         let live_s = number(live_at)?;
@@ -112,7 +112,7 @@ pub fn read(csv: &(impl AsRef<[u8]> + ?Sized)) -> Result<Vec<ReferenceSpectrum>,
                 line: row.line,
                 column: "live_time_s".to_owned(),
                 value: "0".to_owned(),
-                why: "is no live time",
+                why: "is not a valid live time",
             });
         }
         spectra.push(ReferenceSpectrum {
@@ -178,7 +178,7 @@ mod tests {
         let head = "name,live_time_s,c0,c1\n";
         let bad = |rows: &str| read(&format!("{head}{rows}")).unwrap_err().to_string();
         assert!(bad("background,10,1,x\n").contains("line 2, column c1"));
-        assert!(bad("background,10,1,-3\n").contains("not 0 or more"));
+        assert!(bad("background,10,1,-3\n").contains("must be 0 or more"));
         assert!(bad("background,0,1,1\n").contains("live"));
         assert!(bad("background,10,1\n").contains("line 2 has 3 values"));
         assert!(bad("Cs137_Shielded,10,1,2\n").contains("no row background"));

@@ -122,7 +122,7 @@ impl<'t> Cells<'t> {
             seconds: self.whole("seconds")?,
             class: self
                 .text("class")
-                .ok_or_else(|| self.wrong("class", "none, or a word for what is inside"))?
+                .ok_or_else(|| self.wrong("class", "none, or a word for the contents"))?
                 .to_lowercase(),
             nuclides: names.map(|name| name.trim().to_owned()).collect(),
             in_library: self.flag("in_library")?.unwrap_or(true),
@@ -175,7 +175,7 @@ impl<'t> Cells<'t> {
         };
         match self.row.number(at) {
             Ok(number) if (0.0..=f64::from(u32::MAX)).contains(&number) => Ok(Some(number.round() as u32)),
-            _ => Err(self.wrong(column, "a number from 0, without a unit or thousands separator")),
+            _ => Err(self.wrong(column, "a non-negative number without a unit or thousands separator")),
         }
     }
 

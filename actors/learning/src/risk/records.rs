@@ -73,7 +73,7 @@ pub enum RecordsError {
         source: std::io::Error,
     },
     /// It is larger than the limit.
-    #[error("{file}: it has more than {BYTES_MAX} bytes; learn from a part of the declarations")]
+    #[error("{file}: the file is larger than {BYTES_MAX} bytes; train on a subset of the declarations")]
     TooLarge {
         /// Which file.
         file: String,
@@ -101,7 +101,7 @@ pub enum RecordsError {
         expected: &'static str,
     },
     /// A value that can mean two things.
-    #[error("{file}, line {line}, column {column:?}: {found:?} can be {meanings}; {instead}")]
+    #[error("{file}, line {line}, column {column:?}: {found:?} could be {meanings}; {instead}")]
     Ambiguous {
         /// Which file.
         file: String,
@@ -163,7 +163,7 @@ pub fn records_from(input: impl Read, name: &str) -> Result<Vec<Record>, Records
     for row in table.rows() {
         let cells = cells(row);
         let date =
-            days::day(row.text(columns[DATE]), order).ok_or_else(|| cells.wrong(DATE, "a day such as 2020-01-31"))?;
+            days::day(row.text(columns[DATE]), order).ok_or_else(|| cells.wrong(DATE, "a date such as 2020-01-31"))?;
         records.push(cells.record(date)?);
     }
     unite_spellings(&mut records);
@@ -185,7 +185,7 @@ fn check_currency(table: &Table, file: &str) -> Result<(), RecordsError> {
             line: row.line,
             column: CURRENCY,
             found: shortened(row.text(column)),
-            expected: "the currency of the rows before it; convert all prices to one currency",
+            expected: "the currency of the previous rows; convert all prices to one currency",
         }),
     }
 }
@@ -198,15 +198,15 @@ fn not_days(wrong: &NotDays, file: &str) -> RecordsError {
             line: *line,
             column,
             found: shortened(found),
-            meanings: "the day before the month or the month before the day".to_owned(),
-            instead: "write days as 2020-01-31",
+            meanings: "day-first or month-first".to_owned(),
+            instead: "write dates as 2020-01-31",
         },
         NotDays::Both { line, found } => RecordsError::Value {
             file,
             line: *line,
             column,
             found: shortened(found),
-            expected: "in the order of the days before it; write days as 2020-01-31",
+            expected: "in the format of the previous dates; write dates as 2020-01-31",
         },
     }
 }
@@ -240,7 +240,7 @@ impl Cells<'_> {
         let proper = code.is_empty() || (code.len() == 2 && code.bytes().all(|byte| byte.is_ascii_uppercase()));
         proper
             .then_some(code)
-            .ok_or_else(|| self.wrong(at, "a country code of two letters"))
+            .ok_or_else(|| self.wrong(at, "a two-letter country code"))
     }
 
     /// Six digits. Spreadsheets take them for a number, which has no zero before it.
@@ -275,7 +275,7 @@ impl Cells<'_> {
                     column: COLUMNS.get(at).copied().unwrap_or_default(),
                     meanings: format!("{} or {}", found.replace(['.', ','], ""), found.replace(',', ".")),
                     found,
-                    instead: "write numbers without marks between thousands, and part the columns by commas",
+                    instead: "write numbers without thousands separators, and separate the columns with commas",
                 }
             }
         })
@@ -446,7 +446,7 @@ mod tests {
         let missing = message(&text);
         assert!(
             missing.starts_with(
-                "x.csv: line 1: there is no column \"Office ID\"; between commas there are Declaration ID, Date, Port"
+                "x.csv: line 1: there is no column \"Office ID\"; the columns, separated by commas, are Declaration ID, Date, Port"
             ),
             "{missing}"
         );
@@ -513,20 +513,20 @@ mod tests {
     fn what_can_mean_two_things_is_refused_with_what_to_write() {
         let day = message(&file(&[&ROW.replace("2020-01-01", "02/01/2020")]));
         assert!(
-            day.contains("\"02/01/2020\" can be the day before the month or the month before the day"),
+            day.contains("\"02/01/2020\" could be day-first or month-first"),
             "{day}"
         );
-        assert!(day.ends_with("write days as 2020-01-31"), "{day}");
+        assert!(day.ends_with("write dates as 2020-01-31"), "{day}");
         let mass = by_spreadsheet(&file(&[&ROW
             .replace("0.5,", "5,")
             .replace("0.0,0.08000000000000003", "1.234,10")]));
         let mass = message(&mass);
-        assert!(mass.contains("\"1,234\" can be 1234 or 1.234"), "{mass}");
+        assert!(mass.contains("\"1,234\" could be 1234 or 1.234"), "{mass}");
         let both = file(&[
             &ROW.replace("2020-01-01", "13/01/2020"),
             &ROW.replace("2020-01-01", "01/13/2020"),
         ]);
-        assert!(message(&both).contains("line 3, column \"Date\": \"01/13/2020\" is not in the order"));
-        assert!(message(&file(&[&ROW.replace(",BE,BE,", ",BE.,BE,")])).contains("a country code of two letters"));
+        assert!(message(&both).contains("line 3, column \"Date\": \"01/13/2020\" is not in the format"));
+        assert!(message(&file(&[&ROW.replace(",BE,BE,", ",BE.,BE,")])).contains("a two-letter country code"));
     }
 }

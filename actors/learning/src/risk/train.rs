@@ -64,8 +64,8 @@ impl Default for TrainOptions {
 pub enum TrainError {
     /// Too little to learn from.
     #[error(
-        "{part} has {rows} declarations, {frauds} of them fraud; at least {ROWS_LEAST} are needed, with {OUTCOMES_LEAST} \
-         of each outcome: give a longer period"
+        "{part} has {rows} declarations, {frauds} of them fraud; at least {ROWS_LEAST} are needed, with \
+         {OUTCOMES_LEAST} of each outcome: use a longer period"
     )]
     TooFew {
         /// Which part of the data.
@@ -118,8 +118,8 @@ impl TrainOptions {
                 Err(TrainError::Option { option, why })
             }
         };
-        need((1..=4096).contains(&self.trees), "trees", "must lie from 1 to 4096")?;
-        need((2..=1024).contains(&self.leaves), "leaves", "must lie from 2 to 1024")?;
+        need((1..=4096).contains(&self.trees), "trees", "must be from 1 to 4096")?;
+        need((2..=1024).contains(&self.leaves), "leaves", "must be from 2 to 1024")?;
         need(self.patience >= 1, "patience", "must be at least 1")?;
         need(
             share(self.learning_rate),
@@ -135,24 +135,24 @@ impl TrainOptions {
         need(
             (0.05..=0.5).contains(&self.later_share),
             "later_share",
-            "must lie from 0.05 to 0.5",
+            "must be from 0.05 to 0.5",
         )?;
-        need((2..=100).contains(&self.folds), "folds", "must lie from 2 to 100")?;
+        need((2..=100).contains(&self.folds), "folds", "must be from 2 to 100")?;
         need(
             (0.1..=100.0).contains(&self.critical_weight),
             "critical_weight",
-            "must lie from 0.1 to 100",
+            "must be from 0.1 to 100",
         )?;
         need(
             (0.1..=1e6).contains(&self.smoothing),
             "smoothing",
-            "must lie from 0.1 to 1,000,000",
+            "must be from 0.1 to 1,000,000",
         )?;
-        need((0.1..=1e6).contains(&self.l2), "l2", "must lie from 0.1 to 1,000,000")?;
+        need((0.1..=1e6).contains(&self.l2), "l2", "must be from 0.1 to 1,000,000")?;
         need(
             (0.0..=1e6).contains(&self.child_curvature),
             "child_curvature",
-            "must lie from 0 to 1,000,000",
+            "must be from 0 to 1,000,000",
         )
     }
 }

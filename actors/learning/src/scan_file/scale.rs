@@ -40,8 +40,8 @@ impl Scan {
         ] {
             if !PITCH_UM.contains(&um) || u64::from(um) * u64::from(pixels) > most {
                 let why = format!(
-                    "{pixels} pixels of {um} micrometres; pixels of {PITCH_UM:?} micrometres over at most {} m can be \
-                     used, so check the size type and the pixel size",
+                    "{pixels} pixels of {um} micrometres; pixels of {PITCH_UM:?} micrometres over at most {} m \
+                     are supported, so check the size type and the pixel size",
                     most / 1_000_000
                 );
                 return Err(ScanError::Geometry { field, why });
@@ -153,7 +153,7 @@ fn nominal_pitch(outline: &Outline, code: &str) -> Result<[u32; 2], ScanError> {
     let nominal = SizeType(code).length_mm().zip(SizeType(code).inner_height_mm());
     let (length_mm, height_mm) = nominal.ok_or_else(|| ScanError::Geometry {
         field: "size_type",
-        why: format!("{code:.8} gives no length and height; give an ISO 6346 code such as 22G1 or 45G1"),
+        why: format!("{code:.8} does not specify a length and height; use an ISO 6346 code such as 22G1 or 45G1"),
     })?;
     let (columns, rows) = size(outline.boxes.first().ok_or(ScanError::NoContainer)?);
     // Stretching a part to the nominal length would pass it off as the whole container.

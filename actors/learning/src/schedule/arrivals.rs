@@ -162,7 +162,7 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Arrival>, ArrivalsError> {
             }
             let value = row.number(column).ok();
             let value = value.filter(|value| (0.0..1e12).contains(value));
-            let value = value.ok_or_else(|| wrong(column, "is no number of seconds"))?;
+            let value = value.ok_or_else(|| wrong(column, "is not a valid number of seconds"))?;
             Ok(Some((value * 1_000.0).round() as u64))
         };
         let words = row.text(needs).split_whitespace();
@@ -172,10 +172,10 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Arrival>, ArrivalsError> {
             text => text.parse().ok(),
         };
         arrivals.push(Arrival {
-            ready_ms: seconds(ready)?.ok_or_else(|| wrong(ready, "is needed"))?,
+            ready_ms: seconds(ready)?.ok_or_else(|| wrong(ready, "is required"))?,
             due_ms: seconds(due)?,
-            needs: modalities.map_err(|error| wrong(needs, &format!("is no list of detectors: {}", error.why)))?,
-            priority: rank.ok_or_else(|| wrong(priority, "is no priority from 0 to 255"))?,
+            needs: modalities.map_err(|error| wrong(needs, &format!("is not a list of detectors: {}", error.why)))?,
+            priority: rank.ok_or_else(|| wrong(priority, "is not a priority from 0 to 255"))?,
             effort: effort(&mut noise),
         });
     }

@@ -105,7 +105,7 @@ fn check_unpacked_size(bytes: &[u8], limit: u64) -> Result<(), TableError> {
     /// The fixed part of a local file header, which ends with the lengths of the name and of the extra field.
     const HEADER: usize = 30;
     let mut members = Budget::new(MEMBERS_MAX, "parts");
-    let mut unpacked = Budget::new(limit, "bytes when it is unpacked");
+    let mut unpacked = Budget::new(limit, "bytes when unpacked");
     unpacked.spend(bytes.len() as u64)?;
     for (at, header) in bytes.windows(HEADER).enumerate() {
         if !header.starts_with(SIGNATURE) {
@@ -247,7 +247,7 @@ mod tests {
         let bytes = workbook(&[TITLE, TABLE]);
         assert_eq!(
             message(&bytes),
-            "sheet \"S2\", row 3: there is no column \"Price\"; there are Name, Mass, Day"
+            "sheet \"S2\", row 3: there is no column \"Price\"; the columns are Name, Mass, Day"
         );
         assert!(message(&workbook(&[TITLE])).contains("the first line is \"Export\""));
         assert!(message(&bytes[..bytes.len() - 30]).contains("the Excel workbook cannot be read"));

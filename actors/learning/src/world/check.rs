@@ -13,28 +13,31 @@ type Refused = (String, String);
 
 pub(super) fn world(file: File) -> Result<World, Refused> {
     if file.name.trim().is_empty() || file.name.len() > 64 {
-        return refuse("name", "give 1 to 64 bytes");
+        return refuse("name", "must be 1 to 64 bytes long");
     }
     let threat_share = by_family("containers.threat_share", &file.containers.threat_share, share)?;
     if threat_share.iter().sum::<f64>() > 0.5 {
         return refuse(
             "containers.threat_share",
-            "together the families are more than half of all containers",
+            "the threat families add up to more than half of all containers",
         );
     }
     let per_hour = file.containers.per_hour;
     if !(per_hour > 0.0 && per_hour.is_finite()) {
-        return refuse("containers.per_hour", "give a number above 0");
+        return refuse("containers.per_hour", "must be greater than 0");
     }
     if file.sensor.is_empty() {
-        return refuse("sensor", "give at least one");
+        return refuse("sensor", "at least one is required");
     }
     let mut sensors: Vec<Sensor> = Vec::new();
     for (index, raw) in file.sensor.into_iter().enumerate() {
         let key = |name: &str| format!("sensor[{index}].{name}");
         let modality = modality(&key("modality"), &raw.modality)?;
         if sensors.iter().any(|other| other.modality == modality) {
-            return refuse(key("modality"), format!("{modality} is there already; give each once"));
+            return refuse(
+                key("modality"),
+                format!("{modality} is listed twice; list each modality once"),
+            );
         }
         sensors.push(Sensor {
             modality,
@@ -68,23 +71,20 @@ fn dependence(pairs: &[Dependence], sensors: &[Sensor]) -> Result<Correlation, R
     for (index, pair) in pairs.iter().enumerate() {
         let key = |name: &str| format!("dependence[{index}].{name}");
         let [a, b] = pair.sensors.as_slice() else {
-            return refuse(key("sensors"), "give two modalities");
+            return refuse(key("sensors"), "specify two modalities");
         };
         let (a, b) = (
             position(&key("sensors"), a, sensors)?,
             position(&key("sensors"), b, sensors)?,
         );
         if a == b {
-            return refuse(key("sensors"), "give two different modalities");
+            return refuse(key("sensors"), "specify two different modalities");
         }
         if !(pair.rho > -1.0 && pair.rho < 1.0) {
-            return refuse(
-                key("rho"),
-                format!("{} is not between -1 and 1, both excluded", pair.rho),
-            );
+            return refuse(key("rho"), format!("{} is not strictly between -1 and 1", pair.rho));
         }
         if named.insert((a.min(b), a.max(b)), pair.rho).is_some() {
-            return refuse(key("sensors"), "this pair is there already; give each once");
+            return refuse(key("sensors"), "this pair is listed twice; list each pair once");
         }
     }
     let rho = |i: usize, j: usize| {
@@ -104,7 +104,12 @@ fn position(key: &str, word: &str, sensors: &[Sensor]) -> Result<usize, Refused>
     sensors
         .iter()
         .position(|sensor| sensor.modality == modality)
-        .ok_or_else(|| (key.to_owned(), format!("this world has no sensor with modality {word}")))
+        .ok_or_else(|| {
+            (
+                key.to_owned(),
+                format!("this scenario has no sensor with modality {word}"),
+            )
+        })
 }
 
 fn modality(key: &str, word: &str) -> Result<Modality, Refused> {
@@ -123,7 +128,7 @@ fn by_family(
         let family = ThreatFamily::ALL.into_iter().find(|family| family.as_str() == word);
         let Some(slot) = family.and_then(|family| all.get_mut(family.index())) else {
             let known = ThreatFamily::ALL.map(ThreatFamily::as_str).join(", ");
-            return refuse(key, format!("no such family; known are {known}"));
+            return refuse(key, format!("unknown threat family; expected one of {known}"));
         };
         *slot = check(key, *value)?;
     }
@@ -134,7 +139,7 @@ fn share(key: String, value: f64) -> Result<f64, Refused> {
     if (0.0..=1.0).contains(&value) {
         Ok(value)
     } else {
-        refuse(key, format!("{value} is no share; give 0 to 1"))
+        refuse(key, format!("{value} is not a fraction from 0 to 1"))
     }
 }
 

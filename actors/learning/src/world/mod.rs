@@ -67,7 +67,7 @@ pub struct World {
 #[derive(Debug, thiserror::Error)]
 pub enum WorldError {
     /// The file could not be read.
-    #[error("{file}: cannot read it")]
+    #[error("{file}: cannot read the file")]
     Read {
         /// The file.
         file: String,
@@ -75,7 +75,7 @@ pub enum WorldError {
         source: std::io::Error,
     },
     /// It is larger than any world.
-    #[error("{file}: it has more than {WORLD_BYTES_MAX} bytes, which no world has; is it the right file?")]
+    #[error("{file}: the file exceeds the limit of {WORLD_BYTES_MAX} bytes for a scenario; check the path")]
     TooLarge {
         /// The file.
         file: String,

@@ -174,7 +174,7 @@ fn targeted_exams_alone_teach_nothing_and_it_is_said_what_is_missing() {
     });
     let refused = outcomes(&text).unwrap_err().to_string();
     assert!(
-        refused.contains("by lot") && refused.contains("at least 300"),
+        refused.contains("random sample") && refused.contains("at least 300"),
         "{refused}"
     );
 }

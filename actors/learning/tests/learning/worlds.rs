@@ -52,7 +52,7 @@ fn a_world_is_the_same_in_every_form_of_text_that_editors_save() {
         World::load(&path)
             .unwrap_err()
             .to_string()
-            .contains("more than 1048576 bytes")
+            .contains("limit of 1048576 bytes")
     );
 }
 

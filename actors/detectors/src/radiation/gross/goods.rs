@@ -79,8 +79,8 @@ impl NaturalGoods {
         }
         let load = match shape::of(profile, self.length_min) {
             Shape::Load(samples) => samples,
-            Shape::Point => return refuse("too concentrated"),
-            Shape::PeakOnLoad => return refuse("too high a peak within the load"),
+            Shape::Point => return refuse("too localised"),
+            Shape::PeakOnLoad => return refuse("too strong a peak within the load"),
             Shape::Irregular => return refuse("too uneven along the vehicle"),
         };
         let panel_peaks = |share| stands_out(profile, share, &load, PANEL_SYSTEMATIC);
@@ -90,11 +90,11 @@ impl NaturalGoods {
         let other_energies =
             |share| softer_than_natural(profile, share, &load) || stands_out(profile, share, &load, ENERGY_SYSTEMATIC);
         if profile.low_energies().any(other_energies) {
-            return refuse("the wrong energies");
+            return refuse("the wrong energy distribution");
         }
         let fitting = match profile.low_energies().any(|share| share.log_ratio(&load).is_some()) {
-            true => "intensity, extent and energy fit",
-            false => "intensity and extent fit, energy is not measured",
+            true => "intensity, extent and energy are consistent",
+            false => "intensity and extent are consistent, energy is not measured",
         };
         Ok(format!("heading {heading} is known for {known_for}; {fitting}"))
     }

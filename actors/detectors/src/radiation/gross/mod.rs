@@ -113,8 +113,10 @@ impl Monitor {
         let profile = Profile::new(self.slices.clone(), &baseline);
         let alarm = alarm::find(&profile, &baseline).or_else(|| self.alarm.clone());
         let explanation = alarm.as_ref().map(|_| match &self.goods {
-            None => Err("no declared goods are known for natural radioactivity".to_owned()),
-            Some(_) if !background_known => Err("without a background the declared goods cannot explain it".to_owned()),
+            None => Err("none of the declared goods is known to be naturally radioactive".to_owned()),
+            Some(_) if !background_known => {
+                Err("the alarm cannot be attributed to the declared goods without a background".to_owned())
+            }
             Some(goods) => goods.explain(&profile),
         });
         Verdict {

@@ -160,7 +160,7 @@ fn fertiliser_explains_its_own_alarm_and_other_goods_do_not() {
         has(&found, FindingCode::GammaAlarm) && has(&found, FindingCode::NaturalExplained),
         "{found:?}"
     );
-    assert!(refusal(WINDOWS, &load, &declared("610910", 22.0)).contains("no declared goods"));
+    assert!(refusal(WINDOWS, &load, &declared("610910", 22.0)).contains("none of the declared goods"));
 }
 
 #[test]
@@ -178,9 +178,9 @@ fn goods_explain_an_alarm_only_if_intensity_extent_and_energy_fit() {
         (Source::load(6.0, POTASSIUM), fertiliser(), "too intense"),
         (load, declared("310420", 0.05), "too intense"),
         (load, declared("080390", 22.0), "too intense"),
-        (Source::point(1.5, POTASSIUM), fertiliser(), "too concentrated"),
+        (Source::point(1.5, POTASSIUM), fertiliser(), "too localised"),
         (one_side, fertiliser(), "across the panels"),
-        (Source::load(1.5, CAESIUM), fertiliser(), "wrong energies"),
+        (Source::load(1.5, CAESIUM), fertiliser(), "wrong energy"),
         (with_neutrons, fertiliser(), "neutrons"),
     ] {
         let detail = refusal(WINDOWS, &[source], &manifest);

@@ -23,13 +23,13 @@ impl SpectralInterpreter {
             None if self.passed => note(
                 FindingCode::BackgroundMissing,
                 "background",
-                "no background spectrum was measured, and the pass gives none".to_owned(),
+                "no background spectrum was measured, and none can be estimated from the pass".to_owned(),
             ),
             Some(background) if background.origin() == Origin::Pass => note(
                 FindingCode::BackgroundFromPass,
                 "background",
                 format!(
-                    "{:.0} counts/s by detector, from the quieter end of the pass",
+                    "{:.0} counts/s per detector, estimated from the quieter end of the pass",
                     background.cps()
                 ),
             ),
@@ -43,7 +43,7 @@ impl SpectralInterpreter {
             note(
                 FindingCode::NeutronsAbsent,
                 "neutron",
-                "no neutron counts came".to_owned(),
+                "no neutron counts were received".to_owned(),
             );
         }
         if let Some(highest) = self.neutron_alarm() {
@@ -71,14 +71,14 @@ impl SpectralInterpreter {
                 note(
                     FindingCode::DetectorAssumed,
                     "detector",
-                    format!("taken for {}", detector.name),
+                    format!("assumed to be {}", detector.name),
                 );
             }
             if let Some(why) = reader.blindness().filter(|_| self.passed) {
                 note(FindingCode::DetectorSilent, "gamma", why);
             }
             if reader.live_share_min < 0.9 {
-                let detail = format!("live for {:.0} % of a sample", reader.live_share_min * 100.0);
+                let detail = format!("live time was {:.0} % of a sample", reader.live_share_min * 100.0);
                 note(FindingCode::DeadTimeHigh, "live_time", detail);
             }
             findings.extend(reader.findings.iter().cloned());
@@ -94,7 +94,7 @@ impl SpectralInterpreter {
         note(FindingCode::GammaAlarm, "gamma", detail);
         note(FindingCode::NuclideFound, best.class.as_str(), best.summary());
         if best.class == NuclideClass::Unknown {
-            let detail = "the identification is uncertain: another source may be there".to_owned();
+            let detail = "the identification is uncertain: another source may be present".to_owned();
             note(FindingCode::SourceUnknown, "gamma", detail);
         }
         if self.unexplained() {
@@ -102,7 +102,7 @@ impl SpectralInterpreter {
                 NuclideClass::SpecialNuclear => "special nuclear material",
                 NuclideClass::Industrial => "an industrial source",
                 NuclideClass::Unknown => "an unidentified source",
-                _ => "a point source, not a load",
+                _ => "a point source, not a distributed load",
             };
             note(FindingCode::GammaUnexplained, "gamma", why.to_owned());
         }
@@ -116,7 +116,7 @@ impl SpectralInterpreter {
             (Some(natural), None) => note(
                 FindingCode::NaturalUnexplained,
                 "commodity_code",
-                format!("{}: no declared goods are known for it", natural.nuclide),
+                format!("{}: none of the declared goods is known to contain it", natural.nuclide),
             ),
             (None, _) => {}
         }
@@ -126,7 +126,7 @@ impl SpectralInterpreter {
     fn note_conditions(&self, best: &Tracked, note: &mut impl FnMut(FindingCode, &str, String)) {
         if (best.gain - 1.0).abs() > GAIN_NOTED {
             let detail = format!(
-                "peaks lie {:+.1} % off the stated calibration",
+                "peaks are shifted by {:+.1} % from the stated calibration",
                 (best.gain - 1.0) * 100.0
             );
             note(FindingCode::GainCorrected, "calibration", detail);
@@ -139,7 +139,7 @@ impl SpectralInterpreter {
         let chance = 3.0 * libm::hypot(of_background, of_pass);
         let left = best.explanation.background_scale;
         if left < 0.9 && left < 1.0 - chance {
-            let detail = format!("{:.0} % of the background were left", left * 100.0);
+            let detail = format!("counts fell to {:.0} % of the background", left * 100.0);
             note(FindingCode::BackgroundSuppressed, "gamma", detail);
         }
     }

@@ -124,7 +124,7 @@ pub(super) fn cumulative(counts: &[f64]) -> Vec<f64> {
 /// A finding if there are no coefficients or one of them is not finite.
 pub fn channel_edges(calibration_kev: &[f64], channels: usize) -> Result<Vec<f64>, Finding> {
     if calibration_kev.len() < 2 || calibration_kev.iter().any(|term| !term.is_finite()) {
-        let detail = "no usable energy calibration; the spectrum was left out";
+        let detail = "no usable energy calibration; the spectrum was ignored";
         return Err(Finding::new(FindingCode::CalibrationOdd, "calibration", detail));
     }
     let edge = |channel: usize| {

@@ -38,14 +38,14 @@ impl Rebinning {
         let odd = |detail: String| Finding::new(FindingCode::CalibrationOdd, "calibration", detail);
         let (lowest, highest) = match edges_kev {
             [lowest, .., highest] => (*lowest, *highest),
-            _ => return Err(odd(format!("{} edges make no channel", edges_kev.len()))),
+            _ => return Err(odd(format!("{} edges do not define a channel", edges_kev.len()))),
         };
         let falling = edges_kev.windows(2).position(|pair| match pair {
             [low, high] => !(low.is_finite() && high.is_finite() && low < high),
             _ => true,
         });
         if let Some(channel) = falling {
-            let detail = format!("energies do not rise at channel {channel}; the spectrum was left out");
+            let detail = format!("energies do not increase at channel {channel}; the spectrum was ignored");
             return Err(odd(detail));
         }
         let first = grid.edges_kev().partition_point(|edge| *edge < lowest);
@@ -54,7 +54,7 @@ impl Rebinning {
             .partition_point(|edge| *edge <= highest)
             .saturating_sub(1);
         if first >= end {
-            let detail = format!("{lowest:.0} to {highest:.0} keV is outside the range that is looked at");
+            let detail = format!("{lowest:.0} to {highest:.0} keV is outside the analysed range");
             return Err(odd(detail));
         }
         let mut rebinning = Self {
@@ -122,7 +122,7 @@ impl Rebinning {
             !(count.is_finite() && count >= 0.0)
         });
         if let Some(channel) = bad {
-            let detail = format!("channel {channel} has no count of 0 or more; the spectrum was left out");
+            let detail = format!("channel {channel} has a negative or invalid count; the spectrum was ignored");
             return Err(Finding::new(FindingCode::ValueUnreadable, "counts", detail));
         }
         let mut binned = vec![0.0; self.whole.len()];

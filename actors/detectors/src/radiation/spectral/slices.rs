@@ -119,7 +119,7 @@ impl Reader {
                 continue;
             };
             if detector.live_time_us == 0 {
-                let detail = "a spectrum has no live time and was left out";
+                let detail = "a spectrum has no live time and was ignored";
                 self.refuse(Finding::new(
                     FindingCode::LiveTimeMissing,
                     detector.name.as_str(),
@@ -163,7 +163,7 @@ impl Reader {
         match self.blind_us {
             _ if self.used > 0 && !self.counted => Some("every gamma spectrum is empty".to_owned()),
             BLIND_MAX_US.. => Some(format!(
-                "no usable spectrum came for {:.1} s",
+                "no usable spectrum was received for {:.1} s",
                 self.blind_us as f64 / 1e6
             )),
             _ => None,

@@ -44,7 +44,10 @@ impl<'a> Marks<'a> {
     }
 
     pub(crate) fn silhouette(&mut self, silhouette: &Silhouette) {
-        let words = format!("like a body: {:+.0} kg, {:.1} g/cm2", silhouette.kg, silhouette.areal);
+        let words = format!(
+            "possible person: {:+.0} kg, {:.1} g/cm2",
+            silhouette.kg, silhouette.areal
+        );
         self.add(self.study.scene.bounds_mm(&silhouette.window), words);
     }
 
@@ -52,7 +55,7 @@ impl<'a> Marks<'a> {
         if let Some(largest) = &contents.largest {
             self.add(
                 self.study.scene.bounds_mm(largest),
-                format!("load: {:+.0} kg in all", contents.kg),
+                format!("load: {:+.0} kg in total", contents.kg),
             );
         }
     }

@@ -184,7 +184,7 @@ fn cab_chassis_roof_and_floor_are_no_load() {
     assert_eq!((seen.ability(), seen.outline().boxes.len()), (Ability::Clear, 1));
     assert!(seen.load().goods_kg.abs() < 50.0, "{:?}", seen.load());
     let located = seen.detail(FindingCode::ContainerLocated);
-    assert_eq!(located.unwrap(), "6.1 m box (pixels 399,60 to 1008,297)");
+    assert_eq!(located.unwrap(), "6.1 m container (pixels 399,60 to 1008,297)");
 }
 
 #[test]
@@ -358,7 +358,7 @@ fn a_length_that_is_a_little_off_is_corrected_and_one_that_cannot_fit_is_not_cle
         assert!(
             seen.detail(FindingCode::OutlineUnknown)
                 .unwrap()
-                .contains("by its size code")
+                .contains("according to its size code")
         );
     }
 }

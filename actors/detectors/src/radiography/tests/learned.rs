@@ -85,7 +85,7 @@ fn what_a_model_weighs_is_explained_by_a_sum_that_adds_up_and_one_mark() {
     for (view, name) in [(View::Side, "from the side"), (View::Above, "from above")] {
         let result = weighed(with_block, view, learned());
         assert_eq!(narcotics(&result), 1_000 + 9_000);
-        let sum = format!("{name}: +10.0 dB = a thicker place +9.0, all else +1.0");
+        let sum = format!("{name}: +10.0 dB = dense anomaly +9.0, other factors +1.0");
         assert_eq!(details(&result, FindingCode::ImageWeighed), [sum]);
         let [mark] = details(&result, FindingCode::DensityAnomaly)[..] else {
             panic!("{result:?}");
@@ -126,7 +126,7 @@ fn a_model_of_the_first_algorithm_keeps_its_bytes_and_abstains() {
     let result = weighed(with_block, View::Side, ImageWeighing::Learned(read.into()));
     let by_rules = weighed(with_block, View::Side, ImageWeighing::Rules);
     assert_eq!(result.weights, by_rules.weights);
-    assert!(details(&result, FindingCode::ModelAbstained)[0].contains("train it again"));
+    assert!(details(&result, FindingCode::ModelAbstained)[0].contains("retrain it"));
 }
 
 #[test]
@@ -176,7 +176,7 @@ fn parts_that_make_no_model_are_refused_with_the_reason() {
                 let looks = parts.above.customary.all;
                 parts.above.customary.chapters = vec![(10, looks), (10, looks)];
             },
-            "twice",
+            "duplicated",
         ),
     ];
     for (spoil, wanted) in cases {

@@ -81,7 +81,8 @@ impl Outcome {
             return Err(refused(
                 "sampling_probability",
                 format!(
-                    "{probability} is not between {PROBABILITY_MIN} and 1; it is the chance with which such a container was opened"
+                    "{probability} is not between {PROBABILITY_MIN} and 1; it is the probability that such a \
+                     container was selected for examination"
                 ),
             ));
         }
@@ -90,17 +91,23 @@ impl Outcome {
             let field = format!("content[{index}]");
             let family = family(&field, word)?;
             if content.contains(&family) {
-                return Err(refused(field, format!("{family} is there already; give each once")));
+                return Err(refused(
+                    field,
+                    format!("{family} is listed twice; list each family once"),
+                ));
             }
             content.push(family);
         }
         if line.commodity_codes.len() > GOODS_MAX {
-            return Err(refused("commodity_codes", format!("there are more than {GOODS_MAX}")));
+            return Err(refused(
+                "commodity_codes",
+                format!("there are more than {GOODS_MAX} items"),
+            ));
         }
         if line.evidence.len() > EVIDENCE_MAX {
             return Err(refused(
                 "evidence",
-                format!("there are more than {EVIDENCE_MAX} pieces"),
+                format!("there are more than {EVIDENCE_MAX} pieces of evidence"),
             ));
         }
         let at = Timestamp(line.at_ms);
@@ -152,7 +159,7 @@ fn evidence(path: &str, piece: Piece, at: Timestamp) -> Result<Evidence, Refused
         .ok_or_else(|| {
             refused(
                 field("ability"),
-                format!("{:?} is none of clear, degraded, shielded", piece.ability),
+                format!("{:?} is not one of clear, degraded, shielded", piece.ability),
             )
         })?;
     let mut weights = Weights::ZERO;
@@ -162,7 +169,12 @@ fn evidence(path: &str, piece: Piece, at: Timestamp) -> Result<Evidence, Refused
         let weight = i32::try_from(*value)
             .ok()
             .filter(|weight| weight.unsigned_abs() <= WEIGHT_LIMIT.unsigned_abs())
-            .ok_or_else(|| refused(field, format!("{value} is beyond {WEIGHT_LIMIT} milli-decibans")))?;
+            .ok_or_else(|| {
+                refused(
+                    field,
+                    format!("{value} exceeds the limit of {WEIGHT_LIMIT} milli-decibans"),
+                )
+            })?;
         weights = weights.with(family, weight);
     }
     // What is declared is known before the pass.
@@ -212,7 +224,10 @@ fn family(field: &str, word: &str) -> Result<ThreatFamily, Refused> {
         .find(|family| family.as_str() == word)
         .ok_or_else(|| {
             let known = ThreatFamily::ALL.map(ThreatFamily::as_str).join(", ");
-            refused(field, format!("{word:?} is no family; known are {known}"))
+            refused(
+                field,
+                format!("{word:?} is not a threat family; expected one of {known}"),
+            )
         })
 }
 

@@ -54,7 +54,7 @@ pub fn check_line(line: &[u8]) -> Result<(), (String, String)> {
 #[derive(Debug, thiserror::Error)]
 pub enum OutcomesError {
     /// The file could not be read.
-    #[error("{file}: cannot read it")]
+    #[error("{file}: cannot read the file")]
     Read {
         /// The file.
         file: String,
@@ -75,9 +75,9 @@ pub enum OutcomesError {
     },
     /// Too few containers were picked by lot.
     #[error(
-        "{file}: {found} containers have selection \"random\", at least {RANDOM_MIN} are needed. What targeted exams find says \
-         nothing about the containers that were released: pick some by lot, whatever is known about them, find out what is in \
-         them, and give the chance with which each was picked"
+        "{file}: {found} containers have selection \"random\", but at least {RANDOM_MIN} are needed. Targeted \
+         examinations say nothing about released containers: examine a random sample, chosen regardless of \
+         risk, and record each container's selection probability"
     )]
     NotRandom {
         /// The file.
@@ -87,8 +87,8 @@ pub enum OutcomesError {
     },
     /// Innocent containers stand for so different numbers that they know too little.
     #[error(
-        "{file}: the innocent containers know no more than {effective} equally likely ones would, at least {RANDOM_MIN} are \
-         needed; pick more by lot, or with a greater chance"
+        "{file}: the effective sample size of the innocent containers is {effective}, but at least {RANDOM_MIN} \
+         are needed; sample more containers at random, or with a higher probability"
     )]
     Uneven {
         /// The file.
@@ -98,8 +98,8 @@ pub enum OutcomesError {
     },
     /// Families have too few examples, and there is no policy whose rules they could keep.
     #[error(
-        "{file}: too few examples of {families}. A rule needs {FAMILY_MIN}, a guarantee {needed_to_guarantee}. Give a base policy \
-         whose rules these families keep (--base), or add examples"
+        "{file}: too few examples of {families}. A rule needs {FAMILY_MIN}, a guarantee {needed_to_guarantee}. \
+         Add examples, or pass a base policy (--base) to keep its rules for these families"
     )]
     TooFew {
         /// The file.
@@ -189,7 +189,7 @@ impl Outcomes {
             if bytes.len() > LINE_MAX {
                 return Err(refused(
                     "",
-                    format!("it is longer than {LINE_MAX} bytes; give one container a line"),
+                    format!("the line is longer than {LINE_MAX} bytes; write one container per line"),
                 ));
             }
             if number == 1 {
@@ -208,7 +208,7 @@ impl Outcomes {
             let outcome = Outcome::parse(&bytes).map_err(|(field, why)| refused(&field, why))?;
             let key = (outcome.container.clone(), outcome.at.0);
             if let Some(before) = known.insert(key, number) {
-                let why = format!("the same container at the same time is in line {before}; each visit counts once");
+                let why = format!("line {before} has the same container and time; list each visit once");
                 return Err(refused("container", why));
             }
             found.push(outcome);
