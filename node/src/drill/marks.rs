@@ -166,10 +166,10 @@ impl Shared {
             let Ok(request) = RequestId::new(format!("drill-{}-{mark}", self.drill)) else {
                 return;
             };
-            let context = encode(&Context {
+            let context = Some(encode_context(&Context {
                 request,
                 ..self.context.clone()
-            });
+            }));
             let request = v1::MarkDrillRequest { context, mark };
             let asked = ms(self.begun.elapsed());
             match self.ask(own, &request).await {

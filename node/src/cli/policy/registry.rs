@@ -9,13 +9,13 @@ use portcullis_wire::policy::encode_policy;
 use serde_json::json;
 
 use super::show::value;
-use crate::cli::args::{Format, GlobalOptions, RequestOptions};
+use crate::cli::args::{GlobalOptions, RequestOptions};
 use crate::cli::files;
 use crate::cli::json::to_json;
 use crate::cli::request::{context, encode, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::output::Output;
+use crate::output::{Format, Output};
 use crate::screen::{Column, Screen, or_dash, short};
 
 /// Makes a policy the active one; the cluster need not know it.
