@@ -9,6 +9,7 @@ pub mod cluster;
 pub mod court;
 pub mod damage;
 pub mod disk;
+mod evidence;
 pub mod history;
 pub mod linearizability;
 pub mod load;
@@ -18,8 +19,9 @@ pub mod passes;
 pub mod port;
 pub mod program;
 pub mod promises;
-pub mod report;
 pub mod simulation;
 pub mod trace;
 pub mod wait;
 pub mod write;
+
+pub use campaign::report;

@@ -1,4 +1,4 @@
-//! The groups of a crate build on each other in one direction. Reads the sources and fails on any cycle.
+//! Fails on an import cycle between the top-level modules ("groups") of any crate in the workspace.
 //!
 //! A group is what stands directly in `src`: a folder with all that is in it, or a single file. `lib.rs` and `main.rs` are none:
 //! they name the others. What only tests import does not count.
@@ -8,22 +8,25 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
 
-/// Folders of sources.
-const CRATES: &[&str] = &["node/consensus/src", "node/server/src", "node/client/src"];
-
 #[test]
 fn no_groups_of_a_crate_import_each_other_in_a_cycle() {
-    for folder in CRATES {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(folder);
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let manifest: toml::Table = std::fs::read_to_string(root.join("Cargo.toml"))
+        .unwrap()
+        .parse()
+        .unwrap();
+    let mut cycles = Vec::new();
+    let mut any_import = false;
+    for member in manifest["workspace"]["members"].as_array().unwrap() {
+        let member = member.as_str().unwrap();
         let mut sources = Vec::new();
-        read(&root, "", &mut sources);
+        read(&root.join(member).join("src"), "", &mut sources);
         let imports = imports(&sources);
-        let found = imports.values().any(|imported| !imported.is_empty());
-        assert!(found, "{folder}: no import was found");
-        if let Some(cycle) = shortest_cycle(&imports) {
-            panic!("{folder}: {cycle}");
-        }
+        any_import |= imports.values().any(|imported| !imported.is_empty());
+        cycles.extend(shortest_cycle(&imports).map(|cycle| format!("{member}/src: {cycle}")));
     }
+    assert!(any_import, "the parser found no import in any crate");
+    assert!(cycles.is_empty(), "import cycles:\n{}", cycles.join("\n"));
 }
 
 #[test]

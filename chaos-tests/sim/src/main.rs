@@ -2,6 +2,7 @@
 
 mod control;
 mod fault;
+mod fault_kind;
 mod invariants;
 mod machine;
 #[cfg(feature = "mutants")]
@@ -25,7 +26,7 @@ use tracing_subscriber::filter::{EnvFilter, filter_fn};
 use tracing_subscriber::layer::{Layer as _, SubscriberExt as _};
 use tracing_subscriber::util::SubscriberInitExt as _;
 
-use crate::fault::Kind;
+use crate::fault_kind::Kind;
 use crate::places::Places;
 use crate::plan::Plan;
 
@@ -83,7 +84,7 @@ fn main() -> ExitCode {
 fn simulate(cli: &Cli) -> anyhow::Result<bool> {
     if cli.list_faults {
         for kind in Kind::ALL {
-            let line = serde_json::json!({ "name": kind.name(), "family": kind.family(), "what": kind.what() });
+            let line = serde_json::json!({ "name": kind.name(), "family": kind.family().name(), "what": kind.what() });
             writeln!(std::io::stdout(), "{line}")?;
         }
         return Ok(true);

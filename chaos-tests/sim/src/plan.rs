@@ -8,7 +8,7 @@ use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
-use crate::fault::Kind;
+use crate::fault_kind::Kind;
 
 /// Faults of a run come in pairs: two that may overlap.
 const PAIRS: u32 = 3;

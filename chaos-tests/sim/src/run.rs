@@ -10,7 +10,8 @@ use portcullis_chaos::write::Told;
 use portcullis_domain::placement::FUSION_SHARDS;
 use sha2::{Digest as _, Sha256};
 
-use crate::fault::{self, Active, Kind};
+use crate::fault::{self, Active};
+use crate::fault_kind::{Family, Kind};
 use crate::invariants::Invariants;
 use crate::places::{self, Places};
 use crate::plan::{Plan, Planned};
@@ -147,7 +148,10 @@ impl Run {
         self.world.step()?;
         self.steps += 1;
         if self.steps.is_multiple_of(LOOK) {
-            let undisturbed = self.running.iter().all(|one| one.planned.kind.family() == "process");
+            let undisturbed = self
+                .running
+                .iter()
+                .all(|one| one.planned.kind.family() == Family::Process);
             self.invariants.look(&self.world, undisturbed);
             if !self.invariants.hold() {
                 bail!("stopped at step {}: an invariant does not hold", self.steps);
@@ -281,7 +285,7 @@ impl Run {
     /// A process that ends by itself without a fault of its disk or of the members did so for nothing.
     fn unexplained_ends(&mut self) {
         let explains = |kind: Kind| {
-            matches!(kind.family(), "disk" | "membership")
+            matches!(kind.family(), Family::Disk | Family::Membership)
                 || matches!(kind, Kind::DiesAtWrite | Kind::DiesWhileStarting)
         };
         if self.plan.faults.iter().any(|planned| explains(planned.kind)) {

@@ -10,8 +10,8 @@ use portcullis_proto::v1::get_inspection_request::Target;
 use prost::Message as _;
 
 use super::{Act, Operation};
+use crate::evidence::Record;
 use crate::history::{self, History, Request};
-use crate::promises::Record;
 use crate::write::Told;
 
 /// What a register is about.

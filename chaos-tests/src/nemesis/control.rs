@@ -16,8 +16,8 @@ use tonic::transport::Channel;
 use super::arena::Arena;
 use super::etcd::{self, Etcd};
 use super::run::Plan;
+use crate::campaign::report::Times;
 use crate::court::Court;
-use crate::report::Times;
 use crate::write::{self, Told};
 
 /// A put that has no answer after this time is given up, and another node is asked.

@@ -11,9 +11,9 @@ use super::control::Control;
 use super::fault::Fault;
 use super::run::Plan;
 use crate::account::Account;
+use crate::campaign::report::Times;
 use crate::court::Court;
 use crate::port::Counts;
-use crate::report::Times;
 use crate::write::Told;
 
 /// Answers to writes.

@@ -3,20 +3,17 @@
 //! A check judges evidence and asks nobody. The runner gathers: a [`crate::history::History`] from its workload, the
 //! logs from the nodes, and what only it knows, such as when everything was healed.
 
-mod evidence;
-mod p01;
-mod p02;
-mod p03;
-mod p04;
-mod p05;
-mod p06;
-mod p07;
-mod p08;
-mod p09;
-mod p10;
-mod p13;
-mod readings;
-mod record;
+mod bounded_work;
+mod durability;
+mod fail_closed;
+mod fencing;
+mod idempotency;
+mod lane_exclusivity;
+mod linearizable_reads;
+mod liveness;
+mod reading_retention;
+mod replica_agreement;
+mod reproducibility;
 #[cfg(test)]
 mod sample;
 
@@ -24,8 +21,7 @@ use std::fmt;
 
 use portcullis_domain::audit::Promise;
 
-pub use evidence::{CutOff, Evidence, Figure, Head, Recovery};
-pub use record::{Record, Replayed};
+pub use crate::evidence::{CutOff, Evidence, Figure, Head, Record, Recovery, Replayed};
 
 /// A broken promise.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -78,24 +74,24 @@ pub fn check(evidence: &Evidence) -> Vec<Violation> {
     let record = Record::of(evidence);
     let replayed = Replayed::of(&record);
     let found = [
-        p01::check(evidence, &record),
-        p02::check(evidence, &record),
-        p03::check(evidence, &record, &replayed),
-        p04::check(&record),
-        p05::check(evidence, &record),
-        p06::check(evidence, &replayed),
-        p07::check(evidence, &record, &replayed),
-        p08::check(&record, &replayed),
-        p09::check(evidence),
-        p10::check(evidence),
-        p13::check(evidence, &record),
+        durability::check(evidence, &record),
+        idempotency::check(evidence, &record),
+        linearizable_reads::check(evidence, &record, &replayed),
+        lane_exclusivity::check(&record),
+        fencing::check(evidence, &record),
+        replica_agreement::check(evidence, &replayed),
+        fail_closed::check(evidence, &record, &replayed),
+        reproducibility::check(&record, &replayed),
+        bounded_work::check(evidence),
+        liveness::check(evidence),
+        reading_retention::check(evidence, &record),
     ];
     found.into_iter().flat_map(|found| found.violations).collect()
 }
 
 /// P13 alone: are the readings of every conclusion still there?
 pub fn readings_kept(evidence: &Evidence) -> Vec<Violation> {
-    p13::check(evidence, &Record::of(evidence)).violations
+    reading_retention::check(evidence, &Record::of(evidence)).violations
 }
 
 #[cfg(test)]

@@ -10,8 +10,8 @@ use portcullis_domain::fusion::{CLOCKS_APART_MS, Verdict};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::{Policy, Requirement, Scope, Tier};
 
-use super::record::Judged;
 use super::{Evidence, Found, Record, Replayed};
+use crate::evidence::record::Judged;
 use crate::history::{Misdeed, Wrong};
 
 pub(super) fn check(evidence: &Evidence, record: &Record, replayed: &Replayed) -> Found {

@@ -1,5 +1,8 @@
 //! What a run leaves behind for its judges.
 
+mod readings;
+pub(crate) mod record;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -11,11 +14,12 @@ use portcullis_proto::v1::log_service_client::LogServiceClient;
 use prost::Message as _;
 use tonic::transport::Channel;
 
-use super::readings;
 use crate::cluster::deadline;
 use crate::history::{History, Request};
 use crate::port::Nodes;
 use crate::write::Told;
+
+pub use record::{Record, Replayed};
 
 /// Entries that are asked for at the same time.
 const AT_ONCE: usize = 32;
@@ -167,7 +171,7 @@ impl Evidence {
     }
 
     /// The log that the others are compared with: of the longest ones, the one that most nodes hold.
-    pub(super) fn reference(&self) -> &[Vec<u8>] {
+    pub(crate) fn reference(&self) -> &[Vec<u8>] {
         let alike = |log: &Vec<Vec<u8>>| self.logs.values().filter(|other| *other == log).count();
         let longest = self.logs.values().max_by_key(|log| (log.len(), alike(log)));
         longest.map_or(&[], Vec::as_slice)
@@ -230,6 +234,6 @@ async fn leaf(node: Channel, entry: u64, within: Duration) -> anyhow::Result<Vec
 }
 
 /// A digest from the wire.
-pub(super) fn digest(bytes: &[u8]) -> Option<Digest> {
+pub(crate) fn digest(bytes: &[u8]) -> Option<Digest> {
     bytes.try_into().ok().map(Digest)
 }

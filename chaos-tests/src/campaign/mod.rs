@@ -1,5 +1,7 @@
 //! The loop: load, harm, recovery, judgement, and again.
 
+pub mod report;
+
 use std::fs::File;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
@@ -11,6 +13,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
 
+use self::report::Report;
 use crate::account::Account;
 use crate::cluster::{Blueprint, Cluster};
 use crate::court::Court;
@@ -18,7 +21,6 @@ use crate::disk::Loss;
 use crate::load::Load;
 use crate::oracle::Violation;
 use crate::passes::Passes;
-use crate::report::Report;
 use crate::write::Told;
 
 /// Every so many cycles the whole log is read again from a node.

@@ -6,8 +6,8 @@ use portcullis_domain::merkle::{Frontier, leaf_hash};
 use portcullis_proto::v1 as pb;
 use prost::Message as _;
 
-use super::evidence::digest;
 use super::{Evidence, Found, Replayed};
+use crate::evidence::digest;
 use crate::history::Request;
 use crate::write::Told;
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use super::{Cycle, Harm, Plan};
 use crate::account::Account;
-use crate::campaign::{Cycle, Harm, Plan};
 use crate::oracle::Violation;
 use crate::write::Told;
 
