@@ -114,7 +114,10 @@ fn newest_source(root: &Path, folders: &[&str]) -> Option<SystemTime> {
             let path = entry.path();
             if path.is_dir() {
                 // What belongs to tests and benches alone does not change the program.
-                if !path.ends_with("tests") && !path.ends_with("benches") {
+                if !["tests", "benches", "chaos-tests/support"]
+                    .iter()
+                    .any(|name| path.ends_with(name))
+                {
                     folders.push(path);
                 }
             } else if path

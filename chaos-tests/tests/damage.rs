@@ -18,6 +18,7 @@ use portcullis_chaos::wait::eventually;
 use portcullis_chaos::write::{self, Told, equipment};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::log_service_client::LogServiceClient;
+use portcullis_test_support::{Missing, take_cluster_slot};
 use rustix::mount::{MountFlags, UnmountFlags, mount, mount_remount, unmount};
 
 const WITHIN: Duration = Duration::from_secs(30);
@@ -173,6 +174,7 @@ async fn serves_again(cluster: &mut Cluster, load: &Load, what: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_damaged_folder_is_refused_with_a_remedy_or_repaired_and_never_served() {
+    take_cluster_slot();
     let place = tempfile::tempdir().unwrap();
     let blueprint = Blueprint {
         set: vec!["raft.snapshot_every=50".to_owned()],
@@ -400,7 +402,7 @@ impl Memory {
         ) {
             Ok(()) => Some(Self(folder)),
             Err(error) => {
-                eprintln!("skipped: read-only and full disks need root: mounting a tmpfs: {error}");
+                Missing::Mount.skip(format_args!("read-only and full disks need a tmpfs: {error}"));
                 None
             }
         }

@@ -9,6 +9,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use portcullis_test_support::{Missing, take_cluster_slot};
+
 const INSTALLING: &str = include_str!("../../docs/first-cluster.md");
 const CERTIFICATES: &str = include_str!("../../docs/certificates.md");
 const BACKUP: &str = include_str!("../../docs/backup.md");
@@ -62,13 +64,24 @@ struct Site {
 }
 
 impl Site {
-    /// `None` where such machines cannot be made.
+    /// Reports a skip and returns `None` if this host cannot run the containers.
     fn make() -> Option<Self> {
         let name = format!("pc{}", std::process::id());
-        sh(&format!(
-            "for tool in mmdebstrap systemd-nspawn nsenter dh; do command -v $tool; done; ip netns add {name}-net"
-        ))
-        .ok()?;
+        if !rustix::process::geteuid().is_root() {
+            Missing::Root.skip("systemd containers need root");
+            return None;
+        }
+        for tool in ["mmdebstrap", "systemd-nspawn", "nsenter", "dh", "ip"] {
+            if sh(&format!("command -v {tool}")).is_err() {
+                Missing::Program(tool).skip("not installed");
+                return None;
+            }
+        }
+        if let Err(why) = sh(&format!("ip netns add {name}-net")) {
+            Missing::Namespaces.skip(why);
+            return None;
+        }
+        take_cluster_slot();
         let mut site = Self {
             name,
             folder: tempfile::tempdir().unwrap(),
@@ -200,7 +213,6 @@ impl Drop for Site {
 #[test]
 fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
     let Some(mut site) = Site::make() else {
-        eprintln!("skipped: needs root, network namespaces, mmdebstrap, debhelper and systemd-container");
         return;
     };
     // As on a machine that runs 0.2.0.

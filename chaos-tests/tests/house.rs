@@ -85,6 +85,7 @@ const HOUSE: &[(&str, &str, Option<&[&str]>)] = &[
     ),
     ("chaos-tests", "portcullis-chaos", None),
     ("chaos-tests/sim", "portcullis-sim", None),
+    ("chaos-tests/support", "portcullis-test-support", Some(&[])),
 ];
 
 /// Libraries that may appear in one place only.

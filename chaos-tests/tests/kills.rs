@@ -7,11 +7,13 @@ use std::time::Duration;
 use portcullis_chaos::campaign::{Campaign, Harm, Plan};
 use portcullis_chaos::cluster::Blueprint;
 use portcullis_chaos::program::program;
+use portcullis_test_support::take_cluster_slot;
 
 const WITHIN: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn twenty_kills_under_load_lose_and_change_nothing_that_was_acknowledged() {
+    take_cluster_slot();
     let place = tempfile::tempdir().unwrap();
     let blueprint = Blueprint::new(program().unwrap(), place.path());
     let plan = |cycles| Plan {
@@ -39,6 +41,7 @@ async fn twenty_kills_under_load_lose_and_change_nothing_that_was_acknowledged()
 
 #[test]
 fn a_run_whose_time_is_over_says_so_and_can_go_on() {
+    take_cluster_slot();
     let place = tempfile::tempdir().unwrap();
     let run = |more: &[&str]| {
         Command::new(env!("CARGO_BIN_EXE_portcullis-chaos"))

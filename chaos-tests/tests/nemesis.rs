@@ -7,8 +7,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
+use portcullis_chaos::disk;
 use portcullis_chaos::nemesis::sandbox;
 use portcullis_chaos::program::program;
+use portcullis_test_support::{Missing, take_cluster_slot};
 use serde_json::Value;
 
 /// Longest time of a run; one that takes longer is killed, and the test fails.
@@ -19,13 +21,18 @@ const GONE_WITHIN: Duration = Duration::from_secs(60);
 /// A run with these arguments in a folder of temporary files of its own. `None`, with a word why, where there can be none.
 fn nemesis(place: &Path, arguments: &[&str]) -> Option<Command> {
     let missing = sandbox::missing();
-    if !missing.is_empty() {
-        eprintln!(
-            "skipped: the nemesis cannot be run here; missing: {}",
-            missing.join("; ")
-        );
+    if let Some(first) = missing.first() {
+        // Each entry but that for FUSE begins with the name of the prerequisite.
+        let prerequisite = match first.split([':', ' ']).next().unwrap() {
+            "root" => Missing::Root,
+            "namespaces" => Missing::Namespaces,
+            _ if disk::unusable().as_ref() == Some(first) => Missing::Fuse,
+            program => Missing::Program(program),
+        };
+        prerequisite.skip(missing.join("; "));
         return None;
     }
+    take_cluster_slot();
     let mut command = Command::new(env!("CARGO_BIN_EXE_portcullis-chaos"));
     command
         .args(["nemesis", "--program"])
@@ -168,6 +175,10 @@ fn faults_of_every_kind_are_proven_done_and_undone_break_no_promise_and_leave_no
     );
     assert!(report["port"]["events"]["barrier_open"].as_u64() > Some(0), "{report}");
     assert_eq!(report["control"]["ours"]["count"], 1);
+    match report["control"]["skipped"].as_str() {
+        Some(why) => Missing::Program("etcd").skip(why),
+        None => assert_eq!(report["control"]["etcd"]["count"], 1, "{report}"),
+    }
     assert_eq!(lines.len(), 8, "each step has its line");
 
     assert_eq!(machine(place.path()), before);

@@ -13,6 +13,7 @@ use portcullis_chaos::wait::eventually;
 use portcullis_config::PortClock;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::placement::FUSION_SHARDS;
+use portcullis_test_support::take_cluster_slot;
 
 const WITHIN: Duration = Duration::from_secs(40);
 /// How long the port is busy before it calms down, and before somebody is hurt.
@@ -29,6 +30,7 @@ struct Bed {
 
 impl Bed {
     async fn start(seed: u64, place: &Path) -> Self {
+        take_cluster_slot();
         let nodes = Nodes::default();
         let options = PortOptions {
             seed,

@@ -13,6 +13,7 @@ use portcullis_chaos::load::Load;
 use portcullis_chaos::oracle::{Oracle, Violation};
 use portcullis_chaos::program::program;
 use portcullis_chaos::write::Told;
+use portcullis_test_support::{Missing, take_cluster_slot};
 use rand::SeedableRng as _;
 use rand_chacha::ChaCha8Rng;
 
@@ -20,9 +21,10 @@ const WITHIN: Duration = Duration::from_secs(30);
 
 fn blueprint(dir: &Path) -> Option<Blueprint> {
     if let Some(why) = unusable() {
-        eprintln!("skipped: power cannot be made to fail here: {why}");
+        Missing::Fuse.skip(why);
         return None;
     }
+    take_cluster_slot();
     Some(Blueprint {
         power: true,
         ..Blueprint::new(program().unwrap(), dir)

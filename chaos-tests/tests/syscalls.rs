@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
 use std::path::Path;
+use std::process::Command;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use portcullis_chaos::account::Account;
@@ -12,6 +13,7 @@ use portcullis_chaos::oracle::Oracle;
 use portcullis_chaos::program::program;
 use portcullis_chaos::trace::{Call, Tracer, bodies, unusable};
 use portcullis_chaos::write::{self, Told, equipment};
+use portcullis_test_support::{Missing, take_cluster_slot};
 
 const WITHIN: Duration = Duration::from_secs(30);
 const WRITES: &str = "trace=fdatasync,fsync,write,pwrite64,writev,pwritev,pwritev2,sendto,sendmsg";
@@ -19,9 +21,18 @@ const CLIENTS: u64 = 64;
 
 fn blueprint(dir: &Path, nodes: u64) -> Option<Blueprint> {
     if let Some(why) = unusable() {
-        eprintln!("skipped: system calls cannot be traced here: {why}");
+        Missing::Program("strace").skip(why);
         return None;
     }
+    let probe = Command::new("strace")
+        .args(["-o", "/dev/null", "true"])
+        .output()
+        .unwrap();
+    if !probe.status.success() {
+        Missing::Ptrace.skip(String::from_utf8_lossy(&probe.stderr));
+        return None;
+    }
+    take_cluster_slot();
     Some(Blueprint {
         nodes,
         ..Blueprint::new(program().unwrap(), dir)

@@ -319,6 +319,7 @@ mod tests {
     use std::io::Write as _;
     use std::os::unix::fs::FileExt as _;
 
+    use portcullis_test_support::Missing;
     use rand::SeedableRng;
     use rand_chacha::ChaCha8Rng;
 
@@ -329,7 +330,7 @@ mod tests {
     #[test]
     fn a_program_sees_an_ordinary_folder_that_loses_what_was_not_synced() {
         if let Some(why) = unusable() {
-            eprintln!("skipped: {why}");
+            Missing::Fuse.skip(why);
             return;
         }
         let place = tempfile::tempdir().unwrap();
@@ -365,7 +366,7 @@ mod tests {
     #[test]
     fn a_disk_in_trouble_fails_as_disks_do_counts_whom_it_failed_and_is_well_again_afterwards() {
         if let Some(why) = unusable() {
-            eprintln!("skipped: {why}");
+            Missing::Fuse.skip(why);
             return;
         }
         let place = tempfile::tempdir().unwrap();

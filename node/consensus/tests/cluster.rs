@@ -24,6 +24,7 @@ use portcullis_domain::command::{ClusterCommand, Command, CommandBody};
 use portcullis_domain::id::{BootId, ClusterId, Digest, InspectionNo, NodeId, Timestamp};
 use portcullis_domain::outcome::Outcome;
 use portcullis_domain::policy::Policy;
+use portcullis_test_support::take_cluster_slot;
 use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
 use tonic::transport::Server;
@@ -100,6 +101,7 @@ struct Cluster {
 
 impl Cluster {
     async fn of(size: usize) -> Self {
+        take_cluster_slot();
         let mut cluster = Cluster {
             folders: Vec::new(),
             addresses: Vec::new(),

@@ -9,6 +9,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_reading_request::Target;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
 use portcullis_simulator::{PortOptions, PortPlan};
+use portcullis_test_support::Missing;
 use portcullis_wire::kept::decode_kept;
 use tonic::{Code, Status};
 
@@ -122,7 +123,7 @@ async fn readings_move_to_a_folder_and_come_back_from_it() {
 async fn readings_move_to_an_s3_bucket_and_come_back_from_it() {
     let variable = |name: &str| std::env::var_os(name).map(std::path::PathBuf::from);
     let (Some(server), Some(_)) = (variable("PORTCULLIS_TEST_S3"), variable("AWS_SECRET_ACCESS_KEY")) else {
-        eprintln!("skipped: needs PORTCULLIS_TEST_S3 and AWS keys; .ci/run sets them");
+        Missing::S3.skip("set PORTCULLIS_TEST_S3 and the AWS keys, as .ci/run does");
         return;
     };
     let (mut store, port, _folder) = s3_server(&server).await;

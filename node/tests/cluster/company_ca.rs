@@ -2,6 +2,7 @@
 
 use std::process::Stdio;
 
+use portcullis_test_support::Missing;
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
 
@@ -23,7 +24,7 @@ struct Company {
 impl Company {
     async fn new() -> Option<Self> {
         if Command::new("openssl").arg("version").output().await.is_err() {
-            eprintln!("skipped: needs the program `openssl`");
+            Missing::Program("openssl").skip("not installed");
             return None;
         }
         let company = Self {

@@ -3,6 +3,7 @@
 use std::process::Stdio;
 use std::time::Duration;
 
+use portcullis_test_support::Missing;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::process::Command;
 
@@ -22,7 +23,7 @@ async fn two_officers_let_a_container_go_in_the_browser_while_the_leader_is_kill
         .unwrap();
     let browser = String::from_utf8(browser.stdout).unwrap();
     if browser.is_empty() {
-        eprintln!("skipped: needs the program `chromium`");
+        Missing::Program("chromium").skip("not installed");
         return;
     }
     let dir = tempfile::tempdir().unwrap();

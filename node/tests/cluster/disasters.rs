@@ -5,6 +5,7 @@ use std::path::Path;
 
 use portcullis_proto::v1 as pb;
 use portcullis_simulator::{PortOptions, PortPlan};
+use portcullis_test_support::Missing;
 use serde_json::Value;
 
 use crate::archive::s3_server;
@@ -168,7 +169,10 @@ async fn the_cluster_serves_without_a_whole_zone_and_is_restored_from_the_store_
     let folder = tempfile::tempdir().unwrap();
     let s3 = match std::env::var_os("PORTCULLIS_TEST_S3") {
         Some(server) => Some(s3_server(Path::new(&server)).await),
-        None => None,
+        None => {
+            Missing::S3.skip("PORTCULLIS_TEST_S3 is not set; backing up to a directory instead");
+            None
+        }
     };
     let (url, endpoint) = match &s3 {
         Some((_, port, _)) => ("s3://readings/backups".to_owned(), format!("http://127.0.0.1:{port}")),

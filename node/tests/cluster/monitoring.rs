@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use portcullis_test_support::Missing;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -63,7 +64,7 @@ impl Prometheus {
     /// `None`, with a message, where it is not installed.
     async fn watch(nodes: &[String]) -> Option<Self> {
         if Command::new("prometheus").arg("--version").output().await.is_err() {
-            eprintln!("skipped: needs the program `prometheus`");
+            Missing::Program("prometheus").skip("not installed");
             return None;
         }
         let folder = tempfile::tempdir().unwrap();

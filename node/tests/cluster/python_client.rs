@@ -9,6 +9,7 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{LaneId, NodeId, TerminalId};
 use portcullis_domain::lane::LaneSpec;
 use portcullis_proto::v1 as pb;
+use portcullis_test_support::Missing;
 use serde_json::Value;
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::{Child, Command};
@@ -123,10 +124,9 @@ pub(super) async fn interpreter(modules: &str) -> Option<OsString> {
     if imports.await.is_ok_and(|status| status.success()) {
         return Some(python);
     }
-    eprintln!(
-        "skipped: this needs Python with {modules}; install grpcio-reflection, grpcio-status and cryptography, or set \
-         PORTCULLIS_TEST_PYTHON to an interpreter that has them"
-    );
+    Missing::Python.skip(format_args!(
+        "cannot import {modules}; set PORTCULLIS_TEST_PYTHON to an interpreter with the packages in .ci/run"
+    ));
     None
 }
 

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use portcullis_identity::authority::{Authority, replace};
+use portcullis_test_support::Missing;
 use tokio::process::Command;
 
 use crate::certified::{Port, refused, run};
@@ -192,7 +193,7 @@ async fn has(program: &str) -> bool {
         .status
         .success();
     if !found {
-        eprintln!("skipped: needs the program `{program}`");
+        Missing::Program(program).skip("not installed");
     }
     found
 }

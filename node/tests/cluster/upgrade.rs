@@ -7,6 +7,7 @@ use std::time::Duration;
 use portcullis_domain::version::Version;
 use portcullis_proto::v1 as pb;
 use portcullis_simulator::{PortOptions, PortPlan, Visit};
+use portcullis_test_support::Missing;
 use portcullis_wire::announcement::encode_announcement;
 use serde_json::Value;
 use tempfile::TempDir;
@@ -36,7 +37,7 @@ async fn first_release(test: &str) -> Option<FirstRelease> {
 pub(crate) async fn release(test: &str, path: &str) -> Option<FirstRelease> {
     let packed = test_data(test)?.join("../baseline").join(path);
     if !packed.is_file() {
-        eprintln!("skipped: {test} needs a released program at {}", packed.display());
+        Missing::ReleasedBinaries.skip(format_args!("{test} needs {}", packed.display()));
         return None;
     }
     let folder = tempfile::tempdir().unwrap();

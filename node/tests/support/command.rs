@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
+use portcullis_test_support::{Missing, take_cluster_slot};
 use serde_json::Value;
 use tokio::process::Command;
 
@@ -39,8 +40,9 @@ pub(crate) fn program() -> Command {
     program_at(Path::new(PROGRAM))
 }
 
-/// The same with another release of the program.
+/// The same for the binary of another release. Waits for a cluster slot first, as many commands start nodes.
 pub(crate) fn program_at(path: &Path) -> Command {
+    take_cluster_slot();
     let mut command = Command::new(path);
     for (name, _) in std::env::vars_os() {
         if name.to_str().is_some_and(|name| name.starts_with("PORTCULLIS_")) {
@@ -53,8 +55,9 @@ pub(crate) fn program_at(path: &Path) -> Command {
 
 /// Runs the program to its end, which must come in time.
 pub(crate) async fn portcullis(arguments: &[&str], within: Duration) -> Finished {
+    let mut command = program();
     let started = Instant::now();
-    let output = tokio::time::timeout(within, program().args(arguments).output())
+    let output = tokio::time::timeout(within, command.args(arguments).output())
         .await
         .unwrap_or_else(|_| panic!("{arguments:?} did not end within {within:?}"))
         .unwrap();
@@ -72,7 +75,7 @@ pub(crate) fn test_data(test: &str) -> Option<PathBuf> {
         .map(PathBuf::from)
         .filter(|folder| folder.is_dir());
     if folder.is_none() {
-        eprintln!("skipped: {test} needs the public input files; set PORTCULLIS_TEST_DATA to their folder");
+        Missing::OutsideData.skip(format_args!("files for {test}"));
     }
     folder
 }

@@ -19,7 +19,12 @@ pub(crate) use demo::Demo;
 pub(crate) use device::{Attached, device, seed_of, sensor_of, sign_as};
 pub(crate) use pass::{announced, announcing, concluded, full_lane, left, scanned, spare_lane};
 pub(crate) use portcullis_client::channel;
-pub(crate) use portcullis_client::loopback::free_port;
 pub(crate) use portcullis_client::within as deadline;
 pub(crate) use request::{Refused, announce, context, manifest};
 pub(crate) use wait::{DEADLINE, eventually};
+
+/// A free loopback address. Waits for a cluster slot first, so that the port does not go stale during the wait.
+pub(crate) fn free_port() -> anyhow::Result<std::net::SocketAddr> {
+    portcullis_test_support::take_cluster_slot();
+    portcullis_client::loopback::free_port()
+}

@@ -2,11 +2,15 @@
 
 use std::time::{Duration, Instant};
 
+use portcullis_test_support::take_cluster_slot;
+
 /// Nothing that is waited for may take longer, also on a machine that does other things.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(40);
 
 /// Probes until there is a value. The error of the last probe says why there was none.
 pub(crate) async fn eventually<T>(what: &str, mut probe: impl AsyncFnMut() -> Result<T, String>) -> T {
+    // The probe may start a process, and the wait for its slot must not count against the deadline.
+    take_cluster_slot();
     let end = Instant::now() + DEADLINE;
     loop {
         match probe().await {

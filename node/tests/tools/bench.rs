@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
+use portcullis_test_support::Missing;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
@@ -204,7 +205,7 @@ async fn nodes_start_on_a_long_history_and_a_new_one_catches_up() {
 #[tokio::test]
 async fn etcd_is_measured_in_the_same_run_where_it_is_installed() {
     if !Path::new(ETCD).exists() {
-        eprintln!("skipped: there is no {ETCD}; install it (Debian: apt-get install etcd-server)");
+        Missing::Program("etcd").skip(format_args!("{ETCD} not found (Debian: apt-get install etcd-server)"));
         return;
     }
     let small = [

@@ -5,6 +5,7 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use portcullis_test_support::{Missing, take_cluster_slot};
 use rustix::process::getuid;
 use tokio::process::Command;
 
@@ -26,16 +27,6 @@ async fn run(command: &mut Command) -> Result<String, String> {
             String::from_utf8_lossy(&ended.stderr)
         )),
     }
-}
-
-async fn has(program: &str, test: &str) -> bool {
-    let there = run(Command::new("sh").args(["-c", &format!("command -v {program}")]))
-        .await
-        .is_ok();
-    if !there || !getuid().is_root() {
-        eprintln!("skipped: {test} needs the program `{program}`, as root");
-    }
-    there && getuid().is_root()
 }
 
 /// A cluster of `deploy/compose`.
@@ -117,10 +108,15 @@ impl Drop for Gone {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_request_fails() {
-    if !has("docker", "the cluster in containers").await || run(Command::new("docker").arg("ps")).await.is_err() {
-        eprintln!("skipped: needs a running Docker");
+    if !getuid().is_root() {
+        Missing::Root.skip("the cluster in containers needs root");
         return;
     }
+    if let Err(why) = run(Command::new("docker").arg("ps")).await {
+        Missing::Docker.skip(why);
+        return;
+    }
+    take_cluster_slot();
     let project = format!("portcullis-test-{}", std::process::id());
     let images = [format!("{project}:first"), format!("{project}:second")];
     run(Command::new(deploy("container/build")).args([PROGRAM, &images[0]]))

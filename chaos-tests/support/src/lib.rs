@@ -1,0 +1,10 @@
+//! Support for the tests of every crate: visible skips and a concurrency budget. A dev-dependency that uses only `std`.
+//!
+//! The environment variables here have no `PORTCULLIS_` prefix, because nodes inherit them and reject unknown variables
+//! with that prefix.
+
+mod budget;
+mod skip;
+
+pub use budget::take_cluster_slot;
+pub use skip::Missing;
