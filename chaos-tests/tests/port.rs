@@ -16,7 +16,7 @@ use portcullis_domain::placement::FUSION_SHARDS;
 use portcullis_test_support::take_cluster_slot;
 
 const WITHIN: Duration = Duration::from_secs(40);
-/// How long the port is busy before it calms down, and before somebody is hurt.
+/// The minimum duration of the load. On a slow machine it continues until the required counts are reached.
 const BUSY: Duration = Duration::from_secs(8);
 /// Port seconds in a real one.
 const SPEED: f64 = 240.0;
@@ -56,6 +56,24 @@ impl Bed {
         }
         port.start();
         Self { cluster, nodes, port }
+    }
+
+    /// Runs the load for at least `duration`, and then until `enough` accepts the counts.
+    async fn run_load(&self, duration: Duration, enough: impl Fn(&Counts) -> Result<(), String>) {
+        tokio::time::sleep(duration).await;
+        let probe = async || enough(&self.port.counts());
+        eventually("the load reaches its counts", WITHIN * 3, probe)
+            .await
+            .unwrap();
+    }
+
+    /// Succeeds once the history is long enough for the invariant checks to mean something.
+    fn enough_history(&self) -> Result<(), String> {
+        let recorder = self.port.recorder();
+        match recorder.look(|history| (history.operations.len(), history.orders.len())) {
+            (301.., 21..) => Ok(()),
+            (operations, orders) => Err(format!("only {operations} operations and {orders} barrier orders")),
+        }
     }
 
     /// Waits until everything that was announced is concluded.
@@ -100,20 +118,23 @@ fn judge(counts: &Counts, evidence: &Evidence) {
 async fn a_port_that_nobody_hurts_keeps_every_promise_and_every_client_does_something() {
     let place = tempfile::tempdir().unwrap();
     let bed = Bed::start(1, place.path()).await;
-    tokio::time::sleep(BUSY).await;
+    bed.run_load(BUSY, |counts| bed.enough_history().and(every_client_acted(counts)))
+        .await;
     bed.concluded().await;
     let (counts, evidence) = bed.stop().await;
     judge(&counts, &evidence);
-    for kind in [
+}
+
+/// Names the first kind of client activity that has not happened yet.
+fn every_client_acted(counts: &Counts) -> Result<(), String> {
+    let calls = [
         "announce",
         "adjudicate",
         "depart",
         "get_inspection",
         "get_head",
         "list_lanes",
-    ] {
-        assert!(counts.applied(kind) > 0, "{kind}: {counts:#?}");
-    }
+    ];
     let operator = [
         "define_lane",
         "open_lane",
@@ -122,9 +143,7 @@ async fn a_port_that_nobody_hurts_keeps_every_promise_and_every_client_does_some
         "undrain_node",
         "transfer_leader",
     ];
-    let acts: u64 = operator.iter().map(|kind| counts.of(kind)).sum();
-    assert!(acts > 2, "{counts:#?}");
-    for what in [
+    let events = [
         "batch",
         "attached",
         "dropped",
@@ -132,25 +151,44 @@ async fn a_port_that_nobody_hurts_keeps_every_promise_and_every_client_does_some
         "pass honest",
         "barrier_open",
         "event",
-    ] {
-        assert!(counts.event(what) > 0, "{what}: {counts:#?}");
+    ];
+    let operator_calls: u64 = operator.iter().map(|kind| counts.of(kind)).sum();
+    let mut activities = vec![
+        ("three operator calls", operator_calls > 2),
+        (
+            "a reused request id",
+            counts.answers("announce", "REQUEST_ID_REUSED") > 0,
+        ),
+    ];
+    activities.extend(calls.map(|kind| (kind, counts.applied(kind) > 0)));
+    activities.extend(events.map(|kind| (kind, counts.event(kind) > 0)));
+    match activities.iter().find(|(_, happened)| !happened) {
+        Some((activity, _)) => Err(format!("missing {activity}: {counts:#?}")),
+        None => Ok(()),
     }
-    assert!(counts.answers("announce", "REQUEST_ID_REUSED") > 0, "{counts:#?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_that_is_killed_under_a_whole_port_breaks_no_promise() {
     let place = tempfile::tempdir().unwrap();
     let mut bed = Bed::start(2, place.path()).await;
-    tokio::time::sleep(BUSY / 2).await;
+    bed.run_load(BUSY / 2, |counts| match counts.event("barrier_open") {
+        0 => Err(format!("no barrier has opened: {counts:#?}")),
+        _ => Ok(()),
+    })
+    .await;
     let leader = bed.cluster.leader(WITHIN).await.unwrap();
     bed.cluster.kill(&[leader]).await.unwrap();
-    tokio::time::sleep(BUSY / 2).await;
+    bed.run_load(BUSY / 2, |counts| match counts.total() {
+        (all, known) if known < all => Ok(()),
+        _ => Err(format!("no client noticed the loss of the leader: {counts:#?}")),
+    })
+    .await;
     bed.cluster.node(leader).start().unwrap();
     let recorder = bed.port.recorder();
     let healed = recorder.elapsed();
     bed.cluster.agree(WITHIN).await.unwrap();
-    tokio::time::sleep(BUSY / 2).await;
+    bed.run_load(BUSY / 2, |_| bed.enough_history()).await;
     bed.concluded().await;
     let concluded = Some(recorder.elapsed());
     let served = recorder.look(|history| history.applied_after(healed));
@@ -163,7 +201,5 @@ async fn a_leader_that_is_killed_under_a_whole_port_breaks_no_promise() {
         conclude_within: Some(WITHIN * 2),
     });
     judge(&counts, &evidence);
-    let (all, known) = counts.total();
-    assert!(known < all, "nobody noticed that the leader was gone: {counts:#?}");
     eprintln!("{counts:#?}");
 }

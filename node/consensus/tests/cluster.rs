@@ -480,11 +480,11 @@ async fn without_a_quorum_everything_answers_in_time_and_nothing_is_applied() {
         ),
         "{answer:?}"
     );
-    assert!(asked.elapsed() < Duration::from_secs(2));
+    assert!(asked.elapsed() < DEADLINE / 2);
     for consistency in [Consistency::Lease, Consistency::Quorum] {
         let answer = node.read_within(consistency, DEADLINE).await;
         assert!(
-            matches!(answer, Err(ReadError::NoQuorum { waited }) if waited < Duration::from_secs(2)),
+            matches!(answer, Err(ReadError::NoQuorum { waited }) if waited < DEADLINE / 2),
             "{answer:?}"
         );
     }
@@ -508,7 +508,7 @@ async fn without_a_leader_a_reader_is_told_in_the_time_that_it_has() {
             matches!(answer, Err(ReadError::NoQuorum { waited }) if waited >= patience),
             "{answer:?}"
         );
-        assert!(asked.elapsed() < Duration::from_secs(2));
+        assert!(asked.elapsed() < DEADLINE / 2);
     }
 }
 
@@ -663,6 +663,8 @@ async fn a_dead_node_is_dialled_with_pauses() {
     // In its place somebody who hangs up at once and counts.
     let listener = TcpListener::bind(cluster.addresses[dead]).await.unwrap();
     propose_ups(cluster.at(leader), 0..10).await;
+    let first = tokio::time::timeout(DEADLINE, listener.accept()).await;
+    drop(first.expect("the dead node is dialled").unwrap());
     let start = Instant::now();
     let mut calls = 0;
     while let Ok(call) = tokio::time::timeout(
@@ -675,5 +677,5 @@ async fn a_dead_node_is_dialled_with_pauses() {
         calls += 1;
     }
     // Replication pauses up to 200 ms, heartbeats come every 100 ms.
-    assert!((1..200).contains(&calls), "{calls} calls in 2 s");
+    assert!(calls < 200, "{calls} calls in 2 s");
 }

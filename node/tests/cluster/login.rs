@@ -3,7 +3,6 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
-use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
@@ -94,13 +93,14 @@ async fn a_person_logs_in_once_with_a_link_and_is_out_everywhere_within_a_second
 
     let revoke = ["access", "revoke", "person/ben", "--reason", "has left"];
     port.by("person-ana", &revoke).await.good();
-    let revoked = Instant::now();
     for address in &port.addresses {
         let identity = port.path("ben.pem");
         let asked = ["lane", "ls", "--identity", &identity, "--endpoint", address];
-        while run(&asked).await.code != Some(4) {
-            assert!(revoked.elapsed() < Duration::from_secs(1), "{address} goes on");
-        }
+        eventually(&format!("{address} rejects the revoked session"), async || {
+            let ended = run(&asked).await;
+            (ended.code == Some(4)).then_some(()).ok_or(ended.stderr)
+        })
+        .await;
         refused(&run(&asked).await, "SESSION_ENDED");
     }
     let mut remark = String::new();

@@ -158,6 +158,7 @@ async fn every_node_is_restarted_under_load_and_no_request_fails() {
         cluster.node(id).stop().await;
         cluster.node(id).start();
         cluster.ready().await;
+        load.flows(40).await;
     }
     let told = load.end().await;
     eprintln!(

@@ -15,19 +15,15 @@ const WITHIN: Duration = Duration::from_secs(110);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_container_is_concluded_once_and_alike_whether_the_leader_is_killed_or_a_lanes_host_is_paused() {
-    let (plain, killed, paused) = tokio::join!(
-        demo(None),
-        demo(Some("kill-leader@40")),
-        demo(Some("pause-lane-host@40"))
-    );
-    // About one pause in ten catches the node with no command in hand, and there is nothing to fence.
-    let mut zombie = paused.clone();
-    for _ in 0..3 {
-        if zombie["fenced_commands"] == 0 {
-            zombie = demo(Some("pause-lane-host@40")).await;
-        }
-    }
-    for report in [&plain, &killed, &paused, &zombie] {
+    // One demo at a time: the test holds one cluster slot.
+    let (plain, _) = demo(None).await;
+    let killed = drill("kill-leader@40", |_| true).await;
+    // About one pause in ten finds the node with no command in flight, so that there is nothing to fence.
+    let paused = drill("pause-lane-host@40", |report| {
+        report["fenced_commands"].as_u64() > Some(0)
+    })
+    .await;
+    for report in [&plain].into_iter().chain(&killed).chain(&paused) {
         let containers = &report["containers"];
         assert_eq!(
             (&containers["announced"], &containers["concluded"]),
@@ -58,17 +54,28 @@ async fn every_container_is_concluded_once_and_alike_whether_the_leader_is_kille
             "{report}"
         );
     }
-    assert!(
-        zombie["fenced_commands"].as_u64().unwrap() > 0,
-        "the zombie was fenced: {zombie}"
-    );
-    for report in [&killed, &paused] {
+    for report in killed.iter().chain(&paused) {
         assert!(report["recovery_ms"].as_u64().is_some(), "{report}");
     }
 }
 
-/// Runs a demo to its end and returns its report, which must be all of stdout.
-async fn demo(fault: Option<&str>) -> Value {
+/// Repeats a demo until its fault has run as a drill that passed, and until `wanted` has accepted a report. Returns the
+/// reports of all attempts, as the invariants must hold in each.
+async fn drill(fault: &str, wanted: impl Fn(&Value) -> bool) -> Vec<Value> {
+    let (mut reports, mut any_passed) = (Vec::new(), false);
+    for _ in 0..4 {
+        let (report, passed) = demo(Some(fault)).await;
+        any_passed |= passed;
+        reports.push(report);
+        if any_passed && reports.iter().any(&wanted) {
+            return reports;
+        }
+    }
+    panic!("{fault} did not have its effect in four runs (a drill passed: {any_passed}): {reports:?}");
+}
+
+/// Runs a demo to its end. Returns its report, which must be all of stdout, and whether a drill passed.
+async fn demo(fault: Option<&str>) -> (Value, bool) {
     let dir = tempfile::tempdir().unwrap();
     let dir = dir.path().to_str().unwrap();
     let mut arguments = vec![
@@ -93,13 +100,12 @@ async fn demo(fault: Option<&str>) -> Value {
     arguments.extend(fault.into_iter().flat_map(|fault| ["--fault", fault]));
     let finished = portcullis(&arguments, WITHIN).await;
     let report = finished.good();
-    // On a busy machine a node may be missed at that moment, so that no drill may begin.
-    let drilled = ["drill passed", "no drill may begin"]
-        .iter()
-        .any(|said| finished.stderr.contains(said));
-    assert_eq!(drilled, fault.is_some(), "{finished:?}");
+    let passed = finished.stderr.contains("drill passed");
+    // On a busy machine a node may be suspected at that moment. The cluster then refuses the drill, and the demo sends a signal.
+    let refused = finished.stderr.contains("no drill may begin");
+    assert_eq!(passed || refused, fault.is_some(), "{finished:?}");
     assert_eq!(report["faults"].as_array().unwrap().len(), usize::from(fault.is_some()));
-    report
+    (report, passed)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
