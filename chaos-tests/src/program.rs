@@ -80,7 +80,10 @@ fn build(name: &str, folder: &Path, root: &Path) -> anyhow::Result<()> {
         cargo.args(["-p", package]);
     }
     match folder.file_name().and_then(|name| name.to_str()) {
-        Some("debug") => {}
+        Some("debug") => {
+            // Reuses what `cargo test --workspace` has compiled.
+            cargo.args(["--features", "portcullis/shared-build"]);
+        }
         Some(profile) => {
             cargo.args(["--profile", profile]);
         }
