@@ -1,0 +1,255 @@
+//! Three-valued evaluation with a step budget.
+//!
+//! A missing field is not a value (P14). It propagates like an error in CEL: through every operator, except that `&&`, `||`,
+//! `exists` and `all` ignore it if another operand decides the result.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::fmt;
+
+use super::expr::{BinaryOp, Expr, Quantifier, UnaryOp};
+use super::field::Field;
+use crate::base::finding::FindingCode;
+use crate::freight::equipment::Iso6346;
+use crate::freight::manifest::{GoodsItem, Manifest};
+use crate::screening::inspection::Inspection;
+
+/// The most steps of one evaluation. Each node costs one step, and so does each 32 bytes of text and each seal compared.
+pub const STEPS_MAX: usize = 1_000_000;
+/// Bytes of text that one step pays for.
+const BYTES_PER_STEP: usize = 32;
+
+/// The result of a condition for one inspection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Evaluation {
+    /// The condition is true.
+    Match,
+    /// The condition is false.
+    NoMatch,
+    /// The condition cannot be decided. If there are several reasons, this is the first in evaluation order.
+    Unknown(Unknown),
+}
+
+/// Why a condition cannot be decided.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Unknown {
+    /// The result depends on a field that is not declared.
+    Missing(Field),
+    /// The result depends on the goods, but there are no goods items and the container is not declared empty.
+    GoodsMissing,
+    /// An integer does not fit into 64 bits.
+    Overflow,
+    /// A divisor is zero.
+    DivisionByZero,
+    /// The evaluation needs more than [`STEPS_MAX`] steps.
+    BudgetExceeded,
+}
+
+impl fmt::Display for Unknown {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Missing(field) => write!(f, "{} is missing", field.name()),
+            Self::GoodsMissing => f.write_str("no goods are declared"),
+            Self::Overflow => f.write_str("integer overflow"),
+            Self::DivisionByZero => f.write_str("division by zero"),
+            Self::BudgetExceeded => write!(f, "the evaluation needs more than {STEPS_MAX} steps"),
+        }
+    }
+}
+
+/// Evaluates an expression that has passed the checks of a condition.
+pub(super) fn evaluate(expr: &Expr, inspection: &Inspection) -> Evaluation {
+    let mut evaluator = Evaluator {
+        inspection,
+        manifest: &inspection.manifest,
+        gross_mass_g: inspection.manifest.declared_mass_g(),
+        findings: inspection.findings.iter().map(|finding| finding.code).collect(),
+        steps_left: STEPS_MAX,
+    };
+    match evaluator.test(expr, None) {
+        Ok(true) => Evaluation::Match,
+        Ok(false) => Evaluation::NoMatch,
+        Err(reason) => Evaluation::Unknown(reason),
+    }
+}
+
+/// The type check ensures that only values of the same variant are compared.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Value<'a> {
+    Bool(bool),
+    Int(i64),
+    String(Cow<'a, str>),
+}
+
+struct Evaluator<'a> {
+    inspection: &'a Inspection,
+    manifest: &'a Manifest,
+    /// Computed once, because it may be a sum over all goods items.
+    gross_mass_g: Option<u64>,
+    findings: BTreeSet<FindingCode>,
+    steps_left: usize,
+}
+
+impl<'a> Evaluator<'a> {
+    fn spend(&mut self, steps: usize) -> Result<(), Unknown> {
+        self.steps_left = self.steps_left.checked_sub(steps).ok_or(Unknown::BudgetExceeded)?;
+        Ok(())
+    }
+
+    fn test(&mut self, expr: &'a Expr, item: Option<&'a GoodsItem>) -> Result<bool, Unknown> {
+        Ok(self.value(expr, item)? == Value::Bool(true))
+    }
+
+    fn value(&mut self, expr: &'a Expr, item: Option<&'a GoodsItem>) -> Result<Value<'a>, Unknown> {
+        self.spend(1)?;
+        let value = match expr {
+            Expr::Bool(value) => Value::Bool(*value),
+            Expr::Int(value) => Value::Int(*value),
+            Expr::String(value) => Value::String(value.into()),
+            Expr::Field(field) => self.field(*field, item)?,
+            Expr::Has(field) => Value::Bool(match self.field(*field, item) {
+                Ok(_) => true,
+                Err(Unknown::Missing(_)) => false,
+                Err(other) => return Err(other),
+            }),
+            Expr::Finding(code) => Value::Bool(self.findings.contains(code)),
+            Expr::GoodsCount => int(self.manifest.goods.len())?,
+            Expr::SealCount => int(self.manifest.seals.len())?,
+            Expr::Unary(op, operand) => {
+                let operand = self.value(operand, item)?;
+                self.unary(*op, operand)?
+            }
+            Expr::Binary(op, left, right) => binary(*op, self.value(left, item)?, self.value(right, item)?)?,
+            Expr::InInts(operand, list) => {
+                let operand = self.value(operand, item)?;
+                Value::Bool(list.binary_search_by(|one| Value::Int(*one).cmp(&operand)).is_ok())
+            }
+            Expr::InStrings(operand, list) => {
+                let operand = self.value(operand, item)?;
+                let found = list.binary_search_by(|one| Value::String(one.into()).cmp(&operand));
+                Value::Bool(found.is_ok())
+            }
+            Expr::And(operands) => self.until(false, operands.iter().map(|one| (one, item)))?,
+            Expr::Or(operands) => self.until(true, operands.iter().map(|one| (one, item)))?,
+            Expr::Goods(quantifier, predicate) => {
+                let goods = &self.manifest.goods;
+                if goods.is_empty() && !self.manifest.empty {
+                    return Err(Unknown::GoodsMissing);
+                }
+                let tests = goods.iter().map(|item| (&**predicate, Some(item)));
+                self.until(*quantifier == Quantifier::Exists, tests)?
+            }
+        };
+        // The operation that consumes a string takes time in proportion to its length.
+        if let Value::String(text) = &value {
+            self.spend(text.len() / BYTES_PER_STEP)?;
+        }
+        Ok(value)
+    }
+
+    /// Returns `decisive` as soon as one test does. Otherwise returns the first unknown result, or else the opposite value.
+    fn until(
+        &mut self,
+        decisive: bool,
+        tests: impl Iterator<Item = (&'a Expr, Option<&'a GoodsItem>)>,
+    ) -> Result<Value<'a>, Unknown> {
+        let mut unknown = None;
+        for (expr, item) in tests {
+            match self.test(expr, item) {
+                Ok(result) if result == decisive => return Ok(Value::Bool(decisive)),
+                Ok(_) => {}
+                Err(Unknown::BudgetExceeded) => return Err(Unknown::BudgetExceeded),
+                Err(reason) => unknown = unknown.or(Some(reason)),
+            }
+        }
+        unknown.map_or(Ok(Value::Bool(!decisive)), Err)
+    }
+
+    fn unary(&mut self, op: UnaryOp, operand: Value<'a>) -> Result<Value<'a>, Unknown> {
+        Ok(match (op, operand) {
+            (UnaryOp::Not, Value::Bool(value)) => Value::Bool(!value),
+            (UnaryOp::Negate, Value::Int(value)) => Value::Int(value.checked_neg().ok_or(Unknown::Overflow)?),
+            (UnaryOp::Size, Value::String(text)) => int(text.chars().count())?,
+            (UnaryOp::LowerAscii, Value::String(text)) => Value::String(text.to_ascii_lowercase().into()),
+            (UnaryOp::InSeals, Value::String(text)) => {
+                let seals = &self.manifest.seals;
+                self.spend(seals.len().saturating_mul(1 + text.len() / BYTES_PER_STEP))?;
+                Value::Bool(seals.iter().any(|seal| seal.as_str() == text))
+            }
+            _ => unreachable!("a condition is type-checked"),
+        })
+    }
+
+    fn field(&mut self, field: Field, item: Option<&'a GoodsItem>) -> Result<Value<'a>, Unknown> {
+        let manifest = self.manifest;
+        let number = self.inspection.equipment.as_str();
+        let amount = item.and_then(|item| item.amount.as_ref());
+        let kg = |grams: Option<u64>| Some(Value::Int(i64::try_from(grams? / 1000).ok()?));
+        let value = match field {
+            Field::Number => text(number),
+            Field::Owner => match Iso6346::of(number) {
+                Iso6346::Number { .. } => number.get(..4).and_then(text),
+                Iso6346::Other => None,
+            },
+            Field::Terminal => text(self.inspection.terminal.as_str()),
+            Field::SizeType => self.code(Some(&manifest.size_type), char::is_ascii_alphanumeric)?,
+            Field::Empty => Some(Value::Bool(manifest.empty)),
+            Field::DispatchCountry => self.code(Some(&manifest.dispatch_country), char::is_ascii_alphabetic)?,
+            Field::GrossKg => kg(self.gross_mass_g),
+            Field::TareKg => kg(manifest.tare_mass_g),
+            Field::HsCode => self.code(item.map(|item| &*item.commodity_code), char::is_ascii_digit)?,
+            Field::Description => item.and_then(|item| text(&item.description)),
+            Field::Origin => self.code(item.map(|item| &*item.origin), char::is_ascii_alphabetic)?,
+            Field::ItemGrossKg => kg(item.and_then(|item| item.gross_mass_g)),
+            Field::ItemNetKg => kg(item.and_then(|item| item.net_mass_g)),
+            Field::Packages => item.and_then(|item| Some(Value::Int(item.packages?.into()))),
+            Field::Value => amount.map(|amount| Value::Int(amount.hundredths / 100)),
+            Field::Currency => self.code(amount.map(|amount| &*amount.currency), char::is_ascii_alphabetic)?,
+            Field::UnNumber => item.and_then(|item| Some(Value::Int(item.dangerous_goods?.into()))),
+        };
+        value.ok_or(Unknown::Missing(field))
+    }
+
+    /// A code in capitals, with only the characters that `keep` accepts, so that `cn` or `8507.60` does not evade a rule.
+    fn code(&mut self, declared: Option<&'a str>, keep: fn(&char) -> bool) -> Result<Option<Value<'a>>, Unknown> {
+        let declared = declared.unwrap_or_default();
+        self.spend(declared.len() / BYTES_PER_STEP)?;
+        if declared.chars().all(|c| keep(&c) && !c.is_ascii_lowercase()) {
+            return Ok(text(declared));
+        }
+        let code: String = declared.chars().filter(keep).map(|c| c.to_ascii_uppercase()).collect();
+        Ok((!code.is_empty()).then(|| Value::String(code.into())))
+    }
+}
+
+/// Manifests store a missing text as an empty one.
+fn text(declared: &str) -> Option<Value<'_>> {
+    (!declared.is_empty()).then(|| Value::String(declared.into()))
+}
+
+fn int(count: usize) -> Result<Value<'static>, Unknown> {
+    i64::try_from(count).map(Value::Int).map_err(|_| Unknown::Overflow)
+}
+
+fn binary<'a>(op: BinaryOp, left: Value<'a>, right: Value<'a>) -> Result<Value<'a>, Unknown> {
+    use Value::{Bool, Int, String};
+    let checked = |result: Option<i64>| result.map(Int).ok_or(Unknown::Overflow);
+    match (op, left, right) {
+        (BinaryOp::Equal, left, right) => Ok(Bool(left == right)),
+        (BinaryOp::NotEqual, left, right) => Ok(Bool(left != right)),
+        (BinaryOp::Less, left, right) => Ok(Bool(left < right)),
+        (BinaryOp::LessOrEqual, left, right) => Ok(Bool(left <= right)),
+        (BinaryOp::Greater, left, right) => Ok(Bool(left > right)),
+        (BinaryOp::GreaterOrEqual, left, right) => Ok(Bool(left >= right)),
+        (BinaryOp::Add, Int(left), Int(right)) => checked(left.checked_add(right)),
+        (BinaryOp::Subtract, Int(left), Int(right)) => checked(left.checked_sub(right)),
+        (BinaryOp::Multiply, Int(left), Int(right)) => checked(left.checked_mul(right)),
+        (BinaryOp::Divide | BinaryOp::Remainder, _, Int(0)) => Err(Unknown::DivisionByZero),
+        (BinaryOp::Divide, Int(left), Int(right)) => checked(left.checked_div(right)),
+        (BinaryOp::Remainder, Int(left), Int(right)) => checked(left.checked_rem(right)),
+        (BinaryOp::StartsWith, String(left), String(right)) => Ok(Bool(left.starts_with(&*right))),
+        (BinaryOp::EndsWith, String(left), String(right)) => Ok(Bool(left.ends_with(&*right))),
+        (BinaryOp::Contains, String(left), String(right)) => Ok(Bool(left.contains(&*right))),
+        _ => unreachable!("a condition is type-checked"),
+    }
+}

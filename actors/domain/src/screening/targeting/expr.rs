@@ -1,0 +1,217 @@
+//! The expression tree and its type rules.
+
+use std::fmt;
+
+use super::field::{Field, VISIBLE_FINDINGS};
+use super::{DEPTH_MAX, InvalidCondition};
+use crate::base::codec::canonical;
+use crate::base::finding::FindingCode;
+
+/// The type of an expression.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Type {
+    /// True or false.
+    Bool,
+    /// A signed 64-bit integer.
+    Int,
+    /// Unicode text.
+    String,
+}
+
+impl Type {
+    /// Its name in CEL.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Bool => "bool",
+            Self::Int => "int",
+            Self::String => "string",
+        }
+    }
+}
+
+impl fmt::Display for Type {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+/// An operation on one value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum UnaryOp {
+    /// `!a`
+    Not,
+    /// `-a`
+    Negate,
+    /// `size(a)`: the number of Unicode code points.
+    Size,
+    /// `a.lowerAscii()`
+    LowerAscii,
+    /// `a in seals`
+    InSeals,
+}
+
+canonical!(enum UnaryOp { 1 => Not, 2 => Negate, 3 => Size, 4 => LowerAscii, 5 => InSeals });
+
+impl UnaryOp {
+    /// The types of the operand and of the result.
+    pub fn signature(self) -> (Type, Type) {
+        match self {
+            Self::Not => (Type::Bool, Type::Bool),
+            Self::Negate => (Type::Int, Type::Int),
+            Self::Size => (Type::String, Type::Int),
+            Self::LowerAscii => (Type::String, Type::String),
+            Self::InSeals => (Type::String, Type::Bool),
+        }
+    }
+}
+
+/// An operation on two values of the same type. Strings are ordered by code point.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum BinaryOp {
+    /// `a == b`
+    Equal,
+    /// `a != b`
+    NotEqual,
+    /// `a < b`
+    Less,
+    /// `a <= b`
+    LessOrEqual,
+    /// `a > b`
+    Greater,
+    /// `a >= b`
+    GreaterOrEqual,
+    /// `a + b`
+    Add,
+    /// `a - b`
+    Subtract,
+    /// `a * b`
+    Multiply,
+    /// `a / b`, rounded towards zero.
+    Divide,
+    /// `a % b`, with the sign of `a`.
+    Remainder,
+    /// `a.startsWith(b)`
+    StartsWith,
+    /// `a.endsWith(b)`
+    EndsWith,
+    /// `a.contains(b)`
+    Contains,
+}
+
+canonical!(enum BinaryOp {
+    1 => Equal, 2 => NotEqual, 3 => Less, 4 => LessOrEqual, 5 => Greater, 6 => GreaterOrEqual,
+    7 => Add, 8 => Subtract, 9 => Multiply, 10 => Divide, 11 => Remainder,
+    12 => StartsWith, 13 => EndsWith, 14 => Contains
+});
+
+impl BinaryOp {
+    /// The types that both operands may have, and the type of the result.
+    pub fn signature(self) -> (&'static [Type], Type) {
+        match self {
+            Self::Equal | Self::NotEqual => (&[Type::Int, Type::String, Type::Bool], Type::Bool),
+            Self::Less | Self::LessOrEqual | Self::Greater | Self::GreaterOrEqual => {
+                (&[Type::Int, Type::String], Type::Bool)
+            }
+            Self::Add | Self::Subtract | Self::Multiply | Self::Divide | Self::Remainder => (&[Type::Int], Type::Int),
+            Self::StartsWith | Self::EndsWith | Self::Contains => (&[Type::String], Type::Bool),
+        }
+    }
+}
+
+/// How many goods items must satisfy a predicate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Quantifier {
+    /// At least one.
+    Exists,
+    /// Every one.
+    All,
+}
+
+canonical!(enum Quantifier { 1 => Exists, 2 => All });
+
+/// An unchecked expression. [`Condition::new`](super::Condition::new) checks it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Expr {
+    /// A boolean literal.
+    Bool(bool),
+    /// An integer literal.
+    Int(i64),
+    /// A string literal.
+    String(String),
+    /// The value of a field; unknown if it is not declared.
+    Field(Field),
+    /// Whether a field is declared.
+    Has(Field),
+    /// Whether the inspection has a finding with this code.
+    Finding(FindingCode),
+    /// The number of declared goods items.
+    GoodsCount,
+    /// The number of declared seals.
+    SealCount,
+    /// An operation on one value.
+    Unary(UnaryOp, Box<Expr>),
+    /// An operation on two values.
+    Binary(BinaryOp, Box<Expr>, Box<Expr>),
+    /// Whether an integer is in a strictly ascending list.
+    InInts(Box<Expr>, Vec<i64>),
+    /// Whether a string is in a strictly ascending list.
+    InStrings(Box<Expr>, Vec<String>),
+    /// False if any operand is false, even if another is unknown.
+    And(Vec<Expr>),
+    /// True if any operand is true, even if another is unknown.
+    Or(Vec<Expr>),
+    /// A predicate over the goods items, combined like `Or` or `And`.
+    Goods(Quantifier, Box<Expr>),
+}
+
+impl Expr {
+    /// Checks this subtree, whose root is at level `depth`, and returns its type.
+    pub(super) fn check(&self, depth: usize, in_loop: bool) -> Result<Type, InvalidCondition> {
+        if depth > DEPTH_MAX {
+            return Err(InvalidCondition::TooDeep);
+        }
+        let expect = |operand: &Self, wanted: Type, in_loop: bool| match operand.check(depth + 1, in_loop)? == wanted {
+            true => Ok(()),
+            false => Err(InvalidCondition::Type),
+        };
+        match self {
+            Self::Field(field) | Self::Has(field) if field.is_of_item() && !in_loop => {
+                Err(InvalidCondition::OutsideLoop(*field))
+            }
+            Self::Finding(code) if !VISIBLE_FINDINGS.contains(code) => Err(InvalidCondition::HiddenFinding(*code)),
+            Self::Bool(_) | Self::Has(_) | Self::Finding(_) => Ok(Type::Bool),
+            Self::Int(_) | Self::GoodsCount | Self::SealCount => Ok(Type::Int),
+            Self::String(_) => Ok(Type::String),
+            Self::Field(field) => Ok(field.value_type()),
+            Self::Unary(op, operand) => {
+                let (wanted, result) = op.signature();
+                expect(operand, wanted, in_loop).map(|()| result)
+            }
+            Self::Binary(op, left, right) => {
+                let (allowed, result) = op.signature();
+                let found = left.check(depth + 1, in_loop)?;
+                if !allowed.contains(&found) {
+                    return Err(InvalidCondition::Type);
+                }
+                expect(right, found, in_loop).map(|()| result)
+            }
+            Self::InInts(operand, list) => expect(operand, Type::Int, in_loop).and(check_list(list)),
+            Self::InStrings(operand, list) => expect(operand, Type::String, in_loop).and(check_list(list)),
+            Self::And(operands) | Self::Or(operands) if operands.len() < 2 => Err(InvalidCondition::List),
+            Self::And(operands) | Self::Or(operands) => {
+                operands.iter().try_for_each(|one| expect(one, Type::Bool, in_loop))?;
+                Ok(Type::Bool)
+            }
+            Self::Goods(..) if in_loop => Err(InvalidCondition::NestedLoop),
+            Self::Goods(_, predicate) => expect(predicate, Type::Bool, true).map(|()| Type::Bool),
+        }
+    }
+}
+
+/// Strict order gives each set one encoding, and allows a binary search.
+fn check_list<T: Ord>(list: &[T]) -> Result<Type, InvalidCondition> {
+    match !list.is_empty() && list.is_sorted_by(|one, next| one < next) {
+        true => Ok(Type::Bool),
+        false => Err(InvalidCondition::List),
+    }
+}

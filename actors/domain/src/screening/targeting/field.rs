@@ -1,0 +1,105 @@
+//! The fields and findings that a rule can read. Parties, exercise markers and results of the lane are not among them.
+
+use super::expr::Type;
+use crate::base::codec::canonical;
+use crate::base::finding::FindingCode;
+
+/// Declares the fields with their tag, name, type and description, in one table.
+macro_rules! fields {
+    ($($tag:literal $variant:ident $name:literal $type:ident $doc:literal),* $(,)?) => {
+        /// A single value that is declared about a container or a goods item.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Field {
+            $(#[doc = $doc] $variant,)*
+        }
+
+        canonical!(enum Field { $($tag => $variant),* });
+
+        impl Field {
+            /// Every field, in order of its tag.
+            pub const ALL: &'static [Self] = &[$(Self::$variant),*];
+
+            /// The stable name. Fields of a goods item start with `item.`; a rule writes its loop variable there.
+            pub fn name(self) -> &'static str {
+                match self { $(Self::$variant => $name,)* }
+            }
+
+            /// The type of its value.
+            pub fn value_type(self) -> Type {
+                match self { $(Self::$variant => Type::$type,)* }
+            }
+
+            /// What it holds, in one sentence.
+            pub fn description(self) -> &'static str {
+                match self { $(Self::$variant => $doc,)* }
+            }
+        }
+    };
+}
+
+fields! {
+    1 Number "container.number" String "Container number in capitals, without separators.",
+    2 Owner "container.owner" String "The four letters of an ISO 6346 number, such as MSKU.",
+    3 Terminal "container.terminal" String "Terminal named in the announcement.",
+    4 SizeType "container.size_type" String "ISO 6346 size and type code in capitals, such as 45G1.",
+    5 Empty "container.empty" Bool "Whether the container is declared empty.",
+    6 DispatchCountry "container.dispatch_country" String "Country of dispatch, two capital letters.",
+    7 GrossKg "container.gross_kg" Int "Gross mass of the cargo in kg: the declared total, or else the sum of all items.",
+    8 TareKg "container.tare_kg" Int "Declared mass of the empty container in kg.",
+    32 HsCode "item.hs_code" String "Commodity code, digits only.",
+    33 Description "item.description" String "Goods description as declared.",
+    34 Origin "item.origin" String "Country of origin, two capital letters.",
+    35 ItemGrossKg "item.gross_kg" Int "Gross mass in kg.",
+    36 ItemNetKg "item.net_kg" Int "Net mass in kg.",
+    37 Packages "item.packages" Int "Number of packages.",
+    38 Value "item.value" Int "Invoice amount in whole units of its currency, not converted.",
+    39 Currency "item.currency" String "ISO 4217 currency code of the invoice amount, in capitals.",
+    40 UnNumber "item.un_number" Int "UN number of dangerous goods.",
+}
+
+impl Field {
+    /// Whether it belongs to a goods item, and so needs a loop over the goods.
+    pub fn is_of_item(self) -> bool {
+        self.name().starts_with("item.")
+    }
+
+    /// Whether a declaration can leave it out.
+    pub fn is_optional(self) -> bool {
+        !matches!(self, Self::Number | Self::Terminal | Self::Empty)
+    }
+}
+
+/// The findings that a rule can test: those about the container number, the announcement and its documents.
+///
+/// Exercise markers are excluded so that a rule cannot reveal an exercise. Findings that depend on the scan or on the
+/// departure are excluded so that a back-test cannot use hindsight. Stored conditions must stay valid: never remove a code.
+pub const VISIBLE_FINDINGS: &[FindingCode] = &[
+    FindingCode::EquipmentIdShape,
+    FindingCode::EquipmentCategory,
+    FindingCode::CheckDigitWrong,
+    FindingCode::CheckDigitMissing,
+    FindingCode::AnnouncedByAnother,
+    FindingCode::ManifestDiffers,
+    FindingCode::GoodsDiffer,
+    FindingCode::TerminalUnknown,
+    FindingCode::XmlDeclarationMissing,
+    FindingCode::ByteOrderMark,
+    FindingCode::LeadingWhitespace,
+    FindingCode::PrefixUndeclared,
+    FindingCode::NamespaceUnexpected,
+    FindingCode::ValueUnreadable,
+    FindingCode::ElementMissing,
+    FindingCode::ElementMisplaced,
+    FindingCode::ValueSpelling,
+    FindingCode::ElementUnused,
+    FindingCode::CountDiffers,
+    FindingCode::MassMissing,
+    FindingCode::MassZero,
+    FindingCode::MassInconsistent,
+    FindingCode::CommodityCodeOdd,
+    FindingCode::CountryUnknown,
+    FindingCode::NotContainerised,
+    FindingCode::EquipmentMissing,
+    FindingCode::SharedManifest,
+    FindingCode::DocumentUnverified,
+];

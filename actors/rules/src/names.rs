@@ -1,0 +1,65 @@
+//! The names that a rule can use, and suggestions for misspelt ones.
+
+use portcullis_domain::targeting::Field;
+
+/// A name that a rule can read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FieldInfo {
+    /// The name. `item` stands for the variable of `goods.exists` or `goods.all`.
+    pub name: &'static str,
+    /// The CEL type, such as `int` or `list(string)`.
+    pub type_name: &'static str,
+    /// Whether it can be missing, so that `has()` is useful.
+    pub optional: bool,
+    /// What it holds, in one sentence.
+    pub description: &'static str,
+}
+
+/// The lists: name, type and description.
+pub(crate) const LISTS: [(&str, &str, &str); 3] = [
+    ("goods", "list(item)", "Goods items of all declarations."),
+    ("seals", "list(string)", "Seal numbers as declared."),
+    (
+        "findings",
+        "list(string)",
+        "Finding codes of the announcement and its documents.",
+    ),
+];
+
+/// Every name that a rule can read: the fields of the container, the fields of a goods item, then the lists.
+pub fn fields() -> Vec<FieldInfo> {
+    let values = Field::ALL.iter().map(|field| FieldInfo {
+        name: field.name(),
+        type_name: field.value_type().as_str(),
+        optional: field.is_optional(),
+        description: field.description(),
+    });
+    let lists = LISTS.map(|(name, type_name, description)| FieldInfo {
+        name,
+        type_name,
+        optional: false,
+        description,
+    });
+    values.chain(lists).collect()
+}
+
+/// The name of a field without `container.` or `item.`.
+pub(crate) fn short_name(field: Field) -> &'static str {
+    field.name().rsplit('.').next().unwrap_or_default()
+}
+
+/// The candidate whose key is closest to `written`, if it is a likely typo or a part of the key. The first wins a tie.
+pub(crate) fn closest<'a, T>(written: &str, candidates: impl IntoIterator<Item = (&'a str, T)>) -> Option<T> {
+    let written = written.to_ascii_lowercase();
+    let scored = candidates.into_iter().filter_map(|(key, candidate)| {
+        let key = key.to_ascii_lowercase();
+        // Also keeps the quadratic edit distance away from long input.
+        if written.len() > 2 * key.len() + 8 {
+            return None;
+        }
+        let distance = strsim::osa_distance(&written, &key);
+        let is_part = written.len() >= 4 && (key.contains(&written) || written.contains(&key));
+        (distance <= key.len() / 3 || is_part).then_some((distance, candidate))
+    });
+    scored.min_by_key(|(distance, _)| *distance).map(|(_, found)| found)
+}

@@ -1,0 +1,124 @@
+//! A linear scan of the source before it is parsed.
+//!
+//! The scan bounds the length and the nesting, keeps input away from the error recovery of its lexer, and explains common
+//! mistakes better than a syntax error can.
+
+use crate::error::CompileError;
+
+/// The longest rule, in bytes.
+pub const SOURCE_MAX: usize = 4096;
+/// The deepest nesting of parentheses and square brackets.
+pub const BRACKETS_MAX: usize = 12;
+
+/// A byte offset and a message.
+type Problem = (usize, String);
+
+pub(crate) fn check(source: &str) -> Result<(), CompileError> {
+    scan(source).map_err(|(offset, message)| CompileError::at(source, offset, message))
+}
+
+fn scan(source: &str) -> Result<(), Problem> {
+    if source.len() > SOURCE_MAX {
+        let message = format!(
+            "the rule has {} bytes and the limit is {SOURCE_MAX}; split it into several rules",
+            source.len()
+        );
+        return Err((0, message));
+    }
+    let mut open: Vec<(usize, char)> = Vec::new();
+    let mut previous = None;
+    let mut at = 0;
+    while let Some(c) = source[at..].chars().next() {
+        let rest = &source[at..];
+        let refuse = |message: &str| Err((at, message.to_owned()));
+        if c.is_ascii_whitespace() {
+            at += 1;
+            continue;
+        }
+        if rest.starts_with("//") {
+            at += rest.find('\n').unwrap_or(rest.len());
+            continue;
+        }
+        let is_pair = ["&&", "||", "==", "!=", "<=", ">="]
+            .iter()
+            .any(|op| rest.starts_with(op));
+        at += match c {
+            _ if is_pair => 2,
+            '"' | '\'' => string(rest, c).map_err(|(offset, message)| (at + offset, message))?,
+            'a'..='z' | 'A'..='Z' | '0'..='9' | '_' => word(rest).map_err(|message| (at, message.to_owned()))?,
+            '(' | '[' if open.len() == BRACKETS_MAX => {
+                return refuse(&format!("brackets are nested more than {BRACKETS_MAX} levels deep"));
+            }
+            '(' | '[' => {
+                open.push((at, c));
+                1
+            }
+            ')' | ']' => match (open.pop(), c) {
+                (Some((_, '(')), ')') | (Some((_, '[')), ']') => 1,
+                _ => return refuse(&format!("`{c}` has no matching opening bracket")),
+            },
+            '<' if rest.starts_with("<>") => return refuse("write `!=` instead of `<>`"),
+            '!' | '<' | '>' | '+' | '-' | '*' | '/' | '%' | '.' | ',' => 1,
+            '=' => return refuse("write `==` to compare"),
+            '&' => return refuse("write `&&` for \"and\""),
+            '|' => return refuse("write `||` for \"or\""),
+            '{' | '}' => return refuse("maps and messages are not supported; write a list as `[\"CO\", \"EC\"]`"),
+            '?' | ':' => return refuse("the conditional operator `? :` is not supported; use `&&` and `||`"),
+            '‘' | '’' | '“' | '”' | '„' | '`' => {
+                return refuse("write strings in straight quotes: \"...\" or '...'");
+            }
+            _ => return refuse(&format!("unexpected character {c:?} (U+{:04X})", u32::from(c))),
+        };
+        previous = Some(c);
+    }
+    match (open.pop(), previous) {
+        (Some((at, c)), _) => Err((at, format!("`{c}` is not closed"))),
+        (None, None) => Err((0, "the rule is empty".to_owned())),
+        (None, Some(_)) => Ok(()),
+    }
+}
+
+/// The length of the name or number at the start of `rest`.
+fn word(rest: &str) -> Result<usize, &'static str> {
+    let len = rest
+        .find(|c: char| !c.is_ascii_alphanumeric() && c != '_')
+        .unwrap_or(rest.len());
+    let (word, after) = rest.split_at(len);
+    match word.to_ascii_lowercase().as_str() {
+        "and" => Err("write `&&` instead of `and`"),
+        "or" => Err("write `||` instead of `or`"),
+        "not" => Err("write `!(...)` instead of `not`"),
+        // The lexer would also find such a prefix at the end of a number, as in `1r"..."`.
+        lower if after.starts_with(['"', '\'']) && lower.ends_with(['r', 'b']) => {
+            Err("raw strings and bytes are not supported; write a plain string")
+        }
+        _ => Ok(len),
+    }
+}
+
+/// The length of the string literal at the start of `rest`, with its quotes.
+fn string(rest: &str, quote: char) -> Result<usize, Problem> {
+    if rest.starts_with("\"\"\"") || rest.starts_with("'''") {
+        return Err((0, "triple-quoted strings are not supported".to_owned()));
+    }
+    let mut chars = rest.char_indices().skip(1);
+    while let Some((at, c)) = chars.next() {
+        match c {
+            _ if c == quote => return Ok(at + 1),
+            '\n' | '\r' => break,
+            '\\' => {
+                let valid = match chars.next().map(|(_, escaped)| escaped) {
+                    Some('\\' | '"' | '\'' | 'n' | 'r' | 't') => true,
+                    Some('u') => (0..4).all(|_| chars.next().is_some_and(|(_, digit)| digit.is_ascii_hexdigit())),
+                    _ => false,
+                };
+                if !valid {
+                    let message = r#"unsupported escape sequence; use \\, \", \', \n, \r, \t or \uXXXX"#;
+                    return Err((at, message.to_owned()));
+                }
+            }
+            _ => {}
+        }
+    }
+    Err((0, "the string is not closed on this line".to_owned()))
+}

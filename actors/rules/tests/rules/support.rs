@@ -1,0 +1,67 @@
+//! Inspections to evaluate rules on.
+
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::id::{CommandNo, Epoch, InspectionNo, PassNo, SourceId, TerminalId, Timestamp};
+use portcullis_domain::inspection::{Inspection, Stage};
+use portcullis_domain::manifest::{Amount, GoodsItem, Manifest};
+use portcullis_domain::ruling::Attention;
+
+pub(crate) fn inspection(manifest: Manifest) -> Inspection {
+    Inspection {
+        no: InspectionNo(1),
+        version: CommandNo(1),
+        equipment: EquipmentId::new("MSKU1234565").unwrap(),
+        terminal: TerminalId::new("north").unwrap(),
+        source: SourceId::new("tos").unwrap(),
+        other_sources: Vec::new(),
+        announced_at: Timestamp(0),
+        ready_at: Timestamp(0),
+        due_at: None,
+        priority: 0,
+        manifest: manifest.into(),
+        findings: vec![Finding::new(FindingCode::MassMissing, "goods", "")],
+        stage: Stage::Announced,
+        passes: PassNo(0),
+        pass_epoch: Epoch::NONE,
+        pass_complete: false,
+        evidence: Vec::new(),
+        conclusion: None,
+        adjudications: Vec::new(),
+        departed_at: None,
+        declarations: Vec::new(),
+        attention: Attention::default(),
+        second_look: None,
+    }
+}
+
+/// Declares every field, except that the second goods item has only a commodity code.
+pub(crate) fn batteries() -> Inspection {
+    let complete = GoodsItem {
+        sequence: 1,
+        commodity_code: "8507.60".into(),
+        description: "Akkus FÜR Räder".into(),
+        gross_mass_g: Some(9_900_999),
+        net_mass_g: Some(9_000_000),
+        packages: Some(40),
+        origin: "cn".into(),
+        amount: Some(Amount {
+            hundredths: 1_234_599,
+            currency: "EUR".into(),
+        }),
+        dangerous_goods: Some(3480),
+    };
+    let sparse = GoodsItem {
+        commodity_code: "0901".into(),
+        ..GoodsItem::default()
+    };
+    inspection(Manifest {
+        goods: vec![complete, sparse],
+        gross_mass_g: Some(12_000_000),
+        tare_mass_g: Some(3_800_000),
+        size_type: "45G1".into(),
+        dispatch_country: "SG".into(),
+        seals: vec!["SL1".into()],
+        ..Manifest::default()
+    })
+}
