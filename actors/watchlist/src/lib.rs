@@ -1,0 +1,31 @@
+//! Watch lists: readers for sanctions lists and local lists, and matching of names and identifiers against them.
+//!
+//! The crate does no I/O and uses no clock or randomness. Scores are integers, so the same list, query and
+//! [`MATCHER_VERSION`] give the same hits on every platform. The user manual is `docs/watchlists.md`.
+//!
+//! ```
+//! use portcullis_watchlist::{DEFAULT_THRESHOLD, Index, read_list};
+//!
+//! let list = read_list(b"Name;IMO\nOOO Zarvenko Shipping;\nQuillon Star;IMO 9000003\n")?;
+//! let index = Index::new(vec![list]);
+//! assert_eq!(index.check_name("Zarvenko Shipping LLC", DEFAULT_THRESHOLD)?.len(), 1);
+//! assert_eq!(index.check_identifier("9000003")?[0].matched, "9000003");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+
+mod error;
+mod evaluate;
+mod index;
+mod list;
+mod matching;
+mod read;
+
+pub use error::{FileError, ListError, QueryError};
+pub use evaluate::{PairsReport, evaluate_pairs};
+pub use index::{Hit, Index, MatchedOn};
+pub use list::{
+    Entry, EntryKind, Format, Identifier, IdentifierKind, ListedName, MAX_ENTRIES, MAX_FILE_BYTES, MAX_NAME_CHARS,
+    MAX_SHRINK_PERCENT, Shrinkage, Watchlist, normalize_identifier, suspicious_shrinkage,
+};
+pub use matching::{DEFAULT_THRESHOLD, MATCHER_VERSION, NameMatch, compare_names};
+pub use read::{read_list, read_lists};

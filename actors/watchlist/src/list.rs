@@ -1,0 +1,302 @@
+//! A watch list and its entries, independent of the file format.
+
+use std::fmt;
+
+use serde::Serialize;
+
+/// The largest file, and the largest unpacked workbook, in bytes.
+pub const MAX_FILE_BYTES: usize = 128 << 20;
+/// The most entries in one list.
+pub const MAX_ENTRIES: usize = 500_000;
+/// The longest name or query, in characters.
+pub const MAX_NAME_CHARS: usize = 1_000;
+/// A new version may lose this share of its entries, names or identifiers before it is suspicious.
+pub const MAX_SHRINK_PERCENT: usize = 10;
+
+/// One version of a watch list.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Watchlist {
+    /// The detected file format.
+    pub format: Format,
+    /// SHA-256 of the file's bytes, in lower-case hexadecimal.
+    pub sha256: String,
+    /// SHA-256 of the OFAC alias file that was merged into this list.
+    pub aliases_sha256: Option<String>,
+    /// Publication date as `YYYY-MM-DD`, if the format has one.
+    pub published: Option<String>,
+    /// The entries in file order; never empty.
+    pub entries: Vec<Entry>,
+    /// Problems that did not prevent reading. Show them to the user.
+    pub warnings: Vec<String>,
+}
+
+impl Watchlist {
+    /// The number of names, including aliases.
+    pub fn name_count(&self) -> usize {
+        self.entries.iter().map(|entry| entry.names.len()).sum()
+    }
+
+    /// The number of identifiers.
+    pub fn identifier_count(&self) -> usize {
+        self.entries.iter().map(|entry| entry.identifiers.len()).sum()
+    }
+}
+
+/// A supported file format.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Format {
+    /// OFAC `sdn.csv`.
+    OfacCsv,
+    /// OFAC `sdn.xml` or `consolidated.xml`.
+    OfacXml,
+    /// The UN Security Council consolidated list.
+    UnXml,
+    /// The EU financial sanctions file as XML.
+    EuXml,
+    /// The EU financial sanctions file as CSV.
+    EuCsv,
+    /// OpenSanctions `targets.simple.csv`.
+    OpenSanctionsCsv,
+    /// A local list as CSV.
+    PlainCsv,
+    /// A local list as an Excel workbook.
+    PlainXlsx,
+}
+
+impl fmt::Display for Format {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(match self {
+            Self::OfacCsv => "OFAC CSV",
+            Self::OfacXml => "OFAC XML",
+            Self::UnXml => "UN XML",
+            Self::EuXml => "EU XML",
+            Self::EuCsv => "EU CSV",
+            Self::OpenSanctionsCsv => "OpenSanctions CSV",
+            Self::PlainCsv => "plain CSV",
+            Self::PlainXlsx => "plain xlsx",
+        })
+    }
+}
+
+/// A listed party, vessel, aircraft or container. It has at least one name or identifier.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Entry {
+    /// The publisher's reference, or the line number in a plain list without references.
+    pub id: String,
+    /// The kind of entry.
+    pub kind: EntryKind,
+    /// The primary name, then the aliases.
+    pub names: Vec<ListedName>,
+    /// Registration numbers and other identifiers.
+    pub identifiers: Vec<Identifier>,
+    /// Sanctions programmes, or the reason for listing.
+    pub programmes: Vec<String>,
+}
+
+impl Entry {
+    /// The primary name, or the first identifier of an entry without names.
+    pub fn caption(&self) -> &str {
+        let name = self.names.first().map(|name| &name.text);
+        name.or(self.identifiers.first().map(|id| &id.value))
+            .unwrap_or(&self.id)
+    }
+
+    pub(crate) fn new(id: &str, kind: EntryKind) -> Self {
+        Self {
+            id: single_line(id),
+            kind,
+            names: Vec::new(),
+            identifiers: Vec::new(),
+            programmes: Vec::new(),
+        }
+    }
+
+    pub(crate) fn add_name(&mut self, text: &str, weak: bool) {
+        if text.chars().any(char::is_alphanumeric) {
+            let text = single_line(text);
+            self.names.push(ListedName { text, weak });
+        }
+    }
+
+    pub(crate) fn add_identifier(&mut self, kind: IdentifierKind, text: &str) {
+        let value = normalize_identifier(text);
+        if !value.is_empty() {
+            self.identifiers.push(Identifier { kind, value });
+        }
+    }
+
+    pub(crate) fn add_programme(&mut self, text: &str) {
+        if !text.trim().is_empty() {
+            self.programmes.push(single_line(text));
+        }
+    }
+}
+
+/// Collapses white space and removes control characters, so that list content is safe to print on a terminal.
+pub(crate) fn single_line(text: &str) -> String {
+    let words = text.split(|c: char| c.is_whitespace() || c.is_control());
+    Vec::from_iter(words.filter(|word| !word.is_empty())).join(" ")
+}
+
+/// The kind of a listed entry.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum EntryKind {
+    /// A natural person.
+    Person,
+    /// A company or other organisation.
+    Organisation,
+    /// A person or organisation; the list does not say which.
+    Party,
+    /// A ship.
+    Vessel,
+    /// An aircraft.
+    Aircraft,
+    /// A freight container.
+    Container,
+}
+
+impl EntryKind {
+    /// Interprets the type labels of all supported formats.
+    pub(crate) fn from_label(label: &str) -> Option<Self> {
+        Some(match label.trim().to_lowercase().as_str() {
+            "person" | "individual" | "natural person" | "p" => Self::Person,
+            "organisation" | "organization" | "company" | "entity" | "enterprise" | "publicbody" | "e" => {
+                Self::Organisation
+            }
+            "party" | "legalentity" | "trader" | "importer" | "exporter" | "consignee" | "consignor" | "shipper" => {
+                Self::Party
+            }
+            "vessel" | "ship" => Self::Vessel,
+            "aircraft" | "airplane" => Self::Aircraft,
+            "container" => Self::Container,
+            _ => return None,
+        })
+    }
+}
+
+impl fmt::Display for EntryKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(match self {
+            Self::Person => "person",
+            Self::Organisation => "organisation",
+            Self::Party => "party",
+            Self::Vessel => "vessel",
+            Self::Aircraft => "aircraft",
+            Self::Container => "container",
+        })
+    }
+}
+
+/// A name or alias as published.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct ListedName {
+    /// The name.
+    pub text: String,
+    /// The publisher marks this alias as weak or of low quality.
+    pub weak: bool,
+}
+
+/// An identifier of an entry.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Identifier {
+    /// The kind of identifier. It is informative: matching compares values only.
+    pub kind: IdentifierKind,
+    /// The value after [`normalize_identifier`].
+    pub value: String,
+}
+
+/// The kind of an identifier.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum IdentifierKind {
+    /// IMO number of a ship or shipping company.
+    Imo,
+    /// ISO 6346 container number.
+    Container,
+    /// Company registration number.
+    Registration,
+    /// Tax or VAT number.
+    Tax,
+    /// EORI number.
+    Eori,
+    /// Passport number.
+    Passport,
+    /// Any other identifier.
+    Other,
+}
+
+impl fmt::Display for IdentifierKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(match self {
+            Self::Imo => "IMO number",
+            Self::Container => "container number",
+            Self::Registration => "registration number",
+            Self::Tax => "tax number",
+            Self::Eori => "EORI number",
+            Self::Passport => "passport number",
+            Self::Other => "identifier",
+        })
+    }
+}
+
+/// Reduces an identifier to upper-case ASCII letters and digits, and removes the `IMO` prefix of an IMO number.
+pub fn normalize_identifier(text: &str) -> String {
+    let ascii = text
+        .chars()
+        .filter(|c| c.is_alphanumeric())
+        .map(any_ascii::any_ascii_char);
+    let mut value: String = ascii.flat_map(str::chars).filter(char::is_ascii_alphanumeric).collect();
+    value.make_ascii_uppercase();
+    match value.strip_prefix("IMO") {
+        Some(number) if is_imo_number(number) => number.to_owned(),
+        _ => value,
+    }
+}
+
+/// Whether a normalised value has the shape of an IMO number.
+pub(crate) fn is_imo_number(value: &str) -> bool {
+    value.len() == 7 && value.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Whether a normalised value has the shape of a container number.
+pub(crate) fn is_container_number(value: &str) -> bool {
+    let parts = value.split_at_checked(4);
+    parts.is_some_and(|(owner, serial)| owner.bytes().all(|byte| byte.is_ascii_uppercase()) && is_imo_number(serial))
+}
+
+/// A suspicious loss between two versions of a list.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct Shrinkage {
+    /// `entries`, `names` or `identifiers`.
+    pub what: &'static str,
+    /// The count in the old version.
+    pub old: usize,
+    /// The count in the new version.
+    pub new: usize,
+}
+
+impl fmt::Display for Shrinkage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { what, old, new } = self;
+        write!(
+            f,
+            "the new version has {new} {what} and the old one has {old}; check that the new file is complete"
+        )
+    }
+}
+
+/// Reports a new version that has over [`MAX_SHRINK_PERCENT`] % fewer entries, names or identifiers than the old one.
+///
+/// This catches what a reader cannot: a CSV file cut between two rows, a missing alias file, or a renamed column.
+pub fn suspicious_shrinkage(old: &Watchlist, new: &Watchlist) -> Option<Shrinkage> {
+    [
+        ("entries", old.entries.len(), new.entries.len()),
+        ("names", old.name_count(), new.name_count()),
+        ("identifiers", old.identifier_count(), new.identifier_count()),
+    ]
+    .into_iter()
+    .find(|(_, old, new)| old.saturating_sub(*new) * 100 > old * MAX_SHRINK_PERCENT)
+    .map(|(what, old, new)| Shrinkage { what, old, new })
+}

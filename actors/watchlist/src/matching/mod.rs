@@ -1,0 +1,352 @@
+//! Compares two names word by word.
+//!
+//! Words are paired, best pairs first. The score starts at 100 and loses points for each difference. The index relies on
+//! two rules: at least one name has a partner for each of its required words, and at least one pair of required words
+//! is not merely a shortened form.
+
+pub(crate) mod name;
+pub(crate) mod spelling;
+mod vocabulary;
+
+use serde::Serialize;
+
+use self::name::{MIN_PATTERN_LETTERS, Name, Role, Span, Word};
+use crate::list::{EntryKind, MAX_NAME_CHARS};
+
+/// Increases whenever a change can alter a score. Record it with every hit.
+pub const MATCHER_VERSION: u32 = 1;
+/// The lowest score that counts as a hit by default.
+pub const DEFAULT_THRESHOLD: u8 = 70;
+
+/// The similarity of two names.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct NameMatch {
+    /// 1 to 100; 100 means equal after normalisation. It is not a probability.
+    pub score: u8,
+    /// The differences and the points that each cost.
+    pub reason: String,
+}
+
+/// Compares a name with a listed name of the given kind.
+///
+/// Returns `None` if the names are unrelated, or if one is longer than [`MAX_NAME_CHARS`].
+pub fn compare_names(query: &str, listed: &str, kind: EntryKind) -> Option<NameMatch> {
+    if query.chars().count().max(listed.chars().count()) > MAX_NAME_CHARS {
+        return None;
+    }
+    let (query, listed) = (Name::parse(query), Name::parse(listed));
+    let comparison = compare(&query, &listed, kind, false)?;
+    Some(NameMatch {
+        score: comparison.score,
+        reason: comparison.reason(&query, &listed),
+    })
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Same,
+    Spacing,
+    Transliteration,
+    Spelling,
+    Shortened,
+    Acronym,
+    OnlyInQuery,
+    OnlyInList,
+    Numbers,
+    LegalForms,
+    Order,
+    LittleEvidence,
+    WeakAlias,
+}
+
+/// A relation between words of the query and words of the listed name, with its cost in points.
+#[derive(Debug, Clone, Copy)]
+struct Difference {
+    kind: Kind,
+    query: u32,
+    listed: u32,
+    cost: u32,
+}
+
+pub(crate) struct Comparison {
+    pub(crate) score: u8,
+    differences: Vec<Difference>,
+}
+
+pub(crate) fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<Comparison> {
+    let is_business = |name: &Name| {
+        name.words
+            .iter()
+            .any(|word| matches!(word.role, Role::Generic | Role::LegalForm(_)))
+    };
+    let personal = match kind {
+        EntryKind::Person => !is_business(query) || is_business(listed),
+        EntryKind::Party => !is_business(query) && !is_business(listed),
+        _ => false,
+    };
+    let pairs = pair_words(query, listed, personal);
+    let (in_query, in_list) = pairs
+        .iter()
+        .fold((0, 0), |(a, b), pair| (a | pair.query, b | pair.listed));
+    let is_required = |pair: &&Difference| pair.query & query.required != 0 && pair.listed & listed.required != 0;
+    let main = Vec::from_iter(pairs.iter().filter(is_required).copied());
+    let conflict = query.required & !in_query != 0 && listed.required & !in_list != 0;
+    if conflict || main.iter().all(|pair| pair.kind == Kind::Shortened) {
+        return None;
+    }
+
+    let mut differences = pairs;
+    differences.retain(|pair| pair.kind != Kind::Same);
+    let mut add = |kind, query, listed, cost| {
+        differences.push(Difference {
+            kind,
+            query,
+            listed,
+            cost,
+        })
+    };
+    let mut extra_words = 0;
+    for (name, paired, kind) in [
+        (query, in_query, Kind::OnlyInQuery),
+        (listed, in_list, Kind::OnlyInList),
+    ] {
+        let extra = name.required & !paired;
+        if extra != 0 {
+            extra_words = name
+                .select(extra)
+                .map(|word| extra_word_cost(word, personal, main.len()))
+                .sum();
+            let (query, listed) = if kind == Kind::OnlyInQuery {
+                (extra, 0)
+            } else {
+                (0, extra)
+            };
+            add(kind, query, listed, extra_words);
+        }
+    }
+    let unpaired = |wanted: fn(Role) -> bool| {
+        [(query, in_query), (listed, in_list)].map(|(name, paired)| with_role(name, wanted) & !paired)
+    };
+    let numbers = unpaired(|role| role == Role::Number);
+    match numbers {
+        [0, 0] => {}
+        [a, b] => add(Kind::Numbers, a, b, if a == 0 || b == 0 { 14 } else { 20 }),
+    }
+    match unpaired(|role| matches!(role, Role::LegalForm(_))) {
+        [0, 0] => {}
+        [a, b] => add(
+            Kind::LegalForms,
+            a,
+            b,
+            if a != 0 && b != 0 && legal_forms_conflict(query, listed) {
+                15
+            } else {
+                2
+            },
+        ),
+    }
+    match unpaired(|role| role == Role::Particle) {
+        [0, 0] => {}
+        [a, 0] => add(Kind::OnlyInQuery, a, 0, 1),
+        [0, b] => add(Kind::OnlyInList, 0, b, 1),
+        [a, b] => add(Kind::Spelling, a, b, 2),
+    }
+    if !main.is_sorted_by_key(|pair| pair.listed) {
+        add(Kind::Order, 0, 0, if personal { 1 } else { 5 });
+    }
+    let inexact = extra_words > 0
+        || numbers != [0, 0]
+        || main.iter().any(|pair| !matches!(pair.kind, Kind::Same | Kind::Spacing));
+    let cost = evidence_cost(query, listed, &main, extra_words > 0);
+    if inexact && cost > 0 {
+        add(Kind::LittleEvidence, 0, 0, cost);
+    }
+    if weak {
+        add(Kind::WeakAlias, 0, 0, 20);
+    }
+    let lost: u32 = differences.iter().map(|difference| difference.cost).sum();
+    let score = u8::try_from(100_u32.saturating_sub(lost))
+        .ok()
+        .filter(|score| *score > 0)?;
+    Some(Comparison { score, differences })
+}
+
+fn with_role(name: &Name, wanted: fn(Role) -> bool) -> u32 {
+    let words = name.words.iter().enumerate().filter(|(_, word)| wanted(word.role));
+    words.fold(0, |set, (at, _)| set | 1 << at)
+}
+
+fn legal_forms_conflict(query: &Name, listed: &Name) -> bool {
+    let [a, b] = [query, listed].map(|name| {
+        name.words.iter().fold(0_u32, |groups, word| match word.role {
+            Role::LegalForm(group @ 1..) => groups | 1 << group,
+            _ => groups,
+        })
+    });
+    a != 0 && b != 0 && a & b == 0
+}
+
+/// The cost of a word that only one name has. People often omit middle names; an extra word usually names another company.
+fn extra_word_cost(word: &Word, personal: bool, pairs: usize) -> u32 {
+    match (personal, word.role, pairs) {
+        (true, _, 2..) => 7,
+        (false, Role::Generic, _) => 12,
+        (false, _, 3..) => 18,
+        (false, _, 2) => 24,
+        _ => 40,
+    }
+}
+
+/// The additional cost of an inexact match that rests on few distinctive letters.
+fn evidence_cost(query: &Name, listed: &Name, pairs: &[Difference], has_extra_words: bool) -> u32 {
+    let letters = |name: &Name, set: u32| -> usize {
+        let weight = |word: &Word| {
+            if word.role == Role::Distinctive {
+                word.text.len()
+            } else {
+                1
+            }
+        };
+        name.select(set).map(weight).sum()
+    };
+    let shared: usize = pairs
+        .iter()
+        .map(|pair| letters(query, pair.query).min(letters(listed, pair.listed)))
+        .sum();
+    match (shared, has_extra_words) {
+        (0..=3, _) => 28,
+        (4, _) | (5..=6, true) => 22,
+        (5..=6, false) => 16,
+        (7, _) => 6,
+        _ => 0,
+    }
+}
+
+/// Pairs words greedily, cheapest first, and returns the pairs in query order.
+fn pair_words(query: &Name, listed: &Name, personal: bool) -> Vec<Difference> {
+    let mut candidates = Vec::new();
+    let mut add = |query, listed, relation: Option<(Kind, u32)>| {
+        candidates.extend(relation.map(|(kind, cost)| Difference {
+            kind,
+            query,
+            listed,
+            cost,
+        }));
+    };
+    for a in &query.spans {
+        for b in &listed.spans {
+            add(a.words, b.words, relate_spans(a, b, personal));
+        }
+    }
+    for (i, a) in query.words.iter().enumerate() {
+        for (j, b) in listed.words.iter().enumerate() {
+            add(1 << i, 1 << j, relate_words(a, b, personal));
+        }
+    }
+    // Particles and legal forms pair with each other only if equal; `compare` prices their differences.
+    candidates.retain(|pair| {
+        let required = [pair.query & query.required != 0, pair.listed & listed.required != 0];
+        pair.cost <= 2 || required == [true, true]
+    });
+    candidates.sort_by_key(|pair| (pair.cost, pair.query.count_ones(), pair.query, pair.listed));
+    let (mut in_query, mut in_list) = (0, 0);
+    candidates.retain(|pair| {
+        let free = pair.query & in_query == 0 && pair.listed & in_list == 0;
+        if free {
+            in_query |= pair.query;
+            in_list |= pair.listed;
+        }
+        free
+    });
+    candidates.sort_by_key(|pair| pair.query);
+    candidates
+}
+
+fn relate_spans(a: &Span, b: &Span, personal: bool) -> Option<(Kind, u32)> {
+    let same_consonants = a.unvowelled != b.unvowelled && a.consonants.is_some() && a.consonants == b.consonants;
+    if a.pattern != b.pattern && !same_consonants {
+        return None;
+    }
+    let single = [a, b].map(|span| span.words.is_power_of_two());
+    let letters = a.letters.min(b.letters);
+    if a.acronym || b.acronym {
+        return (a.text == b.text && single.contains(&true)).then_some((Kind::Acronym, if personal { 14 } else { 20 }));
+    }
+    let joined = u32::from(single != [true, true]);
+    if a.text == b.text {
+        Some(if joined == 0 {
+            (Kind::Same, 0)
+        } else {
+            (Kind::Spacing, 2)
+        })
+    } else if !single.contains(&true) || letters < 2 {
+        None
+    } else if a.sound == b.sound {
+        Some((Kind::Transliteration, 5 + 2 * joined))
+    } else if same_consonants {
+        let plausible = joined == 0 || personal && a.letters.max(b.letters) >= 9;
+        plausible.then_some((Kind::Transliteration, 10 + 3 * joined))
+    } else {
+        // Only the vowels differ. Short joined words would match by chance.
+        (personal && letters >= MIN_PATTERN_LETTERS << joined).then_some((Kind::Transliteration, 11 + 2 * joined))
+    }
+}
+
+fn relate_words(a: &Word, b: &Word, personal: bool) -> Option<(Kind, u32)> {
+    if a.role == Role::Number || b.role == Role::Number {
+        return None;
+    }
+    let letters = a.text.len().min(b.text.len());
+    let edits = spelling::edits((&a.text, a.signature), (&b.text, b.signature));
+    let misspelt = match (edits, letters, personal) {
+        (Some(1), 5.., _) => Some(12),
+        (Some(1), 4, _) => Some(18),
+        (Some(1), 3, true) => Some(26),
+        (Some(2), 8.., true) | (Some(2), 10.., false) => Some(22),
+        (Some(2), _, true) => Some(28),
+        _ => None,
+    };
+    let shortened = (a.shortens(b) || b.shortens(a)).then_some(match (letters, personal) {
+        (3.., _) => 10,
+        (_, true) => 16,
+        (_, false) => 22,
+    });
+    misspelt
+        .map(|cost| (Kind::Spelling, cost))
+        .or(shortened.map(|cost| (Kind::Shortened, cost)))
+}
+
+impl Comparison {
+    /// Explains the score. Words are quoted in their normalised form, the query's first.
+    pub(crate) fn reason(&self, query: &Name, listed: &Name) -> String {
+        if self.differences.is_empty() {
+            return "same name after normalisation".to_owned();
+        }
+        let words = |name: &Name, set| match set {
+            0 => "none".to_owned(),
+            _ => format!(
+                "\"{}\"",
+                Vec::from_iter(name.select(set).map(|word| word.text.as_str())).join(" ")
+            ),
+        };
+        let parts = self.differences.iter().map(|difference| {
+            let (a, b) = (words(query, difference.query), words(listed, difference.listed));
+            let text = match difference.kind {
+                Kind::Same | Kind::Spacing => format!("{a} is {b} with different spacing"),
+                Kind::Transliteration => format!("{a} sounds like {b}"),
+                Kind::Spelling => format!("{a} is spelt {b} on the list"),
+                Kind::Shortened => format!("{a} and {b} match as an initial or abbreviation"),
+                Kind::Acronym => format!("{a} and {b} match by their initials"),
+                Kind::OnlyInQuery => format!("{a} is not in the listed name"),
+                Kind::OnlyInList => format!("the listed name also has {b}"),
+                Kind::Numbers => format!("number {a}, listed {b}"),
+                Kind::LegalForms => format!("legal form {a}, listed {b}"),
+                Kind::Order => "different word order".to_owned(),
+                Kind::LittleEvidence => "the shared part is short or generic".to_owned(),
+                Kind::WeakAlias => "the list marks this alias as weak".to_owned(),
+            };
+            format!("{text} (-{})", difference.cost)
+        });
+        Vec::from_iter(parts).join("; ")
+    }
+}

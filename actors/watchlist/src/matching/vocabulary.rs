@@ -1,0 +1,108 @@
+//! General word tables. They contain no names of persons or companies. Any change needs a new `MATCHER_VERSION`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
+
+/// Legal forms without spaces or punctuation. Forms in one group are equivalent or commonly translate each other.
+const LEGAL_FORMS: [&str; 7] = [
+    // Index 0: compatible with every other group.
+    "co company cie cia compagnie compania kompaniya fze fzco fzc fzllc dmcc pt tbk",
+    "ltd limited ltda limitada llc limitedliabilitycompany limitedliability gmbh mbh gesellschaftmitbeschrankterhaftung \
+     gesellschaftmitbeschraenkterhaftung ooo tov too obshchestvosogranichennoyotvetstvennostyu \
+     tovaristvozobmezhenoyuvidpovidalnistyu sarl societearesponsabilitelimitee srl sl sociedadlimitada sderl sderldecv \
+     sociedadderesponsabilidadlimitada societaaresponsabilitalimitata bv beslotenvennootschap spzoo \
+     spolkazograniczonaodpowiedzialnoscia sro doo kft oy aps pty pte pvt privatelimited proprietarylimited sdnbhd \
+     sendirianberhad wll ltdsti limitedsirketi eood ood sia uab eurl youxiangongsi",
+    "inc incorporated corp corporation plc publiclimitedcompany ag aktiengesellschaft sa societeanonyme sociedadanonima \
+     sadecv sab sabdecv sas sal spa societaperazioni nv naamlozevennootschap se ab aktiebolag as asa oyj kk \
+     kabushikikaisha bhd berhad anonimsirketi jsc ojsc cjsc pjsc jointstockcompany openjointstockcompany \
+     closedjointstockcompany publicjointstockcompany ao oao zao pao aktsionernoeobshchestvo \
+     otkrytoeaktsionernoeobshchestvo zakrytoeaktsionernoeobshchestvo publichnoeaktsionernoeobshchestvo gufenyouxiangongsi",
+    "lp llp limitedpartnership limitedliabilitypartnership kg kommanditgesellschaft ohg snc",
+    "fgup gup fsue federalstateunitaryenterprise stateunitaryenterprise federalnoegosudarstvennoeunitarnoepredpriyatie",
+    "ano autonomousnoncommercialorganization avtonomnayanekommercheskayaorganizatsiya ev",
+    "coop cooperative",
+];
+
+/// Articles, conjunctions, name particles, titles and ship prefixes.
+const PARTICLES: &str = "the of and for und et de del della di da do dos du des la le les los van von der den al el ul ur \
+    ad ud bin ben ibn bint mr mrs ms dr prof sir haji hajji jr sr mv mt messrs";
+
+/// Business and geographic words that do not identify a company on their own.
+const GENERIC: &str = "group holding international trading trade industry industrial enterprise service technology system \
+    solution global general national import export shipping logistics marine maritime transport manufacturing \
+    engineering electronic electric electrical investment development management commercial business product equipment \
+    communication network bank capital finance financial energy oil gas petroleum chemical construction consulting partner \
+    associate brothers sons factory plant center research institute science scientific digital data control security \
+    software computer information telecom media power design laboratory automation instrument advanced united new \
+    worldwide overseas branch europe asia america africa pacific east west north south usa uk china india japan korea \
+    germany deutschland france italia russia iran schweiz canada australia singapore taiwan hk dubai";
+
+/// The first word of each group replaces the others.
+const SYNONYMS: &str = "international intl int,manufacturing mfg,trading trdg,shipping shpg,group grp gruppe groupe grupo gruppo,\
+    holding holdings hldg hldgs,industry industries ind inds,enterprise enterprises ent,service services svc svcs,\
+    technology technologies tech,system systems sys,solution solutions,national natl,import imports imp,\
+    export exports exp,engineering engg engr,electronic electronics,investment investments,management mgmt mgt,\
+    product products,communication communications,network networks,chemical chemicals chem,partner partners,\
+    associate associates,association assn,brothers bros,center centre ctr,laboratory laboratories lab labs,\
+    instrument instruments,control controls,department dept,organization organisation org,university univ,\
+    institute inst,establishment est,general genl,saint st,government govt,development dev,equipment equip,\
+    muhammad mohd muhd";
+
+const UNITS: &str = "zero one two three four five six seven eight nine ten eleven twelve thirteen fourteen fifteen sixteen \
+    seventeen eighteen nineteen";
+const TENS: &str = "twenty thirty forty fifty sixty seventy eighty ninety";
+/// From 1. "xi" is left out because it is a common Chinese syllable.
+const ROMAN: &str = "i ii iii iv v vi vii viii ix x - xii xiii xiv xv xvi xvii xviii xix xx";
+
+/// Legal forms of at least this length tolerate one edit per this many letters.
+const LONG_FORM: usize = 12;
+
+pub(super) struct Vocabulary {
+    legal_forms: BTreeMap<&'static str, u8>,
+    long_forms: Vec<(&'static str, u8)>,
+    pub(super) particles: BTreeSet<&'static str>,
+    pub(super) generic: BTreeSet<&'static str>,
+    pub(super) synonyms: BTreeMap<&'static str, &'static str>,
+    pub(super) numbers: BTreeMap<&'static str, u32>,
+}
+
+pub(super) static VOCABULARY: LazyLock<Vocabulary> = LazyLock::new(|| {
+    let groups = LEGAL_FORMS.iter().zip(0..);
+    let forms = groups.flat_map(|(forms, group)| forms.split_whitespace().map(move |form| (form, group)));
+    let synonyms = SYNONYMS.split(',').filter_map(|group| group.split_once(' '));
+    Vocabulary {
+        long_forms: forms.clone().filter(|(form, _)| form.len() >= LONG_FORM).collect(),
+        legal_forms: forms.collect(),
+        particles: PARTICLES.split_whitespace().collect(),
+        generic: GENERIC.split_whitespace().collect(),
+        synonyms: synonyms
+            .flat_map(|(word, others)| others.split(' ').map(move |other| (other, word)))
+            .collect(),
+        numbers: (UNITS.split_whitespace().zip(0..))
+            .chain(TENS.split_whitespace().zip((20..).step_by(10)))
+            .chain(ROMAN.split_whitespace().zip(1..))
+            .collect(),
+    }
+});
+
+impl Vocabulary {
+    /// The group of a legal form.
+    pub(super) fn legal_form(&self, text: &str) -> Option<u8> {
+        self.legal_forms.get(text).copied()
+    }
+
+    /// The group of a long legal form that is misspelt or transliterated differently.
+    pub(super) fn misspelt_legal_form(&self, text: &str) -> Option<u8> {
+        let similar = |form: &str| {
+            let edits = form.len() / LONG_FORM;
+            form.get(..2) == text.get(..2)
+                && form.len().abs_diff(text.len()) <= edits
+                && strsim::osa_distance(form, text) <= edits
+        };
+        self.long_forms
+            .iter()
+            .find(|(form, _)| similar(form))
+            .map(|(_, group)| *group)
+    }
+}

@@ -1,0 +1,103 @@
+//! The EU financial sanctions file, version 1.1, as XML or CSV.
+
+use std::collections::BTreeMap;
+
+use portcullis_detectors::xml::Element;
+
+use super::table::Table;
+use super::{DateOrder, Parsed, check_limit, identifiers, iso_date};
+use crate::error::ListError;
+use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES};
+
+/// The column that identifies the CSV format.
+pub(super) const NAME_COLUMN: &str = "namealiaswholename";
+
+pub(super) fn read_xml(root: &Element<'_>) -> Parsed {
+    Parsed {
+        format: Format::EuXml,
+        published: root
+            .attribute("generationDate")
+            .and_then(|date| iso_date(date, DateOrder::DayFirst)),
+        entries: root.children("sanctionEntity").map(xml_entry).collect(),
+    }
+}
+
+fn xml_entry(element: &Element<'_>) -> Entry {
+    let reference = element.attribute("euReferenceNumber").filter(|id| !id.is_empty());
+    let mut entry = Entry::new(
+        reference.or(element.attribute("logicalId")).unwrap_or_default(),
+        EntryKind::Party,
+    );
+    for child in &element.children {
+        let value = |name| child.attribute(name).unwrap_or_default();
+        match child.name {
+            "subjectType" => entry.kind = EntryKind::from_label(value("code")).unwrap_or(EntryKind::Party),
+            "regulation" => entry.add_programme(value("programme")),
+            "nameAlias" => {
+                let parts = ["firstName", "middleName", "lastName"].map(value).join(" ");
+                let whole = Some(value("wholeName")).filter(|name| !name.is_empty());
+                entry.add_name(whole.unwrap_or(&parts), value("strong") == "false");
+            }
+            "identification" => identifiers::add(&mut entry, value("identificationTypeCode"), value("number")),
+            "remark" => identifiers::add_imo_numbers(&mut entry, child.trimmed()),
+            _ => {}
+        }
+    }
+    entry
+}
+
+/// Each row holds one name, address or document of an entity.
+pub(super) fn read_csv(table: &Table<'_>) -> Result<Parsed, ListError> {
+    let [
+        date,
+        logical_id,
+        reference,
+        kind,
+        programme,
+        remark,
+        name,
+        strong,
+        number,
+        number_type,
+    ] = [
+        "filegenerationdate",
+        "entitylogicalid",
+        "entityeureferencenumber",
+        "entitysubjecttype",
+        "entityregulationprogramme",
+        "entityremark",
+        NAME_COLUMN,
+        "namealiasstrong",
+        "identificationnumber",
+        "identificationtypecode",
+    ]
+    .map(|name| table.header.position(&[name]));
+    let (mut entries, mut positions, mut published) = (Vec::new(), BTreeMap::new(), None);
+    for row in table.full_rows() {
+        let row = row?;
+        let id = [reference, logical_id]
+            .into_iter()
+            .map(|column| row.get(column))
+            .find(|id| !id.is_empty());
+        let id = id.ok_or_else(|| row.error("Entity_LogicalId is missing; download the file again".to_owned()))?;
+        published = published.or_else(|| iso_date(row.get(date), DateOrder::DayFirst));
+        let position = *positions.entry(id.to_owned()).or_insert_with(|| {
+            entries.push(Entry::new(
+                id,
+                EntryKind::from_label(row.get(kind)).unwrap_or(EntryKind::Party),
+            ));
+            entries.len() - 1
+        });
+        check_limit(entries.len(), MAX_ENTRIES, "entries")?;
+        let entry = &mut entries[position];
+        entry.add_name(row.get(name), row.get(strong).eq_ignore_ascii_case("false"));
+        entry.add_programme(row.get(programme));
+        identifiers::add(entry, row.get(number_type), row.get(number));
+        identifiers::add_imo_numbers(entry, row.get(remark));
+    }
+    Ok(Parsed {
+        format: Format::EuCsv,
+        published,
+        entries,
+    })
+}

@@ -1,0 +1,75 @@
+//! Extracts identifiers from the labelled and free-text fields of official lists.
+
+use crate::list::{Entry, IdentifierKind, is_imo_number, normalize_identifier};
+
+/// Shorter values, such as a branch number, would match unrelated identifiers.
+const MIN_LENGTH: usize = 4;
+
+/// Labels of fields that contain digits and are not identifiers.
+const NOT_IDENTIFIERS: &str = "date dob pob born year website email phone telephone fax address model information risk \
+    order directive determination linked prohibited type operator flag gender tonnage";
+
+/// Label words, in order of precedence.
+const LABELS: [(IdentifierKind, &str); 6] = [
+    (IdentifierKind::Imo, "imo"),
+    (IdentifierKind::Eori, "eori"),
+    (IdentifierKind::Passport, "passport"),
+    (
+        IdentifierKind::Tax,
+        "tax taxid vat euvat fiscal fiscalcode nit ruc rfc rif rtn cuit nif cif fein tributaria",
+    ),
+    (
+        IdentifierKind::Registration,
+        "registration regnumber registry register registered company business enterprise mercantil gazette uscc usccc \
+         cr incorporation commerce duns",
+    ),
+    (
+        IdentifierKind::Other,
+        "id no number identification license cedula curp dni nie ssn mmsi swift bic swiftbic bik sign code card document",
+    ),
+];
+
+fn has_word(label: &str, words: &str) -> bool {
+    let label = label.to_lowercase().replace(['.', '-'], "");
+    let mut parts = label.split(|c: char| !c.is_alphanumeric());
+    parts.any(|part| words.split(' ').any(|word| word == part))
+}
+
+/// The kind of identifier that a label such as "Tax ID No." announces.
+pub(super) fn kind_of(label: &str) -> Option<IdentifierKind> {
+    let kind = LABELS.iter().find(|(_, words)| has_word(label, words));
+    kind.map(|(kind, _)| *kind).filter(|_| !is_other_field(label))
+}
+
+/// Whether a label announces something other than an identifier, such as a date or a website.
+pub(super) fn is_other_field(label: &str) -> bool {
+    has_word(label, NOT_IDENTIFIERS)
+}
+
+/// Adds a published value. A description before it ("Libyan passport No. 123456") or in parentheses after it is dropped.
+pub(super) fn add(entry: &mut Entry, label: &str, value: &str) {
+    let kind = match value.trim_start().starts_with("IMO") {
+        true => IdentifierKind::Imo,
+        false => kind_of(label).unwrap_or(IdentifierKind::Other),
+    };
+    let value = value.split(" (").next().unwrap_or_default();
+    let is_description =
+        |word: &&str| word.contains(char::is_lowercase) && !word.contains(|c: char| c.is_ascii_digit());
+    let value = String::from_iter(value.split_whitespace().skip_while(is_description));
+    if normalize_identifier(&value).len() >= MIN_LENGTH {
+        entry.add_identifier(kind, &value);
+    }
+}
+
+/// Adds the seven-digit numbers that closely follow the word "IMO" in a remark.
+pub(super) fn add_imo_numbers(entry: &mut Entry, remark: &str) {
+    for after in remark.split("IMO").skip(1) {
+        let mut words = after
+            .split(|c: char| !c.is_alphanumeric())
+            .filter(|word| !word.is_empty())
+            .take(3);
+        if let Some(number) = words.find(|word| is_imo_number(word)) {
+            entry.add_identifier(IdentifierKind::Imo, number);
+        }
+    }
+}

@@ -1,0 +1,283 @@
+//! Format detection and the checks that all readers share.
+
+mod eu;
+mod identifiers;
+mod ofac;
+mod open_sanctions;
+mod plain;
+pub(crate) mod table;
+mod un;
+mod workbook;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use portcullis_detectors::file_type;
+use portcullis_detectors::xml::{Limits, Source};
+use portcullis_domain::text_file::{self, Marked, UnicodeForm};
+use sha2::{Digest as _, Sha256};
+
+use crate::error::{FileError, ListError};
+use crate::list::{Entry, Format, ListedName, MAX_ENTRIES, MAX_FILE_BYTES, MAX_NAME_CHARS, Watchlist, single_line};
+
+/// OFAC's `sdn.xml` of May 2024 has 21 MB and 579,000 elements.
+const XML_LIMITS: Limits = Limits {
+    bytes: MAX_FILE_BYTES,
+    depth: 32,
+    elements: 4_000_000,
+    attributes: 64,
+    text: 1 << 20,
+    prefixes: 64,
+};
+const MAX_WARNINGS: usize = 20;
+
+/// The result of a format's reader, before validation.
+struct Parsed {
+    format: Format,
+    published: Option<String>,
+    entries: Vec<Entry>,
+}
+
+enum Content {
+    List(Parsed),
+    OfacAliases(Vec<ofac::Alias>),
+}
+
+/// Reads one list and detects its format from the content.
+///
+/// # Errors
+/// The file is empty, truncated, too large, invalid or in an unsupported format. An OFAC `alt.csv` needs [`read_lists`].
+pub fn read_list(bytes: &[u8]) -> Result<Watchlist, ListError> {
+    let mut warnings = Vec::new();
+    match parse(bytes, &mut warnings)? {
+        Content::List(parsed) => finish(parsed, bytes, warnings),
+        Content::OfacAliases(_) => Err(ListError::AliasesWithoutList),
+    }
+}
+
+/// Reads several files, each given as a name for messages and its bytes, and returns each list with its file's name.
+///
+/// An OFAC `alt.csv` is merged into the `sdn.csv` that it refers to, in either order, and yields no list of its own.
+///
+/// # Errors
+/// The first file that [`read_list`] rejects, or an alias file that fits none of the lists.
+pub fn read_lists(files: &[(&str, &[u8])]) -> Result<Vec<(String, Watchlist)>, FileError> {
+    let in_file = |file: &str, error| FileError {
+        file: file.to_owned(),
+        error,
+    };
+    let (mut lists, mut alias_files) = (Vec::new(), Vec::new());
+    for &(file, bytes) in files {
+        let mut warnings = Vec::new();
+        match parse(bytes, &mut warnings).map_err(|error| in_file(file, error))? {
+            Content::List(parsed) => {
+                let list = finish(parsed, bytes, warnings).map_err(|error| in_file(file, error))?;
+                lists.push((file.to_owned(), list));
+            }
+            Content::OfacAliases(aliases) => alias_files.push((file, bytes, aliases, warnings)),
+        }
+    }
+    for (file, bytes, aliases, warnings) in alias_files {
+        let list = lists
+            .iter_mut()
+            .map(|(_, list)| list)
+            .find(|list| list.format == Format::OfacCsv && list.aliases_sha256.is_none() && ofac::fits(list, &aliases))
+            .ok_or_else(|| in_file(file, ListError::AliasesWithoutList))?;
+        ofac::merge_aliases(list, &aliases);
+        list.aliases_sha256 = Some(sha256(bytes));
+        list.warnings
+            .extend(warnings.iter().map(|warning| format!("{file}: {warning}")));
+        list.entries
+            .iter_mut()
+            .try_for_each(validate)
+            .map_err(|error| in_file(file, error))?;
+    }
+    Ok(lists)
+}
+
+fn parse(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Content, ListError> {
+    check_limit(bytes.len(), MAX_FILE_BYTES, "bytes")?;
+    let file_type = file_type::name_of(bytes);
+    if bytes.starts_with(b"PK\x03\x04") {
+        return plain::read_workbook(&workbook::sheets(bytes)?, warnings).map(Content::List);
+    }
+    if is_xml(bytes) {
+        return parse_xml(bytes).map(Content::List);
+    }
+    // Naming the file type helps more than a complaint about its encoding or header.
+    parse_csv(bytes, warnings).map_err(|error| match (error, file_type) {
+        (ListError::Text(_) | ListError::Unsupported(_), Some(name)) if name != file_type::CSV_TABLE => {
+            ListError::Unsupported(format!("it is {name}"))
+        }
+        (error, _) => error,
+    })
+}
+
+fn is_xml(bytes: &[u8]) -> bool {
+    let content = bytes.iter().skip(Marked::of(bytes).mark);
+    content.copied().find(|byte| *byte != 0 && !byte.is_ascii_whitespace()) == Some(b'<')
+}
+
+fn parse_xml(bytes: &[u8]) -> Result<Parsed, ListError> {
+    let head = String::from_utf8_lossy(bytes.get(..200).unwrap_or(bytes)).to_lowercase();
+    if head.contains("<html") || head.contains("<!doctype html") {
+        return Err(ListError::Unsupported(
+            "it is an HTML page, so the download probably failed".to_owned(),
+        ));
+    }
+    let source = Source::decode(bytes, &XML_LIMITS)?;
+    let root = source.parse(&XML_LIMITS)?.root;
+    match root.name {
+        "sdnList" => ofac::read_xml(&root),
+        "CONSOLIDATED_LIST" => Ok(un::read(&root)),
+        "export" => Ok(eu::read_xml(&root)),
+        other => Err(ListError::Unsupported(format!(
+            "its XML root element is {}",
+            quoted(other)
+        ))),
+    }
+}
+
+fn parse_csv(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Content, ListError> {
+    let text = decode(bytes, warnings)?;
+    if text.chars().all(|c| c.is_whitespace() || c.is_control()) {
+        return Err(ListError::Empty);
+    }
+    if let Some(content) = ofac::read_csv(&text, warnings)? {
+        return Ok(content);
+    }
+    let known = |name: &str| name == eu::NAME_COLUMN || plain::is_column(name);
+    let Some(table) = table::Table::find(&text, known) else {
+        let first = quoted(text.trim_start().lines().next().unwrap_or_default());
+        return Err(ListError::Unsupported(format!(
+            "no header was found, and the first line is {first}"
+        )));
+    };
+    let parsed = if table.header.position(&[eu::NAME_COLUMN]).is_some() {
+        eu::read_csv(&table)?
+    } else if open_sanctions::recognises(&table.header) {
+        open_sanctions::read(&table)?
+    } else {
+        return plain::read_csv(&table, warnings).map(Content::List);
+    };
+    if !text.ends_with(['\n', '\r']) {
+        warnings.push("the last line has no line break, so the file may be truncated".to_owned());
+    }
+    Ok(Content::List(parsed))
+}
+
+/// Decodes Unicode text, or Windows-1252 if the non-ASCII bytes look like isolated accented letters.
+///
+/// Other legacy encodings are rejected: a wrong guess would garble names and silently lose hits.
+pub(crate) fn decode<'b>(bytes: &'b [u8], warnings: &mut Vec<String>) -> Result<std::borrow::Cow<'b, str>, ListError> {
+    text_file::decode(bytes).or_else(|error| {
+        let western = Marked::of(bytes)
+            == (Marked {
+                form: UnicodeForm::Utf8,
+                mark: 0,
+            })
+            && std::str::from_utf8(bytes).is_err_and(|error| error.error_len().is_some())
+            && !bytes.contains(&0)
+            && bytes.utf8_chunks().all(|chunk| chunk.valid().is_ascii())
+            && !bytes.windows(4).any(|run| run.iter().all(|byte| !byte.is_ascii()));
+        if !western {
+            return Err(error.into());
+        }
+        warnings.push("the file is not UTF-8 and was read as Windows-1252; check the accented letters".to_owned());
+        Ok(encoding_rs::WINDOWS_1252.decode_without_bom_handling(bytes).0)
+    })
+}
+
+fn finish(mut parsed: Parsed, bytes: &[u8], mut warnings: Vec<String>) -> Result<Watchlist, ListError> {
+    if parsed.entries.is_empty() {
+        return Err(ListError::Empty);
+    }
+    check_limit(parsed.entries.len(), MAX_ENTRIES, "entries")?;
+    parsed.entries.iter_mut().try_for_each(validate)?;
+    if warnings.len() > MAX_WARNINGS {
+        let omitted = warnings.split_off(MAX_WARNINGS).len();
+        warnings.push(format!("{omitted} more warnings are not shown"));
+    }
+    Ok(Watchlist {
+        format: parsed.format,
+        sha256: sha256(bytes),
+        aliases_sha256: None,
+        published: parsed.published,
+        entries: parsed.entries,
+        warnings,
+    })
+}
+
+/// Removes duplicates from an entry and rejects one that could never match.
+fn validate(entry: &mut Entry) -> Result<(), ListError> {
+    let invalid = |problem: String| {
+        Err(ListError::Entry {
+            id: quoted(&entry.id),
+            problem,
+        })
+    };
+    if entry.names.is_empty() && entry.identifiers.is_empty() {
+        return invalid("it has no name and no identifier".to_owned());
+    }
+    if entry
+        .names
+        .iter()
+        .any(|name| name.text.chars().count() > MAX_NAME_CHARS)
+    {
+        return invalid(format!("a name is longer than {MAX_NAME_CHARS} characters"));
+    }
+    // A name that is listed as both weak and strong is strong.
+    let mut weak = BTreeMap::new();
+    for name in &entry.names {
+        *weak.entry(name.text.clone()).or_insert(true) &= name.weak;
+    }
+    entry.names = std::mem::take(&mut entry.names)
+        .into_iter()
+        .filter_map(|ListedName { text, .. }| weak.remove(&text).map(|weak| ListedName { text, weak }))
+        .collect();
+    let mut seen = BTreeSet::new();
+    entry
+        .identifiers
+        .retain(|identifier| seen.insert(identifier.value.clone()));
+    let mut seen = BTreeSet::new();
+    entry.programmes.retain(|programme| seen.insert(programme.clone()));
+    Ok(())
+}
+
+pub(crate) fn check_limit(count: usize, limit: usize, what: &'static str) -> Result<(), ListError> {
+    (count <= limit)
+        .then_some(())
+        .ok_or(ListError::TooLarge { what, limit })
+}
+
+fn sha256(bytes: &[u8]) -> String {
+    hex::encode(Sha256::digest(bytes))
+}
+
+/// File content for a message: on one line, shortened and in quotes.
+pub(crate) fn quoted(text: &str) -> String {
+    format!("\"{}\"", single_line(&String::from_iter(text.chars().take(60))))
+}
+
+/// The field order of a date written with slashes.
+#[derive(Clone, Copy)]
+enum DateOrder {
+    DayFirst,
+    MonthFirst,
+}
+
+/// Converts a date, or the date of an ISO 8601 timestamp, to `YYYY-MM-DD`.
+fn iso_date(text: &str, order: DateOrder) -> Option<String> {
+    let date = text.trim().split(['T', ' ']).next()?;
+    let numbers: Vec<u16> = date
+        .split(['-', '/'])
+        .map(|part| part.parse().ok())
+        .collect::<Option<_>>()?;
+    let (year, month, day) = match (numbers.as_slice(), order) {
+        (&[year @ (1900..), month, day], _)
+        | (&[day, month, year], DateOrder::DayFirst)
+        | (&[month, day, year], DateOrder::MonthFirst) => (year, month, day),
+        _ => return None,
+    };
+    let valid = (1900..=9999).contains(&year) && (1..=12).contains(&month) && (1..=31).contains(&day);
+    valid.then(|| format!("{year}-{month:02}-{day:02}"))
+}

@@ -1,0 +1,198 @@
+//! OFAC lists: `sdn.csv` with `alt.csv`, and `sdn.xml`. The consolidated non-SDN files have the same layouts.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use portcullis_detectors::xml::Element;
+
+use super::table::{self, Row};
+use super::{Content, DateOrder, Parsed, check_limit, identifiers, iso_date, quoted};
+use crate::error::ListError;
+use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES, Watchlist};
+
+const MAIN_COLUMNS: usize = 12;
+const ALIAS_COLUMNS: usize = 5;
+/// OFAC's notation for an empty cell.
+const NULL: &str = "-0-";
+const END_OF_FILE: char = '\u{1a}';
+const ALIASES_MISSING: &str =
+    "the alias file is missing, so most aliases are not checked; pass alt.csv together with sdn.csv";
+
+/// A row of `alt.csv`.
+pub(super) struct Alias {
+    entry: String,
+    name: String,
+}
+
+fn cell(row: &Row, column: usize) -> &str {
+    Some(row.get(column)).filter(|cell| *cell != NULL).unwrap_or_default()
+}
+
+fn is_number(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Reads either headerless CSV file. Returns `None` if the text is neither.
+pub(super) fn read_csv(text: &str, warnings: &mut Vec<String>) -> Result<Option<Content>, ListError> {
+    let marked = text.trim_end().strip_suffix(END_OF_FILE);
+    let rows = || table::rows(marked.unwrap_or(text), b',');
+    let Some(first) = rows().next().and_then(Result::ok).filter(|row| is_number(row.get(0))) else {
+        return Ok(None);
+    };
+    let content = if is_number(first.get(1)) && matches!(first.get(2), "aka" | "fka" | "nka") {
+        let mut aliases = Vec::new();
+        for row in table::with_width(rows(), ALIAS_COLUMNS) {
+            let row = row?;
+            aliases.push(Alias {
+                entry: row.get(0).to_owned(),
+                name: cell(&row, 3).to_owned(),
+            });
+            check_limit(aliases.len(), MAX_ENTRIES, "aliases")?;
+        }
+        Content::OfacAliases(aliases)
+    } else if first.cells.len() == MAIN_COLUMNS || first.cells.iter().any(|cell| cell.trim() == NULL) {
+        let mut entries = Vec::new();
+        for row in table::with_width(rows(), MAIN_COLUMNS) {
+            entries.push(csv_entry(&row?)?);
+            check_limit(entries.len(), MAX_ENTRIES, "entries")?;
+        }
+        warnings.push(ALIASES_MISSING.to_owned());
+        Content::List(Parsed {
+            format: Format::OfacCsv,
+            published: None,
+            entries,
+        })
+    } else {
+        return Ok(None);
+    };
+    if marked.is_none() {
+        if !text.ends_with(['\n', '\r']) {
+            return Err(ListError::Truncated(
+                "it ends without a line break or OFAC's end-of-file marker".to_owned(),
+            ));
+        }
+        warnings.push("OFAC's end-of-file marker (byte 0x1A) is missing, so the file may be truncated".to_owned());
+    }
+    Ok(Some(content))
+}
+
+fn csv_entry(row: &Row) -> Result<Entry, ListError> {
+    if !is_number(row.get(0)) {
+        return Err(row.error(format!(
+            "{} is not an OFAC entry number; download the file again",
+            quoted(row.get(0))
+        )));
+    }
+    let mut entry = Entry::new(
+        row.get(0),
+        EntryKind::from_label(cell(row, 2)).unwrap_or(EntryKind::Organisation),
+    );
+    entry.add_name(cell(row, 1), false);
+    for programme in cell(row, 3).split(['[', ']']) {
+        entry.add_programme(programme);
+    }
+    identifiers::add(&mut entry, "call sign", cell(row, 5));
+    let remarks = cell(row, 11);
+    for remark in remarks.strip_suffix('.').unwrap_or(remarks).split("; ") {
+        add_remark(&mut entry, remark.strip_prefix("alt. ").unwrap_or(remark));
+    }
+    Ok(entry)
+}
+
+/// Reads a weak alias (`a.k.a. 'NAME'`) or an identifier (`Tax ID No. 123456 (Country)`) from one remark.
+fn add_remark(entry: &mut Entry, remark: &str) {
+    if let Some(alias) = ["a.k.a. '", "f.k.a. '", "n.k.a. '"]
+        .iter()
+        .find_map(|prefix| remark.strip_prefix(prefix))
+    {
+        // An alias without its closing quote was cut by OFAC's limit of 1,000 characters.
+        entry.add_name(alias.strip_suffix('\'').unwrap_or_default(), true);
+        return;
+    }
+    let words: Vec<&str> = remark.split_whitespace().collect();
+    let has_digit = |word: &str| word.contains(|c: char| c.is_ascii_digit());
+    let is_code = |word: &str| !word.contains(char::is_lowercase) && !word.starts_with('(');
+    let first_digit = words.iter().position(|word| has_digit(word));
+    let Some(mut start) = first_digit.or((words.first() == Some(&"SWIFT/BIC")).then_some(1)) else {
+        return;
+    };
+    // A short upper-case prefix belongs to the value, as in "Registration ID HE 123456".
+    let is_prefix = |word: &str| word.len() <= 3 && word != "ID" && word.bytes().all(|byte| byte.is_ascii_uppercase());
+    while start > 1 && is_prefix(words[start - 1]) {
+        start -= 1;
+    }
+    let (label, rest) = words.split_at(start);
+    let label = label.join(" ");
+    if identifiers::kind_of(&label).is_some() {
+        let value = rest.iter().copied().take_while(|word| has_digit(word) || is_code(word));
+        identifiers::add(entry, &label, &Vec::from_iter(value).join(" "));
+    }
+}
+
+/// Whether most aliases refer to entries of this list.
+pub(super) fn fits(list: &Watchlist, aliases: &[Alias]) -> bool {
+    let ids: BTreeSet<&str> = list.entries.iter().map(|entry| entry.id.as_str()).collect();
+    2 * aliases
+        .iter()
+        .filter(|alias| ids.contains(alias.entry.as_str()))
+        .count()
+        > aliases.len()
+}
+
+pub(super) fn merge_aliases(list: &mut Watchlist, aliases: &[Alias]) {
+    let mut entries: BTreeMap<String, &mut Entry> =
+        list.entries.iter_mut().map(|entry| (entry.id.clone(), entry)).collect();
+    let mut orphans = 0;
+    for alias in aliases {
+        match entries.get_mut(&alias.entry) {
+            Some(entry) => entry.add_name(&alias.name, false),
+            None => orphans += 1,
+        }
+    }
+    list.warnings.retain(|warning| warning != ALIASES_MISSING);
+    if orphans > 0 {
+        list.warnings.push(format!(
+            "aliases without an entry: {orphans}; the main file is truncated or of another date than the alias file"
+        ));
+    }
+}
+
+pub(super) fn read_xml(root: &Element<'_>) -> Result<Parsed, ListError> {
+    let entries: Vec<Entry> = root.children("sdnEntry").map(xml_entry).collect();
+    // The misspelling is OFAC's.
+    let information = |name| root.text_at(&["publshInformation", name]);
+    let declared = information("Record_Count").and_then(|count| count.parse::<usize>().ok());
+    if let Some(declared) = declared.filter(|declared| *declared > entries.len()) {
+        return Err(ListError::Truncated(format!(
+            "it declares {declared} entries and contains {}",
+            entries.len()
+        )));
+    }
+    Ok(Parsed {
+        format: Format::OfacXml,
+        published: information("Publish_Date").and_then(|date| iso_date(date, DateOrder::MonthFirst)),
+        entries,
+    })
+}
+
+fn text<'e>(element: &'e Element<'_>, name: &str) -> &'e str {
+    element.text_at(&[name]).unwrap_or_default()
+}
+
+fn xml_entry(element: &Element<'_>) -> Entry {
+    let name = |element: &Element<'_>| format!("{} {}", text(element, "firstName"), text(element, "lastName"));
+    let kind = EntryKind::from_label(text(element, "sdnType")).unwrap_or(EntryKind::Party);
+    let mut entry = Entry::new(text(element, "uid"), kind);
+    entry.add_name(&name(element), false);
+    for item in element.all() {
+        match item.name {
+            "aka" => entry.add_name(&name(item), text(item, "category") == "weak"),
+            "program" => entry.add_programme(item.trimmed()),
+            "callSign" => identifiers::add(&mut entry, "call sign", item.trimmed()),
+            "id" if !identifiers::is_other_field(text(item, "idType")) => {
+                identifiers::add(&mut entry, text(item, "idType"), text(item, "idNumber"));
+            }
+            _ => {}
+        }
+    }
+    entry
+}

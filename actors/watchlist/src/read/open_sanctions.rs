@@ -1,0 +1,71 @@
+//! OpenSanctions `targets.simple.csv`.
+
+use super::table::{Header, Table};
+use super::{DateOrder, Parsed, check_limit, identifiers, iso_date};
+use crate::error::ListError;
+use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES};
+
+pub(super) fn recognises(header: &Header) -> bool {
+    ["id", "schema", "name", "aliases"]
+        .iter()
+        .all(|name| header.position(&[name]).is_some())
+}
+
+/// The format has no publication date; the latest `last_seen` is the date of the export.
+pub(super) fn read(table: &Table<'_>) -> Result<Parsed, ListError> {
+    let [id, schema, name, aliases, numbers, programmes, dataset, last_seen] = [
+        "id",
+        "schema",
+        "name",
+        "aliases",
+        "identifiers",
+        "programids",
+        "dataset",
+        "lastseen",
+    ]
+    .map(|name| table.header.position(&[name]));
+    let (mut entries, mut published) = (Vec::new(), None);
+    for row in table.full_rows() {
+        let row = row?;
+        let mut entry = Entry::new(
+            row.get(id),
+            EntryKind::from_label(row.get(schema)).unwrap_or(EntryKind::Party),
+        );
+        entry.add_name(row.get(name), false);
+        for alias in values(row.get(aliases)) {
+            entry.add_name(&alias, false);
+        }
+        for number in values(row.get(numbers)) {
+            identifiers::add(&mut entry, "", &number);
+        }
+        let source = Some(row.get(programmes)).filter(|cell| !cell.is_empty());
+        for programme in values(source.unwrap_or(row.get(dataset))) {
+            entry.add_programme(&programme);
+        }
+        published = published.max(iso_date(row.get(last_seen), DateOrder::DayFirst));
+        entries.push(entry);
+        check_limit(entries.len(), MAX_ENTRIES, "entries")?;
+    }
+    Ok(Parsed {
+        format: Format::OpenSanctionsCsv,
+        published,
+        entries,
+    })
+}
+
+/// A cell with several values is itself a CSV row, separated by semicolons.
+fn values(cell: &str) -> Vec<String> {
+    if !cell.contains('"') {
+        return cell.split(';').map(str::to_owned).collect();
+    }
+    let mut builder = csv::ReaderBuilder::new();
+    let reader = builder
+        .has_headers(false)
+        .flexible(true)
+        .delimiter(b';')
+        .from_reader(cell.as_bytes());
+    let records = reader.into_records().map_while(Result::ok);
+    records
+        .flat_map(|record| Vec::from_iter(record.iter().map(str::to_owned)))
+        .collect()
+}

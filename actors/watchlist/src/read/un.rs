@@ -1,0 +1,73 @@
+//! The UN Security Council consolidated list.
+
+use portcullis_detectors::xml::Element;
+
+use super::{DateOrder, Parsed, identifiers, iso_date};
+use crate::list::{Entry, EntryKind, Format};
+
+pub(super) fn read(root: &Element<'_>) -> Parsed {
+    let entries = root
+        .children
+        .iter()
+        .flat_map(|group| &group.children)
+        .filter_map(|element| match element.name {
+            "INDIVIDUAL" => Some(entry(element, EntryKind::Person)),
+            "ENTITY" => Some(entry(element, EntryKind::Organisation)),
+            _ => None,
+        });
+    Parsed {
+        format: Format::UnXml,
+        published: root
+            .attribute("dateGenerated")
+            .and_then(|date| iso_date(date, DateOrder::DayFirst)),
+        entries: entries.collect(),
+    }
+}
+
+fn entry(element: &Element<'_>, kind: EntryKind) -> Entry {
+    let id = element.text_at(&["REFERENCE_NUMBER"]).or(element.text_at(&["DATAID"]));
+    let mut entry = Entry::new(id.unwrap_or_default(), kind);
+    let parts = ["FIRST_NAME", "SECOND_NAME", "THIRD_NAME", "FOURTH_NAME"];
+    entry.add_name(
+        &parts.map(|part| element.text_at(&[part]).unwrap_or_default()).join(" "),
+        false,
+    );
+    for child in &element.children {
+        let text = |name| child.text_at(&[name]).unwrap_or_default();
+        match child.name {
+            "NAME_ORIGINAL_SCRIPT" => entry.add_name(child.trimmed(), false),
+            "INDIVIDUAL_ALIAS" | "ENTITY_ALIAS" => {
+                add_alias(
+                    &mut entry,
+                    text("ALIAS_NAME"),
+                    text("QUALITY").eq_ignore_ascii_case("low"),
+                );
+            }
+            "INDIVIDUAL_DOCUMENT" => identifiers::add(&mut entry, text("TYPE_OF_DOCUMENT"), text("NUMBER")),
+            "UN_LIST_TYPE" => entry.add_programme(child.trimmed()),
+            "COMMENTS1" => identifiers::add_imo_numbers(&mut entry, child.trimmed()),
+            _ => {}
+        }
+    }
+    entry
+}
+
+/// An alias field can hold several names, separated by semicolons, and a note or further spellings in parentheses.
+fn add_alias(entry: &mut Entry, field: &str, weak: bool) {
+    let parts = field
+        .trim_end_matches(',')
+        .strip_suffix(')')
+        .and_then(|field| field.split_once('('));
+    let (names, note) = parts.unwrap_or((field, ""));
+    for name in names.split(';') {
+        entry.add_name(name, weak);
+    }
+    // Notes such as "birth name" start in lower case. A single word is an abbreviation or a variant of one name part.
+    for name in note
+        .split(';')
+        .map(str::trim)
+        .filter(|name| !name.starts_with(char::is_lowercase))
+    {
+        entry.add_name(name, weak || !name.contains(' '));
+    }
+}

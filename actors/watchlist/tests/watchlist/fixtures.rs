@@ -1,0 +1,105 @@
+//! Small files in each format, and a seeded random number generator.
+
+use std::io::{Cursor, Write as _};
+
+pub(crate) const OFAC_CSV: &str = "\
+1,\"ZARVENKO SHIPPING LLC\",-0- ,\"ALPHA] [BETA\",-0- ,-0- ,-0- ,-0- ,-0- ,-0- ,-0- ,\"Website www.z1.example; \
+Registration ID HE 143000 (Cyprus); alt. Tax ID No. 7700-123 issued 01 Jan 2020; SWIFT/BIC ZARVCY2N; a.k.a. 'ZARVO'.\"\r\n\
+2,\"TOLVANE, Mirko\",\"individual\",\"ALPHA\",-0- ,-0- ,-0- ,-0- ,-0- ,-0- ,-0- ,\"DOB 01 Jan 1970; Passport X1234567 (Utopia).\"\r\n\
+3,\"QUILLON STAR\",\"vessel\",\"BETA\",-0- ,\"9ZZZ7\",\"Tug\",-0- ,-0- ,-0- ,-0- ,\"Vessel Registration Identification IMO 9000003.\"\r\n\u{1a}";
+
+pub(crate) const OFAC_ALIASES: &str =
+    "1,10,\"aka\",\"BRELLIK MARINE\",-0- \r\n3,11,\"fka\",\"QUILLON MOON\",-0- \r\n\u{1a}";
+
+pub(crate) const OFAC_XML: &str = r#"<?xml version="1.0"?><sdnList xmlns="urn:example">
+<publshInformation><Publish_Date>03/04/2026</Publish_Date><Record_Count>1</Record_Count></publshInformation>
+<sdnEntry><uid>2</uid><firstName>Mirko</firstName><lastName>TOLVANE</lastName><sdnType>Individual</sdnType>
+<programList><program>ALPHA</program></programList>
+<idList><id><idType>Passport</idType><idNumber>X1234567</idNumber></id><id><idType>Gender</idType><idNumber>MALE</idNumber></id></idList>
+<akaList><aka><category>weak</category><lastName>Tolvo</lastName></aka></akaList></sdnEntry></sdnList>"#;
+
+pub(crate) const UN_XML: &str = r#"<CONSOLIDATED_LIST dateGenerated="2026-03-04T00:00:09.554Z"><INDIVIDUALS><INDIVIDUAL>
+<FIRST_NAME>MIRKO</FIRST_NAME><SECOND_NAME>TOLVANE</SECOND_NAME><UN_LIST_TYPE>ALPHA</UN_LIST_TYPE><REFERENCE_NUMBER>XXi.001</REFERENCE_NUMBER>
+<INDIVIDUAL_ALIAS><QUALITY/><ALIAS_NAME/></INDIVIDUAL_ALIAS>
+<INDIVIDUAL_ALIAS><QUALITY>Low</QUALITY><ALIAS_NAME>Tolvo (birth name)</ALIAS_NAME></INDIVIDUAL_ALIAS>
+<INDIVIDUAL_DOCUMENT><TYPE_OF_DOCUMENT>Passport</TYPE_OF_DOCUMENT><NUMBER>Utopian passport No. X1234567</NUMBER></INDIVIDUAL_DOCUMENT>
+</INDIVIDUAL></INDIVIDUALS><ENTITIES><ENTITY><FIRST_NAME>ZARVENKO &amp; SONS</FIRST_NAME><REFERENCE_NUMBER>XXe.001</REFERENCE_NUMBER>
+<COMMENTS1>IMO Number: 5000001.</COMMENTS1></ENTITY></ENTITIES></CONSOLIDATED_LIST>"#;
+
+pub(crate) const EU_XML: &str = r#"<export xmlns="urn:example" generationDate="2026-03-04T17:44:28.283+02:00">
+<sanctionEntity euReferenceNumber="EU.1.1" logicalId="1"><regulation programme="ALPHA"/><subjectType code="enterprise"/>
+<nameAlias wholeName="ООО Зарвенко" strong="true"/><nameAlias wholeName="Zarvo" strong="false"/>
+<identification identificationTypeCode="regnumber" number="12-3456"/></sanctionEntity></export>"#;
+
+pub(crate) const EU_CSV: &str = "\u{feff}fileGenerationDate;Entity_LogicalId;Entity_EU_ReferenceNumber;Entity_SubjectType;\
+Entity_Regulation_Programme;NameAlias_WholeName;Identification_Number;Identification_TypeCode\n\
+04/03/2026;1;EU.1.1;E;ALPHA;ООО Зарвенко;;\n04/03/2026;1;EU.1.1;E;ALPHA;Zarvo;;\n04/03/2026;1;EU.1.1;E;ALPHA;;12-3456;regnumber\n";
+
+pub(crate) const OPEN_SANCTIONS: &str = r#""id","schema","name","aliases","identifiers","program_ids","dataset","last_seen"
+"NK-1","Vessel","Quillon Star","Quillon Moon;""Quillon; Sun""","IMO9000003;12345678","ALPHA;BETA","Test","2026-03-04T02:54:48"
+"#;
+
+pub(crate) const PLAIN: &str = "Company Name,Vessel,IMO No.,Container number,EORI,AKA,Reason\n\
+\"Zärvenko, Sons\",,,,DE 123,Zarvo; Brellik,fraud\n,Quillon Star,IMO 9000003\n,,,fldu 000050-4,,,tip-off\n";
+
+/// A workbook with one sheet for each text, whose cells are separated by commas.
+pub(crate) fn workbook(sheets: &[&str]) -> Vec<u8> {
+    let rows = |sheet: &&str| {
+        let cell = |(text, column): (&str, char), row: usize| match text.parse::<u32>() {
+            Ok(number) => format!(r#"<c r="{column}{row}"><v>{number}</v></c>"#),
+            Err(_) => format!(r#"<c r="{column}{row}" t="inlineStr"><is><t>{text}</t></is></c>"#),
+        };
+        let row = |(line, row): (&str, usize)| {
+            let cells = String::from_iter(line.split(',').zip('A'..).map(|text| cell(text, row)));
+            format!(r#"<row r="{row}">{cells}</row>"#)
+        };
+        String::from_iter(sheet.lines().zip(1..).map(row))
+    };
+    workbook_of_xml(&Vec::from_iter(sheets.iter().map(|sheet| rows(sheet).into_bytes())))
+}
+
+pub(crate) fn workbook_of_xml(sheets: &[Vec<u8>]) -> Vec<u8> {
+    const TYPES: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
+    let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
+    let mut add = |name: &str, content: &[u8]| {
+        zip.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
+        zip.write_all(content).unwrap();
+    };
+    let (mut listed, mut related) = (String::new(), String::new());
+    for (rows, n) in sheets.iter().zip(1..) {
+        listed += &format!(r#"<sheet name="S{n}" sheetId="{n}" r:id="r{n}"/>"#);
+        related += &format!(r#"<Relationship Id="r{n}" Type="{TYPES}/worksheet" Target="worksheets/{n}.xml"/>"#);
+        let sheet = [b"<worksheet><sheetData>", rows.as_slice(), b"</sheetData></worksheet>"].concat();
+        add(&format!("xl/worksheets/{n}.xml"), &sheet);
+    }
+    let main = format!(r#"<Relationship Id="r" Type="{TYPES}/officeDocument" Target="xl/workbook.xml"/>"#);
+    add(
+        "_rels/.rels",
+        format!("<Relationships>{main}</Relationships>").as_bytes(),
+    );
+    add(
+        "xl/_rels/workbook.xml.rels",
+        format!("<Relationships>{related}</Relationships>").as_bytes(),
+    );
+    add(
+        "xl/workbook.xml",
+        format!(r#"<workbook xmlns:r="{TYPES}"><sheets>{listed}</sheets></workbook>"#).as_bytes(),
+    );
+    zip.finish().unwrap().into_inner()
+}
+
+/// Xorshift with a non-zero seed.
+pub(crate) struct Random(pub(crate) u64);
+
+impl Random {
+    pub(crate) fn below(&mut self, bound: usize) -> usize {
+        self.0 ^= self.0 << 13;
+        self.0 ^= self.0 >> 7;
+        self.0 ^= self.0 << 17;
+        (self.0 >> 16) as usize % bound
+    }
+
+    pub(crate) fn pick<T: Copy>(&mut self, items: &[T]) -> T {
+        items[self.below(items.len())]
+    }
+}

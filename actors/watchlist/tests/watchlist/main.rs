@@ -1,0 +1,8 @@
+//! Tests of the public API. All names in the fixtures are invented.
+
+#![allow(clippy::unwrap_used, reason = "tests")]
+
+mod fixtures;
+mod fuzz;
+mod matching;
+mod readers;

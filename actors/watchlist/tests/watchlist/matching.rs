@@ -1,0 +1,169 @@
+//! Name and identifier matching, the index, and the evaluation.
+
+use portcullis_watchlist::EntryKind::{Organisation, Party, Person, Vessel};
+use portcullis_watchlist::{DEFAULT_THRESHOLD, Index, MatchedOn, QueryError, compare_names, evaluate_pairs, read_list};
+
+use crate::fixtures::{OFAC_CSV, PLAIN, Random};
+
+#[test]
+fn variants_of_a_name_are_hits() {
+    for (query, listed, kind) in [
+        ("Zarvenko Shipping L.L.C.", "ООО «Зарвенко Шиппинг»", Organisation),
+        (
+            "Zarvenko Ltd",
+            "Общество с ограниченной ответственностью Зарвенко",
+            Organisation,
+        ),
+        ("Zarvenko AG", "Zarvenko GmbH", Organisation),
+        (
+            "Brellik Intl. Trdg Co",
+            "The Brellik International Trading Company",
+            Organisation,
+        ),
+        ("Brellik Consol. Freight", "Brellik Consolidated Freight", Organisation),
+        ("Zarvenko Group", "Zarvenko", Organisation),
+        ("Q.X.Z. Marine", "QXZ Marine", Party),
+        ("NQT Brellik", "North Quillon Timber Brellik", Organisation),
+        (
+            "Zarvenko Brellik Quillon Consolidat",
+            "Zarvenko Brellik Quillon Consolidators",
+            Organisation,
+        ),
+        ("M/V Quillon Star II", "QUILLON STAR 2", Vessel),
+        ("Mirko Tolvane", "TOLVANE, Mirko Andrev", Person),
+        ("M. Tolvane", "Mirko Tolvane", Person),
+        ("MirkoTolvane", "Mirko Tolvane", Party),
+        ("Mirk0v T\u{43e}lvane", "Mirkov Tolvane", Person),
+        ("Youssef Tolvane", "Jusuf Tolwane", Person),
+        ("Abdulkarim Zarbuni", "Abd al-Karim al-Zarbouni", Person),
+        ("Karim Zarbuni", "كريم زربوني", Person),
+        ("Lou Qianzhe", "楼千哲", Person),
+    ] {
+        let found = compare_names(query, listed, kind);
+        assert!(
+            found.as_ref().is_some_and(|found| found.score >= DEFAULT_THRESHOLD),
+            "{query} / {listed}: {found:?}"
+        );
+    }
+}
+
+#[test]
+fn names_that_share_only_a_part_are_not_hits() {
+    for (query, listed, kind) in [
+        ("Zarvenko Shipping Ltd", "Brellik Shipping Ltd", Organisation),
+        ("Zarvenko Oil", "Zarvenko Gas", Organisation),
+        ("Global Trading", "Zarvenko Global Trading", Organisation),
+        ("QXZ Ltd", "QXY Ltd", Organisation),
+        ("Q7", "Q41", Organisation),
+        ("Ltd", "Zarvenko Ltd", Organisation),
+        ("Mirko Tolvane", "Sandra Tolvane", Person),
+        ("Mirko", "Mirko Tolvane", Person),
+        ("M. T.", "Mirko Tolvane", Person),
+        ("", "", Person),
+    ] {
+        let found = compare_names(query, listed, kind);
+        assert!(
+            found.as_ref().is_none_or(|found| found.score < DEFAULT_THRESHOLD),
+            "{query} / {listed}: {found:?}"
+        );
+    }
+}
+
+/// Changing this score needs a new `MATCHER_VERSION`.
+#[test]
+fn the_reason_accounts_for_every_lost_point() {
+    let found = compare_names("Sarwenko Shipping Group", "ZARVENKO SHIPPING LLC", Organisation).unwrap();
+    let reason = r#""sarwenko" sounds like "zarvenko" (-5); "group" is not in the listed name (-12); legal form none, listed "llc" (-2)"#;
+    assert_eq!((found.score, found.reason.as_str()), (81, reason));
+}
+
+#[test]
+fn identifiers_match_exactly_and_weak_aliases_score_less() {
+    let index = Index::new(vec![
+        read_list(OFAC_CSV.as_bytes()).unwrap(),
+        read_list(PLAIN.as_bytes()).unwrap(),
+    ]);
+    let lists = |id| Vec::from_iter(index.check_identifier(id).unwrap().iter().map(|hit| hit.list));
+    assert_eq!(lists("imo 9000003"), [0, 1]);
+    assert_eq!(lists("FLDU0000504"), [1]);
+    assert!(lists("FLDU0000505").is_empty() && lists("900000").is_empty());
+    let hits = index.check_name("zarvo", DEFAULT_THRESHOLD).unwrap();
+    let hits = Vec::from_iter(hits.iter().map(|hit| (hit.list, hit.matched_on, hit.score)));
+    assert_eq!(hits, [(1, MatchedOn::Alias, 100), (0, MatchedOn::WeakAlias, 80)]);
+    assert_eq!(index.check_name(" - ", 1), Err(QueryError::Empty));
+    assert_eq!(index.check_identifier(&"1".repeat(1_001)), Err(QueryError::TooLong));
+}
+
+/// A name from a small vocabulary, so that every matching rule applies often.
+fn random_name(random: &mut Random) -> String {
+    const WORDS: &str = "zarvenko sarwenko zarvenka zarvnko zarv. Зарвенко zar venko mirko merku mirk m. m z t tolvane \
+        tolvanesi tolvnaesi mt zmt mz karim كريم krim al the ltd s.a. co joint stock company group trading trading. \
+        intl 2 ii x two bin ben 千 qian zarvenkoltd a.b.c. abc abd";
+    let words = Vec::from_iter(WORDS.split_whitespace());
+    Vec::from_iter((0..=random.below(5)).map(|_| random.pick(&words))).join(" ")
+}
+
+#[test]
+fn the_index_finds_exactly_what_an_exhaustive_search_finds() {
+    let mut random = Random(7);
+    let mut text = "Name,Kind,Weak aliases\n".to_owned();
+    for _ in 0..1_000 {
+        let kind = random.pick(&["person", "company", "party"]);
+        text += &format!("{},{kind},{}\n", random_name(&mut random), random_name(&mut random));
+    }
+    let index = Index::new(vec![read_list(text.as_bytes()).unwrap()]);
+    let mut hits = 0;
+    for _ in 0..400 {
+        let query = random_name(&mut random);
+        let found = index.check_name(&query, 1).unwrap();
+        assert!(found == index.check_name_exhaustively(&query, 1).unwrap(), "{query}");
+        hits += found.len();
+    }
+    assert!(hits > 2_000, "{hits}");
+}
+
+#[test]
+fn every_listed_name_finds_itself_with_a_full_score() {
+    let mut random = Random(11);
+    for _ in 0..3_000 {
+        let name = random_name(&mut random);
+        assert_eq!(
+            compare_names(&name, &name, Party).map(|found| found.score),
+            Some(100),
+            "{name}"
+        );
+    }
+}
+
+#[test]
+fn pairs_are_counted_and_bad_files_are_rejected() {
+    let pairs =
+        "name1;name2;is_match\nZarvenko;Zarvenko;true\nBrellik;Brellik;no\nA;Quillon;1\nB;Quillon;1\nC;Quillon;0\n";
+    let report = evaluate_pairs(pairs.as_bytes(), DEFAULT_THRESHOLD).unwrap();
+    assert_eq!((report.pairs, report.true_negatives), (5, 1));
+    assert_eq!((report.precision, report.recall, report.f1), (0.5, 1.0 / 3.0, 0.4));
+    for (text, cause) in [
+        ("name1,name2,is_match\n", "empty"),
+        ("name1,name2\na,b\n", "is_match"),
+        ("name1,name2,is_match\na,b,maybe\n", "line 2: is_match is \"maybe\""),
+    ] {
+        assert!(
+            evaluate_pairs(text.as_bytes(), 70)
+                .unwrap_err()
+                .to_string()
+                .contains(cause),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn f1_on_the_public_pairs_is_at_least_the_target() {
+    let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(std::path::PathBuf::from);
+    let Some(bytes) = root.and_then(|root| std::fs::read(root.join("names/pairs.csv")).ok()) else {
+        portcullis_test_support::Missing::OutsideData.skip("names/pairs.csv");
+        return;
+    };
+    let report = evaluate_pairs(&bytes, DEFAULT_THRESHOLD).unwrap();
+    assert!(report.f1 >= 0.80, "{report:?}");
+}

@@ -1,0 +1,235 @@
+//! Reading each format, and rejecting damaged files.
+
+use portcullis_watchlist::{Format, ListError, MAX_FILE_BYTES, Watchlist, read_list, read_lists, suspicious_shrinkage};
+
+use crate::fixtures::*;
+
+/// One line per entry; `~` marks a weak alias.
+fn summary(list: &Watchlist) -> Vec<String> {
+    let entries = list.entries.iter().map(|entry| {
+        let names = entry
+            .names
+            .iter()
+            .map(|name| format!("{}{}", if name.weak { "~" } else { "" }, name.text));
+        let identifiers = entry.identifiers.iter().map(|id| format!("{:?} {}", id.kind, id.value));
+        let parts = Vec::from_iter(names.chain(identifiers).chain(entry.programmes.iter().cloned()));
+        format!("{} {}: {}", entry.id, entry.kind, parts.join("|"))
+    });
+    entries.collect()
+}
+
+fn read(text: &str) -> Watchlist {
+    read_list(text.as_bytes()).unwrap()
+}
+
+fn error(bytes: impl AsRef<[u8]>) -> String {
+    read_list(bytes.as_ref()).unwrap_err().to_string()
+}
+
+#[test]
+fn ofac_csv_is_joined_with_its_alias_file_in_either_order() {
+    let mut files = [("sdn.csv", OFAC_CSV.as_bytes()), ("alt.csv", OFAC_ALIASES.as_bytes())];
+    let lists = read_lists(&files).unwrap();
+    files.reverse();
+    assert_eq!(read_lists(&files).unwrap(), lists);
+    let [(file, list)] = lists.as_slice() else {
+        panic!("{lists:?}")
+    };
+    assert_eq!(
+        summary(list),
+        [
+            "1 organisation: ZARVENKO SHIPPING LLC|~ZARVO|BRELLIK MARINE|Registration HE143000|Tax 7700123|Other ZARVCY2N|ALPHA|BETA",
+            "2 person: TOLVANE, Mirko|Passport X1234567|ALPHA",
+            "3 vessel: QUILLON STAR|QUILLON MOON|Other 9ZZZ7|Imo 9000003|BETA",
+        ]
+    );
+    assert!(file == "sdn.csv" && list.warnings.is_empty() && list.aliases_sha256.is_some());
+    assert!(read(OFAC_CSV).warnings[0].contains("alt.csv"));
+    assert_eq!(
+        read_lists(&files[..1]).unwrap_err().error,
+        ListError::AliasesWithoutList
+    );
+}
+
+#[test]
+fn official_formats_are_detected_with_their_dates_aliases_and_identifiers() {
+    let cases: [(&str, Format, &[&str]); 5] = [
+        (
+            OFAC_XML,
+            Format::OfacXml,
+            &["2 person: Mirko TOLVANE|~Tolvo|Passport X1234567|ALPHA"],
+        ),
+        (
+            UN_XML,
+            Format::UnXml,
+            &[
+                "XXi.001 person: MIRKO TOLVANE|~Tolvo|Passport X1234567|ALPHA",
+                "XXe.001 organisation: ZARVENKO & SONS|Imo 5000001",
+            ],
+        ),
+        (
+            EU_XML,
+            Format::EuXml,
+            &["EU.1.1 organisation: ООО Зарвенко|~Zarvo|Registration 123456|ALPHA"],
+        ),
+        (
+            EU_CSV,
+            Format::EuCsv,
+            &["EU.1.1 organisation: ООО Зарвенко|Zarvo|Registration 123456|ALPHA"],
+        ),
+        (
+            OPEN_SANCTIONS,
+            Format::OpenSanctionsCsv,
+            &["NK-1 vessel: Quillon Star|Quillon Moon|Quillon; Sun|Imo 9000003|Other 12345678|ALPHA|BETA"],
+        ),
+    ];
+    for (text, format, entries) in cases {
+        let list = read(text);
+        assert_eq!((list.format, list.published.as_deref()), (format, Some("2026-03-04")));
+        assert_eq!(summary(&list), entries);
+        assert_eq!(list.warnings, [""; 0]);
+    }
+}
+
+#[test]
+fn a_plain_list_reads_the_same_in_every_encoding_and_with_every_separator() {
+    let expected = [
+        "line 2 organisation: Zärvenko, Sons|Zarvo|Brellik|Eori DE123|fraud",
+        "line 3 vessel: Quillon Star|Imo 9000003",
+        "line 4 container: Container FLDU0000504|tip-off",
+    ];
+    let separated = |separator: &str| {
+        PLAIN
+            .replace(';', "|")
+            .replace(',', separator)
+            .replacen(&format!("{separator} S"), ", S", 1)
+    };
+    for text in [
+        PLAIN.to_owned(),
+        separated(";"),
+        separated("\t"),
+        PLAIN.replace('\n', "\r\n"),
+        PLAIN.replace('\n', "\r"),
+    ] {
+        let utf16: Vec<u8> = format!("\u{feff}{text}")
+            .encode_utf16()
+            .flat_map(u16::to_le_bytes)
+            .collect();
+        let western: Vec<u8> = text.chars().map(|c| c as u8).collect();
+        for bytes in [text.as_bytes(), &utf16, &western] {
+            assert_eq!(summary(&read_list(bytes).unwrap()), expected, "{text}");
+        }
+        assert!(read_list(&western).unwrap().warnings[0].contains("Windows-1252"));
+    }
+    assert!(error(b"Name\n\xc7\xe0\xf0\xe2\xe5\xed\xea\xee\n").contains("save it as UTF-8"));
+}
+
+#[test]
+fn a_plain_list_may_have_a_title_a_single_column_or_a_kind_column() {
+    assert_eq!(
+        summary(&read("Tip-offs\n\nNAME\nZarvenko, Inc.")),
+        ["line 4 party: Zarvenko, Inc."]
+    );
+    assert_eq!(
+        summary(&read("Ref;Type;Name\nA;Container;FLDU0000504\nB;ship;Quillon\n")),
+        ["A container: Container FLDU0000504", "B vessel: Quillon"]
+    );
+    assert_eq!(
+        summary(&read("First name,Surname\nMirko,Tolvane\n")),
+        ["line 2 person: Mirko Tolvane"]
+    );
+}
+
+#[test]
+fn ignored_columns_skipped_rows_and_malformed_numbers_are_reported() {
+    let warnings = read("Container,Colour\nFLDU000050,red\n,blue\n").warnings.join("\n");
+    for part in [
+        "ignored columns: \"Colour\"",
+        "line 2: the container number",
+        "line 3 was skipped",
+    ] {
+        assert!(warnings.contains(part), "{warnings}");
+    }
+}
+
+#[test]
+fn every_sheet_of_a_workbook_is_read() {
+    let bytes = workbook(&["Title\nName,VAT\nZarvenko,DE1", "Notes", "Ship,IMO\nQuillon,9000003"]);
+    let list = read_list(&bytes).unwrap();
+    assert_eq!(
+        summary(&list),
+        [
+            "sheet \"S1\", row 3 party: Zarvenko|Tax DE1",
+            "sheet \"S3\", row 2 vessel: Quillon|Imo 9000003"
+        ]
+    );
+    assert!(list.warnings[0].contains("\"S2\" was skipped"));
+    assert!(error(&bytes[..bytes.len() - 30]).contains("truncated or damaged"));
+    assert!(error(workbook(&["Notes"])).contains("no sheet has"));
+}
+
+#[test]
+fn the_digest_is_the_sha256_of_the_bytes() {
+    assert_eq!(
+        read("Name\nZarvenko\n").sha256,
+        "bbd47ceb79ebff07b1fcc640c03b4a56d9b9231d0b755a81669bb3461eb63dfe"
+    );
+}
+
+#[test]
+fn empty_foreign_and_oversized_files_are_errors_that_name_the_cause() {
+    for text in [
+        "",
+        " \r\n",
+        "\u{feff}",
+        "\u{1a}",
+        "Name,IMO\n",
+        "<export/>",
+        "<CONSOLIDATED_LIST/>",
+    ] {
+        assert_eq!(read_list(text.as_bytes()), Err(ListError::Empty), "{text:?}");
+    }
+    for (text, cause) in [
+        ("<!DOCTYPE html><html>Sign in</html>", "HTML page"),
+        ("%PDF-1.7\n", "PDF"),
+        ("<Designations/>", "root element is \"Designations\""),
+        ("Colour,Size\nred,1\n", "no header was found"),
+        (
+            "Name,IMO\nZarvenko, Inc.,9000003\n",
+            "line 2: expected 2 columns and found 3",
+        ),
+        ("Name,IMO\n\"Zarvenko,\nQuillon,\n", "quote opened in line 2"),
+        ("Name,IMO\nZarvenko,\nQuil", "truncated: the last row (line 3)"),
+        (&OFAC_XML.replace(">1<", ">2<"), "declares 2 entries and contains 1"),
+        (&format!("Name\n{}\n", "x".repeat(1_001)), "longer than 1000"),
+    ] {
+        assert!(error(text).contains(cause), "{}", error(text));
+    }
+    assert!(error(vec![0; MAX_FILE_BYTES + 1]).contains("more than 134217728 bytes"));
+}
+
+#[test]
+fn no_truncation_of_an_official_file_goes_unnoticed() {
+    for text in [OFAC_CSV, OFAC_XML, UN_XML, EU_XML, EU_CSV, OPEN_SANCTIONS] {
+        let whole = read(text);
+        for length in 0..text.len() {
+            if let Ok(cut) = read_list(&text.as_bytes()[..length]) {
+                let warned = cut.warnings.iter().any(|warning| warning.contains("truncated"));
+                assert!(
+                    warned || suspicious_shrinkage(&whole, &cut).is_some(),
+                    "{length} bytes of {text}"
+                );
+            }
+        }
+    }
+    assert!(error(&UN_XML[..200]).contains("the file is truncated"));
+}
+
+#[test]
+fn losing_more_than_a_tenth_is_suspicious() {
+    let list = |entries: usize| read(&format!("Name\n{}", "Zarvenko\n".repeat(entries)));
+    assert_eq!(suspicious_shrinkage(&list(100), &list(90)), None);
+    assert_eq!(suspicious_shrinkage(&list(100), &list(200)), None);
+    let message = suspicious_shrinkage(&list(100), &list(89)).unwrap().to_string();
+    assert!(message.contains("89 entries and the old one has 100"));
+}
