@@ -6,6 +6,7 @@ mod finding;
 mod founding;
 mod joining;
 mod lanes;
+pub(crate) mod removal;
 mod steward;
 mod zone;
 

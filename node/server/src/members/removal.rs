@@ -1,0 +1,45 @@
+//! When a node can be removed safely.
+
+use portcullis_domain::id::NodeId;
+use portcullis_domain::outcome::{Refusal, RefusalReason};
+
+use crate::heartbeat::rules::is_quorum;
+
+/// Refuses to remove a voter unless a quorum of the remaining voters is available. A learner can always go.
+pub(crate) fn keeps_quorum(node: NodeId, voters: &[NodeId], available: impl Fn(NodeId) -> bool) -> Result<(), Refusal> {
+    let rest = || voters.iter().filter(|other| **other != node);
+    let (left, up) = (rest().count(), rest().filter(|other| available(**other)).count());
+    if !voters.contains(&node) || is_quorum(up, left) {
+        return Ok(());
+    }
+    Err(Refusal::new(
+        RefusalReason::QuorumAtRisk,
+        "node",
+        format!("without {node} there are {left} voters, of which {up} are up; bring others up or add one first"),
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn may_remove(node: u64, voters: u64, down: &[u64]) -> bool {
+        let voters: Vec<NodeId> = (1..=voters).map(NodeId).collect();
+        keeps_quorum(NodeId(node), &voters, |node| !down.contains(&node.0)).is_ok()
+    }
+
+    #[test]
+    fn with_one_of_three_down_only_that_one_can_be_removed() {
+        assert_eq!([1, 2, 3].map(|node| may_remove(node, 3, &[3])), [false, false, true]);
+    }
+
+    #[test]
+    fn half_of_the_remaining_voters_are_not_enough() {
+        assert!(may_remove(1, 5, &[5]) && !may_remove(1, 5, &[4, 5]));
+    }
+
+    #[test]
+    fn the_last_voter_stays_and_a_learner_can_always_go() {
+        assert!(!may_remove(1, 1, &[]) && may_remove(2, 2, &[]) && may_remove(4, 3, &[2, 3]));
+    }
+}
