@@ -26,6 +26,7 @@ pub mod model;
 pub mod policy;
 pub mod reading;
 pub mod retention;
+pub mod search;
 pub mod status;
 pub mod token;
 pub mod upgrade;

@@ -47,19 +47,7 @@ pub fn rebuild(leaves: impl IntoIterator<Item = (EntryNo, Leaf)>) -> Result<Insp
     let mut leaves = leaves.into_iter();
     let (first, leaf) = leaves.next().ok_or(RebuildError::Nothing)?;
     let kind = leaf.event.kind();
-    let spot = spot(first, &leaf);
-    let (
-        Actor::External { source, .. },
-        Event::Announced {
-            inspection,
-            announcement,
-            findings,
-        },
-    ) = (leaf.actor, leaf.event)
-    else {
-        return Err(RebuildError::NotAnnounced { entry: first, kind });
-    };
-    let mut case = Inspection::opened(spot, inspection, source, announcement, findings);
+    let mut case = open(first, leaf).ok_or(RebuildError::NotAnnounced { entry: first, kind })?;
     let mut last = first;
     for (entry, leaf) in leaves {
         if entry <= last || leaf.number <= case.version {
@@ -74,13 +62,34 @@ pub fn rebuild(leaves: impl IntoIterator<Item = (EntryNo, Leaf)>) -> Result<Insp
                 no: case.no,
             });
         }
-        let spot = self::spot(entry, &leaf);
-        match leaf.event {
-            Event::NodeUp { .. } | Event::NodeDown { .. } | Event::Placed { .. } => case.broke_off(spot),
-            event => case.follow(spot, &leaf.actor, event),
-        }
+        advance(&mut case, entry, leaf);
     }
     Ok(case)
+}
+
+/// The inspection that a log entry opens; `None` unless the entry is an announcement.
+pub fn open(entry: EntryNo, leaf: Leaf) -> Option<Inspection> {
+    let spot = spot(entry, &leaf);
+    match (leaf.actor, leaf.event) {
+        (
+            Actor::External { source, .. },
+            Event::Announced {
+                inspection,
+                announcement,
+                findings,
+            },
+        ) => Some(Inspection::opened(spot, inspection, source, announcement, findings)),
+        _ => None,
+    }
+}
+
+/// Applies the next log entry that has `case` among its subjects.
+pub fn advance(case: &mut Inspection, entry: EntryNo, leaf: Leaf) {
+    let spot = spot(entry, &leaf);
+    match leaf.event {
+        Event::NodeUp { .. } | Event::NodeDown { .. } | Event::Placed { .. } => case.broke_off(spot),
+        event => case.follow(spot, &leaf.actor, event),
+    }
 }
 
 fn spot(entry: EntryNo, leaf: &Leaf) -> Spot {

@@ -9,4 +9,6 @@ pub mod policy;
 pub mod retention;
 pub mod ruling;
 pub mod schedule;
+pub mod search;
 pub mod second_look;
+pub mod targeting;

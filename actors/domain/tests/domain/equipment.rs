@@ -13,7 +13,7 @@ fn vectors() -> Option<String> {
     let path = folder.map(|folder| folder.join("refs/iso6346-vectors.csv"));
     let text = path.as_ref().and_then(|path| std::fs::read_to_string(path).ok());
     if text.is_none() {
-        eprintln!("skipped: refs/iso6346-vectors.csv is not in the folder that PORTCULLIS_TEST_DATA names");
+        portcullis_test_support::Missing::OutsideData.skip("refs/iso6346-vectors.csv");
     }
     text
 }

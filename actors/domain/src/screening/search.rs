@@ -1,0 +1,79 @@
+//! What inspections can be searched by.
+
+use crate::id::{InspectionNo, Timestamp};
+use crate::inspection::{Inspection, Ruling, Stage};
+use crate::policy::Tier;
+
+/// What has become of a container so far. Unlike its stage, this does not change when it departs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Disposition {
+    /// It has no conclusion yet.
+    Pending,
+    /// It is under review, or held for an examination.
+    Held,
+    /// The engine or an officer released it.
+    Released,
+    /// Customs seized it.
+    Seized,
+    /// Its announcement was withdrawn.
+    Withdrawn,
+}
+
+impl Disposition {
+    /// The disposition of an inspection, open or closed.
+    pub fn of(case: &Inspection) -> Self {
+        let seized = case
+            .adjudications
+            .last()
+            .is_some_and(|last| last.ruling == Ruling::Seize);
+        match case.stage {
+            Stage::Announced | Stage::Profiled | Stage::Queued | Stage::Assigned { .. } | Stage::InPass { .. } => {
+                Self::Pending
+            }
+            Stage::UnderReview | Stage::Held => Self::Held,
+            Stage::Seized => Self::Seized,
+            Stage::Departed if seized => Self::Seized,
+            Stage::Released | Stage::Departed => Self::Released,
+            Stage::Withdrawn => Self::Withdrawn,
+        }
+    }
+
+    /// The word in the API and on the command line.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Pending => "pending",
+            Self::Held => "held",
+            Self::Released => "released",
+            Self::Seized => "seized",
+            Self::Withdrawn => "withdrawn",
+        }
+    }
+}
+
+/// A search. All conditions must hold, and an empty one always does. Each condition on goods may be met by another goods item.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Query {
+    /// Any part of the container number: at least [`Self::CONTAINER_MIN`] ASCII letters and digits.
+    pub container: String,
+    /// Words of the goods descriptions, all of which must occur. One of three letters or more also matches as a prefix.
+    pub goods: Vec<String>,
+    /// Prefixes of commodity codes, digits only; one must match.
+    pub hs_codes: Vec<String>,
+    /// Countries of origin, two ASCII letters each; one must match.
+    pub origins: Vec<String>,
+    /// Announced at this time or later.
+    pub since: Option<Timestamp>,
+    /// Announced before this time.
+    pub until: Option<Timestamp>,
+    /// The engine concluded one of these.
+    pub tiers: Vec<Tier>,
+    /// It has one of these dispositions.
+    pub dispositions: Vec<Disposition>,
+    /// Only inspections with a lower number: the page before ended here.
+    pub before: Option<InspectionNo>,
+}
+
+impl Query {
+    /// The shortest part of a container number that can be searched for.
+    pub const CONTAINER_MIN: usize = 3;
+}

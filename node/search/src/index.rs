@@ -1,0 +1,157 @@
+//! The database's life cycle: one writer, any number of readers, and a reset when it is lost.
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError, RwLock};
+
+use rusqlite::{Connection, OpenFlags};
+
+use crate::error::Error;
+use crate::read::Reader;
+use crate::write::{self, Cursor};
+
+/// Raise this when the schema, the terms or the encoding of an inspection changes. An index of another format is rebuilt.
+const FORMAT: i32 = 1;
+const FILE: &str = "inspections.sqlite";
+/// Keeps the WAL index on the heap. As a mapped file it would crash the node when the disk is full or failing.
+const VFS: &str = "unix-excl";
+
+/// `hour` has the first and last inspection announced in each hour, which turns a date range into a range of row ids.
+const SCHEMA: &str = "
+    CREATE TABLE cursor (id INTEGER PRIMARY KEY, entry INTEGER NOT NULL, digest BLOB NOT NULL);
+    CREATE TABLE inspection (
+        no INTEGER PRIMARY KEY, announced_ms INTEGER NOT NULL, concluded INTEGER NOT NULL, record BLOB NOT NULL
+    );
+    CREATE TABLE hour (hour INTEGER PRIMARY KEY, first INTEGER NOT NULL, last INTEGER NOT NULL);
+    CREATE INDEX concluded ON inspection (no) WHERE concluded;
+    CREATE VIRTUAL TABLE terms USING fts5 (
+        goods, codes, content = '', contentless_delete = 1, tokenize = 'unicode61 remove_diacritics 2'
+    );";
+
+/// The search index in a directory.
+#[derive(Debug)]
+pub struct Index {
+    directory: PathBuf,
+    writer: Mutex<Option<Connection>>,
+    /// Readers share it. It is exclusive while the files are replaced.
+    files: RwLock<()>,
+    damaged: AtomicBool,
+}
+
+impl Index {
+    /// Touches nothing on disk yet.
+    pub fn new(directory: &Path) -> Self {
+        Self {
+            directory: directory.to_owned(),
+            writer: Mutex::default(),
+            files: RwLock::default(),
+            damaged: AtomicBool::new(false),
+        }
+    }
+
+    /// Opens the database for writing, or reopens it after an error, and returns its cursor. One that is missing, damaged or of
+    /// another format is replaced by an empty one, which has no cursor.
+    ///
+    /// # Errors
+    /// [`Error::Storage`] when the directory cannot be written.
+    pub fn open(&self) -> Result<Option<Cursor>, Error> {
+        let mut writer = self.writer();
+        let _exclusive = self.files.write().unwrap_or_else(PoisonError::into_inner);
+        *writer = None;
+        let (db, cursor) = match self.existing() {
+            Err(Error::Damaged(_)) => (self.create()?, None),
+            opened => opened?,
+        };
+        // After a power loss the last transactions may be gone, with their cursor.
+        db.execute_batch("PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = 16777216;")?;
+        self.damaged.store(false, Ordering::Relaxed);
+        *writer = Some(db);
+        Ok(cursor)
+    }
+
+    /// Makes the next [`Self::open`] start from an empty database.
+    pub fn discard(&self) {
+        self.damaged.store(true, Ordering::Relaxed);
+    }
+
+    /// Applies consecutive entries of the decision log, all or none. Those that it already holds are ignored.
+    ///
+    /// # Errors
+    /// After any, call [`Self::open`] and continue from its cursor.
+    pub fn append(&self, entries: &[(u64, impl AsRef<[u8]>)]) -> Result<(), Error> {
+        let mut writer = self.writer();
+        let db = writer
+            .as_mut()
+            .ok_or_else(|| Error::Storage("it is not open".to_owned()))?;
+        self.watched(|| write::append(db, entries))
+    }
+
+    /// Runs queries on one snapshot. Readers and the writer do not wait for each other.
+    ///
+    /// # Errors
+    /// Those of `read`, and [`Error::Damaged`] if the database is gone.
+    pub fn read<T>(&self, read: impl FnOnce(&Reader<'_>) -> Result<T, Error>) -> Result<T, Error> {
+        let _shared = self.files.read().unwrap_or_else(PoisonError::into_inner);
+        self.watched(|| {
+            let mut db = self.connect(OpenFlags::empty())?;
+            let snapshot = db.transaction()?;
+            read(&Reader(&snapshot))
+        })
+    }
+
+    /// Refuses to work on a database that is lost, and remembers damage that `work` finds.
+    fn watched<T>(&self, work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+        let result = self.intact().and_then(|()| work());
+        if matches!(result, Err(Error::Damaged(_))) {
+            self.discard();
+        }
+        result
+    }
+
+    fn intact(&self) -> Result<(), Error> {
+        if !self.directory.join(FILE).try_exists()? {
+            return Err(Error::Damaged(format!("{FILE} is not in {}", self.directory.display())));
+        }
+        match self.damaged.load(Ordering::Relaxed) {
+            true => Err(Error::Damaged("it was discarded".to_owned())),
+            false => Ok(()),
+        }
+    }
+
+    fn existing(&self) -> Result<(Connection, Option<Cursor>), Error> {
+        self.intact()?;
+        let db = self.connect(OpenFlags::empty())?;
+        let format: i32 = db.pragma_query_value(None, "user_version", |row| row.get(0))?;
+        if format != FORMAT {
+            return Err(Error::Damaged(format!("it has format {format}, not {FORMAT}")));
+        }
+        let cursor = write::cursor(&db)?;
+        Ok((db, cursor))
+    }
+
+    fn create(&self) -> Result<Connection, Error> {
+        std::fs::create_dir_all(&self.directory)?;
+        // Not the directory itself, which may be a mount point or a link to another disk.
+        for suffix in ["", "-wal", "-journal"] {
+            match std::fs::remove_file(self.directory.join(format!("{FILE}{suffix}"))) {
+                Err(error) if error.kind() != ErrorKind::NotFound => return Err(error.into()),
+                _ => {}
+            }
+        }
+        let db = self.connect(OpenFlags::SQLITE_OPEN_CREATE)?;
+        db.execute_batch(&format!(
+            "PRAGMA synchronous = NORMAL; PRAGMA journal_mode = WAL; BEGIN; {SCHEMA} PRAGMA user_version = {FORMAT}; COMMIT;"
+        ))?;
+        Ok(db)
+    }
+
+    fn connect(&self, more: OpenFlags) -> rusqlite::Result<Connection> {
+        let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX | more;
+        Connection::open_with_flags_and_vfs(self.directory.join(FILE), flags, VFS)
+    }
+
+    fn writer(&self) -> MutexGuard<'_, Option<Connection>> {
+        self.writer.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,101 @@
+//! Queries. Rows are handed to a visitor one by one, so memory does not grow with the size of a page.
+
+use portcullis_domain::id::InspectionNo;
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::search::Query;
+use rusqlite::{Connection, Params};
+
+use crate::error::Error;
+use crate::write::{self, HOUR_MS};
+use crate::{record, terms};
+
+/// [`Reader::last_concluded`] reads at most so many rows for each one that is wanted, however many are exercises.
+const ROWS_PER_WANTED: usize = 10;
+
+/// A consistent snapshot of the index.
+#[derive(Debug)]
+pub struct Reader<'a>(pub(crate) &'a Connection);
+
+impl Reader<'_> {
+    /// How many entries of the decision log the snapshot reflects.
+    ///
+    /// # Errors
+    /// When the database cannot be read.
+    pub fn entries(&self) -> Result<u64, Error> {
+        Ok(write::cursor(self.0)?.map_or(0, |cursor| cursor.entry + 1))
+    }
+
+    /// Visits matches, newest first, until `visit` returns false. Returns the last one visited if there are more.
+    ///
+    /// # Errors
+    /// When the database cannot be read.
+    pub fn search(
+        &self,
+        query: &Query,
+        mut visit: impl FnMut(Inspection) -> bool,
+    ) -> Result<Option<InspectionNo>, Error> {
+        let since = query.since.map_or(0, |at| clamped(at.0));
+        let until = query.until.map_or(i64::MAX, |at| clamped(at.0));
+        // Log time can be set back after a wrong clock, so these bounds only narrow the search; each row's own time decides.
+        let bounds = "SELECT ifnull(min(first), 0), ifnull(max(last) + 1, 0) FROM hour WHERE hour BETWEEN ? AND ?";
+        let hours = [since / HOUR_MS, until / HOUR_MS];
+        let (from, end): (i64, i64) = self.0.query_row(bounds, hours, |row| row.try_into())?;
+        let end = end.min(query.before.map_or(i64::MAX, |before| clamped(before.0)));
+        let (mut last, mut more) = (None, false);
+        let page = |case: Inspection| {
+            more = last.is_some();
+            if !more {
+                let no = case.no;
+                last = (!visit(case)).then_some(no);
+            }
+            !more
+        };
+        match terms::expression(query) {
+            Some(expression) => self.each(
+                "SELECT record FROM terms CROSS JOIN inspection ON no = terms.rowid
+                 WHERE terms MATCH ? AND terms.rowid >= ? AND terms.rowid < ? AND announced_ms >= ? AND announced_ms < ?
+                 ORDER BY terms.rowid DESC",
+                (expression, from, end, since, until),
+                page,
+            ),
+            None => self.each(
+                "SELECT record FROM inspection WHERE no >= ? AND no < ? AND announced_ms >= ? AND announced_ms < ?
+                 ORDER BY no DESC",
+                (from, end, since, until),
+                page,
+            ),
+        }?;
+        Ok(last.filter(|_| more))
+    }
+
+    /// Visits the last `wanted` inspections that have a conclusion, newest first. Exercises among them are visited but not counted.
+    ///
+    /// # Errors
+    /// When the database cannot be read.
+    pub fn last_concluded(&self, wanted: usize, mut visit: impl FnMut(Inspection)) -> Result<(), Error> {
+        let most = clamped(wanted.saturating_mul(ROWS_PER_WANTED) as u64);
+        let mut count = 0;
+        let select = "SELECT record FROM inspection INDEXED BY concluded WHERE concluded ORDER BY no DESC LIMIT ?";
+        self.each(select, [most], |case| {
+            count += usize::from(!case.is_simulated());
+            visit(case);
+            count < wanted
+        })
+    }
+
+    /// Visits the selected records until `visit` returns false.
+    fn each(&self, select: &str, params: impl Params, mut visit: impl FnMut(Inspection) -> bool) -> Result<(), Error> {
+        let mut statement = self.0.prepare(select)?;
+        let mut rows = statement.query(params)?;
+        while let Some(row) = rows.next()? {
+            if !visit(record::decode(&row.get::<_, Vec<u8>>(0)?)?) {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn clamped(number: u64) -> i64 {
+    i64::try_from(number).unwrap_or(i64::MAX)
+}

@@ -1,0 +1,37 @@
+//! An inspection as the bytes of its row.
+
+use portcullis_domain::codec::{self, Canonical, CodecError, Reader};
+use portcullis_domain::id::Digest;
+use portcullis_domain::inspection::Inspection;
+
+use crate::error::Error;
+
+/// SQLite has no checksums of its own, so a record ends with the first bytes of its SHA-256.
+const CHECKSUM: usize = 4;
+
+pub(crate) fn encode(case: &Inspection) -> Vec<u8> {
+    let mut bytes = codec::to_bytes(case);
+    // The canonical encoding leaves these out.
+    case.declarations.put(&mut bytes);
+    case.attention.put(&mut bytes);
+    case.second_look.put(&mut bytes);
+    let digest = Digest::of(&bytes);
+    bytes.extend(&digest.0[..CHECKSUM]);
+    bytes
+}
+
+pub(crate) fn decode(bytes: &[u8]) -> Result<Inspection, Error> {
+    let (content, _) = bytes
+        .split_last_chunk::<CHECKSUM>()
+        .filter(|(content, checksum)| Digest::of(content).0.starts_with(*checksum))
+        .ok_or_else(|| Error::Damaged("a row has a wrong checksum".to_owned()))?;
+    take(&mut Reader::new(content)).map_err(|error| Error::Damaged(error.to_string()))
+}
+
+fn take(from: &mut Reader<'_>) -> Result<Inspection, CodecError> {
+    let mut case = Inspection::take(from)?;
+    case.declarations = Canonical::take(from)?;
+    case.attention = Canonical::take(from)?;
+    case.second_look = Canonical::take(from)?;
+    Ok(case)
+}

@@ -1,0 +1,92 @@
+//! Inspections and queries as full-text terms. Every condition but the date is a term, so that FTS5 answers any combination by
+//! intersecting posting lists, newest first.
+
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::search::{Disposition, Query};
+
+/// A shorter word matches whole words only: as a prefix it would merge a large part of the index.
+const PREFIX_MIN: usize = 3;
+
+/// The columns of the full-text table for one inspection.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Terms {
+    /// The goods descriptions.
+    pub(crate) goods: String,
+    /// The container number as trigrams, and one tagged term for each code, origin, tier and disposition.
+    pub(crate) codes: String,
+}
+
+impl Terms {
+    pub(crate) fn of(case: &Inspection) -> Self {
+        let items = || case.manifest.goods.iter();
+        let mut codes = trigrams(case.equipment.as_str());
+        codes.extend(items().map(|item| term(HS_CODE, &item.commodity_code)));
+        codes.extend(items().map(|item| term(ORIGIN, &item.origin)));
+        codes.extend(case.conclusion.iter().map(|one| term(TIER, one.verdict.tier.as_str())));
+        codes.push(term(DISPOSITION, Disposition::of(case).as_str()));
+        let goods: Vec<String> = items().map(|item| segmented(&item.description)).collect();
+        Self {
+            goods: goods.join(" "),
+            codes: codes.join(" "),
+        }
+    }
+}
+
+// Tags start with a digit, so that prefix queries for words do not run over these terms.
+const TRIGRAM: &str = "0c";
+const HS_CODE: &str = "0h";
+const ORIGIN: &str = "0o";
+const TIER: &str = "0t";
+const DISPOSITION: &str = "0d";
+
+/// The FTS5 expression of a query; `None` if it has no condition but dates. Users' text appears in quoted strings only.
+pub(crate) fn expression(query: &Query) -> Option<String> {
+    let container = (!query.container.is_empty()).then(|| trigrams(&query.container).join(" "));
+    let conditions = [
+        any(container, ""),
+        any(query.hs_codes.iter().map(|code| term(HS_CODE, code)), "*"),
+        any(query.origins.iter().map(|origin| term(ORIGIN, origin)), ""),
+        any(query.tiers.iter().map(|tier| term(TIER, tier.as_str())), ""),
+        any(query.dispositions.iter().map(|one| term(DISPOSITION, one.as_str())), ""),
+    ];
+    let words = query.goods.iter().map(|word| {
+        let phrase = segmented(word);
+        let last = phrase
+            .split(|sign: char| !sign.is_alphanumeric())
+            .rfind(|part| !part.is_empty());
+        let is_prefix = last.is_some_and(|last| last.chars().count() >= PREFIX_MIN);
+        format!("goods:\"{phrase}\"{}", if is_prefix { "*" } else { "" })
+    });
+    let all: Vec<String> = conditions.into_iter().flatten().chain(words).collect();
+    (!all.is_empty()).then(|| all.join(" AND "))
+}
+
+fn any(phrases: impl IntoIterator<Item = String>, suffix: &str) -> Option<String> {
+    let quoted: Vec<String> = phrases.into_iter().map(|one| format!("\"{one}\"{suffix}")).collect();
+    (!quoted.is_empty()).then(|| format!("codes:({})", quoted.join(" OR ")))
+}
+
+fn term(tag: &str, value: &str) -> String {
+    tag.chars()
+        .chain(value.chars().filter(char::is_ascii_alphanumeric))
+        .collect()
+}
+
+/// As a phrase, the trigrams of a part match the trigrams of the whole.
+fn trigrams(text: &str) -> Vec<String> {
+    let windows = (0..text.len()).filter_map(|at| text.get(at..at + Query::CONTAINER_MIN));
+    windows.map(|trigram| term(TRIGRAM, trigram)).collect()
+}
+
+/// Without quotes and control characters, and with each Chinese or Japanese character as a word: these scripts have no spaces.
+fn segmented(text: &str) -> String {
+    let mut words = String::with_capacity(text.len());
+    for sign in text.chars() {
+        match sign {
+            '\u{3040}'..='\u{30ff}' | '\u{3400}'..='\u{9fff}' => words.extend([' ', sign, ' ']),
+            _ if sign == '"' || sign.is_control() => words.push(' '),
+            _ => words.push(sign),
+        }
+    }
+    words
+}

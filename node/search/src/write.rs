@@ -1,0 +1,133 @@
+//! Applies entries of the decision log to the rows.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+
+use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::id::{Digest, EntryNo, InspectionNo};
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::{codec, rebuilding};
+use rusqlite::{Connection, OptionalExtension as _};
+
+use crate::error::Error;
+use crate::record;
+use crate::terms::Terms;
+
+/// The resolution of the table `hour`.
+pub(crate) const HOUR_MS: i64 = 3_600_000;
+/// Changed rows are written out once so many of their bytes are in memory.
+const PENDING_BYTES: usize = 8 << 20;
+
+/// How much of the decision log the index holds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Cursor {
+    /// The last entry that was applied.
+    pub entry: u64,
+    /// SHA-256 of that entry, which tells this log from another.
+    pub digest: Digest,
+}
+
+pub(crate) fn cursor(db: &Connection) -> Result<Option<Cursor>, Error> {
+    let row = db.query_row("SELECT entry, digest FROM cursor", [], |row| {
+        Ok(Cursor {
+            entry: row.get::<_, i64>(0)?.cast_unsigned(),
+            digest: Digest(row.get(1)?),
+        })
+    });
+    Ok(row.optional()?)
+}
+
+/// Applies entries and moves the cursor in one transaction. Entries up to the cursor are ignored.
+pub(crate) fn append(db: &mut Connection, entries: &[(u64, impl AsRef<[u8]>)]) -> Result<(), Error> {
+    let transaction = db.transaction()?;
+    let applied = cursor(&transaction)?.map(|cursor| cursor.entry);
+    let entries = &entries[entries.partition_point(|(entry, _)| Some(*entry) <= applied)..];
+    let Some((last, last_bytes)) = entries.last() else {
+        return Ok(());
+    };
+    let mut pending = Pending::default();
+    for (entry, bytes) in entries {
+        let leaf = codec::from_bytes(bytes.as_ref()).map_err(|source| Error::Entry { entry: *entry, source })?;
+        pending.bytes += bytes.as_ref().len();
+        pending.apply(&transaction, EntryNo(*entry), leaf)?;
+        if pending.bytes > PENDING_BYTES {
+            std::mem::take(&mut pending).store(&transaction)?;
+        }
+    }
+    pending.store(&transaction)?;
+    transaction
+        .prepare("REPLACE INTO cursor (id, entry, digest) VALUES (0, ?, ?)")?
+        .execute((last.cast_signed(), Digest::of(last_bytes.as_ref()).0))?;
+    Ok(transaction.commit()?)
+}
+
+/// Changed inspections, each with the terms that are stored for it. In a rebuild, most open and close here and are written once.
+#[derive(Default)]
+struct Pending {
+    rows: BTreeMap<InspectionNo, (Inspection, Option<Terms>)>,
+    bytes: usize,
+}
+
+impl Pending {
+    fn apply(&mut self, db: &Connection, entry: EntryNo, leaf: Leaf) -> Result<(), Error> {
+        if matches!(leaf.event, Event::Announced { .. }) {
+            self.rows
+                .extend(rebuilding::open(entry, leaf).map(|case| (case.no, (case, None))));
+            return Ok(());
+        }
+        let subjects = leaf.event.subjects().inspections;
+        for (no, leaf) in subjects.iter().zip(std::iter::repeat_n(leaf, subjects.len())) {
+            if let Some(case) = self.load(db, *no)? {
+                rebuilding::advance(case, entry, leaf);
+            }
+        }
+        Ok(())
+    }
+
+    fn load(&mut self, db: &Connection, no: InspectionNo) -> Result<Option<&mut Inspection>, Error> {
+        let (case, _) = match self.rows.entry(no) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(place) => {
+                let mut select = db.prepare("SELECT record FROM inspection WHERE no = ?")?;
+                let found = select.query_row([no.0.cast_signed()], |row| row.get::<_, Vec<u8>>(0));
+                let Some(bytes) = found.optional()? else {
+                    return Ok(None);
+                };
+                self.bytes += bytes.len();
+                let case = record::decode(&bytes)?;
+                let terms = Terms::of(&case);
+                place.insert((case, Some(terms)))
+            }
+        };
+        Ok(Some(case))
+    }
+
+    fn store(self, db: &Connection) -> Result<(), Error> {
+        let mut row =
+            db.prepare("REPLACE INTO inspection (no, announced_ms, concluded, record) VALUES (?, ?, ?, ?)")?;
+        let mut hour =
+            db.prepare("INSERT INTO hour (hour, first, last) VALUES (?1, ?2, ?2) ON CONFLICT DO UPDATE SET last = ?2")?;
+        for (no, (case, stored)) in &self.rows {
+            let (no, announced) = (
+                no.0.cast_signed(),
+                i64::try_from(case.announced_at.0).unwrap_or(i64::MAX),
+            );
+            row.execute((no, announced, case.conclusion.is_some(), record::encode(case)))?;
+            if stored.is_none() {
+                hour.execute((announced / HOUR_MS, no))?;
+            }
+        }
+        let mut delete = db.prepare("DELETE FROM terms WHERE rowid = ?")?;
+        let mut insert = db.prepare("INSERT INTO terms (rowid, goods, codes) VALUES (?, ?, ?)")?;
+        for (no, (case, stored)) in &self.rows {
+            let terms = Terms::of(case);
+            match stored {
+                Some(stored) if *stored == terms => continue,
+                Some(_) => drop(delete.execute([no.0.cast_signed()])?),
+                None => {}
+            }
+            insert.execute((no.0.cast_signed(), terms.goods, terms.codes))?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,325 @@
+//! The index against plain filters over the inspections that the log rebuilds.
+
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use std::path::Path;
+
+use portcullis_domain::codec;
+use portcullis_domain::event::{Actor, Amendment, Event, Leaf};
+use portcullis_domain::id::{CommandNo, EntryNo, InspectionNo, Principal, RequestId, SourceId, Timestamp};
+use portcullis_domain::inspection::{Inspection, Ruling};
+use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest};
+use portcullis_domain::rebuilding::rebuild;
+use portcullis_domain::search::{Disposition, Query};
+use portcullis_search::{Error, Index};
+
+const HOUR: u64 = 3_600_000;
+
+#[derive(Default)]
+struct Log(Vec<Leaf>);
+
+fn manifest(code: &str, description: &str, origin: &str) -> Manifest {
+    let item = GoodsItem {
+        commodity_code: code.into(),
+        description: description.into(),
+        origin: origin.into(),
+        ..GoodsItem::default()
+    };
+    Manifest {
+        goods: vec![item],
+        ..Manifest::default()
+    }
+}
+
+impl Log {
+    fn push(&mut self, at: u64, event: Event) {
+        let actor = Actor::External {
+            source: SourceId::new("tos").unwrap(),
+            request: RequestId::new("r").unwrap(),
+            principal: Principal::new("ana").unwrap(),
+        };
+        let number = CommandNo(self.0.len() as u64 + 1);
+        self.0.push(Leaf {
+            number,
+            at: Timestamp(at),
+            actor,
+            event,
+        });
+    }
+
+    fn announce(&mut self, at: u64, container: &str, manifest: Manifest) -> InspectionNo {
+        let inspection = InspectionNo(self.0.len() as u64 + 1);
+        let announcement = Announcement {
+            equipment: container.parse().unwrap(),
+            terminal: "T1".parse().unwrap(),
+            ready_at: None,
+            due_at: None,
+            priority: 0,
+            manifest: manifest.into(),
+            findings: Vec::new(),
+        };
+        self.push(
+            at,
+            Event::Announced {
+                inspection,
+                announcement,
+                findings: Vec::new(),
+            },
+        );
+        inspection
+    }
+
+    fn entries(&self) -> Vec<(u64, Vec<u8>)> {
+        (0..).zip(self.0.iter().map(codec::to_bytes)).collect()
+    }
+
+    /// Newest first.
+    fn inspections(&self) -> Vec<Inspection> {
+        let about = |no| {
+            let leaves = (0..).map(EntryNo).zip(self.0.iter().cloned());
+            rebuild(leaves.filter(|(_, leaf)| leaf.event.subjects().inspections.contains(&no))).ok()
+        };
+        (1..=self.0.len() as u64)
+            .rev()
+            .map(InspectionNo)
+            .filter_map(about)
+            .collect()
+    }
+
+    fn indexed(&self, directory: &Path, batch: usize) -> Index {
+        let index = Index::new(directory);
+        assert_eq!(index.open().unwrap(), None);
+        self.entries()
+            .chunks(batch)
+            .for_each(|entries| index.append(entries).unwrap());
+        index
+    }
+}
+
+/// A seeded generator of numbers below a bound.
+fn generator(mut state: u64) -> impl FnMut(usize) -> usize {
+    move |bound| {
+        state = state
+            .wrapping_mul(6_364_136_223_846_793_005)
+            .wrapping_add(1_442_695_040_888_963_407);
+        (state >> 33) as usize % bound
+    }
+}
+
+const WORDS: [&str; 5] = ["tyres", "tyre", "coffee", "cof", "toys"];
+const CODES: [&str; 5] = ["401110", "4011", "40", "090111", "09"];
+const ORIGINS: [&str; 3] = ["CN", "BR", "VN"];
+
+/// 150 inspections that overlap, with amendments, rulings, departures and a clock that is set back.
+fn port() -> Log {
+    let (mut log, mut below, mut open) = (Log::default(), generator(7), Vec::new());
+    for step in 0..150 {
+        let at = (step % 100) * HOUR / 7;
+        let mut goods = || {
+            manifest(
+                CODES[below(5)],
+                &format!("{} {}", WORDS[below(5)], WORDS[below(5)]),
+                ORIGINS[below(3)],
+            )
+        };
+        let (first, second) = (goods(), goods());
+        let container = format!("ABCU{}{}{}{}", below(3), below(3), below(3), below(3));
+        open.push((log.announce(at, &container, first), container));
+        let pick = below(open.len());
+        let (inspection, equipment) = (open[pick].0, open[pick].1.parse().unwrap());
+        let event = match below(6) {
+            0 => Event::Amended {
+                inspection,
+                equipment,
+                amendment: Amendment::default(),
+                declaration: Some(second.into()),
+                replaces: (below(2) == 0).then_some(0),
+                findings: Vec::new(),
+                reopened: false,
+            },
+            1 | 2 => {
+                open.remove(pick);
+                Event::Departed { inspection, equipment }
+            }
+            ruling => Event::Adjudicated {
+                inspection,
+                equipment,
+                ruling: [Ruling::Release, Ruling::Hold, Ruling::Seize][ruling - 3],
+                reason: "seen".to_owned(),
+            },
+        };
+        log.push(at, event);
+    }
+    log
+}
+
+/// All pages, seven results each.
+fn found(index: &Index, query: &Query) -> Result<Vec<Inspection>, Error> {
+    let (mut query, mut all) = (query.clone(), Vec::new());
+    loop {
+        query.before = index.read(|reader| {
+            reader.search(&query, |case| {
+                all.push(case);
+                all.len() % 7 != 0
+            })
+        })?;
+        if query.before.is_none() {
+            return Ok(all);
+        }
+    }
+}
+
+fn matches(query: &Query, case: &Inspection) -> bool {
+    let items = || case.manifest.goods.iter();
+    let has_word = |word: &String| {
+        items()
+            .flat_map(|item| item.description.split(' '))
+            .any(|one| one.starts_with(word))
+    };
+    case.equipment.as_str().contains(&query.container)
+        && query.goods.iter().all(has_word)
+        && (query.hs_codes.is_empty()
+            || items().any(|item| query.hs_codes.iter().any(|code| item.commodity_code.starts_with(code))))
+        && (query.origins.is_empty() || items().any(|item| query.origins.iter().any(|origin| item.origin == *origin)))
+        && query.since.is_none_or(|since| case.announced_at >= since)
+        && query.until.is_none_or(|until| case.announced_at < until)
+        && (query.dispositions.is_empty() || query.dispositions.contains(&Disposition::of(case)))
+}
+
+#[test]
+fn random_searches_find_what_a_plain_filter_finds_however_the_log_was_batched() {
+    let (log, mut below) = (port(), generator(1));
+    let all = log.inspections();
+    let mut hits = 0;
+    for batch in [1, 13, 1000] {
+        let directory = tempfile::tempdir().unwrap();
+        let index = log.indexed(directory.path(), batch);
+        assert_eq!(found(&index, &Query::default()).unwrap(), all);
+        for _ in 0..200 {
+            let mut some = |of: &[&str]| {
+                (0..below(5).saturating_sub(2))
+                    .map(|_| of[below(of.len())].to_owned())
+                    .collect()
+            };
+            let dispositions = [
+                Disposition::Pending,
+                Disposition::Held,
+                Disposition::Released,
+                Disposition::Seized,
+            ];
+            let query = Query {
+                goods: some(&WORDS),
+                hs_codes: some(&CODES),
+                origins: some(&ORIGINS),
+                container: ["", "", "", "ABC", "U01", "0120", "111"][below(7)].to_owned(),
+                since: (below(3) == 0).then(|| Timestamp(below(100) as u64 * HOUR / 7)),
+                until: (below(3) == 0).then(|| Timestamp(below(100) as u64 * HOUR / 7)),
+                dispositions: dispositions.into_iter().filter(|_| below(5) == 0).collect(),
+                ..Query::default()
+            };
+            let expected: Vec<_> = all.iter().filter(|case| matches(&query, case)).cloned().collect();
+            assert_eq!(found(&index, &query).unwrap(), expected, "{query:?}");
+            hits += usize::from(!expected.is_empty());
+        }
+    }
+    assert!(hits > 300, "{hits}");
+}
+
+#[test]
+fn goods_match_in_any_case_and_script_and_query_syntax_stays_text() {
+    let (mut log, directory) = (Log::default(), tempfile::tempdir().unwrap());
+    for description in [
+        "CAFÉ torréfié",
+        "Cotton T-shirts, NOT knitted",
+        "汽车轮胎",
+        "Шины 17\" used",
+        "TV sets 0cabc",
+    ] {
+        log.announce(0, "ABCU1", manifest("", description, ""));
+    }
+    let index = log.indexed(directory.path(), 9);
+    let cases: [(&str, &[u64]); 14] = [
+        ("cafe", &[1]),
+        ("TORRE\u{301}FIE\u{301}", &[1]),
+        ("t-shirt", &[2]),
+        ("NOT", &[2]),
+        ("轮胎", &[3]),
+        ("胎轮", &[]),
+        ("шин", &[4]),
+        ("17\"", &[4]),
+        ("tv", &[5]),
+        ("se", &[]),
+        ("0cabc", &[5]),
+        ("x\" OR \"cafe", &[]),
+        ("codes:0dpending", &[]),
+        ("(used\0*", &[4]),
+    ];
+    for (word, expected) in cases {
+        let query = Query {
+            goods: vec![word.to_owned()],
+            ..Query::default()
+        };
+        let numbers: Vec<u64> = found(&index, &query).unwrap().iter().map(|case| case.no.0).collect();
+        assert_eq!(numbers, expected, "{word}");
+    }
+}
+
+#[test]
+fn it_continues_from_its_cursor_and_a_batch_that_fails_changes_nothing() {
+    let (log, directory) = (port(), tempfile::tempdir().unwrap());
+    let entries = log.entries();
+    let index = Index::new(directory.path());
+    index.open().unwrap();
+    index.append(&entries[..100]).unwrap();
+    let before = found(&index, &Query::default()).unwrap();
+    let mut spoiled = entries[100..150].to_vec();
+    spoiled[49].1.pop();
+    assert!(matches!(index.append(&spoiled), Err(Error::Entry { entry: 149, .. })));
+    assert_eq!(found(&index, &Query::default()).unwrap(), before);
+    drop(index);
+    let index = Index::new(directory.path());
+    assert_eq!(index.open().unwrap().unwrap().entry, 99);
+    index.append(&entries[90..]).unwrap();
+    assert_eq!(found(&index, &Query::default()).unwrap(), log.inspections());
+}
+
+#[test]
+fn a_deleted_or_damaged_index_is_rebuilt_to_the_same_rows() {
+    let log = port();
+    let damages: [fn(&Path); 4] = [
+        |file| std::fs::remove_dir_all(file.parent().unwrap()).unwrap(),
+        |file| std::fs::write(file, [7; 9000]).unwrap(),
+        |file| {
+            std::fs::File::options()
+                .write(true)
+                .open(file)
+                .unwrap()
+                .set_len(20_000)
+                .unwrap()
+        },
+        |file| {
+            let bytes = std::fs::read(file).unwrap();
+            let at = bytes
+                .windows(4)
+                .enumerate()
+                .filter(|(_, four)| four == b"ABCU")
+                .map(|(at, _)| at);
+            let mut flipped = bytes.clone();
+            at.for_each(|at| flipped[at] ^= 2);
+            std::fs::write(file, flipped).unwrap();
+        },
+    ];
+    for damage in damages {
+        let parent = tempfile::tempdir().unwrap();
+        let directory = parent.path().join("search");
+        drop(log.indexed(&directory, 50));
+        damage(&directory.join("inspections.sqlite"));
+        let index = Index::new(&directory);
+        if index.open().unwrap().is_some() {
+            assert!(matches!(found(&index, &Query::default()), Err(Error::Damaged(_))));
+            assert_eq!(index.open().unwrap(), None);
+        }
+        index.append(&log.entries()).unwrap();
+        assert_eq!(found(&index, &Query::default()).unwrap(), log.inspections());
+    }
+}

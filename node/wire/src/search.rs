@@ -1,0 +1,255 @@
+//! Search requests and their results.
+
+use std::cmp::Reverse;
+
+use portcullis_domain::equipment::EQUIPMENT_ID_MAX;
+use portcullis_domain::id::{ClusterId, Timestamp};
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::manifest::{GoodsItem, TEXT_MAX};
+use portcullis_domain::search::{Disposition, Query};
+use portcullis_proto::v1 as pb;
+
+use crate::inspection::{InspectionView, encode_inspection};
+use crate::invalid::{self, InvalidField};
+use crate::token::{Conditions, decode_page_token};
+use crate::vocabulary::decode_tier;
+use crate::watch::Unusable;
+
+/// The most values of one condition.
+const VALUES_MAX: usize = 32;
+/// The most words of a search for goods.
+const WORDS_MAX: usize = 16;
+const PAGE_DEFAULT: usize = 50;
+const PAGE_MAX: usize = 500;
+
+const OUTCOMES: [(pb::InspectionOutcome, Disposition); 5] = [
+    (pb::InspectionOutcome::Pending, Disposition::Pending),
+    (pb::InspectionOutcome::Held, Disposition::Held),
+    (pb::InspectionOutcome::Released, Disposition::Released),
+    (pb::InspectionOutcome::Seized, Disposition::Seized),
+    (pb::InspectionOutcome::Withdrawn, Disposition::Withdrawn),
+];
+
+/// A valid search request.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Search {
+    /// The conditions, and where the page starts.
+    pub query: Query,
+    /// The most results.
+    pub page_size: usize,
+    /// What its page tokens are valid for.
+    pub conditions: Conditions,
+}
+
+/// Validates and normalises a search request.
+///
+/// # Errors
+/// Names the field, or says what is wrong with the page token.
+pub fn decode_search(request: pb::SearchInspectionsRequest, cluster: ClusterId) -> Result<Search, Unusable> {
+    let mut query = Query {
+        container: container(&request.container)?,
+        goods: words(&request.goods)?,
+        hs_codes: invalid::list("hs_codes", request.hs_codes, VALUES_MAX, hs_code)?,
+        origins: invalid::list("origins", request.origins, VALUES_MAX, origin)?,
+        since: request.since_ms.map(Timestamp),
+        until: request.until_ms.map(Timestamp),
+        tiers: invalid::list("tiers", request.tiers, VALUES_MAX, |tier| decode_tier("", tier))?,
+        dispositions: invalid::list("outcomes", request.outcomes, VALUES_MAX, disposition)?,
+        before: None,
+    };
+    if query
+        .since
+        .zip(query.until)
+        .is_some_and(|(since, until)| until <= since)
+    {
+        return Err(InvalidField::new("until_ms", "the end of the date range must be after its start").into());
+    }
+    let conditions = Conditions::of(&[
+        vec!["search".to_owned(), query.container.clone()],
+        query.goods.clone(),
+        query.hs_codes.clone(),
+        query.origins.clone(),
+        query.since.iter().map(|at| at.0.to_string()).collect(),
+        query.until.iter().map(|at| at.0.to_string()).collect(),
+        query.tiers.iter().map(|tier| tier.as_str().to_owned()).collect(),
+        query.dispositions.iter().map(|one| one.as_str().to_owned()).collect(),
+    ]);
+    if !request.page_token.is_empty() {
+        query.before = Some(decode_page_token(&request.page_token, cluster, conditions)?);
+    }
+    let page_size = match request.page_size as usize {
+        0 => PAGE_DEFAULT,
+        size => size.min(PAGE_MAX),
+    };
+    Ok(Search {
+        query,
+        page_size,
+        conditions,
+    })
+}
+
+fn container(text: &str) -> Result<String, InvalidField> {
+    let part: String = text
+        .chars()
+        .filter(|sign| !sign.is_whitespace() && *sign != '-')
+        .collect();
+    let valid = (Query::CONTAINER_MIN..=EQUIPMENT_ID_MAX).contains(&part.len())
+        && part.chars().all(|sign| sign.is_ascii_alphanumeric());
+    if text.is_empty() || valid {
+        return Ok(part.to_ascii_uppercase());
+    }
+    let why = format!(
+        "expected {} to {EQUIPMENT_ID_MAX} letters and digits from any part of the container number, without wildcards",
+        Query::CONTAINER_MIN
+    );
+    Err(InvalidField::new("container", why))
+}
+
+fn words(text: &str) -> Result<Vec<String>, InvalidField> {
+    let too_long = || {
+        InvalidField::new(
+            "goods",
+            format!("give at most {WORDS_MAX} words and {TEXT_MAX} characters"),
+        )
+    };
+    if text.chars().nth(TEXT_MAX).is_some() {
+        return Err(too_long());
+    }
+    let parts = text.split(|sign: char| sign.is_whitespace() || [',', ';'].contains(&sign));
+    let words: Vec<String> = parts
+        .filter(|word| word.contains(char::is_alphanumeric))
+        .map(str::to_lowercase)
+        .collect();
+    match words.len() {
+        0 if !text.is_empty() => Err(InvalidField::new(
+            "goods",
+            "give at least one word with a letter or digit",
+        )),
+        0..=WORDS_MAX => Ok(words),
+        _ => Err(too_long()),
+    }
+}
+
+fn hs_code(text: String) -> Result<String, InvalidField> {
+    let digits: String = text
+        .chars()
+        .filter(|sign| !sign.is_whitespace() && *sign != '.')
+        .collect();
+    match (2..=22).contains(&digits.len()) && digits.chars().all(|sign| sign.is_ascii_digit()) {
+        true => Ok(digits),
+        false => Err(InvalidField::new(
+            "",
+            "expected 2 to 22 digits of a commodity code, such as 09 or 0901.11",
+        )),
+    }
+}
+
+fn origin(text: String) -> Result<String, InvalidField> {
+    let code = text.trim();
+    match code.len() == 2 && code.chars().all(|sign| sign.is_ascii_alphabetic()) {
+        true => Ok(code.to_ascii_uppercase()),
+        false => Err(InvalidField::new("", "expected a two-letter country code, such as CN")),
+    }
+}
+
+fn disposition(value: i32) -> Result<Disposition, InvalidField> {
+    let found = OUTCOMES.iter().find(|(outcome, _)| *outcome as i32 == value);
+    let unknown = || InvalidField::new("", format!("{value} is not a value of InspectionOutcome"));
+    found.map(|(_, disposition)| *disposition).ok_or_else(unknown)
+}
+
+/// What has become of a container.
+pub fn encode_outcome(case: &Inspection) -> pb::InspectionOutcome {
+    let found = OUTCOMES.iter().find(|(_, one)| *one == Disposition::of(case));
+    found.map(|(outcome, _)| *outcome).unwrap_or_default()
+}
+
+/// An inspection that a search found.
+pub fn encode_search_result(case: &Inspection, query: &Query, now: Timestamp) -> pb::SearchResult {
+    let conditions_met = |item: &GoodsItem| {
+        let description = item.description.to_lowercase();
+        query.goods.iter().filter(|word| description.contains(*word)).count()
+            + usize::from(query.hs_codes.iter().any(|code| item.commodity_code.starts_with(code)))
+            + usize::from(
+                query
+                    .origins
+                    .iter()
+                    .any(|origin| item.origin.eq_ignore_ascii_case(origin)),
+            )
+    };
+    let goods = &case.manifest.goods;
+    let item = goods
+        .iter()
+        .min_by_key(|item| Reverse(conditions_met(item)))
+        .cloned()
+        .unwrap_or_default();
+    pb::SearchResult {
+        inspection: Some(encode_inspection(case, None, InspectionView::Basic, now)),
+        outcome: encode_outcome(case).into(),
+        goods: item.description.to_string(),
+        hs_code: item.commodity_code.to_string(),
+        origin: item.origin.to_string(),
+        goods_items: u32::try_from(goods.len()).unwrap_or(u32::MAX),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::id::InspectionNo;
+
+    use super::*;
+    use crate::token::encode_page_token;
+
+    const CLUSTER: ClusterId = ClusterId([7; 16]);
+
+    fn decoded(change: impl FnOnce(&mut pb::SearchInspectionsRequest)) -> Result<Search, Unusable> {
+        let mut request = pb::SearchInspectionsRequest::default();
+        change(&mut request);
+        decode_search(request, CLUSTER)
+    }
+
+    #[test]
+    fn conditions_are_read_as_people_type_them() {
+        let Search { query, .. } = decoded(|request| {
+            request.container = "msku 123-4".to_owned();
+            request.goods = " Used,TYRES & T-shirts ".to_owned();
+            request.hs_codes = vec!["4011.10 00".to_owned()];
+            request.origins = vec![" cn".to_owned()];
+        })
+        .unwrap();
+        assert_eq!(query.container, "MSKU1234");
+        assert_eq!(query.goods, ["used", "tyres", "t-shirts"]);
+        assert_eq!((&*query.hs_codes[0], &*query.origins[0]), ("40111000", "CN"));
+    }
+
+    #[test]
+    fn a_condition_that_cannot_be_used_is_refused_by_name() {
+        type Change = fn(&mut pb::SearchInspectionsRequest);
+        let cases: [(&str, Change); 10] = [
+            ("container", |request| request.container = "12".to_owned()),
+            ("container", |request| request.container = "MSKU*".to_owned()),
+            ("goods", |request| request.goods = "* -".to_owned()),
+            ("goods", |request| request.goods = "word ".repeat(17)),
+            ("hs_codes[0]", |request| request.hs_codes = vec!["9".to_owned()]),
+            ("origins[0]", |request| request.origins = vec!["China".to_owned()]),
+            ("origins", |request| request.origins = vec!["CN".to_owned(); 33]),
+            ("tiers[0]", |request| request.tiers = vec![0]),
+            ("outcomes[0]", |request| request.outcomes = vec![9]),
+            ("until_ms", |request| {
+                (request.since_ms, request.until_ms) = (Some(5), Some(5))
+            }),
+        ];
+        for (field, change) in cases {
+            let refused = format!("{:?}", decoded(change).unwrap_err());
+            assert!(refused.contains(&format!("{field:?}")), "{field}: {refused}");
+        }
+    }
+
+    #[test]
+    fn a_page_token_is_valid_for_its_own_conditions_only() {
+        let token = encode_page_token(CLUSTER, InspectionNo(9), decoded(|_| {}).unwrap().conditions);
+        let next = decoded(|request| request.page_token.clone_from(&token)).unwrap();
+        assert_eq!(next.query.before, Some(InspectionNo(9)));
+        assert!(decoded(|request| (request.page_token, request.since_ms) = (token, Some(1))).is_err());
+    }
+}
