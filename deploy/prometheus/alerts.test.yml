@@ -327,7 +327,7 @@ tests:
           - exp_labels: { severity: warning, instance: a, task: retention }
             exp_annotations:
               summary: "The background task retention is failing: a"
-              description: "It has panicked, or cannot keep up with the decision log."
+              description: "It has panicked, keeps failing, or cannot keep up with the decision log."
               runbook_url: docs/runbook.md#portcullistaskfailing
       - eval_time: 45m
         alertname: PortcullisTaskFailing
@@ -335,5 +335,21 @@ tests:
           - exp_labels: { severity: warning, instance: a, task: traces }
             exp_annotations:
               summary: "The background task traces is failing: a"
-              description: "It has panicked, or cannot keep up with the decision log."
+              description: "It has panicked, keeps failing, or cannot keep up with the decision log."
+              runbook_url: docs/runbook.md#portcullistaskfailing
+  - interval: 1m
+    input_series:
+      - series: 'portcullis_task_errors_total{instance="a",task="search-index"}'
+        values: '0 3x15 3+6x10'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: PortcullisTaskFailing
+        exp_alerts: []
+      - eval_time: 25m
+        alertname: PortcullisTaskFailing
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, task: search-index }
+            exp_annotations:
+              summary: "The background task search-index is failing: a"
+              description: "It has panicked, keeps failing, or cannot keep up with the decision log."
               runbook_url: docs/runbook.md#portcullistaskfailing

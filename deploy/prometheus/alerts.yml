@@ -192,13 +192,15 @@ groups:
           description: "Readings stay on the nodes' disks, which will fill up."
           runbook_url: docs/runbook.md#portcullisarchivefailing
       - alert: PortcullisTaskFailing
-        expr: increase(portcullis_task_panics_total[10m]) > 0 or min_over_time(portcullis_projection_lag_entries[10m]) > 100
+        expr: >-
+          increase(portcullis_task_panics_total[10m]) > 0 or increase(portcullis_task_errors_total[10m]) > 20
+          or min_over_time(portcullis_projection_lag_entries[10m]) > 100
         for: 0m
         labels:
           severity: warning
         annotations:
           summary: "The background task {{ $labels.task }} is failing: {{ $labels.instance }}"
-          description: "It has panicked, or cannot keep up with the decision log."
+          description: "It has panicked, keeps failing, or cannot keep up with the decision log."
           runbook_url: docs/runbook.md#portcullistaskfailing
       - alert: PortcullisSecurity
         expr: max(portcullis_alarms{about="security"}) > 0

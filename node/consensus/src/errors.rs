@@ -18,15 +18,15 @@ pub enum OpenError {
     Snapshot(#[from] SnapshotError),
     /// The newest snapshot is damaged, and the Raft log does not lead up to it from the one before it.
     #[error(
-        "{0}, and the Raft log does not lead up to it from one before it; remove this node from the \
-         cluster and add a new one with a new id, or, if the folder was restored just now, restore it again; never put an \
-         older copy of a node's folder back: it has forgotten entries and votes"
+        "{0}, and the Raft log cannot rebuild it from an earlier snapshot; remove this node from the cluster and add \
+         a new one with a new id, or, if the data directory was just restored, restore it again; never put back an \
+         older copy of a data directory: it lacks later entries and votes"
     )]
     NeededSnapshot(#[source] SnapshotError),
     /// The file system refuses the Raft log; nothing says that it is damaged.
     #[error(
-        "the Raft log in {folder} cannot be opened: {source}; check the disk, its free space and the permissions of the \
-         folder, then start again"
+        "the Raft log in {folder} cannot be opened: {source}; check the disk, its free space and the directory \
+         permissions, then restart"
     )]
     LogIo {
         /// Where it is.
@@ -50,8 +50,9 @@ pub enum OpenError {
     },
     /// The Raft log cannot be read.
     #[error(
-        "the Raft log in {folder} is damaged: {source}; a write that a crash left unfinished would have been cut off, this is \
-         something else; do not repair it by hand: remove this node from the cluster and add a new one with a new id"
+        "the Raft log in {folder} is damaged: {source}; this is not an incomplete write from a crash, which would \
+         have been truncated; do not repair it by hand: remove this node from the cluster and add a new one with a \
+         new id"
     )]
     Log {
         /// Where it is.
@@ -60,7 +61,7 @@ pub enum OpenError {
         source: io::Error,
     },
     /// The Raft log is whole and not for this program.
-    #[error("the Raft log in {folder} is not for this program: {source}")]
+    #[error("the Raft log in {folder} is incompatible with this binary: {source}")]
     LogForeign {
         /// Where it is.
         folder: PathBuf,
@@ -69,8 +70,8 @@ pub enum OpenError {
     },
     /// The decision log's folder cannot be read.
     #[error(
-        "the decision log in {folder} cannot be opened: {source}; check the disk and the permissions of the folder, then \
-         start again"
+        "the decision log in {folder} cannot be opened: {source}; check the disk and the directory permissions, then \
+         restart"
     )]
     DecisionLog {
         /// Where it is.
@@ -83,8 +84,8 @@ pub enum OpenError {
     Blobs(#[source] io::Error),
     /// Snapshot, bundles and Raft log do not give a state.
     #[error(
-        "the state of this node cannot be restored: {0}; if that names no remedy, start again, and if it stays so remove this \
-         node from the cluster and add a new one with a new id"
+        "the state of this node cannot be restored: {0}; if no remedy is given, restart; if the error persists, \
+         remove this node from the cluster and add a new one with a new id"
     )]
     Restore(String),
     /// A setting that cannot work.
@@ -165,7 +166,7 @@ pub enum ProposeError {
 
 fn advice(retry_after: Duration) -> String {
     match retry_after.is_zero() {
-        true => "sending it again as it is does not help".to_owned(),
+        true => "retrying the same request will not help".to_owned(),
         false => format!("try again in {} ms", retry_after.as_millis()),
     }
 }
@@ -215,7 +216,8 @@ pub enum ReadError {
     },
     /// The entry is in a bundle that this replica lacks, and no other node could give it.
     #[error(
-        "entry {entry} of the decision log is not on this node yet and no other node gave it: {detail}; try again or ask another node"
+        "entry {entry} of the decision log is not on this node yet and no other node supplied it: {detail}; try \
+         again or use another node"
     )]
     NotHere {
         /// The entry.
@@ -225,8 +227,8 @@ pub enum ReadError {
     },
     /// The index is being opened after a start, or made again from the log.
     #[error(
-        "the index of this node is {}; try again in a moment or ask another node",
-        indexed.map_or("being opened".to_owned(), |indexed| format!("being made: {indexed} of {size} entries are in it"))
+        "the index of this node is {}; try again in a moment or use another node",
+        indexed.map_or("being opened".to_owned(), |indexed| format!("being built: {indexed} of {size} entries are indexed"))
     )]
     IndexBehind {
         /// Entries in it; none while it is being opened.
@@ -252,21 +254,21 @@ pub enum ReadError {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ChangeError {
     /// Only the leader can do this.
-    #[error("this node does not lead; the leader is {}", leader.map_or("unknown".to_owned(), |id| format!("node {id}")))]
+    #[error("this node is not the leader; the leader is {}", leader.map_or("unknown".to_owned(), |id| format!("node {id}")))]
     NotLeader {
         /// Who leads, as far as known.
         leader: Option<u64>,
     },
     /// It did not happen in time. It may still happen.
-    #[error("not finished within {} ms; it may still happen", waited.as_millis())]
+    #[error("not finished within {} ms; it may still complete", waited.as_millis())]
     Deadline {
         /// How long was waited.
         waited: Duration,
     },
     /// The node that was to lead has not taken over in time.
     #[error(
-        "node {to} has not taken the lead within {} ms; this node has given it up and serves nothing until the voters have elected \
-         somebody, which takes them an election timeout",
+        "node {to} did not become leader within {} ms; this node has stepped down and serves no requests until a new \
+         leader is elected, which takes one election timeout",
         waited.as_millis()
     )]
     NotTaken {
@@ -276,7 +278,7 @@ pub enum ChangeError {
         waited: Duration,
     },
     /// The node lost the lead before it was decided.
-    #[error("the leader changed before it was decided: it may have happened; look at the voters first")]
+    #[error("the leader changed before the change was committed, so the outcome is unknown; check the voters first")]
     Unknown,
     /// Raft refuses it.
     #[error("refused: {0}")]
@@ -304,7 +306,10 @@ mod tests {
         let damaged = of(io::Error::new(io::ErrorKind::InvalidData, "checksum"));
         assert!(damaged.to_string().contains("is damaged"), "{damaged}");
         let newer = of(io::Error::new(io::ErrorKind::Unsupported, "format 9"));
-        assert!(newer.to_string().contains("not for this program: format 9"), "{newer}");
+        assert!(
+            newer.to_string().contains("incompatible with this binary: format 9"),
+            "{newer}"
+        );
         let full = of(io::ErrorKind::StorageFull.into());
         assert!(full.to_string().contains("free space"), "{full}");
     }

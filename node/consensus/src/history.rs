@@ -37,15 +37,13 @@ pub enum HistoryError {
     #[error(transparent)]
     DataFolder(#[from] DataFolderError),
     /// The folder holds something already.
-    #[error("{folder} holds the state of a node already; a history is written into an empty folder only")]
+    #[error("{folder} already holds the state of a node; a history can only be written to an empty directory")]
     NotEmpty {
         /// The folder.
         folder: PathBuf,
     },
     /// There is nothing to read.
-    #[error(
-        "{folder} holds no snapshot: it is not the folder of a node, or of one that has not taken its first snapshot yet"
-    )]
+    #[error("{folder} holds no snapshot: it is not a data directory, or the node has not taken its first snapshot yet")]
     NoSnapshot {
         /// The folder.
         folder: PathBuf,

@@ -12,24 +12,26 @@ use tokio_util::sync::CancellationToken;
 
 use crate::actor_ports::unstamped;
 use crate::heartbeat::Heartbeats;
+use crate::tasks::while_leader;
 
 /// Between two looks. What is there at two of them in a row is no passing matter.
 const LOOK: Duration = Duration::from_secs(5);
 
 /// Works whenever this node leads, until `stop`.
 pub async fn watch(consensus: Consensus, heartbeats: Heartbeats, stop: CancellationToken) {
+    let work = |ended| raise_and_clear(&consensus, &heartbeats, ended);
+    while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
+}
+
+async fn raise_and_clear(consensus: &Consensus, heartbeats: &Heartbeats, stop: CancellationToken) {
     let mut before = None;
     while tokio::time::timeout(LOOK, stop.cancelled()).await.is_err() {
-        if !consensus.leads() {
-            before = None;
-            continue;
-        }
         let view = consensus.view();
         if !view.ledger.holds(Rule::AlarmsStand) {
             continue;
         }
-        let mut now = causes(&view.ledger, |node| condition(&heartbeats, node));
-        now.extend(storage_causes(&view.ledger, |node| storage(&heartbeats, node)));
+        let mut now = causes(&view.ledger, |node| condition(heartbeats, node));
+        now.extend(storage_causes(&view.ledger, |node| storage(heartbeats, node)));
         // A new leader only looks the first time.
         let changes = before
             .replace(now.clone())
@@ -44,7 +46,7 @@ pub async fn watch(consensus: Consensus, heartbeats: Heartbeats, stop: Cancellat
         }
         for answer in consensus.propose(commands).await {
             if let Err(error) = answer {
-                tracing::debug!(%error, "an alarm is proposed again");
+                tracing::debug!(%error, "retrying an alarm proposal");
             }
         }
     }

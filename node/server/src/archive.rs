@@ -102,7 +102,7 @@ impl Archive {
             let read = async { store.get(&place).await?.bytes().await };
             match timeout(PATIENCE, read).await {
                 Ok(Ok(content)) if Digest::of(&content) == digest => return Ok(Some(content)),
-                Ok(Ok(_)) => return Err(self.failed(&format!("what it has at {place} is something else"))),
+                Ok(Ok(_)) => return Err(self.failed(&format!("the object at {place} has unexpected content"))),
                 Ok(Err(Error::NotFound { .. })) => {}
                 Ok(Err(error)) if error.to_string().contains("InvalidObjectState") => {
                     return Err(self.failed(&format!(
@@ -133,7 +133,7 @@ impl Archive {
         match timeout(PATIENCE, self.store().await?.head(&Path::from(TRIAL))).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(Error::NotFound { .. })) => Err(self.failed(&format!(
-                "its marker file {TRIAL} is missing; mount its disk, or create that file if the folder is new"
+                "its marker file {TRIAL} is missing; mount its disk, or create that file if the directory is new"
             ))),
             Ok(Err(error)) => Err(self.failed(&error)),
             Err(_) => Err(self.silent()),
@@ -152,7 +152,7 @@ impl Archive {
         let read = async { store.get(&place).await?.bytes().await };
         match timeout(PATIENCE, read).await {
             Ok(Ok(read)) if read == content => Ok(()),
-            Ok(Ok(_)) => Err(self.failed(&"it does not give back what was written")),
+            Ok(Ok(_)) => Err(self.failed(&"the data read back differs from the data written")),
             Ok(Err(error)) => Err(self.failed(&error)),
             Err(_) => Err(self.silent()),
         }
@@ -181,7 +181,7 @@ impl Archive {
     }
 
     fn silent(&self) -> String {
-        self.failed(&format!("no answer in {} s", PATIENCE.as_secs()))
+        self.failed(&format!("no response within {} s", PATIENCE.as_secs()))
     }
 }
 
@@ -198,10 +198,10 @@ pub fn open(section: &ArchiveSection) -> Result<Arc<dyn ObjectStore>, String> {
     if url.scheme() == "file" {
         let folder = url
             .to_file_path()
-            .map_err(|()| "expected file:///, and the path of a folder".to_owned())?;
+            .map_err(|()| "expected file:/// followed by the path of a directory".to_owned())?;
         // Not made here: a folder that is missing is a disk that is not mounted.
         let store = LocalFileSystem::new_with_prefix(&folder);
-        let store = store.map_err(|_| "there is no such folder; make it, or mount its disk".to_owned())?;
+        let store = store.map_err(|_| "there is no such folder; create it, or mount its disk".to_owned())?;
         return Ok(Arc::new(store.with_fsync(true)));
     }
     let (store, prefix) = cloud(&url, options(section, std::env::vars())?)?;
@@ -274,7 +274,7 @@ fn cloud(url: &Url, options: BTreeMap<String, String>) -> Result<(Box<dyn Object
 
 #[cfg(not(feature = "cloud"))]
 fn cloud(_: &Url, _: BTreeMap<String, String>) -> Result<(Box<dyn ObjectStore>, Path), String> {
-    Err("this program was built without cloud stores; build it with `--features cloud`".to_owned())
+    Err("this binary was built without cloud storage support; build it with `--features cloud`".to_owned())
 }
 
 #[cfg(test)]
@@ -305,7 +305,7 @@ mod tests {
         let file = folder.path().join("held").join(digest.to_string());
         assert_eq!(std::fs::read(&file).unwrap(), b"readings");
         std::fs::write(&file, b"others").unwrap();
-        assert!(archive.get(digest).await.unwrap_err().contains("something else"));
+        assert!(archive.get(digest).await.unwrap_err().contains("unexpected content"));
     }
 
     #[tokio::test]

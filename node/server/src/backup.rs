@@ -154,7 +154,7 @@ pub async fn make(data_dir: &Path, to: &Path, with_readings: bool, nodes: &dyn R
     let (cluster, node) = owner(data_dir)?;
     ensure!(
         is_free(to)?,
-        "--to: {} is not empty; name a folder that is not there yet",
+        "--to: {} is not empty; specify a directory that does not exist yet",
         to.display()
     );
     let runs = write_down(data_dir, cluster, node, nodes).await?;
@@ -190,7 +190,7 @@ async fn write_down(
     match bring_to_the_end(settings(data_dir, cluster, node)).await {
         Err(error) if is_in_use(&error) => {
             let written = nodes.write_state(node).await;
-            written.with_context(|| format!("{node} runs, and could not be asked to write its state down"))?;
+            written.with_context(|| format!("{node} is running, but the request to write a snapshot failed"))?;
             Ok(true)
         }
         done => done.map(|()| false),
@@ -258,7 +258,7 @@ async fn copy_state(data_dir: &Path, to: &Path, runs: bool) -> anyhow::Result<()
         }
         // Named where it can be mended, if it was damaged before it was copied.
         open(data_dir)?.verify()?;
-        bail!("the copy is not what was copied; look into the system's log for errors of the disk: {error}");
+        bail!("the copy differs from the original; check the system log for disk errors: {error}");
     }
 }
 
@@ -362,7 +362,7 @@ pub fn verify(from: &Path) -> anyhow::Result<Manifest> {
     let text = std::fs::read_to_string(&path).with_context(|| format!("--from: reading {}", path.display()))?;
     let manifest = Manifest::parse(&text).with_context(|| {
         format!(
-            "{} is damaged or was written by another version of the program; use that version, or another backup",
+            "{} is damaged or was written by another version; use that version, or another backup",
             path.display()
         )
     })?;
@@ -417,11 +417,11 @@ pub fn restore(
     let manifest = verify(from)?;
     ensure!(
         cluster != manifest.cluster,
-        "--cluster-id: a restored cluster needs an id of its own, not that of the one that was backed up"
+        "--cluster-id: a restored cluster needs a new id, different from that of the backed-up cluster"
     );
     ensure!(
         is_free(data_dir)?,
-        "--data-dir: {} is not empty; name a folder that is not there yet",
+        "--data-dir: {} is not empty; specify a directory that does not exist yet",
         data_dir.display()
     );
     let reader = open(from)?;
@@ -475,7 +475,7 @@ async fn bring_to_the_end(settings: Settings) -> anyhow::Result<()> {
     let nobody: Connector = Arc::new(|_, _| Endpoint::from_static("http://0.0.0.0:0").connect_lazy());
     let consensus = Consensus::open(settings, nobody)
         .await
-        .context("opening the data folder")?;
+        .context("opening the data directory")?;
     let taken = async {
         if consensus.status().applied.is_none() {
             bail!("--data-dir: the node has not been part of a cluster yet; there is nothing to back up");
@@ -485,7 +485,7 @@ async fn bring_to_the_end(settings: Settings) -> anyhow::Result<()> {
             consensus
                 .snapshot()
                 .await
-                .context("the data folder cannot be backed up")?;
+                .context("the data directory cannot be backed up")?;
             let status = consensus.status();
             if status.snapshot >= status.applied {
                 return Ok(());

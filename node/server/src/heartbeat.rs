@@ -2,6 +2,7 @@
 
 mod clocks;
 mod health;
+pub(crate) mod rules;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -12,8 +13,7 @@ use portcullis_config::LivenessSection;
 use portcullis_consensus::{Agreement, Connector, Consensus};
 use portcullis_domain::id::{BootId, ClusterId, Incarnation, NodeId};
 use portcullis_domain::outcome::RefusalReason;
-use portcullis_domain::roster;
-use portcullis_domain::version::{self, Version};
+use portcullis_domain::version::Version;
 use portcullis_identity::Identity;
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::heartbeat_service_client::HeartbeatServiceClient;
@@ -28,6 +28,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Code, Request, Response, Status};
 use tonic_types::StatusExt as _;
 
+use self::rules::{Known, Successor};
 use crate::access::Caller;
 use crate::archive::Archive;
 use crate::clock::PortTime;
@@ -35,7 +36,7 @@ use crate::link::HostSlot;
 use crate::neighbours::{Neighbours, PerNeighbour};
 use crate::platform::Space;
 use crate::stamps::{Shown, Stamps, Standing};
-use crate::tasks::Tasks;
+use crate::tasks::{Tasks, supervise};
 
 /// What the last heartbeat of a node said.
 #[derive(Debug, Clone)]
@@ -167,15 +168,18 @@ impl Heartbeats {
                 yielding: AtomicBool::new(false),
                 identity: me.identity,
                 archive: me.archive,
-                tasks: Tasks::default(),
+                tasks: Tasks::current(),
             }),
         };
-        tokio::spawn(
-            heartbeats
-                .clone()
-                .send_to_all(neighbours, Arc::clone(connector), stop.clone()),
+        let tasks = heartbeats.tasks();
+        supervise!(
+            tasks,
+            "heartbeats",
+            stop,
+            [heartbeats, neighbours, connector],
+            heartbeats.send_to_all(neighbours, connector, stop)
         );
-        tokio::spawn(heartbeats.clone().judge(stop.clone()));
+        supervise!(tasks, "failure-detector", stop, [heartbeats], heartbeats.judge(stop));
         heartbeats
     }
 
@@ -214,11 +218,13 @@ impl Heartbeats {
                 .filter(|(node, at)| at.elapsed() <= self.inner.timing.suspect && voters.contains(node))
                 .collect()
         };
-        let best = lately.into_iter().max_by_key(|(node, at)| {
-            let serves = !view.ledger.carries_nothing(*node);
-            (self.may_lead(*node), serves, *at)
+        let successors = lately.into_iter().map(|(node, heard_at)| Successor {
+            may_lead: self.may_lead(node),
+            in_service: !view.ledger.carries_nothing(node),
+            heard_at,
+            node,
         });
-        best.map(|(node, _)| node)
+        successors.max().map(|best| best.node)
     }
 
     /// Whether a node has been heard of lately; this one always has.
@@ -293,7 +299,10 @@ impl Heartbeats {
         connector: Connector,
         stop: CancellationToken,
     ) {
-        let mut senders = PerNeighbour::new(&stop);
+        // After a panic, the senders end with this run.
+        let run = stop.child_token();
+        let _ends_senders = run.clone().drop_guard();
+        let mut senders = PerNeighbour::new(&run);
         let mut members = self.inner.consensus.membership();
         loop {
             members.mark_unchanged();
@@ -305,7 +314,14 @@ impl Heartbeats {
             }
             senders.follow(&others, |node, address, stop| {
                 let client = HeartbeatServiceClient::new(connector(address, Some(node.0)));
-                tokio::spawn(self.clone().send(node, client, stop));
+                let heartbeats = &self;
+                supervise!(
+                    self.tasks(),
+                    "heartbeats",
+                    stop,
+                    [heartbeats, client],
+                    heartbeats.send(node, client, stop)
+                );
             });
             self.count();
             self.compare_clocks();
@@ -345,7 +361,7 @@ impl Heartbeats {
                     // Silence is normal while a node is away; a refusal is a mistake in a configuration.
                     let mistaken = matches!(status.code(), Code::FailedPrecondition | Code::InvalidArgument);
                     if mistaken && refusal.as_deref() != Some(status.message()) {
-                        tracing::warn!(%to, why = status.message(), "the heartbeat is refused");
+                        tracing::warn!(%to, why = status.message(), "the heartbeat was rejected");
                         refusal = Some(status.message().to_owned());
                     }
                     continue;
@@ -376,10 +392,10 @@ impl Heartbeats {
     /// Counts who answered lately.
     fn count(&self) {
         let (there, voters) = self.voters_that_answer();
-        let has = 2 * there > voters;
+        let has = rules::is_quorum(there, voters);
         let heard = self.table().heard.values().map(|heard| heard.at).max();
         let reached = heard.unwrap_or(self.inner.started).elapsed() <= self.inner.timing.suspend;
-        let in_touch = has && (reached || self.inner.consensus.leads());
+        let in_touch = rules::is_in_touch(has, reached, self.inner.consensus.leads());
         for (known, now) in [(&self.inner.quorum, has), (&self.inner.in_touch, in_touch)] {
             known.send_if_modified(|known| std::mem::replace(known, now) != now);
         }
@@ -398,13 +414,9 @@ impl Heartbeats {
             self.count();
             self.say_who_answers(&mut answered);
             let voters = self.inner.neighbours.borrow().voters.clone();
-            let differing = {
-                let table = self.table();
-                voters.iter().filter(|node| table.differing.contains_key(node)).count()
-            };
-            if differing > 0 && 2 * differing > voters.len() {
+            if rules::has_diverged(&voters, |node| self.table().differing.contains_key(&node)) {
                 self.inner.consensus.stop_for(
-                    "the decision log of this node differs from that of the majority; keep its data folder for the \
+                    "the decision log of this node differs from that of the majority; keep its data directory for the \
                      auditors, remove the node from the cluster and add a new one with a new id",
                 );
                 return;
@@ -438,27 +450,20 @@ impl HeartbeatService for Heartbeats {
         caller.speaks_for(heartbeat.node)?;
         if heartbeat.cluster != self.inner.cluster {
             return Err(Status::failed_precondition(
-                "cluster_id: the heartbeat is of another cluster; check the peers",
+                "cluster_id: the heartbeat is from another cluster; check the peers",
             ));
         }
         let (node, boot) = (heartbeat.node, heartbeat.boot);
         let view = self.inner.consensus.view();
-        if let Some(enrolment) = view.ledger.enrolment(node) {
-            let member = self.inner.neighbours.borrow().others.contains_key(&node);
-            if enrolment.removed && !member {
-                return Err(portcullis_wire::status::refused(&roster::has_left(node)));
-            }
-            if enrolment
-                .incarnation
-                .is_some_and(|known| known != heartbeat.incarnation)
-            {
-                return Err(portcullis_wire::status::refused(&roster::taken(node)));
-            }
-        }
-        let active = view.ledger.version();
-        if heartbeat.version < active {
-            return Err(portcullis_wire::status::refused(&version::outdated(active)));
-        }
+        let enrolment = view.ledger.enrolment(node);
+        let member = self.inner.neighbours.borrow().others.contains_key(&node);
+        let known = Known {
+            has_left: enrolment.is_some_and(|enrolment| enrolment.removed) && !member,
+            incarnation: enrolment.and_then(|enrolment| enrolment.incarnation),
+            version: view.ledger.version(),
+        };
+        rules::admit(node, heartbeat.incarnation, heartbeat.version, known)
+            .map_err(|refusal| portcullis_wire::status::refused(&refusal))?;
         match self
             .inner
             .consensus
@@ -473,10 +478,8 @@ impl HeartbeatService for Heartbeats {
             }
             Agreement::Unknown => {}
         }
-        // Whoever speaks but cannot be reached gets no log, and its lanes stand still: it counts as silent.
-        let stands = |before: Heard| before.heartbeat.applied == heartbeat.applied;
-        let deaf =
-            !self.answers(node) && heartbeat.applied < view.ledger.number() && self.heard(node).is_some_and(stands);
+        let before = self.heard(node).map(|before| before.heartbeat.applied);
+        let deaf = rules::is_deaf(self.answers(node), before, heartbeat.applied, view.ledger.number());
         if heartbeat.leads && heartbeat.term >= self.inner.consensus.leadership().borrow().term {
             self.table().lag.leader_at(heartbeat.applied, view.ledger.number());
         }

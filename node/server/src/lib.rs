@@ -17,6 +17,8 @@
 //! | [`alarms`] | what of the nodes and lanes wants an answer |
 //! | [`last_hour`] | what the lanes did lately |
 //! | [`closed`] | inspections that are in the decision log alone |
+//! | `tasks`, `projection` | supervised background tasks; consumers of the decision log |
+//! | `search` | the search index, one of those consumers |
 //! | [`retention`] | which raw readings the port's rules no longer keep |
 //! | [`archive`] | the object store that they go to |
 //! | [`actor_ports`] | gives the actors what they need |
@@ -54,6 +56,7 @@ pub mod platform;
 pub mod process;
 mod projection;
 pub mod retention;
+mod search;
 pub mod seldom;
 pub mod services;
 pub mod stamps;

@@ -7,6 +7,8 @@ use portcullis_domain::id::NodeId;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use crate::tasks::{Tasks, supervise};
+
 /// Who is there and who votes, as this node knows it now.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Neighbours {
@@ -40,7 +42,7 @@ pub fn follow(
     stop: &CancellationToken,
 ) -> watch::Receiver<Neighbours> {
     let mut membership = consensus.membership();
-    let mut found = consensus.found();
+    let found = consensus.found();
     let consensus = consensus.clone();
     let now = move |members: &Members| match members.is_empty() {
         true => told.clone(),
@@ -48,22 +50,28 @@ pub fn follow(
     };
     let first = now(&membership.borrow_and_update());
     let (sender, receiver) = watch::channel(first);
-    let stop = stop.clone();
-    tokio::spawn(async move {
-        loop {
-            tokio::select! {
-                () = stop.cancelled() => return,
-                changed = membership.changed() => if changed.is_err() { return },
-                changed = found.changed() => if changed.is_err() { return },
+    supervise!(
+        Tasks::current(),
+        "neighbours",
+        stop,
+        [membership, found, now, sender],
+        async move {
+            let (mut membership, mut found) = (membership, found);
+            loop {
+                tokio::select! {
+                    () = stop.cancelled() => return,
+                    changed = membership.changed() => if changed.is_err() { return },
+                    changed = found.changed() => if changed.is_err() { return },
+                }
+                let next = now(&membership.borrow_and_update());
+                sender.send_if_modified(|current| {
+                    let changed = *current != next;
+                    *current = next;
+                    changed
+                });
             }
-            let next = now(&membership.borrow_and_update());
-            sender.send_if_modified(|current| {
-                let changed = *current != next;
-                *current = next;
-                changed
-            });
         }
-    });
+    );
     receiver
 }
 

@@ -166,7 +166,7 @@ impl Door {
                         return Connection::new(Taken { stream, _place: place }, peer);
                     }
                     // What is dropped is closed: the other side hears at once that it has to go elsewhere.
-                    Err(_) => self.say("as many are open as file descriptors allow"),
+                    Err(_) => self.say("the file descriptor limit is reached"),
                 },
                 Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
                 Err(error) => {
@@ -183,7 +183,7 @@ impl Door {
             tracing::warn!(
                 why,
                 more,
-                "connections are turned away; end some, or let this process open more files (LimitNOFILE, ulimit -n)"
+                "rejecting connections; close some, or raise the open file limit (LimitNOFILE, ulimit -n)"
             );
         }
     }
@@ -239,7 +239,7 @@ pub fn raise_file_limit() {
             },
         );
         if let Err(error) = raised {
-            tracing::warn!(%error, ?current, ?maximum, "this process may not open as many files as its limit says");
+            tracing::warn!(%error, ?current, ?maximum, "cannot raise the open file limit to its maximum");
         }
     }
 }

@@ -1,9 +1,8 @@
-//! Consumers of the decision log. Each gets every entry once and in order, whatever reads fail in between.
+//! Consumers of the decision log. Each gets every entry once and in order, whatever fails in between.
 
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::{Stream, StreamExt as _};
 use portcullis_consensus::{Consensus, ReadError};
 use portcullis_domain::codec;
 use portcullis_domain::event::Leaf;
@@ -12,47 +11,96 @@ use tokio_util::sync::CancellationToken;
 
 use crate::tasks;
 
-/// The delay before a failed read is retried doubles between these.
+/// The delay before a retry doubles between these.
 const RETRY_MIN: Duration = Duration::from_millis(100);
 const RETRY_MAX: Duration = Duration::from_secs(10);
+/// The most entries in a batch.
+const BATCH: usize = 2048;
 
-/// State that is derived from the decision log.
+/// Consecutive entries with their numbers.
+pub(crate) type Batch = Vec<(u64, Bytes)>;
+
+/// State that is derived from the decision log, in batches. One that is stored keeps its own cursor.
+pub(crate) trait Consumer: Send {
+    /// Says where to continue, at the start and after each error. `next` follows the last batch that succeeded. To rebuild, return 0.
+    fn resume(&mut self, next: u64) -> impl Future<Output = anyhow::Result<u64>> + Send {
+        std::future::ready(Ok(next))
+    }
+
+    /// Takes a batch, whole or not at all.
+    fn consume(&mut self, batch: Batch) -> impl Future<Output = anyhow::Result<()>> + Send;
+
+    /// Resolves when the state was found lost, so that it is rebuilt even if the log is idle.
+    fn lost(&self) -> impl Future<Output = ()> + Send {
+        std::future::pending()
+    }
+}
+
+/// A consumer that keeps its state in memory and cannot fail.
 pub(crate) trait Projection: Send {
     /// Takes the next entry. If this panics, that entry is skipped: a retry would panic again.
     fn apply(&mut self, entry: EntryNo, leaf: &Leaf) -> impl Future<Output = ()> + Send;
 }
 
-/// Feeds a projection from entry `from` on, until `stop`.
-pub(crate) async fn follow(projection: impl Projection, consensus: &Consensus, from: u64, stop: &CancellationToken) {
-    stop.run_until_cancelled(feed(projection, |next| consensus.follow(next), from))
-        .await;
-}
-
-/// Ends when a stream that `open` gave ends without an error.
-async fn feed<S>(mut projection: impl Projection, mut open: impl FnMut(u64) -> S, mut next: u64)
-where
-    S: Stream<Item = Result<(u64, Bytes), ReadError>>,
-{
-    let mut delay = RETRY_MIN;
-    tasks::set_cursor(next);
-    loop {
-        let mut entries = std::pin::pin!(open(next));
-        let error = loop {
-            let (entry, bytes) = match entries.next().await {
-                Some(Ok(read)) => read,
-                Some(Err(error)) => break error,
-                None => return,
-            };
+impl<P: Projection> Consumer for P {
+    async fn consume(&mut self, batch: Batch) -> anyhow::Result<()> {
+        for (entry, bytes) in batch {
             match codec::from_bytes::<Leaf>(&bytes) {
                 Ok(leaf) => {
-                    tasks::survives(async { projection.apply(EntryNo(entry), &leaf).await }).await;
+                    tasks::survives(async { self.apply(EntryNo(entry), &leaf).await }).await;
                 }
                 Err(error) => tracing::error!(entry, %error, "a projection skips a log entry that it cannot decode"),
             }
-            (next, delay) = (entry + 1, RETRY_MIN);
-            tasks::set_cursor(next);
+            tokio::task::coop::consume_budget().await;
+        }
+        Ok(())
+    }
+}
+
+/// Feeds a consumer from entry `from` on, until `stop`.
+pub(crate) async fn follow(consumer: impl Consumer, consensus: &Consensus, from: u64, stop: &CancellationToken) {
+    let read = |next: u64| async move {
+        if consensus.changes().wait_for(|size| *size > next).await.is_err() {
+            return Err(ReadError::Stopped);
+        }
+        consensus.entries(next, BATCH).await
+    };
+    stop.run_until_cancelled(feed(consumer, read, from)).await;
+}
+
+/// `read` waits for entries from a number on. Ends when it says that the node has stopped.
+async fn feed<F>(mut consumer: impl Consumer, mut read: impl FnMut(u64) -> F, mut next: u64)
+where
+    F: Future<Output = Result<Batch, ReadError>>,
+{
+    let mut delay = RETRY_MIN;
+    loop {
+        tasks::set_cursor(next);
+        let attempt = async {
+            next = consumer.resume(next).await?;
+            loop {
+                tasks::set_cursor(next);
+                let batch = tokio::select! {
+                    biased;
+                    batch = read(next) => batch?,
+                    () = consumer.lost() => anyhow::bail!("its stored state is missing or damaged"),
+                };
+                let end = next + batch.len() as u64;
+                consumer.consume(batch).await?;
+                (next, delay) = (end, RETRY_MIN);
+                tasks::attempted(true);
+            }
         };
-        tracing::warn!(entry = next, %error, "a projection cannot read the decision log, and will retry");
+        let Err::<std::convert::Infallible, anyhow::Error>(error) = attempt.await;
+        if matches!(error.downcast_ref(), Some(ReadError::Stopped)) {
+            return;
+        }
+        tasks::attempted(false);
+        tracing::warn!(
+            entry = next,
+            error = format!("{error:#}"),
+            "a projection of the decision log failed, and will retry"
+        );
         tokio::time::sleep(delay).await;
         delay = RETRY_MAX.min(2 * delay);
     }
@@ -60,6 +108,9 @@ where
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+
     use portcullis_domain::event::{Actor, Event};
     use portcullis_domain::id::{CommandNo, InspectionNo, Timestamp};
     use tokio::sync::mpsc;
@@ -91,13 +142,16 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn failed_reads_lose_no_entry_and_a_panic_loses_only_its_own() {
         let (tasks, stop, (seen, mut all)) = (Tasks::default(), CancellationToken::new(), mpsc::unbounded_channel());
-        // Every stream fails after three entries; the log ends at 12.
-        let open = |next: u64| {
-            let entries = (next..12).take(3).map(|entry| Ok((entry, leaf())));
-            let failure = (next + 3 < 12).then_some(Err(ReadError::NoQuorum { waited: RETRY_MIN }));
-            futures::stream::iter(entries.chain(failure))
+        // Every other read fails; the log ends at 12.
+        let reads = Arc::new(AtomicU32::new(0));
+        let open = move |next: u64| {
+            std::future::ready(match reads.fetch_add(1, Ordering::Relaxed) % 2 {
+                _ if next == 12 => Err(ReadError::Stopped),
+                0 => Err(ReadError::NoQuorum { waited: RETRY_MIN }),
+                _ => Ok((next..12).take(3).map(|entry| (entry, leaf())).collect()),
+            })
         };
-        supervise!(tasks, "counts", stop, [seen], async move {
+        supervise!(tasks, "counts", stop, [seen, open], async move {
             stop.run_until_cancelled(feed(seen, open, 2)).await;
         });
         drop(seen);
@@ -105,6 +159,46 @@ mod tests {
         while all.recv_many(&mut entries, 100).await > 0 {}
         assert_eq!(entries, [2, 3, 4, 5, 6, 8, 9, 10, 11]);
         let record = tasks.records()["counts"];
-        assert_eq!((record.cursor, record.panics), (Some(12), 1));
+        assert_eq!((record.cursor, record.panics, record.errors), (Some(12), 1, 4));
+    }
+
+    /// Stores only its cursor, and fails while `broken`.
+    #[derive(Clone, Default)]
+    struct Stored {
+        cursor: Arc<AtomicU64>,
+        broken: Arc<AtomicBool>,
+    }
+
+    impl Consumer for Stored {
+        async fn resume(&mut self, _: u64) -> anyhow::Result<u64> {
+            Ok(self.cursor.load(Ordering::Relaxed))
+        }
+
+        async fn consume(&mut self, batch: Batch) -> anyhow::Result<()> {
+            anyhow::ensure!(!self.broken.load(Ordering::Relaxed), "disk full");
+            assert_eq!(self.cursor.fetch_add(batch.len() as u64, Ordering::Relaxed), batch[0].0);
+            Ok(())
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_stored_projection_that_keeps_failing_is_reported_until_it_continues_from_its_own_cursor() {
+        let (tasks, stop, stored) = (Tasks::default(), CancellationToken::new(), Stored::default());
+        stored.cursor.store(5, Ordering::Relaxed);
+        stored.broken.store(true, Ordering::Relaxed);
+        let read = |next: u64| std::future::ready((next < 9).then(|| vec![(next, leaf())]).ok_or(ReadError::Stopped));
+        supervise!(tasks, "rows", stop, [stored], async move {
+            stop.run_until_cancelled(feed(stored, read, 0)).await;
+        });
+        tokio::time::sleep(RETRY_MAX).await;
+        assert!(tasks.failing().is_empty());
+        tokio::time::sleep(10 * RETRY_MAX).await;
+        assert_eq!(
+            (tasks.failing(), tasks.records()["rows"].cursor),
+            (vec!["rows".to_owned()], Some(5))
+        );
+        stored.broken.store(false, Ordering::Relaxed);
+        tokio::time::sleep(2 * RETRY_MAX).await;
+        assert_eq!((tasks.failing().len(), tasks.records()["rows"].cursor), (0, Some(9)));
     }
 }

@@ -21,6 +21,7 @@ use crate::actor_ports::unstamped;
 use crate::archive::Archive;
 use crate::closed::{self, CourseError, deletion};
 use crate::heartbeat::Heartbeats;
+use crate::tasks::while_leader;
 
 /// Between two looks.
 const LOOK: Duration = Duration::from_secs(10);
@@ -43,13 +44,15 @@ const ANSWER: Duration = Duration::from_secs(1);
 
 /// Works whenever this node leads, until `stop`.
 pub async fn watch(consensus: Consensus, heartbeats: Heartbeats, archive: Option<Archive>, stop: CancellationToken) {
-    let mut sweep = Sweep::new(consensus, Some(heartbeats), archive);
-    while tokio::time::timeout(LOOK, stop.cancelled()).await.is_err() {
-        tokio::select! {
-            () = sweep.look() => {}
-            () = stop.cancelled() => {}
+    let work = |ended: CancellationToken| {
+        let mut sweep = Sweep::new(consensus.clone(), Some(heartbeats.clone()), archive.clone());
+        async move {
+            while tokio::time::timeout(LOOK, ended.cancelled()).await.is_err() {
+                ended.run_until_cancelled(sweep.look()).await;
+            }
         }
-    }
+    };
+    while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
 }
 
 /// Readings that may go.
@@ -165,7 +168,7 @@ impl Sweep {
                 return;
             }
             if useless == USELESS_MAX {
-                tracing::warn!(%node, free, "deleting readings does not free its disk; something else fills it");
+                tracing::warn!(%node, free, "deleting readings does not free the node's disk; other data is filling it");
                 made.useless = useless;
                 return;
             }
@@ -218,7 +221,7 @@ impl Sweep {
         let due = match due(&self.consensus, fate, from, (before, now), max).await {
             Ok(due) => due,
             Err(error) => {
-                tracing::debug!(%error, "which readings are not kept any longer is looked for again");
+                tracing::debug!(%error, "cannot determine which readings have expired; will retry");
                 return Step::Later;
             }
         };
@@ -230,10 +233,7 @@ impl Sweep {
             let put = self.put_into_archive(fate, &due.inspections).await;
             if let Err(why) = put {
                 if self.said.as_ref() != Some(&why) {
-                    tracing::warn!(
-                        why,
-                        "readings stay on the nodes' disks as long as the archive does not take them"
-                    );
+                    tracing::warn!(why, "readings stay on the nodes' disks until the archive accepts them");
                     self.said = Some(why);
                 }
                 return Step::Later;
@@ -252,7 +252,7 @@ impl Sweep {
         let command = unstamped(CommandBody::Cluster(command), String::new());
         match self.consensus.propose(vec![command]).await.pop() {
             Some(Ok(Outcome::Applied(Applied { entry: Some(entry), .. }))) => {
-                tracing::info!(containers, %fate, %rule, archived, "readings are not kept on disks any longer");
+                tracing::info!(containers, %fate, %rule, archived, "readings have expired from the nodes' disks");
                 Step::Deleted(entry)
             }
             answer => {
@@ -264,7 +264,8 @@ impl Sweep {
 
     async fn put_into_archive(&self, fate: Fate, inspections: &[(InspectionNo, Vec<Digest>)]) -> Result<(), String> {
         let archive = self.archive.as_ref().ok_or(
-            "the port's rules want readings in the archive, and this node's configuration names none: set archive.url on every node",
+            "the retention rules require archiving, but this node has no archive configured: set archive.url on \
+             every node",
         )?;
         let readings: Vec<(InspectionNo, Digest)> = inspections
             .iter()
@@ -287,7 +288,7 @@ async fn put_into(
         Ok(Some(content)) => archive.put(fate, digest, content).await,
         Ok(None) => {
             // Nobody will ever have them: the others need not wait for that.
-            tracing::error!(%inspection, %digest, "readings are on no node any more and do not get into the archive");
+            tracing::error!(%inspection, %digest, "readings are on no node any more and cannot be archived");
             Ok(())
         }
         Err(error) => Err(error.to_string()),
@@ -344,7 +345,7 @@ async fn readings(consensus: &Consensus, inspection: InspectionNo, fate: Fate) -
         Ok(Some(closed)) => closed,
         Ok(None) => return Ok(Vec::new()),
         Err(CourseError::Damaged(error)) => {
-            tracing::warn!(%inspection, error, "its readings are kept: what became of it cannot be read");
+            tracing::warn!(%inspection, error, "keeping the inspection's readings: its outcome cannot be read");
             return Ok(Vec::new());
         }
         Err(CourseError::Read(error)) => return Err(error.to_string()),

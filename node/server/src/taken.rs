@@ -54,7 +54,7 @@ impl Taken {
         let (disk, path, text) = (Arc::clone(&self.disk), self.path.clone(), format!("{what}\n"));
         let written = self.blocking.run(move || disk.publish(&path, text.as_bytes()));
         if let Err(error) = written.await {
-            tracing::warn!(%error, what, "it could not be written down that this was taken over from the node's file");
+            tracing::warn!(%error, what, "cannot record that this was imported from the node's configuration");
         }
     }
 }

@@ -1,4 +1,5 @@
-//! A node's background tasks by name. One that panics is restarted, counted, and shown in `cluster status`.
+//! A node's background tasks by name. One that panics is restarted, counted, and shown in `cluster status`; so is one whose
+//! retries keep failing.
 
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
@@ -7,6 +8,8 @@ use std::time::Duration;
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
+use portcullis_consensus::Leadership;
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -14,6 +17,10 @@ use tokio_util::sync::CancellationToken;
 const RESTART_AFTER: Duration = Duration::from_secs(1);
 /// How long a task counts as failing after a panic.
 const FAILING_FOR: Duration = Duration::from_secs(600);
+/// A task counts as failing once its retries have failed for this long.
+const ERRORS_TOLERATED: Duration = Duration::from_secs(60);
+/// A task that reports no further error for this long has recovered, even if it has had no work since.
+const RECOVERED_AFTER: Duration = Duration::from_secs(30);
 
 tokio::task_local! {
     static CURRENT: (Tasks, &'static str);
@@ -28,11 +35,33 @@ pub(crate) struct Tasks(Arc<Mutex<BTreeMap<&'static str, Record>>>);
 pub(crate) struct Record {
     pub(crate) panics: u64,
     last_panic: Option<Instant>,
+    /// Errors that were followed by a retry.
+    pub(crate) errors: u64,
+    /// The first and the last error since the task last made progress.
+    erring: Option<(Instant, Instant)>,
     /// The next log entry, if the task is a projection.
     pub(crate) cursor: Option<u64>,
 }
 
+impl Record {
+    fn erring_since(&self) -> Option<Instant> {
+        self.erring
+            .filter(|(_, last)| last.elapsed() < RECOVERED_AFTER)
+            .map(|(first, _)| first)
+    }
+}
+
 impl Tasks {
+    /// The tasks of the process that is being started, or that the caller is a task of; otherwise a new set.
+    pub(crate) fn current() -> Self {
+        CURRENT.try_with(|(tasks, _)| tasks.clone()).unwrap_or_default()
+    }
+
+    /// Runs the start of a process, with a new set of tasks as [`Self::current`].
+    pub(crate) fn of_new_process<F: Future>(start: F) -> impl Future<Output = F::Output> {
+        CURRENT.scope((Self::default(), "start"), start)
+    }
+
     /// Runs what `start` returns until it ends, and again after each panic until `stop`.
     pub(crate) fn spawn(
         &self,
@@ -50,9 +79,12 @@ impl Tasks {
         self.lock().clone()
     }
 
-    /// The tasks that have panicked lately.
+    /// The tasks that have panicked lately, or whose retries keep failing.
     pub(crate) fn failing(&self) -> Vec<String> {
-        let lately = |record: &Record| record.last_panic.is_some_and(|at| at.elapsed() < FAILING_FOR);
+        let lately = |record: &Record| {
+            record.last_panic.is_some_and(|at| at.elapsed() < FAILING_FOR)
+                || record.erring_since().is_some_and(|at| at.elapsed() >= ERRORS_TOLERATED)
+        };
         let records = self.lock();
         records
             .iter()
@@ -82,6 +114,48 @@ pub(crate) async fn survives(work: impl Future<Output = ()>) -> bool {
 /// Publishes the next log entry that the current task needs.
 pub(crate) fn set_cursor(next: u64) {
     update(|_, record| record.cursor = Some(next));
+}
+
+/// Reports whether an attempt of the current task succeeded.
+pub(crate) fn attempted(succeeded: bool) {
+    update(|_, record| {
+        record.errors += u64::from(!succeeded);
+        let now = Instant::now();
+        record.erring = (!succeeded).then(|| (record.erring_since().unwrap_or(now), now));
+    });
+}
+
+/// Makes a task leader-only: runs `work` for each term in which `node` leads, until `stop`. The token that `work` gets is cancelled
+/// when that term ends. It is not a fence: the next leader may start before `work` has returned.
+pub(crate) async fn while_leader<F: Future<Output = ()>>(
+    node: u64,
+    mut leadership: watch::Receiver<Leadership>,
+    stop: &CancellationToken,
+    mut work: impl FnMut(CancellationToken) -> F,
+) {
+    loop {
+        let elected = async {
+            leadership
+                .wait_for(|now| now.leader == Some(node))
+                .await
+                .map(|now| now.term)
+        };
+        let Some(Ok(term)) = stop.run_until_cancelled(elected).await else {
+            return;
+        };
+        let ended = stop.child_token();
+        let deposed = async {
+            let over = |now: &Leadership| (now.leader, now.term) != (Some(node), term);
+            let closed = stop
+                .run_until_cancelled(async { leadership.wait_for(over).await.is_err() })
+                .await;
+            ended.cancel();
+            closed.unwrap_or(true)
+        };
+        if futures::future::join(deposed, work(ended.clone())).await.0 {
+            return;
+        }
+    }
 }
 
 /// Does nothing outside a supervised task.
@@ -122,5 +196,44 @@ mod tests {
         assert_eq!(tasks.failing(), ["flaky"]);
         sleep(FAILING_FOR).await;
         assert!(tasks.failing().is_empty());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_leader_only_task_runs_once_for_each_term_of_its_node() {
+        let state = |leader, term| Leadership { leader, term };
+        let (set, leadership) = watch::channel(state(Some(2), 1));
+        let (stop, log) = (CancellationToken::new(), Mutex::new(String::new()));
+        let task = while_leader(1, leadership, &stop, async |ended| {
+            log.lock().unwrap().push('(');
+            ended.cancelled().await;
+            log.lock().unwrap().push(')');
+        });
+        let elections = async {
+            for (leader, term, expected) in [
+                (None, 2, ""),
+                (Some(1), 2, "("),
+                (Some(3), 3, "()"),
+                (Some(1), 4, "()("),
+                (Some(1), 6, "()()("),
+            ] {
+                set.send_replace(state(leader, term));
+                sleep(RESTART_AFTER).await;
+                assert_eq!(*log.lock().unwrap(), expected);
+            }
+            stop.cancel();
+        };
+        tokio::join!(task, elections);
+        assert_eq!(*log.lock().unwrap(), "()()()");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn one_error_before_an_idle_time_is_counted_but_is_no_failure() {
+        let (tasks, stop) = (Tasks::default(), CancellationToken::new());
+        supervise!(tasks, "idle", stop, [], async move {
+            attempted(false);
+            stop.cancelled().await;
+        });
+        sleep(2 * ERRORS_TOLERATED).await;
+        assert_eq!((tasks.failing().len(), tasks.records()["idle"].errors), (0, 1));
     }
 }

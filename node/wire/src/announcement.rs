@@ -84,7 +84,7 @@ fn announcement_with(announcement: &Announcement, names_open: bool) -> pb::Annou
 fn decode_exercise(exercise: pb::Exercise) -> Result<Exercise, InvalidField> {
     let truth: String = invalid::text("truth", exercise.truth, DETAIL_MAX)?;
     if exercise.threat.is_none() && !truth.is_empty() {
-        let why = "say whether an officer should find something in it";
+        let why = "specify whether an officer should find something in it";
         return Err(InvalidField::new("threat", why));
     }
     Ok(Exercise {

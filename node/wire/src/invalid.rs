@@ -182,5 +182,5 @@ where
     P::try_from(value)
         .ok()
         .and_then(domain)
-        .ok_or_else(|| InvalidField::new(field, format!("{value} is not a value that this version knows")))
+        .ok_or_else(|| InvalidField::new(field, format!("{value} is not a value that this version supports")))
 }

@@ -28,7 +28,7 @@ pub fn digest_of_secret(field: &str, secret: &str) -> Result<Digest, InvalidFiel
         // Not a word of it: errors are written down.
         _ => Err(InvalidField::new(
             field,
-            "expected 32 random bytes in base64url, which are 43 characters",
+            "expected 32 random bytes in base64url (43 characters)",
         )),
     }
 }
@@ -53,7 +53,7 @@ pub fn decode_create_login_link(
         _ => {
             return Err(InvalidField::new(
                 "minutes",
-                format!("at most {LINK_MINUTES_MAX}, a week"),
+                format!("at most {LINK_MINUTES_MAX} (one week)"),
             ));
         }
     };
@@ -99,7 +99,7 @@ pub fn decode_person(field: &str, name: &str) -> Result<Name, InvalidField> {
         name if name.kind == NameKind::Person => Ok(name),
         _ => Err(InvalidField::new(
             field,
-            "expected person/ID: machines show certificates",
+            "expected person/ID; machines authenticate with certificates",
         )),
     }
 }

@@ -193,14 +193,16 @@ pub fn unavailable(reason: &str, detail: &str, retry_after: Duration) -> Status 
 pub fn unknown(detail: &str) -> Status {
     let detail = cut(detail);
     let written = portcullis_domain::mutant!(UnknownIsRefused, REFUSED, UNKNOWN);
-    let text = format!("{OUTCOME_UNKNOWN}: {detail}; ask again with the same request id and body");
+    let text = format!("{OUTCOME_UNKNOWN}: {detail}; retry with the same request id and body");
     Status::with_error_details(Code::Unknown, text, details(OUTCOME_UNKNOWN, &[(WRITE, written)]))
 }
 
 /// An entry that the log does not have yet.
 pub fn beyond_head(entry: u64, log_size: u64) -> Status {
-    let text =
-        format!("{ENTRY_BEYOND_HEAD} (entry): the log of this node has {log_size} entries, from 0; {entry} is not one");
+    let text = format!(
+        "{ENTRY_BEYOND_HEAD} (entry): the log of this node has {log_size} entries, numbered from 0; {entry} is \
+         out of range"
+    );
     let (entry, size) = (entry.to_string(), log_size.to_string());
     let details = details(
         ENTRY_BEYOND_HEAD,

@@ -16,24 +16,24 @@ const LENGTH: usize = 2 + 16 + 8 + 8 + 4;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum TokenError {
     /// It is not one of ours, or not all of it.
-    #[error("this is not a token that was given out here; pass it on exactly as it was received")]
+    #[error("this token was not issued here; pass it exactly as it was received")]
     Malformed,
     /// A newer program gave it out.
-    #[error("the token has version {0}, which this node does not know; list again and start without token")]
+    #[error("the token has version {0}, which this node does not support; list again without a token")]
     Version(u8),
     /// It is for a watch and was given to a list, or the other way round.
     #[error("this token belongs to another call; resume tokens are for watching, page tokens for listing")]
     OtherCall,
     /// Another cluster gave it out, perhaps before a restore.
-    #[error("the token is of cluster {0}, not of this one; list again and start without token")]
+    #[error("the token belongs to cluster {0}, not this one; list again without a token")]
     OtherCluster(ClusterId),
     /// The conditions are not those it was given out for.
     #[error(
-        "the conditions are not those that the token was given out for; repeat them exactly or start without token"
+        "the filters differ from those that the token was issued for; repeat them exactly or start without a token"
     )]
     OtherConditions,
     /// What it points to is not kept any more.
-    #[error("the token is too old: what follows it is no longer kept; list again and start without token")]
+    #[error("the token is too old: the data after it is no longer kept; list again without a token")]
     TooOld,
 }
 

@@ -118,7 +118,7 @@ pub fn decode_watch(request: pb::WatchRequest, cluster: ClusterId) -> Result<(Wa
             Err(InvalidField::new(
                 "",
                 format!(
-                    "{kind:?} is not a kind of event; known are {}, and {CLEARANCE_CHANGED}",
+                    "{kind:?} is not a kind of event; expected one of {}, or {CLEARANCE_CHANGED}",
                     EVENT_KINDS.join(", ")
                 ),
             ))
@@ -221,7 +221,7 @@ pub fn decode_list(request: pb::ListInspectionsRequest, cluster: ClusterId) -> R
     let open_ones = stages.len() > closed.iter().filter(|asked| **asked).count();
     let closed = closed.contains(&true);
     if closed && open_ones {
-        let why = "DEPARTED and WITHDRAWN cannot be asked for together with other stages; list twice";
+        let why = "DEPARTED and WITHDRAWN cannot be requested together with other stages; list them separately";
         return Err(InvalidField::new("stages", why).into());
     }
     let terminal = match request.terminal.as_str() {
@@ -230,7 +230,7 @@ pub fn decode_list(request: pb::ListInspectionsRequest, cluster: ClusterId) -> R
     };
     let prefix = request.equipment_id_prefix.to_ascii_uppercase();
     if prefix.len() > EQUIPMENT_ID_MAX || !prefix.chars().all(|c| c.is_ascii_alphanumeric()) {
-        let why = format!("it can only have letters and digits, at most {EQUIPMENT_ID_MAX}");
+        let why = format!("it may contain only letters and digits, at most {EQUIPMENT_ID_MAX}");
         return Err(InvalidField::new("equipment_id_prefix", why).into());
     }
     let container: Option<EquipmentId> = match request.equipment_id.as_str() {

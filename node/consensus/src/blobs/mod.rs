@@ -276,7 +276,7 @@ impl Inner {
                 at,
                 bytes = scanned.length,
                 blobs = scanned.extents.len(),
-                "not everything in this file is a whole blob: it was being written when the node stopped, or it is damaged"
+                "the file contains an incomplete blob: the node stopped during a write, or the file is damaged"
             );
         }
         Ok(PackContents {
@@ -440,7 +440,7 @@ impl Inner {
                 }
                 Err(error) => {
                     let error = Self::failed("write", &path, &error);
-                    tracing::warn!(%error, "the table of a pack of blobs is tried again later");
+                    tracing::warn!(%error, "cannot write the table of a blob pack; will retry");
                 }
             }
         }
@@ -550,7 +550,7 @@ impl Inner {
             path = %path.display(),
             at = extent.offset,
             %digest,
-            "a blob is {why}: it is not here any more, and another node is asked for it"
+            "a blob is {why}: it is no longer available here and will be fetched from another node"
         );
         Ok(None)
     }
@@ -561,11 +561,11 @@ impl Inner {
         let path = self.path(&table::file_name(number));
         match table::find(&*self.disk, &path, number, digest) {
             Err(error) if matches!(error.kind(), InvalidData | NotFound) => {
-                tracing::warn!(path = %path.display(), %error, "the table of a pack of blobs is made again");
+                tracing::warn!(path = %path.display(), %error, "rebuilding the table of a blob pack");
                 let contents = self.scan(number)?;
                 if let Err(error) = self.disk.publish(&path, &table::encode(number, &contents.extents)) {
                     let error = Self::failed("write", &path, &error);
-                    tracing::warn!(%error, "the table of a pack of blobs is tried again later");
+                    tracing::warn!(%error, "cannot write the table of a blob pack; will retry");
                 }
                 Ok(contents.extents.get(&digest).copied())
             }

@@ -113,7 +113,7 @@ pub(super) fn scan(disk: &dyn Disk, path: &Path, number: u64) -> io::Result<Scan
         let newest = Format::Squeezed as u8;
         if found.len() == HEAD && found.starts_with(MAGIC) && found[4] > newest {
             return Err(invalid(format!(
-                "it has format {}, this program reads up to {newest}: start the newer version of the program that wrote it",
+                "it has format {}, but this binary supports up to {newest}: start the newer version that wrote it",
                 found[4]
             )));
         }

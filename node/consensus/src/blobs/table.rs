@@ -67,19 +67,19 @@ pub(super) fn encode(number: u64, extents: &Extents) -> Vec<u8> {
 fn head(disk: &dyn Disk, path: &Path, number: u64) -> io::Result<Vec<u8>> {
     let mut head = disk.read_at(path, 0, HEAD)?;
     if head.len() != HEAD {
-        return Err(invalid("the table is cut off"));
+        return Err(invalid("the table is truncated"));
     }
     let check = head.split_off(HEAD - 4);
     if crc32fast::hash(&head) != (&check[..]).get_u32() {
-        return Err(invalid("the head of the table is damaged"));
+        return Err(invalid("the table header is damaged"));
     }
     let mut begins = &head[..FIXED];
     if !begins.starts_with(MAGIC) || begins[4] != FORMAT {
-        return Err(invalid("it is not a table of this version"));
+        return Err(invalid("the table has an unsupported version"));
     }
     begins.advance(5);
     if begins.get_u64() != number {
-        return Err(invalid("it is the table of another pack"));
+        return Err(invalid("the table belongs to another pack"));
     }
     Ok(head)
 }

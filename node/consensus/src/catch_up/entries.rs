@@ -34,7 +34,7 @@ pub(crate) async fn read_entries(fetcher: &Fetcher, from: u64, max: usize) -> Re
             FoundLeaves::InMissingBundle(bundle) => bundle,
         };
         let fetched = timeout_at(deadline, fetcher.bundles(bundle..bundle + 1)).await;
-        let fetched = fetched.unwrap_or_else(|_| Err("no answer in time".to_owned()));
+        let fetched = fetched.unwrap_or_else(|_| Err("the request timed out".to_owned()));
         fetched.map_err(|detail| ReadError::NotHere { entry: from, detail })?;
     }
 }

@@ -87,7 +87,7 @@ impl Fetcher {
         if count > 0 {
             let seconds = start.elapsed().as_secs_f64();
             let megabytes = bytes as f64 / 1e6;
-            tracing::info!(count, megabytes, seconds, "all bundles of the decision log are here");
+            tracing::info!(count, megabytes, seconds, "all decision log bundles are present");
         }
     }
 
@@ -100,10 +100,10 @@ impl Fetcher {
             match kept {
                 (kept, Ok(())) if kept.bundles > 0 => return Ok(kept),
                 (kept, Err(why)) if kept.bundles > 0 => {
-                    tracing::warn!(node, why, "a node stopped giving bundles of the decision log");
+                    tracing::warn!(node, why, "a node stopped sending decision log bundles");
                     return Ok(kept);
                 }
-                (_, Ok(())) => said.push(format!("node {node} gave nothing")),
+                (_, Ok(())) => said.push(format!("node {node} sent nothing")),
                 (_, Err(why)) => said.push(format!("node {node}: {why}")),
             }
         }
@@ -192,7 +192,7 @@ impl Fetcher {
             };
             match timeout(PATIENCE, call).await {
                 Ok(Ok(data)) if Digest::of(&data) == digest => return Ok(data),
-                Ok(Ok(_)) => said.push(format!("node {node}: sent something else")),
+                Ok(Ok(_)) => said.push(format!("node {node}: sent unexpected data")),
                 Ok(Err(status)) if status.code() == Code::NotFound => lack += 1,
                 Ok(Err(status)) => said.push(format!("node {node}: {}", status.message())),
                 Err(_) => said.push(format!("node {node}: {}", silent())),
@@ -248,14 +248,14 @@ async fn receive(
         let piece = match timeout(PATIENCE, pieces.message()).await {
             Ok(Ok(Some(piece))) => piece,
             Ok(Ok(None)) if part.is_empty() => break Ok(()),
-            Ok(Ok(None)) => break Err(format!("bundle {next} broke off")),
+            Ok(Ok(None)) => break Err(format!("the transfer of bundle {next} was interrupted")),
             Ok(Err(status)) => break Err(status.message().to_owned()),
             Err(_) => break Err(silent()),
         };
         let length = part.len() as u64 + piece.data.len() as u64;
         if piece.bundle != next || !wanted.contains(&next) || piece.length > FILE_BYTES || length > piece.length {
             break Err(format!(
-                "sent {length} of {} bytes of bundle {} when it was to send bundle {next}",
+                "sent {length} of {} bytes of bundle {}, but bundle {next} was expected",
                 piece.length, piece.bundle
             ));
         }
@@ -286,7 +286,7 @@ async fn receive(
 }
 
 fn silent() -> String {
-    format!("no answer in {} s", PATIENCE.as_secs())
+    format!("no response within {} s", PATIENCE.as_secs())
 }
 
 fn refusals(said: Vec<String>) -> String {

@@ -39,7 +39,7 @@ impl Drop for Incoming {
             && self.disk.exists(&self.path)
             && let Err(error) = self.disk.remove(&self.path)
         {
-            tracing::warn!(%error, path = %self.path.display(), "a received snapshot that is not used cannot be removed");
+            tracing::warn!(%error, path = %self.path.display(), "cannot remove an unused received snapshot");
         }
     }
 }
@@ -121,7 +121,7 @@ async fn receive(
         };
         if crc32fast::hash(&piece.data) != piece.crc {
             return Err(Status::data_loss(
-                "SnapshotChunk.piece: the CRC is not that of the data",
+                "SnapshotChunk.piece: the CRC does not match the data",
             ));
         }
         length += piece.data.len() as u64;
@@ -137,7 +137,7 @@ async fn receive(
     }
     if length != start.length {
         return Err(Status::aborted(format!(
-            "the snapshot broke off after {length} of {} bytes",
+            "the snapshot transfer was interrupted after {length} of {} bytes",
             start.length
         )));
     }
@@ -172,6 +172,6 @@ async fn receive(
 async fn next(chunks: &mut Streaming<pb::SnapshotChunk>) -> Result<Option<pb::snapshot_chunk::Part>, Status> {
     match timeout(SILENCE, chunks.message()).await {
         Ok(chunk) => Ok(chunk?.and_then(|chunk| chunk.part)),
-        Err(_) => Err(Status::deadline_exceeded("no part of the snapshot for 15 s")),
+        Err(_) => Err(Status::deadline_exceeded("no snapshot data received for 15 s")),
     }
 }

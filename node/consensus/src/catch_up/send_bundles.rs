@@ -46,7 +46,7 @@ pub(crate) async fn send_bundles(
             Ok(None) if bundle > first => return,
             Ok(None) => Status::not_found(format!("bundle {bundle} is not here yet")),
             Err(error) => {
-                tracing::error!(%error, "another node asked for a bundle that cannot be read");
+                tracing::error!(%error, "cannot read a bundle that another node requested");
                 Status::data_loss(error.to_string())
             }
         };

@@ -57,17 +57,21 @@ async fn receive(mut pieces: Streaming<pb::ReadingPiece>) -> Result<Vec<(Digest,
         let length = first.length as usize;
         total += length;
         if length > BLOB_BYTES || total > CALL_BYTES {
-            return Err(wrong(format!("{length} bytes, {total} together, are too many")));
+            return Err(wrong(format!("{length} bytes ({total} in total) exceed the limit")));
         }
         let mut content = BytesMut::from(first.data);
         while content.len() < length {
             let next = pieces.message().await?;
             let next = next.filter(|next| next.digest.is_empty() && !next.data.is_empty());
-            content.extend_from_slice(&next.ok_or_else(|| wrong("the reading broke off".to_owned()))?.data);
+            content.extend_from_slice(
+                &next
+                    .ok_or_else(|| wrong("the transfer of the reading was interrupted".to_owned()))?
+                    .data,
+            );
         }
         let content = content.freeze();
         if content.len() != length || Digest::of(&content).0 != digest {
-            return Err(wrong("the reading is not the one that its digest names".to_owned()));
+            return Err(wrong("the reading does not match its digest".to_owned()));
         }
         readings.push((Digest(digest), content));
     }

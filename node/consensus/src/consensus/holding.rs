@@ -67,9 +67,9 @@ impl Consensus {
             return Ok(());
         }
         Err(format!(
-            "only {whole} of the {} voters that would be left hold the whole decision log, and more than half must: {}; nodes \
-             fetch what they lack by themselves, so wait and ask again; a bundle that no node has any more has to come from a \
-             backup",
+            "only {whole} of the {} remaining voters hold the whole decision log, and more than half must: {}; nodes \
+             fetch missing bundles automatically, so wait and ask again; a bundle that no node holds must be restored \
+             from a backup",
             voters.len(),
             lacking.join("; ")
         ))
@@ -96,7 +96,7 @@ impl Consensus {
                     Ok(Holding { bundles, missing })
                 }
                 Ok(Err(status)) => Err(format!("node {node}: {}", status.message())),
-                Err(_) => Err(format!("node {node}: no answer in {} ms", patience.as_millis())),
+                Err(_) => Err(format!("node {node}: no response within {} ms", patience.as_millis())),
             }
         })
     }

@@ -115,7 +115,7 @@ impl Consensus {
         Box::pin(async move {
             if node == self.node() {
                 return Err(ChangeError::Refused(
-                    "a leader hands over before it gives up its vote".to_owned(),
+                    "the leader must transfer leadership before it stops being a voter".to_owned(),
                 ));
             }
             let rest = self.members_that_vote().filter(|voter| *voter != node).collect();

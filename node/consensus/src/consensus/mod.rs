@@ -246,7 +246,9 @@ impl Consensus {
             if let Some(held) = held
                 && timeout_at(deadline, held.log.close()).await.is_err()
             {
-                tracing::warn!("the Raft log did not close in time; its folder stays locked until the process ends");
+                tracing::warn!(
+                    "the Raft log did not close in time; its directory stays locked until the process exits"
+                );
                 std::mem::forget(held);
             }
         })

@@ -62,7 +62,7 @@ impl Consensus {
             let from = first + leaves.len() as u64;
             let read = self.entries(from, (end - from) as usize).await?;
             if read.is_empty() {
-                return Err(ReadError::Storage(format!("entry {from} is not there")));
+                return Err(ReadError::Storage(format!("entry {from} is missing")));
             }
             leaves.extend(read.into_iter().map(|(_, leaf)| leaf));
         }

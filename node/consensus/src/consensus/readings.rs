@@ -149,7 +149,7 @@ impl Consensus {
             Ok(Ok(response)) => Ok(Some(response.into_inner())),
             Ok(Err(status)) if status.code() == Code::Unimplemented => Ok(None),
             Ok(Err(status)) => Err(format!("{node}: {}", status.message())),
-            Err(_) => Err(format!("{node}: no answer in {} ms", patience.as_millis())),
+            Err(_) => Err(format!("{node}: no response within {} ms", patience.as_millis())),
         }
     }
 
@@ -172,7 +172,7 @@ impl Consensus {
                 match self.copies_of(node, patience).await {
                     Ok(None) => Ok(()),
                     Ok(Some(copies)) if copies.keepers.contains(&leaving) || copies.checked < entries => {
-                        Err(format!("{node} is still looking for readings that it lacks"))
+                        Err(format!("{node} is still checking for missing readings"))
                     }
                     Ok(Some(copies)) if copies.missing > 0 => {
                         Err(format!("{node} still has to copy {} readings", copies.missing))

@@ -103,7 +103,7 @@ impl RaftService for Service {
             match messages::get_append(request) {
                 Ok(request) => Some((request, requests)),
                 Err(error) => {
-                    tracing::error!(%error, "an append from another node cannot be read");
+                    tracing::error!(%error, "cannot decode an append request from another node");
                     None
                 }
             }
@@ -205,7 +205,7 @@ impl RaftService for Service {
             .await
         {
             Some(index) => Ok(Response::new(pb::ReadIndexResponse { index })),
-            None => Err(Status::unavailable("this node does not lead or has no quorum")),
+            None => Err(Status::unavailable("this node is not the leader or has no quorum")),
         }
     }
 
@@ -231,7 +231,7 @@ impl RaftService for Service {
     async fn get_blob(&self, request: Request<pb::GetBlobRequest>) -> Reply<Self::GetBlobStream> {
         self.check(&request)?;
         let digest = <[u8; 32]>::try_from(&request.get_ref().digest[..])
-            .map_err(|_| Status::invalid_argument("GetBlobRequest.digest: does not have 32 bytes"))?;
+            .map_err(|_| Status::invalid_argument("GetBlobRequest.digest: expected 32 bytes"))?;
         let content = self
             .consensus
             .readings()
@@ -278,7 +278,7 @@ async fn run_batch(consensus: &Consensus, batch: pb::ProposeBatch) -> Vec<Answer
         .map(|answer| {
             answer
                 .or_else(|| submitted.next())
-                .unwrap_or_else(|| Err(ProposeError::unknown("there is no answer for the command")))
+                .unwrap_or_else(|| Err(ProposeError::unknown("there is no response for the command")))
         })
         .collect()
 }

@@ -142,7 +142,7 @@ impl Bundle {
             let mut leaves = Vec::with_capacity(PAGE as usize);
             for _ in 0..PAGE {
                 let length = page.try_get_u32().map_err(short)? as usize;
-                leaves.push(page.get(..length).ok_or_else(|| invalid("a leaf ends early"))?);
+                leaves.push(page.get(..length).ok_or_else(|| invalid("a leaf is truncated"))?);
                 page.advance(length);
             }
             head.check(index, page.len(), &leaves)?;
@@ -178,7 +178,7 @@ impl BundleHeader {
         let format = rest.get_u8();
         if format != FORMAT {
             return Err(invalid(format!(
-                "the bundle has format {format}, this program reads {FORMAT}"
+                "the bundle has format {format}, but this binary supports {FORMAT}"
             )));
         }
         let group = rest.get_u16();

@@ -243,8 +243,8 @@ impl BundleStore {
 
     fn damaged(&self, number: u64, error: &io::Error) -> io::Error {
         invalid(format!(
-            "the decision-log bundle {} is damaged: {error}; move the file away and start again: the node then fetches it \
-             from another one (all nodes have the same file; a cluster of one node needs it from a backup)",
+            "the decision-log bundle {} is damaged: {error}; move the file away and restart: the node then fetches it \
+             from another node (all nodes have the same file; a single-node cluster needs it from a backup)",
             self.path(number).display()
         ))
     }

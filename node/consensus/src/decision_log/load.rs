@@ -11,19 +11,20 @@ const SPAN: Duration = Duration::from_millis(50);
 
 /// Looks at the log from time to time.
 #[derive(Debug)]
-pub(crate) struct LogLoad {
+pub struct LogLoad {
     size: u64,
     since: Instant,
 }
 
 impl LogLoad {
-    pub(crate) fn new(size: u64) -> Self {
+    /// Starts measuring at this size of the log.
+    pub fn new(size: u64) -> Self {
         let since = Instant::now();
         Self { size, since }
     }
 
     /// Was the log busy since the last look?
-    pub(crate) fn busy(&mut self, size: u64) -> bool {
+    pub fn busy(&mut self, size: u64) -> bool {
         let last = std::mem::replace(self, Self::new(size));
         let grown = size.saturating_sub(last.size) as f64;
         grown > BUSY * (self.since - last.since).max(SPAN).as_secs_f64()

@@ -114,7 +114,7 @@ impl Index {
         // sled writes once more when it is dropped, and panics if that fails. A node with a disk that has failed would hang
         // there instead of ending.
         if std::panic::catch_unwind(AssertUnwindSafe(|| drop(store))).is_err() {
-            tracing::warn!(folder = %self.folder.display(), "the index store could not be closed in order");
+            tracing::warn!(folder = %self.folder.display(), "the index store could not be closed cleanly");
         }
     }
 
@@ -150,9 +150,8 @@ impl Index {
             io::Error::new(
                 error.kind(),
                 format!(
-                    "the index store {} cannot be opened: {error}; check the disk, its free space and the permissions of the \
-                     folder, then start again; the folder holds nothing that cannot be made again: if it is in the way, move \
-                     it aside",
+                    "the index store {} cannot be opened: {error}; check the disk, its free space and the directory \
+                     permissions, then restart; the index can be rebuilt, so it is safe to move the directory aside",
                     self.folder.display()
                 ),
             )
@@ -251,7 +250,7 @@ impl Index {
                 StorageFull | QuotaExceeded | ReadOnlyFilesystem | PermissionDenied => remedy(&error),
                 _ => {
                     mark_damaged(&self.folder);
-                    "start again: it is then made again from the decision log"
+                    "restart the node to rebuild the index from the decision log"
                 }
             };
             let text = format!(
@@ -288,7 +287,7 @@ impl Index {
                 Ok(read) => entries.extend(read),
                 Err(ReadError::Storage(error)) => return Err(io::Error::other(error)),
                 Err(error) if entries.is_empty() => {
-                    tracing::warn!(%error, "the index waits for entries of the decision log");
+                    tracing::warn!(%error, "the index is waiting for decision log entries");
                     return Ok((courses, None));
                 }
                 // What there is goes in first.

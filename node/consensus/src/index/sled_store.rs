@@ -62,7 +62,7 @@ impl SledStore {
                     folder = %folder.display(),
                     aside = %aside.display(),
                     %error,
-                    "the index store does not open; it was moved aside and is being rebuilt from the decision log"
+                    "the index store cannot be opened; it was moved aside and is being rebuilt from the decision log"
                 );
                 Self::try_open(folder).map_err(Failure::into_error)
             }
@@ -85,7 +85,7 @@ impl SledStore {
             Ok::<_, sled::Error>((db, tree))
         }));
         let (db, tree) = opened
-            .map_err(|_| Failure::Damaged(io::Error::other("sled panicked while it recovered")))?
+            .map_err(|_| Failure::Damaged(io::Error::other("sled panicked during recovery")))?
             .map_err(Failure::of)?;
         let file = File::open(folder.join("db")).map_err(Failure::Machine)?;
         // sled does not make its own creation durable.

@@ -42,7 +42,7 @@ pub(crate) async fn follow(raft: Raft, leadership: watch::Sender<Leadership>) ->
     match state {
         Err(openraft::errors::Fatal::Stopped) => None,
         // It says so when it stops in good order.
-        Ok(()) => Some("Raft ended without a reason: it panicked, the log of the process says where".to_owned()),
+        Ok(()) => Some("Raft panicked; see the process log for the location".to_owned()),
         Err(fatal) => Some(fatal.to_string()),
     }
 }

@@ -174,7 +174,7 @@ impl Peers {
     pub(crate) fn check(&self, metadata: &MetadataMap) -> Result<(), NotForUs> {
         let text = |key: &str| metadata.get(key).and_then(|value| value.to_str().ok());
         let refuse = |message: String, impostor: bool| {
-            tracing::warn!(%message, "a call that is not for this node was refused");
+            tracing::warn!(%message, "rejected a call addressed to another node or cluster");
             let status = Status::failed_precondition(message);
             Err(NotForUs { status, impostor })
         };
@@ -197,8 +197,8 @@ impl Peers {
         if text(TO_INCARNATION).is_some_and(|theirs| theirs != ours) {
             return refuse(
                 format!(
-                    "node id {} belongs to another data folder; bring that folder back, or join as a new node with an empty \
-                     data folder and no node.id",
+                    "node id {} belongs to another data folder; restore that directory, or join as a new node with an \
+                     empty data directory and no node.id",
                     self.from
                 ),
                 true,

@@ -418,7 +418,11 @@ impl Peer {
                         return messages::get_vote("SnapshotProgress", Some(&vote)).map_err(|error| garbled(&error));
                     }
                     Some(_) => {}
-                    None => return Err(failed(&Status::aborted("the receiver of a snapshot hung up"))),
+                    None => {
+                        return Err(failed(&Status::aborted(
+                            "the receiver of a snapshot closed the connection",
+                        )));
+                    }
                 }
             }
         })

@@ -19,7 +19,7 @@ pub(crate) fn no_leader(why: &str) -> ProposeError {
 pub(crate) fn too_large(size: usize) -> ProposeError {
     ProposeError::not_applied(
         Reason::TooLarge,
-        format!("the command has {size} bytes, one may have {COMMAND_BYTES}"),
+        format!("the command has {size} bytes; the limit is {COMMAND_BYTES}"),
     )
 }
 
@@ -59,12 +59,12 @@ pub(crate) fn get_answer(answer: pb::ProposeAnswer) -> Answer {
                 retry_after: Duration::from_millis(not.retry_after_ms.into()),
             }),
             None => Err(ProposeError::unknown(format!(
-                "the leader answered {}: {}",
+                "the leader responded {}: {}",
                 not.reason, not.detail
             ))),
         },
         Some(Pb::Unknown(unknown)) => Err(ProposeError::Unknown { detail: unknown.detail }),
         Some(Pb::Stopped(stopped)) => Err(ProposeError::Stopped { detail: stopped.detail }),
-        None => Err(ProposeError::unknown("the leader's answer is empty")),
+        None => Err(ProposeError::unknown("the leader's response is empty")),
     }
 }

@@ -62,7 +62,7 @@ impl Appender {
     /// Returns when Raft has the batch. Its place is free when all of it is answered.
     pub(crate) async fn append(self: &Arc<Self>, batch: Vec<PendingCommand>, place: OwnedSemaphorePermit) {
         let Some(now) = (self.clock)() else {
-            let why = "the clock of the leader is off, or was not compared with the others yet";
+            let why = "the clock of the leader is skewed, or has not been compared with the other nodes yet";
             return self.retry.without_effect(batch, why);
         };
         let taken = Instant::now();
@@ -139,7 +139,7 @@ impl Appender {
                 for command in group {
                     command.finish(Err(ProposeError::not_applied(
                         Reason::NoQuorum,
-                        "the leader does not reach a majority of the nodes",
+                        "the leader cannot reach a quorum",
                     )));
                 }
             }
@@ -168,7 +168,7 @@ async fn pair<G, T, E: Display>(
                 Ok(Some(Ok(result))) => Ok(result),
                 Ok(Some(Err(fatal))) => Err(format!("the node stopped: {fatal}")),
                 Ok(None) => Err("the node stopped".to_owned()),
-                Err(_) => Err("no quorum answered before the deadline".to_owned()),
+                Err(_) => Err("no quorum responded before the deadline".to_owned()),
             },
         };
         broken = broken.or_else(|| result.as_ref().err().cloned());

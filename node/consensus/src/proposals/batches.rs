@@ -54,7 +54,7 @@ impl Batches {
         let claimed = self.gathered.drain(..).filter(PendingCommand::claim);
         let (live, late): (Vec<_>, Vec<_>) = claimed.partition(|command| command.deadline() > now);
         for command in late {
-            let why = "it waited in the queue until its deadline";
+            let why = "the deadline passed while the command was queued";
             command.finish(Err(ProposeError::not_applied(Reason::Deadline, why)));
         }
         live

@@ -133,7 +133,7 @@ impl Forwarder {
                 return Err("the leader changed");
             }
             () = tokio::time::sleep_until(latest(commands)) => {
-                return Err("the leader took nothing before the deadline");
+                return Err("the leader accepted nothing before the deadline");
             }
         };
         stream.send(place, batch).ok_or(closed)
@@ -154,14 +154,14 @@ impl Forwarder {
                 Ok(answers) if answers.len() == commands.len() => {
                     Forwarded::Answers(answers.into_iter().map(get_answer).collect())
                 }
-                Ok(_) => lost("the leader answered with another number of answers"),
-                Err(_) => lost("the connection to the leader broke before it answered"),
+                Ok(_) => lost("the leader returned the wrong number of responses"),
+                Err(_) => lost("the connection to the leader was lost before it responded"),
             },
             // Whoever leads now has it in its log, or not: the old leader would only keep the caller waiting.
             _ = leadership.wait_for(|now| now.leader.is_some_and(|leader| leader != stream.leader)) => {
-                lost("the leader changed before it answered")
+                lost("the leader changed before it responded")
             }
-            () = tokio::time::sleep_until(until) => lost("the leader did not answer before the deadline"),
+            () = tokio::time::sleep_until(until) => lost("the leader did not respond before the deadline"),
         }
     }
 

@@ -88,7 +88,7 @@ impl Proposer {
             Some(leader) => {
                 let (foreign, own): (Vec<_>, Vec<_>) = batch.into_iter().partition(PendingCommand::forwarded);
                 for command in foreign {
-                    command.finish(Err(no_leader("the node that was asked does not lead")));
+                    command.finish(Err(no_leader("the contacted node is not the leader")));
                 }
                 if !own.is_empty() {
                     let forwarder = Arc::clone(&self.forwarder);

@@ -99,9 +99,11 @@ impl PendingCommand {
 
     pub(crate) fn finish(mut self, answer: Answer) {
         let answer = match answer {
-            Err(ProposeError::NotApplied { detail, .. } | ProposeError::Stopped { detail }) if self.doubtful => Err(
-                ProposeError::unknown(format!("no answer came to the first try, and then: {detail}")),
-            ),
+            Err(ProposeError::NotApplied { detail, .. } | ProposeError::Stopped { detail }) if self.doubtful => {
+                Err(ProposeError::unknown(format!(
+                    "the first attempt got no response, and the retry failed: {detail}"
+                )))
+            }
             answer => answer,
         };
         if let Some(submission) = self.submission.take() {
@@ -141,7 +143,9 @@ impl PendingCommand {
 impl Drop for PendingCommand {
     fn drop(&mut self) {
         if let Some(submission) = self.submission.take() {
-            let lost = Err(ProposeError::unknown("the node stopped while it was being applied"));
+            let lost = Err(ProposeError::unknown(
+                "the node stopped while the command was being applied",
+            ));
             submission.answer(self.index, lost);
         }
     }
@@ -198,9 +202,9 @@ impl PendingAnswers {
                 Progress::Answered(answer) => answer,
                 Progress::Queued | Progress::Abandoned => Err(ProposeError::not_applied(
                     Reason::NoLeader,
-                    "no leader with a quorum took it before its deadline",
+                    "no leader with a quorum accepted the command before its deadline",
                 )),
-                Progress::Sent => Err(ProposeError::unknown("no answer before the deadline")),
+                Progress::Sent => Err(ProposeError::unknown("no response before the deadline")),
             })
             .collect()
     }

@@ -279,7 +279,7 @@ fn run(folder: &Folder, job: Job) {
         Job::Retire(segments) => {
             // They are tried again at the next start; until then they only take room.
             if let Err(error) = folder.retire(segments) {
-                tracing::warn!(%error, "files of the Raft log that are not needed any more stay");
+                tracing::warn!(%error, "cannot remove obsolete Raft log files");
             }
         }
     }

@@ -243,8 +243,8 @@ fn read(segment: &Segment, position: Position, length: u32, id: LogId) -> io::Re
     match head.map(|head| head.change(&bytes)).transpose()?.flatten() {
         Some(Change::Entry(found, record)) if found == id => Ok(record),
         _ => Err(invalid(format!(
-            "the Raft log is damaged: {} at offset {}: entry {} is not there any more; remove this node from the cluster and \
-             add a new one with a new id",
+            "the Raft log is damaged: {} at offset {}: entry {} is missing; remove this node from the cluster and add \
+             a new one with a new id",
             path.display(),
             position.offset,
             id.index

@@ -95,7 +95,7 @@ impl Failure {
     pub(super) fn writer_ended() -> Self {
         Failure {
             kind: io::ErrorKind::Other,
-            reason: "the writer of the Raft log has ended".to_owned(),
+            reason: "the Raft log writer has stopped".to_owned(),
         }
     }
 

@@ -89,7 +89,7 @@ impl Record {
         let format = fields.get_u8();
         if format != RECORD_FORMAT {
             return Err(invalid(format!(
-                "log record has format {format}, this program reads {RECORD_FORMAT}"
+                "log record has format {format}, but this binary supports {RECORD_FORMAT}"
             )));
         }
         let group = fields.get_u16();

@@ -249,9 +249,12 @@ fn check_whole(path: &Path, end: (u32, u32), next: &SegmentHeader) -> io::Result
         return Ok(());
     }
     let why = match end.0.cmp(&next.previous.0) {
-        std::cmp::Ordering::Less => format!("the record here is bad, and valid ones end only at {}", next.previous.0),
+        std::cmp::Ordering::Less => format!(
+            "this record is invalid, but valid records continue up to {}",
+            next.previous.0
+        ),
         _ => format!(
-            "the next segment follows another one than this, one that ended at {}",
+            "the next segment follows a different segment, which ended at {}",
             next.previous.0
         ),
     };
@@ -275,7 +278,7 @@ fn cut(disk: &Arc<dyn Disk>, path: &Path, number: u64, bytes: &[u8], end: u32) -
             return Err(at(&next, 0, "the segment is missing or its header is damaged"));
         }
         durable if durable > end => {
-            let why = format!("the record here is bad, but everything before {durable} was written and synced");
+            let why = format!("this record is invalid, but everything before {durable} was written and synced");
             return Err(at(path, end, &why));
         }
         _ if bytes
@@ -285,7 +288,7 @@ fn cut(disk: &Arc<dyn Disk>, path: &Path, number: u64, bytes: &[u8], end: u32) -
             return Err(at(
                 path,
                 end,
-                "the record here was written whole, and a bit of it has flipped since",
+                "this record was written completely, but a bit has flipped since",
             ));
         }
         _ => {}
@@ -334,7 +337,7 @@ fn check_unused(disk: &Arc<dyn Disk>, path: &Path, number: u64) -> io::Result<()
     let bytes = disk.read(path)?;
     match behind(&bytes, number, 0).durable {
         0 => Ok(()),
-        _ => Err(at(path, 0, "the header is bad, but there are synced records behind it")),
+        _ => Err(at(path, 0, "the header is invalid, but synced records follow it")),
     }
 }
 

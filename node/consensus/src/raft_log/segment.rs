@@ -105,7 +105,8 @@ impl SegmentHeader {
         let format = input.get_u32();
         if format != SEGMENT_FORMAT {
             return Err(unsupported(format!(
-                "the segment has format {format}, this program reads {SEGMENT_FORMAT}; start the version that wrote it"
+                "the segment has format {format}, but this binary supports {SEGMENT_FORMAT}; start the version \
+                 that wrote it"
             )));
         }
         check_group(input.get_u16())?;

@@ -86,7 +86,7 @@ impl Readings {
                 failed = match self.delete_some(&mut progress).await {
                     Ok(()) => None,
                     Err(error) => {
-                        tracing::warn!(%error, "readings that the port does not keep any longer are deleted later");
+                        tracing::warn!(%error, "cannot delete expired readings; will retry");
                         Some(Instant::now())
                     }
                 };
@@ -120,7 +120,7 @@ impl Readings {
         let blobs = self.0.blobs.clone();
         let taken = self.0.fetcher.replica.blocking.run(move || blobs.inventory()).await;
         taken
-            .inspect_err(|error| tracing::warn!(%error, "readings are looked up one by one"))
+            .inspect_err(|error| tracing::warn!(%error, "falling back to looking up readings individually"))
             .ok()
     }
 
@@ -137,7 +137,7 @@ impl Readings {
             }
             Ok(entries) => entries,
             Err(error) => {
-                tracing::debug!(%error, "the decision log cannot be looked through now");
+                tracing::debug!(%error, "cannot scan the decision log now");
                 return false;
             }
         };
@@ -177,7 +177,7 @@ impl Readings {
         let missing = match missing.await {
             Ok(missing) => missing,
             Err(error) => {
-                tracing::warn!(%error, "it cannot be looked up which readings are here");
+                tracing::warn!(%error, "cannot determine which readings are stored on this node");
                 return false;
             }
         };
@@ -192,7 +192,7 @@ impl Readings {
                 true
             }
             Err(error) => {
-                tracing::debug!(%error, "which readings are still kept is looked up again");
+                tracing::debug!(%error, "cannot determine which readings are retained; will retry");
                 false
             }
         }
@@ -225,7 +225,7 @@ impl Readings {
                 Ok(false) => {}
                 Ok(true) => continue,
                 Err(error) => {
-                    tracing::debug!(%inspection, %error, "whether its readings are still kept is asked again");
+                    tracing::debug!(%inspection, %error, "cannot determine whether the inspection's readings are retained; will retry");
                     progress.missing.push_front((inspection, digest));
                     break;
                 }
@@ -268,11 +268,11 @@ impl Readings {
                 if progress.layout.copies() < COPIES {
                     progress.alone += count as u64;
                 }
-                tracing::info!(count, left = progress.missing.len(), "readings were copied here");
+                tracing::info!(count, left = progress.missing.len(), "copied readings to this node");
                 true
             }
             Err(error) => {
-                tracing::warn!(error, "copied readings could not be kept");
+                tracing::warn!(error, "cannot store copied readings");
                 progress.missing.extend(from.into_iter().zip(digests));
                 false
             }
@@ -288,7 +288,7 @@ impl Readings {
             .blocking
             .run(move || disk.publish(&path, &content));
         if let Err(error) = saved.await {
-            tracing::warn!(%error, "how far copying is could not be written down");
+            tracing::warn!(%error, "cannot save the progress of copying readings");
         }
     }
 }

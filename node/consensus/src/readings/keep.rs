@@ -103,7 +103,7 @@ impl Readings {
         match timeout(PATIENCE, client.keep(request)).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(status)) => Err(status.message().to_owned()),
-            Err(_) => Err(format!("no answer in {} s", PATIENCE.as_secs())),
+            Err(_) => Err(format!("no response within {} s", PATIENCE.as_secs())),
         }
     }
 }

@@ -63,7 +63,7 @@ impl Progress {
             return Self::default();
         };
         Self::decode(&bytes).unwrap_or_else(|error| {
-            tracing::warn!(path = %path.display(), %error, "the decision log is looked through again for missing readings");
+            tracing::warn!(path = %path.display(), %error, "scanning the decision log again for missing readings");
             Self::default()
         })
     }
@@ -89,7 +89,7 @@ impl Progress {
             .filter(|(digest, content)| Digest::of(content).0 == *digest);
         let (_, content) = whole.ok_or(CodecError::Invalid {
             what: "progress of copying",
-            why: "its digest is another".to_owned(),
+            why: "its digest does not match".to_owned(),
         })?;
         let with_layout = || from_bytes::<(Stored, Layout)>(content).map(|(stored, layout)| (stored, Some(layout)));
         let (stored, layout) = from_bytes::<Stored>(content)

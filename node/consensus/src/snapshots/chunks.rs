@@ -115,8 +115,8 @@ impl ChunkReader {
             let sum = self.sum.clone().finalize();
             return match &bytes[4..] {
                 rest if rest.len() < SUM => Err(cut()),
-                rest if rest[..SUM] != sum[..] => Err(invalid("the SHA-256 at its end is not that of its content")),
-                rest if rest.len() > SUM => Err(invalid("there are bytes behind its end")),
+                rest if rest[..SUM] != sum[..] => Err(invalid("the trailing SHA-256 does not match its content")),
+                rest if rest.len() > SUM => Err(invalid("it has trailing bytes")),
                 _ => Ok(None),
             };
         }

@@ -136,7 +136,7 @@ impl SnapshotContent {
         let format = rest.try_get_u8().map_err(short).map_err(odd)?;
         if format != FORMAT {
             return Err(Flaw::Version(format!(
-                "it has format {format}, this program reads {FORMAT}"
+                "it has format {format}, but this binary supports {FORMAT}"
             )));
         }
         let group = rest.try_get_u16().map_err(short).map_err(odd)?;
@@ -169,9 +169,7 @@ impl SnapshotContent {
         }
         let ledger: Ledger = codec::from_bytes(&body).map_err(|error| invalid(format!("the ledger in it: {error}")))?;
         if head_of(&ledger) != (size, root) {
-            return Err(invalid(
-                "the ledger in it does not have the log size and root that stand beside it",
-            ));
+            return Err(invalid("its ledger does not match the recorded log size and root"));
         }
         let content = SnapshotContent {
             last,

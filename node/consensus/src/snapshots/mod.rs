@@ -56,8 +56,8 @@ pub enum SnapshotError {
     },
     /// It was written by another version of the program.
     #[error(
-        "the snapshot {path} cannot be understood: {why}; its checksum is right, so another version of the program wrote it: \
-         start that version"
+        "the snapshot {path} cannot be decoded: {why}; its checksum is valid, so another version wrote it: start that \
+         version"
     )]
     Version {
         /// The file.
@@ -67,8 +67,7 @@ pub enum SnapshotError {
     },
     /// It belongs to another cluster.
     #[error(
-        "the snapshot {path} belongs to cluster {found}, this node to {wanted}; somebody has put it there: move it away and \
-         start again"
+        "the snapshot {path} belongs to cluster {found}, but this node belongs to {wanted}; move it away and restart"
     )]
     Foreign {
         /// The file.

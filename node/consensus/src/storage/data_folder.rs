@@ -13,6 +13,7 @@
 //! tlog/       <number>.bundle, the decision log
 //! blobs/      raw readings: <number>.pack, and <number>.table of where they are in it
 //! sled/       indexes, rebuildable; beside it sled.rebuild when the next start has to make them again
+//! search/     the search index, rebuildable
 //! ```
 
 use std::io;
@@ -70,8 +71,8 @@ pub enum DataFolderError {
     },
     /// The folder was written by a newer version of the program.
     #[error(
-        "{folder} has format {found}, this program reads format {FORMAT} only; start the newer version of the program \
-         that wrote it"
+        "{folder} has format {found}, but this binary supports only format {FORMAT}; start the newer version that \
+         wrote it"
     )]
     NewerFormat {
         /// The folder.
@@ -81,8 +82,8 @@ pub enum DataFolderError {
     },
     /// The folder was written by an older version of the program, in a layout that this one does not read.
     #[error(
-        "{folder} has format {found}, this program reads format {FORMAT} only; start the version of the program that wrote \
-         it, or choose another data folder"
+        "{folder} has format {found}, but this binary supports only format {FORMAT}; start the version that wrote it, \
+         or choose another data folder"
     )]
     OlderFormat {
         /// The folder.
@@ -92,8 +93,8 @@ pub enum DataFolderError {
     },
     /// The meta file cannot be understood.
     #[error(
-        "{file} is damaged: {why}; if the rest of the folder is whole, put the file back from a copy, otherwise remove this \
-         node from the cluster and add a new one with a new id"
+        "{file} is damaged: {why}; if the rest of the directory is intact, put the file back from a copy, otherwise \
+         remove this node from the cluster and add a new one with a new id"
     )]
     Damaged {
         /// The file.
@@ -103,9 +104,9 @@ pub enum DataFolderError {
     },
     /// The folder has data but no meta file.
     #[error(
-        "{folder} holds a Raft log but no meta/node; the folder is incomplete: put the file back if you have it, or remove \
-         this node from the cluster and add a new one with a new id; an older copy of the whole folder has forgotten entries \
-         and votes"
+        "{folder} holds a Raft log but no meta/node, so it is incomplete: put the file back if you have it, or remove \
+         this node from the cluster and add a new one with a new id; an older copy of the whole directory lacks later \
+         entries and votes"
     )]
     NoMeta {
         /// The folder.
@@ -147,7 +148,7 @@ impl DataFolder {
         };
         let existed = disk.exists(folder);
         disk.create_dir_all(folder)
-            .map_err(io("make the data folder", folder))?;
+            .map_err(io("create the data directory", folder))?;
         // Its name has to be durable too. A parent that this user may not read holds a folder that somebody else made.
         let parent = match folder.parent() {
             Some(parent) if parent.as_os_str().is_empty() => Path::new("."),

@@ -52,6 +52,11 @@ pub trait Disk: fmt::Debug + Send + Sync + 'static {
     /// `WouldBlock` when another process, or this one, holds it.
     fn lock(&self, path: &Path) -> io::Result<Lock>;
 
+    /// Whether libraries that do their own I/O find its files. Not so on a simulated disk.
+    fn is_real(&self) -> bool {
+        false
+    }
+
     /// Bytes that are free on the disk of a folder, and all; a disk that cannot say has room.
     fn space(&self, _folder: &Path) -> io::Result<(u64, u64)> {
         Ok((u64::MAX, u64::MAX))
@@ -161,6 +166,10 @@ pub(crate) fn temporary_name(path: &Path) -> std::path::PathBuf {
 pub struct StdDisk;
 
 impl Disk for StdDisk {
+    fn is_real(&self) -> bool {
+        true
+    }
+
     fn space(&self, folder: &Path) -> io::Result<(u64, u64)> {
         Ok((fs4::available_space(folder)?, fs4::total_space(folder)?))
     }

@@ -31,7 +31,7 @@ pub(crate) fn nothing_left(rest: &impl Buf, what: &str) -> io::Result<()> {
 }
 
 pub(crate) fn short(_: bytes::TryGetError) -> io::Error {
-    invalid("a field ends early")
+    invalid("a field is truncated")
 }
 
 pub(crate) fn invalid(message: impl Into<String>) -> io::Error {

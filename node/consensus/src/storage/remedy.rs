@@ -7,19 +7,20 @@ pub(crate) fn remedy(error: &io::Error) -> &'static str {
     use io::ErrorKind as Kind;
     match error.kind() {
         Kind::StorageFull | Kind::QuotaExceeded => {
-            "the disk is full: free space on it (never by removing files of the data folder), then start again"
+            "the disk is full: free space on it (never by removing files from the data directory), then restart"
         }
         Kind::ReadOnlyFilesystem => {
-            "the file system is read-only: look into the system's log for errors of the disk, mount it writable, then start again"
+            "the file system is read-only: check the system log for disk errors, mount it writable, then restart"
         }
         Kind::PermissionDenied => {
-            "the user that the node runs as may not do that: correct owner and permissions of the data folder, then start again"
+            "the user that the node runs as lacks permission: correct the owner and permissions of the data \
+             directory, then restart"
         }
         Kind::AlreadyExists | Kind::NotADirectory => {
-            "a file is where a folder has to be: move it away or choose another data folder"
+            "a file exists where a directory is needed: move it away or choose another data folder"
         }
-        Kind::NotFound => "something removed it while the node was running: start again",
+        Kind::NotFound => "it was removed while the node was running: restart the node",
         Kind::TooManyLinks | Kind::InvalidFilename => "choose another data folder",
-        _ => "look into the system's log for errors of the disk, then start again",
+        _ => "check the system log for disk errors, then restart",
     }
 }

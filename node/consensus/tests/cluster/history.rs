@@ -394,7 +394,7 @@ async fn a_snapshot_that_breaks_off_or_is_damaged_leaves_nothing_behind_and_the_
     let mut flipped = snapshot.clone();
     flipped[snapshot.len() / 2] ^= 1;
     for (bytes, why) in [
-        (&snapshot[..snapshot.len() / 2], "broke off"),
+        (&snapshot[..snapshot.len() / 2], "was interrupted"),
         (&flipped[..], "is damaged"),
     ] {
         let vote = Some(pb::RaftVote {

@@ -36,7 +36,7 @@ pub async fn grant_first_administrator(
         while !propose(&consensus, node, &name).await {
             tokio::time::sleep(AGAIN).await;
         }
-        tracing::warn!(%name, "is an administrator, because this node's file says so (access.administrator)");
+        tracing::warn!(%name, "granted the administrator role as configured in access.administrator");
         taken.write(&name.to_string()).await;
     };
     tokio::select! {
@@ -68,7 +68,7 @@ async fn propose(consensus: &Consensus, node: NodeId, name: &Name) -> bool {
     match consensus.propose(vec![command]).await.pop() {
         Some(Ok(Outcome::Applied(_))) => true,
         Some(Ok(Outcome::Refused(refusal))) => {
-            tracing::error!(%refusal, "the administrator of this node's file got no role");
+            tracing::error!(%refusal, "cannot grant the role to the configured administrator");
             true
         }
         _ => false,

@@ -118,7 +118,7 @@ where
                 self.guard.access.admit(&peer, path, header(FROM), secret)
             }
             // A page in a browser can send others wherever it likes, but not these.
-            _ => Err(Status::invalid_argument("this is gRPC, over HTTP/2")),
+            _ => Err(Status::invalid_argument("this endpoint requires gRPC over HTTP/2")),
         };
         match admitted {
             Ok(known) => {

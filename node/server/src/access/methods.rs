@@ -150,6 +150,11 @@ pub const METHODS: &[(&str, Who)] = &[
         "ReadingService/SetRetention",
         Who::Roles(&[SeniorOfficer, Administrator]),
     ),
+    ("SearchService/SearchInspections", Who::Roles(READERS)),
+    (
+        "TargetingService/TestRule",
+        Who::Roles(&[Analyst, Officer, SeniorOfficer, Auditor]),
+    ),
 ];
 
 /// Services that say nothing of the port: whether a node is well, and what can be asked.

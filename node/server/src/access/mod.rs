@@ -97,7 +97,7 @@ impl Caller {
         match &self.proof {
             Proof::Claimed => Ok(()),
             Proof::Proved(name) if name.node() == Some(node) => Ok(()),
-            _ => Err(denied(&format!("the certificate is not that of {node}"))),
+            _ => Err(denied(&format!("the certificate does not belong to {node}"))),
         }
     }
 
@@ -107,9 +107,9 @@ impl Caller {
     /// For the caller.
     pub fn attaches_as(&self, device: &DeviceId) -> Result<(), Status> {
         match &self.proof {
-            Proof::Proved(name) if name.kind == NameKind::Device && name.id.as_str() != device.as_str() => Err(denied(
-                &format!("the certificate is that of {name}, and not of {device}"),
-            )),
+            Proof::Proved(name) if name.kind == NameKind::Device && name.id.as_str() != device.as_str() => {
+                Err(denied(&format!("the certificate belongs to {name}, not {device}")))
+            }
             _ => Ok(()),
         }
     }
@@ -225,7 +225,8 @@ impl Access {
 
     fn admit_peer(&self, peer: &Peer, path: &str, from: Option<&str>) -> Result<(), Status> {
         self.calls.take(peer).map_err(|wait| {
-            let why = "you ask this node more often than one caller may (limits.calls_per_second), or it has refused you again and again";
+            let why =
+                "rate limit exceeded: too many calls to this node (limits.calls_per_second), or too many refused calls";
             status::not_applied("OVERLOADED", why, wait)
         })?;
         let admitted = match &peer.proof {
@@ -234,15 +235,17 @@ impl Access {
             Proof::Nobody => Err(status::denied(
                 Code::Unauthenticated,
                 "NO_CERTIFICATE",
-                "this node wants to know who calls: show a certificate or a session (`--identity FILE`; people: `portcullis login`). A certificate of another trust domain, or one that tls.names does not map, counts as none",
+                "authentication is required: present a certificate or a session (`--identity FILE`; people use \
+                 `portcullis login`). A certificate from another trust domain, or one that tls.names does not \
+                 map, is ignored",
             )),
             Proof::Proved(name) if path.starts_with(INTERNAL) => match (name.node(), from) {
                 (Some(node), Some(from)) if from != node.0.to_string() => Err(denied(&format!(
-                    "the certificate is that of {node}, and the call says node-{from}"
+                    "the certificate belongs to {node}, but the call claims to be from node-{from}"
                 ))),
-                (Some(_), None) if path.starts_with(RAFT) => Err(denied("the call does not say which node it is from")),
+                (Some(_), None) if path.starts_with(RAFT) => Err(denied("the call does not identify the calling node")),
                 (Some(_), _) => Ok(()),
-                (None, _) => Err(denied("this is for nodes of the cluster")),
+                (None, _) => Err(denied("only cluster nodes may call this method")),
             },
             Proof::Proved(name) => self.may(name, path),
         };
@@ -270,7 +273,7 @@ impl Access {
 
     fn may(&self, name: &Name, path: &str) -> Result<(), Status> {
         if name.kind == NameKind::Node {
-            let why = "nodes do this for nobody: show the certificate of a person or system";
+            let why = "a node certificate cannot be used for this call: present the certificate of a person or system";
             return if methods::is_for_nodes(path) {
                 Ok(())
             } else {
@@ -278,7 +281,7 @@ impl Access {
             };
         }
         if name.kind == NameKind::Person && !*self.quorum.borrow() && !methods::is_about_health(path) {
-            let why = "this node is cut off from the others and cannot know whether you still may; ask another one";
+            let why = "this node is cut off from the others and cannot verify your permissions; try another node";
             return Err(status::unavailable("NO_QUORUM", why, SAID_EVERY / 10));
         }
         let Some(who) = methods::who(path) else {

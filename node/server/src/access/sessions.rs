@@ -56,7 +56,8 @@ impl Sessions {
     pub(super) fn of(&self, peer: &Peer, shown: Shown<'_>) -> Result<(Name, Digest), Status> {
         let refuse = |reason: &str, why: &str| status::denied(Code::Unauthenticated, reason, why);
         if !peer.is_private() {
-            let why = "a session must not travel where others can read it: use https://, and log in again because this one may be known";
+            let why = "a session must not be sent unencrypted: use https://, and log in again because this session may be \
+             compromised";
             return Err(refuse("NOT_ENCRYPTED", why));
         }
         let now = self.port_time.now();

@@ -139,7 +139,7 @@ impl Connections {
 
 /// Somebody has all connections that one caller may have.
 #[derive(Debug, thiserror::Error)]
-#[error("it has as many connections as one caller may have (limits.connections_each)")]
+#[error("the caller has reached its connection limit (limits.connections_each)")]
 pub struct TooMany;
 
 #[cfg(test)]

@@ -246,8 +246,12 @@ impl Store {
         backups.push(stored.clone());
         backups.sort_by(|one, other| one.id.cmp(&other.id));
         let pruned = self.prune(&backups, &reader, keep_days, now_ms).await;
-        let pruned =
-            pruned.with_context(|| format!("backup {} is complete, and older ones could not be deleted", stored.id))?;
+        let pruned = pruned.with_context(|| {
+            format!(
+                "backup {} is complete, but older backups could not be deleted",
+                stored.id
+            )
+        })?;
         Ok(Made {
             stored,
             uploaded,
@@ -363,7 +367,7 @@ impl Store {
         let (size, root) = reader.head();
         ensure!(
             (size, root.to_string()) == (stored.log_size, stored.log_root.clone()),
-            "the state of backup {} is another one's; use another backup",
+            "the state in backup {} belongs to a different backup; use another backup",
             stored.id
         );
         let download = |(no, digest)| async move {

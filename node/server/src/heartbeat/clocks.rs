@@ -72,10 +72,10 @@ impl Heartbeats {
             (Standing::Off(_), Standing::Off(_)) => {}
             (_, Standing::Off(right)) => tracing::error!(
                 behind_ms = right,
-                "the clock of this machine is off those of the other nodes: set it, by NTP or the like; until then this node does \
-                 not lead"
+                "the clock of this machine is skewed from the other nodes: synchronize it, for example with NTP; \
+                 until then this node cannot be the leader"
             ),
-            (Standing::Off(_), Standing::Right) => tracing::info!("the clock of this machine is right again"),
+            (Standing::Off(_), Standing::Right) => tracing::info!("the clock of this machine is synchronized again"),
             _ => {}
         }
     }
@@ -93,7 +93,7 @@ impl Heartbeats {
                 tracing::warn!(%to, "leadership goes to a node whose clock is right and whose certificate is valid");
                 let moved = heartbeats.inner.consensus.transfer_leader(to.0, HAND_OVER).await;
                 if let Err(error) = moved {
-                    tracing::warn!(%error, "leadership could not be handed over");
+                    tracing::warn!(%error, "leadership transfer failed");
                 }
             }
             heartbeats.inner.yielding.store(false, Ordering::Relaxed);

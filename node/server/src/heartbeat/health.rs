@@ -59,7 +59,7 @@ impl Heartbeats {
         let (answering, voters) = self.voters_that_answer();
         let vitals = Vitals {
             certificate_invalid: self.has_invalid_certificate(),
-            has_quorum: 2 * answering > voters,
+            has_quorum: super::rules::is_quorum(answering, voters),
             leader: match leader {
                 None => Leader::Unknown,
                 Some(node) if node == inner.node => Leader::Itself,

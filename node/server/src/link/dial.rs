@@ -197,18 +197,18 @@ impl Inner {
 async fn run(me: Speaker, inner: &Inner, channel: Channel) -> String {
     let (outbox, frames) = mpsc::channel(OUTBOX);
     if outbox.try_send(hello(me, inner.peer)).is_err() {
-        return "no room for the first frame".to_owned();
+        return "no buffer space for the first frame".to_owned();
     }
     let mut client = LinkServiceClient::new(channel);
     let opened = tokio::time::timeout(HELLO_WITHIN, client.link(ReceiverStream::new(frames))).await;
     let mut incoming = match opened {
-        Err(_) => return "no answer to the call".to_owned(),
+        Err(_) => return "no response to the call".to_owned(),
         Ok(Err(status)) => return status.message().to_owned(),
         Ok(Ok(response)) => response.into_inner(),
     };
     let first = match tokio::time::timeout(HELLO_WITHIN, incoming.message()).await {
         Ok(Ok(Some(first))) => decode_frame(first),
-        _ => return "no greeting came".to_owned(),
+        _ => return "no hello was received".to_owned(),
     };
     match first {
         Ok(Frame::Hello(hello)) => {
@@ -217,7 +217,7 @@ async fn run(me: Speaker, inner: &Inner, channel: Channel) -> String {
                 return why;
             }
         }
-        other => return format!("the first frame was no greeting: {other:?}"),
+        other => return format!("the first frame was not a hello: {other:?}"),
     }
     let stream = Arc::new(Stream {
         outbox,
@@ -242,13 +242,13 @@ async fn run(me: Speaker, inner: &Inner, channel: Channel) -> String {
             Ok(Ok(Some(next))) => match decode_frame(next) {
                 Ok(frame) => take_in(inner, &stream, frame),
                 Err(invalid) => {
-                    tracing::warn!(peer = %inner.peer, %invalid, "a frame could not be read; the link starts again");
+                    tracing::warn!(peer = %inner.peer, %invalid, "cannot decode a frame; restarting the link");
                     return format!("unreadable: {invalid}");
                 }
             },
-            Ok(Ok(None)) => return "the peer ended it".to_owned(),
+            Ok(Ok(None)) => return "the peer closed the link".to_owned(),
             Ok(Err(status)) => return status.message().to_owned(),
-            Err(_) => return format!("nothing came for {} s", IDLE.as_secs()),
+            Err(_) => return format!("nothing received for {} s", IDLE.as_secs()),
         }
     }
 }
@@ -275,13 +275,13 @@ fn take_in(inner: &Inner, stream: &Stream, frame: Frame) {
             }
         }
         Frame::DeviceClose { attachment, reason } => {
-            tracing::debug!(peer = %inner.peer, %reason, "lane gave the device up");
+            tracing::debug!(peer = %inner.peer, %reason, "the lane released the device");
             detach(stream, attachment, reason);
         }
         // The peer greets again so that the stream does not fall silent.
         Frame::Hello(_) => {}
         Frame::Tell(_) | Frame::DeviceOpen(_) | Frame::DeviceIn { .. } => {
-            tracing::warn!(peer = %inner.peer, "the answering side sent a frame that only the dialling side sends");
+            tracing::warn!(peer = %inner.peer, "the accepting side sent a frame that only the dialling side may send");
         }
     }
 }

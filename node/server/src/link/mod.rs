@@ -24,6 +24,7 @@ use tokio_util::sync::CancellationToken;
 pub use serve::LinkServer;
 
 use crate::neighbours::{Neighbours, PerNeighbour};
+use crate::tasks::{Tasks, supervise};
 
 /// The version of the link's frames that this program speaks.
 const PROTO: u32 = 1;
@@ -71,25 +72,31 @@ impl Links {
     /// Dials every neighbour and keeps the streams up until `stop`.
     pub fn start(
         me: Speaker,
-        mut neighbours: watch::Receiver<Neighbours>,
+        neighbours: watch::Receiver<Neighbours>,
         connector: &Connector,
         stop: &CancellationToken,
     ) -> Self {
         let links = Self {
             dialers: Arc::new(Mutex::new(PerNeighbour::new(stop))),
         };
-        let (following, connector) = (links.clone(), Arc::clone(connector));
-        tokio::spawn(async move {
-            loop {
-                let others = neighbours.borrow_and_update().others.clone();
-                following.dialers().follow(&others, |node, address, stop| {
-                    dial::Dialer::start(me, node, connector(address, Some(node.0)), stop)
-                });
-                if neighbours.changed().await.is_err() {
-                    return;
+        supervise!(
+            Tasks::current(),
+            "links",
+            stop,
+            [links, neighbours, connector],
+            async move {
+                let mut neighbours = neighbours;
+                loop {
+                    let others = neighbours.borrow_and_update().others.clone();
+                    links.dialers().follow(&others, |node, address, stop| {
+                        dial::Dialer::start(me, node, connector(address, Some(node.0)), stop)
+                    });
+                    if !matches!(stop.run_until_cancelled(neighbours.changed()).await, Some(Ok(()))) {
+                        return;
+                    }
                 }
             }
-        });
+        );
         links
     }
 
@@ -174,7 +181,7 @@ fn check_hello(me: Speaker, hello: &Hello) -> Result<(), String> {
     }
     if hello.proto_min > PROTO || hello.proto_max < PROTO {
         return Err(format!(
-            "the other node speaks link versions {} to {}, this one {PROTO}; upgrade one of them",
+            "the other node supports link versions {} to {}, but this one supports {PROTO}; upgrade one of them",
             hello.proto_min, hello.proto_max
         ));
     }

@@ -51,11 +51,11 @@ impl LinkService for LinkServer {
         let mut incoming = request.into_inner();
         let first = tokio::time::timeout(HELLO_WITHIN, incoming.message())
             .await
-            .map_err(|_| Status::deadline_exceeded("hello: it did not come in time"))??
-            .ok_or_else(|| Status::invalid_argument("hello: the stream ended before it"))?;
+            .map_err(|_| Status::deadline_exceeded("hello: not received in time"))??
+            .ok_or_else(|| Status::invalid_argument("hello: the stream ended before it was received"))?;
         let theirs = match decode_frame(first).map_err(|invalid| portcullis_wire::status::invalid(&invalid))? {
             Frame::Hello(theirs) => theirs,
-            _ => return Err(Status::invalid_argument("frame: a link starts with hello")),
+            _ => return Err(Status::invalid_argument("frame: a link must start with hello")),
         };
         caller.speaks_for(theirs.node)?;
         check_hello(self.me, &theirs).map_err(Status::failed_precondition)?;
@@ -67,7 +67,7 @@ impl LinkService for LinkServer {
         ] {
             outbox
                 .try_send(Ok(first))
-                .map_err(|_| Status::internal("no room for the first frames"))?;
+                .map_err(|_| Status::internal("no buffer space for the first frames"))?;
         }
         let serving = Serving {
             me: self.me,
@@ -119,7 +119,7 @@ impl Serving {
                     return;
                 }
                 Err(_) => {
-                    tracing::debug!(peer = %self.peer, "nothing came on the link, it is given up");
+                    tracing::debug!(peer = %self.peer, "closing the link after an idle timeout");
                     return;
                 }
             };
@@ -134,7 +134,7 @@ impl Serving {
                 Ok(Frame::Hello(_) | Frame::Credit { .. } | Frame::Nack(_) | Frame::DeviceOut { .. }) => true,
                 Err(invalid) => {
                     // Whatever it was, its credit is spent on the other side; only a new stream sets that right.
-                    tracing::warn!(%invalid, "a frame could not be read; the link starts again");
+                    tracing::warn!(%invalid, "cannot decode a frame; restarting the link");
                     return;
                 }
             };

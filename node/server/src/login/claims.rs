@@ -50,7 +50,7 @@ pub(super) fn of_token(token: &str, expected: &Expected<'_>) -> Result<Value, St
     }
     let ends = claims["exp"].as_f64().unwrap_or_default();
     if ends + (LEEWAY_S as f64) < expected.now_s as f64 {
-        return Err("its ID token has ended; compare the clocks of provider and node".to_owned());
+        return Err("its ID token has expired; compare the clocks of the provider and the node".to_owned());
     }
     if !expected.nonce.is_empty() && text("nonce") != expected.nonce {
         return Err("its ID token belongs to another login".to_owned());
@@ -64,7 +64,10 @@ pub(super) fn of_token(token: &str, expected: &Expected<'_>) -> Result<Value, St
 /// What is wrong with it.
 pub(super) fn name(claims: &Value, claim: &str) -> Result<Name, String> {
     let id = claims[claim].as_str().ok_or_else(|| {
-        format!("it says nothing about {claim:?}; have it tell that claim to this client, or name another one as login.claim")
+        format!(
+            "it says nothing about {claim:?}; configure it to send that claim to this client, or set login.claim to \
+         another claim"
+        )
     })?;
     Name::new(NameKind::Person, id).map_err(|error| format!("{claim} is no name here: {error}"))
 }
@@ -98,8 +101,8 @@ mod tests {
             ("iss", json!("https://evil.example"), "is from"),
             ("aud", json!("other"), "another client"),
             ("azp", json!("other"), "another client"),
-            ("exp", json!(999_000), "has ended"),
-            ("exp", json!(null), "has ended"),
+            ("exp", json!(999_000), "has expired"),
+            ("exp", json!(null), "has expired"),
             ("nonce", json!("n-2"), "another login"),
             ("preferred_username", json!(null), "login.claim"),
             ("preferred_username", json!("Ana Lopez"), "no name here"),

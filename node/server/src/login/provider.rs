@@ -143,7 +143,7 @@ impl Provider {
         let endpoint = match &self.section.device_endpoint {
             Some(endpoint) => endpoint.clone(),
             None => endpoint(&described, "device_authorization_endpoint").map_err(|_| {
-                let why = "it has no logins for command lines, or does not say where: see login.device_endpoint";
+                let why = "it does not support or advertise command-line (device) login: see login.device_endpoint";
                 self.failed(why)
             })?,
         };
@@ -161,7 +161,7 @@ impl Provider {
         let text = |key: &str| answer.json[key].as_str().unwrap_or_default();
         let number = |key: &str, usual: u64| answer.json[key].as_u64().unwrap_or(usual).min(3600) as u32;
         if answer.status != 200 || text("device_code").is_empty() || text("user_code").is_empty() {
-            return Err(self.failed(&format!("it begins no login for a command line: {}", said(&answer))));
+            return Err(self.failed(&format!("it did not start a command-line login: {}", said(&answer))));
         }
         Ok(Begun {
             url: text("verification_uri").to_owned(),
@@ -192,7 +192,7 @@ impl Provider {
             ],
             true if code.is_empty() || state.is_empty() || state != known("state") => {
                 return Err(Failed::Login(
-                    "the browser comes from another login; begin again".to_owned(),
+                    "the browser belongs to another login; log in again".to_owned(),
                 ));
             }
             true => vec![
@@ -210,12 +210,12 @@ impl Provider {
             Some("authorization_pending") => return Ok(Finished::NotYet),
             Some("slow_down") => return Ok(Finished::SlowDown),
             Some("invalid_client" | "unauthorized_client" | "unsupported_grant_type") => {
-                return Err(self.failed(&format!("it does not take this cluster: {}", said(&answer))));
+                return Err(self.failed(&format!("it rejected this cluster's client: {}", said(&answer))));
             }
             None if answer.status == 200 => {}
             _ => {
                 let why = format!(
-                    "the identity provider refuses this login ({}); begin again",
+                    "the identity provider refused this login ({}); log in again",
                     said(&answer)
                 );
                 return Err(Failed::Login(why));
@@ -231,7 +231,7 @@ impl Provider {
             Some(token) => Some(of_token(token, &expected).map_err(|why| self.failed(&why))?),
             // Some give none to devices, and say it when they are asked.
             None if !device.is_empty() => None,
-            None => return Err(self.failed("it gives no ID token: it does not speak OpenID Connect with this client")),
+            None => return Err(self.failed("it returned no ID token: OpenID Connect is not enabled for this client")),
         };
         let claims = match claims {
             Some(claims) if claims.get(&self.section.claim).is_some() => claims,
@@ -243,7 +243,7 @@ impl Provider {
             None => self.more_claims(&described, &answer, None).await?,
         };
         let subject = claims["sub"].as_str().filter(|subject| !subject.is_empty());
-        let subject = subject.ok_or_else(|| self.failed("it names no subject (`sub`)"))?;
+        let subject = subject.ok_or_else(|| self.failed("it returned no subject (`sub`)"))?;
         Ok(Finished::Account(Account {
             id: account_id(&self.section.issuer, subject),
             subject: subject.to_owned(),
@@ -269,11 +269,11 @@ impl Provider {
             .bearer_auth(token.json["access_token"].as_str().unwrap_or_default());
         let answer = send(request).await.map_err(|why| self.failed(&why))?;
         if answer.status != 200 {
-            return Err(self.failed(&format!("it does not say who has logged in: {}", said(&answer))));
+            return Err(self.failed(&format!("it did not identify the user: {}", said(&answer))));
         }
         if known.is_some_and(|known| known["sub"] != answer.json["sub"]) {
             return Err(Failed::Login(
-                "the identity provider speaks of two people; begin again".to_owned(),
+                "the identity provider returned two different subjects; log in again".to_owned(),
             ));
         }
         Ok(answer.json)
@@ -318,7 +318,7 @@ impl Provider {
         if answer.status != 200 || answer.json["issuer"] != **issuer {
             let says = answer.json["issuer"].as_str().unwrap_or("nothing");
             let why = format!(
-                "{url} answers {} and names {says} as issuer: is login.issuer right?",
+                "{url} responded {} with the issuer {says}; check login.issuer",
                 answer.status
             );
             return Err(self.failed(&why));
@@ -346,7 +346,7 @@ fn scope(described: &Value) -> String {
 
 /// An address that the provider names, encrypted like its own.
 fn endpoint(described: &Value, key: &str) -> Result<String, Failed> {
-    let missing = || Failed::Provider(format!("the identity provider does not say its {key}"));
+    let missing = || Failed::Provider(format!("the identity provider does not publish its {key}"));
     let endpoint = described[key].as_str().ok_or_else(missing)?;
     let issuer = described["issuer"].as_str().unwrap_or_default();
     match endpoint.starts_with("https://") || issuer.starts_with("http://") {

@@ -54,10 +54,10 @@ pub(super) async fn send(request: RequestBuilder) -> Result<Answer, String> {
     while let Some(chunk) = answer.chunk().await.map_err(failure)? {
         body.extend_from_slice(&chunk);
         if body.len() > ANSWER_BYTES {
-            return Err(format!("its answer has more than {ANSWER_BYTES} bytes"));
+            return Err(format!("its response exceeds {ANSWER_BYTES} bytes"));
         }
     }
-    let json = serde_json::from_slice(&body).map_err(|_| format!("it answers with status {status} and no JSON"))?;
+    let json = serde_json::from_slice(&body).map_err(|_| format!("it responded with status {status} and no JSON"))?;
     Ok(Answer { status, json })
 }
 

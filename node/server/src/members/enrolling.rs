@@ -65,7 +65,7 @@ pub async fn enrol(
                     tracing::warn!(
                         address = %me.address,
                         %why,
-                        "the cluster does not know yet that this node is reached elsewhere now"
+                        "the cluster has not recorded this node's new address yet"
                     );
                     said = why;
                 }

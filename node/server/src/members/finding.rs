@@ -70,7 +70,8 @@ pub async fn find(
             if *expected != place {
                 tracing::warn!(
                     node = %NodeId(node), expected, found = place,
-                    "a member is not where the cluster has it; if this goes on, correct its address in its configuration"
+                    "a member is not at its recorded address; if this persists, correct the address in its \
+                     configuration"
                 );
             }
             consensus.found_at(node, (*expected).to_owned(), place);

@@ -38,8 +38,8 @@ pub async fn found(cluster: ClusterId, consensus: Consensus, heartbeats: Heartbe
             for answer in consensus.propose(commands).await {
                 match answer.as_ref().map(Outcome::refusal) {
                     Ok(None) => {}
-                    Ok(Some(refusal)) => tracing::warn!(%refusal, "the cluster was not founded"),
-                    Err(error) => tracing::debug!(%error, "the founding is proposed again"),
+                    Ok(Some(refusal)) => tracing::warn!(%refusal, "cluster bootstrap was rejected"),
+                    Err(error) => tracing::debug!(%error, "retrying the bootstrap proposal"),
                 }
             }
             if tokio::time::timeout(AGAIN, stop.cancelled()).await.is_ok() {

@@ -52,11 +52,13 @@ pub async fn join(applicant: &Applicant, at: &[PeerAddress], connector: &Connect
         for address in at {
             let why = match ask(applicant, &address.to_string(), connector).await {
                 Ok(taken) => return Ok(taken),
-                Err(status) if is_final(&status) => bail!("{address} does not take this node in: {}", status.message()),
+                Err(status) if is_final(&status) => {
+                    bail!("{address} refused to let this node join: {}", status.message())
+                }
                 Err(status) => format!("{address}: {}", status.message()),
             };
             if said != why {
-                tracing::warn!(%why, "not taken in yet, asking again");
+                tracing::warn!(%why, "not admitted to the cluster yet; retrying");
                 said = why;
             }
         }
@@ -80,11 +82,11 @@ pub async fn ask(applicant: &Applicant, address: &str, connector: &Connector) ->
     let mut client = MembershipServiceClient::new(connector(address, None));
     let response = match tokio::time::timeout(ANSWER, client.join(request)).await {
         Ok(response) => response?.into_inner(),
-        Err(_) => return Err(Status::unavailable("it did not answer in time")),
+        Err(_) => return Err(Status::unavailable("the request timed out")),
     };
     let cluster = <[u8; 16]>::try_from(&response.cluster_id[..])
         .map(ClusterId)
-        .map_err(|_| Status::internal("cluster_id: it does not have 16 bytes"))?;
+        .map_err(|_| Status::internal("cluster_id: expected 16 bytes"))?;
     let node = NodeId(response.node);
     let voters = response.members.iter().filter(|member| member.voter);
     let voters = voters.map(|member| NodeId(member.node)).collect();

@@ -68,16 +68,18 @@ async fn take_over(consensus: &Consensus, lanes: &[LaneSpec], changed: bool) {
         for spec in settled.into_iter().filter(|spec| differs(&view.ledger, spec)) {
             tracing::warn!(
                 lane = %spec.id,
-                "the cluster has another definition of this lane than this node's file, and that one holds; `portcullis lane show` \
-                 prints it, `portcullis lane define` replaces it"
+                "the cluster's definition of this lane differs from this node's configuration and takes precedence; \
+                 `portcullis lane show` prints it, `portcullis lane define` replaces it"
             );
         }
         left = Vec::new();
         for spec in wanted {
             match define(consensus, &view.ledger, spec).await {
-                Some(Outcome::Applied(_)) => tracing::info!(lane = %spec.id, "defined as this node's file has it"),
+                Some(Outcome::Applied(_)) => {
+                    tracing::info!(lane = %spec.id, "defined the lane from this node's configuration")
+                }
                 Some(Outcome::Refused(refusal)) if refusal.reason != RefusalReason::LaneBusy => {
-                    tracing::warn!(lane = %spec.id, %refusal, "a lane of this node's file was not taken over");
+                    tracing::warn!(lane = %spec.id, %refusal, "cannot define a lane from this node's configuration");
                 }
                 _ => left.push(spec),
             }

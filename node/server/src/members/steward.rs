@@ -104,11 +104,11 @@ impl Departures {
             match consensus.readings_moved_from(node, departure.entries, ANSWER).await {
                 Ok(()) => departure.waits_for = None,
                 Err(why) if departure.heard.elapsed() > SILENT => {
-                    tracing::warn!(%node, why, "a node leaves that does not answer: readings that only it has are lost");
+                    tracing::warn!(%node, why, "removing a node that does not answer: readings stored only on it are lost");
                     departure.waits_for = None;
                 }
                 Err(why) if *told != why => {
-                    tracing::info!(%node, why, "a node that leaves waits until its readings are on others");
+                    tracing::info!(%node, why, "a leaving node is waiting until its readings are copied to other nodes");
                     departure.waits_for = Some(why);
                 }
                 Err(_) => {}
@@ -188,9 +188,7 @@ async fn carry_out(step: &Step, consensus: &Consensus, heartbeats: &Heartbeats) 
         Step::Expel(node) => consensus.expel(node.0, STEP).await,
         Step::HandOver => match heartbeats.freshest() {
             Some(to) => consensus.transfer_leader(to.0, STEP).await.map(drop),
-            None => Err(ChangeError::Refused(
-                "no other voter has been heard of lately".to_owned(),
-            )),
+            None => Err(ChangeError::Refused("no other voter has responded recently".to_owned())),
         },
     }
 }

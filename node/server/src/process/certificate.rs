@@ -43,7 +43,7 @@ pub fn identify(config: &mut NodeConfig) -> anyhow::Result<Option<Identity>> {
     let identity = read_identity(tls).context("tls")?;
     let name = identity.name();
     let Some(node) = name.node() else {
-        bail!("tls.certificate: it is that of {name}, and a node needs one for node/NUMBER");
+        bail!("tls.certificate: it belongs to {name}, but a node needs a certificate for node/NUMBER");
     };
     if config.node.id == NodeId::NONE {
         config.node.id = node;
@@ -53,7 +53,7 @@ pub fn identify(config: &mut NodeConfig) -> anyhow::Result<Option<Identity>> {
     }
     if config.node.id != node {
         bail!(
-            "tls.certificate: it is that of {node}, and this is {} (node.id)",
+            "tls.certificate: it belongs to {node}, but this is {} (node.id)",
             config.node.id
         );
     }
@@ -94,7 +94,7 @@ pub(super) async fn reread(identity: Identity, stop: CancellationToken) {
                 if told.as_ref() != Some(&error) {
                     tracing::warn!(
                         error,
-                        "certificates were changed and cannot be used; those before go on to hold"
+                        "the changed certificates cannot be used; the previous ones remain in effect"
                     );
                     told = Some(error);
                 }

@@ -38,7 +38,7 @@ use crate::looks::Looks;
 use crate::platform::Platform;
 use crate::services::{Gateway, Parts};
 use crate::stamps::{AgreedClock, Stamps};
-use crate::tasks::supervise;
+use crate::tasks::{Tasks, supervise};
 use crate::telemetry::calls::Durations;
 use crate::telemetry::collector::Collector;
 use crate::telemetry::port::Port;
@@ -260,10 +260,14 @@ impl Process {
                 .iter()
                 .map(|peer| (peer.id.0, Member::new(peer.address.to_string())))
                 .collect();
-            consensus.initialize(members).await.context("founding the cluster")?;
+            consensus
+                .initialize(members)
+                .await
+                .context("bootstrapping the cluster")?;
         } else if config.cluster.join.is_empty() && consensus.members().is_empty() {
             tracing::info!(
-                "this node belongs to no cluster yet; it waits to be founded or taken in: `portcullis cluster init`"
+                "this node belongs to no cluster yet; waiting to be bootstrapped or to join: `portcullis cluster \
+                 init`"
             );
         }
 
@@ -433,7 +437,7 @@ impl Process {
             }
             reason = self.consensus.fatal() => Err(anyhow::anyhow!("the node has to stop: {reason}")),
             ended = &mut self.server => match ended {
-                Ok(Ok(())) => Err(anyhow::anyhow!("the server ended by itself")),
+                Ok(Ok(())) => Err(anyhow::anyhow!("the server stopped unexpectedly")),
                 Ok(Err(error)) => Err(anyhow::Error::new(error).context("serving")),
                 Err(error) => Err(anyhow::Error::new(error).context("serving")),
             },
@@ -508,7 +512,7 @@ pub fn run_on<'a>(
         loop {
             since = tokio::time::Instant::now();
             let process = tokio::select! {
-                process = Process::start(config.clone(), told, platform) => process?,
+                process = Tasks::of_new_process(Process::start(config.clone(), told, platform)) => process?,
                 // It may wait for a cluster to take it in.
                 () = asked.cancelled() => return Ok(()),
             };
@@ -516,7 +520,7 @@ pub fn run_on<'a>(
             match process.run_until(asked.cancelled()).await? {
                 Ended::Asked => return Ok(()),
                 Ended::Told(cluster) => {
-                    tracing::info!(%cluster, "this node is to be founded in a cluster of another id; starting again");
+                    tracing::info!(%cluster, "this node is being bootstrapped with a different cluster id; restarting");
                     told = Some(cluster);
                 }
                 Ended::DeclaredDown => {
@@ -554,7 +558,7 @@ async fn open_consensus(
     settings.blocking = platform.blocking;
     Consensus::open(settings, Arc::clone(&platform.connector))
         .await
-        .context("opening the data folder")
+        .context("opening the data directory")
 }
 
 /// The placement actor runs where the leader is.

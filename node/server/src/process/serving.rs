@@ -24,6 +24,8 @@ use portcullis_proto::v1::log_service_server::LogServiceServer;
 use portcullis_proto::v1::login_service_server::LoginServiceServer;
 use portcullis_proto::v1::policy_service_server::PolicyServiceServer;
 use portcullis_proto::v1::reading_service_server::ReadingServiceServer;
+use portcullis_proto::v1::search_service_server::SearchServiceServer;
+use portcullis_proto::v1::targeting_service_server::TargetingServiceServer;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
@@ -94,6 +96,8 @@ pub(super) fn serve(
         .add_service(LaneServiceServer::new(gateway.clone()).max_decoding_message_size(limit))
         .add_service(LogServiceServer::new(gateway.clone()).max_decoding_message_size(limit))
         .add_service(PolicyServiceServer::new(gateway.clone()).max_decoding_message_size(limit))
+        .add_service(SearchServiceServer::new(gateway.clone()).max_decoding_message_size(64 << 10))
+        .add_service(TargetingServiceServer::new(gateway.clone()).max_decoding_message_size(64 << 10))
         .add_service(AccessServiceServer::new(gateway.clone()).max_decoding_message_size(64 << 10))
         .add_service(LoginServiceServer::new(gateway.clone()).max_decoding_message_size(64 << 10))
         .add_service(AlarmServiceServer::new(gateway.clone()).max_decoding_message_size(limit))
@@ -155,10 +159,12 @@ async fn nothing(headers: HeaderMap) -> axum::response::Response {
 }
 
 /// Services that answer by themselves on a node that hears nobody.
-const ALONE: [&str; 3] = [
+const ALONE: [&str; 5] = [
     ClusterServiceServer::<Gateway>::NAME,
     LogServiceServer::<Gateway>::NAME,
     ReadingServiceServer::<Gateway>::NAME,
+    SearchServiceServer::<Gateway>::NAME,
+    TargetingServiceServer::<Gateway>::NAME,
 ];
 /// The node as a whole, and services that are of little use without a majority.
 const TOGETHER: [&str; 8] = [

@@ -10,6 +10,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::platform::{Platform, Space};
+use crate::tasks::{Tasks, supervise};
 
 /// Between two looks.
 const LOOK: Duration = Duration::from_secs(10);
@@ -18,24 +19,30 @@ const LOOK: Duration = Duration::from_secs(10);
 pub(super) fn watch(folder: PathBuf, platform: &Platform, stop: CancellationToken) -> watch::Receiver<Space> {
     let look = Arc::clone(&platform.space);
     let (sender, receiver) = watch::channel(look(&folder));
-    tokio::spawn(async move {
-        let mut warned = false;
-        loop {
-            let Space { free, total } = *sender.borrow();
-            let full = is_running_full(free, total);
-            if full && !warned {
-                tracing::warn!(
-                    folder = %folder.display(), free_mb = free / 1_000_000,
-                    "the disk is about to be full, and this node stops when it is: free space, never by removing files of the data \
-                     folder, or give it a larger disk"
-                );
+    supervise!(
+        Tasks::current(),
+        "disk-space",
+        stop,
+        [look, folder, sender],
+        async move {
+            let mut warned = false;
+            loop {
+                let Space { free, total } = *sender.borrow();
+                let full = is_running_full(free, total);
+                if full && !warned {
+                    tracing::warn!(
+                        folder = %folder.display(), free_mb = free / 1_000_000,
+                        "the disk is almost full, and this node stops when it is full: free space (never by removing \
+                         files from the data directory) or enlarge the disk"
+                    );
+                }
+                warned = full;
+                if tokio::time::timeout(LOOK, stop.cancelled()).await.is_ok() {
+                    return;
+                }
+                sender.send_replace(block_in_place(|| look(&folder)));
             }
-            warned = full;
-            if tokio::time::timeout(LOOK, stop.cancelled()).await.is_ok() {
-                return;
-            }
-            sender.send_replace(block_in_place(|| look(&folder)));
         }
-    });
+    );
     receiver
 }

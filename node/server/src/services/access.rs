@@ -20,9 +20,9 @@ impl AccessService for Gateway {
         &self,
         request: Request<pb::GrantRoleRequest>,
     ) -> Result<Response<pb::GrantRoleResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let command = decode_grant_role(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::GrantRoleResponse {
             applied: Some(encode_applied(&applied)),
         }))
@@ -32,9 +32,9 @@ impl AccessService for Gateway {
         &self,
         request: Request<pb::RevokeRoleRequest>,
     ) -> Result<Response<pb::RevokeRoleResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let command = decode_revoke_role(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::RevokeRoleResponse {
             applied: Some(encode_applied(&applied)),
         }))
@@ -44,13 +44,13 @@ impl AccessService for Gateway {
         &self,
         request: Request<pb::BindAccountRequest>,
     ) -> Result<Response<pb::BindAccountResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let command = portcullis_wire::access::decode_bind_account(
             request.into_inner(),
-            self.inner.logins.provider().map(Provider::issuer),
+            self.sessions.logins.provider().map(Provider::issuer),
         )
         .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::BindAccountResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
@@ -61,12 +61,12 @@ impl AccessService for Gateway {
         request: Request<pb::ListGrantsRequest>,
     ) -> Result<Response<pb::ListGrantsResponse>, Status> {
         let wanted = request.into_inner().name;
-        let grants = self.inner.consensus.peek(|ledger| {
+        let grants = self.core.consensus.peek(|ledger| {
             let grants = ledger.grants();
             let of = grants.filter(|(grant, _)| wanted.is_empty() || grant.name.to_string() == wanted);
             of.map(|(grant, since)| encode_grant_record(grant, since)).collect()
         });
-        let accounts = self.inner.consensus.peek(|ledger| {
+        let accounts = self.core.consensus.peek(|ledger| {
             let all = ledger.accounts().map(|(name, account)| pb::BoundAccount {
                 name: name.to_string(),
                 account: account.0.to_vec().into(),
@@ -80,7 +80,7 @@ impl AccessService for Gateway {
         &self,
         request: Request<pb::ListLooksRequest>,
     ) -> Result<Response<pb::ListLooksResponse>, Status> {
-        self.looks(request.into_inner()).await.map(Response::new)
+        self.access_log.looks(request.into_inner()).await.map(Response::new)
     }
 
     async fn explain_access(
@@ -112,7 +112,7 @@ impl AccessService for Gateway {
         };
         let for_nodes = methods::is_for_nodes(&format!("/portcullis.v1.{}", asked.method));
         let explained = self
-            .inner
+            .core
             .consensus
             .peek(|ledger| explain(ledger, name.as_ref(), who, for_nodes, scope.as_ref()));
         Ok(Response::new(explained))
@@ -134,11 +134,11 @@ fn explain(
     let (allowed, reason) = match name {
         None => (
             true,
-            "this node takes names as they are claimed; everybody may do everything".to_owned(),
+            "this node does not authenticate callers; every call is allowed".to_owned(),
         ),
         Some(name) if name.kind == NameKind::Node => (
             for_nodes,
-            format!("{name} is a node: it reads, and passes on what is done to the cluster"),
+            format!("{name} is a node: it may read, and forward cluster operations"),
         ),
         Some(name) if who == Who::Devices && name.kind == NameKind::Device => {
             (true, format!("{name} is a device, and attaches as itself"))
@@ -152,7 +152,7 @@ fn explain(
                 } else {
                     roles.join(", ")
                 };
-                (true, format!("whoever has a name may: {roles}"))
+                (true, format!("allowed for any authenticated caller: {roles}"))
             }
             (_, Some(grant)) => (true, format!("{grant}")),
             (_, None) => (false, missing(ledger, name, roles)),

@@ -14,9 +14,9 @@ impl AlarmService for Gateway {
         &self,
         request: Request<pb::ListAlarmsRequest>,
     ) -> Result<Response<pb::ListAlarmsResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let request = request.into_inner();
-        let Viewed { view, read_point } = self.view(request.consistency, &asked).await?;
+        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
         Ok(Response::new(pb::ListAlarmsResponse {
             alarms: encode_alarms(&view.ledger, request.with_shelved),
             read_point: Some(read_point),
@@ -27,10 +27,10 @@ impl AlarmService for Gateway {
         &self,
         request: Request<pb::AcknowledgeAlarmRequest>,
     ) -> Result<Response<pb::AcknowledgeAlarmResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let command = decode_acknowledge_alarm(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::AcknowledgeAlarmResponse {
             applied: Some(encode_applied(&applied)),
         }))
@@ -40,10 +40,10 @@ impl AlarmService for Gateway {
         &self,
         request: Request<pb::ShelveAlarmRequest>,
     ) -> Result<Response<pb::ShelveAlarmResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let command =
             decode_shelve_alarm(request.into_inner()).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::ShelveAlarmResponse {
             applied: Some(encode_applied(&applied)),
         }))

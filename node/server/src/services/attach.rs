@@ -1,11 +1,13 @@
 //! Attaching devices: any node takes a device's stream and carries it to the lane's actor, here or over the link.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use futures::Stream;
 use portcullis_actors::{Attachment, DevicePort};
+use portcullis_domain::id::BootId;
 use portcullis_domain::id::{DeviceId, LaneId};
 use portcullis_domain::message::{DeviceReason, FromDevice, ToDevice};
 use portcullis_domain::outcome::RefusalReason;
@@ -14,13 +16,16 @@ use portcullis_proto::v1 as pb;
 use portcullis_wire::InvalidField;
 use portcullis_wire::device::{DeviceFrame, Hello, LaneFrame, decode_device_message, encode_lane_message};
 use portcullis_wire::status::LaneHome;
+use tokio::sync::Semaphore;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
-use super::Gateway;
+use super::Core;
 use super::homes::Homes;
 use crate::access::Caller;
+use crate::link::HostSlot;
+use crate::link::Links;
 use crate::link::RemotePort;
 
 /// How long the first message of a device may take.
@@ -60,42 +65,55 @@ impl Route {
     }
 }
 
-impl Gateway {
+/// The streams of devices that are attached to this node.
+pub(super) struct Devices {
+    pub(super) core: Arc<Core>,
+    pub(super) boot: BootId,
+    pub(super) host: HostSlot,
+    pub(super) links: Links,
+    pub(super) homes: tokio::sync::watch::Receiver<Homes>,
+    pub(super) slots: Arc<Semaphore>,
+    pub(super) attached: Arc<AtomicU32>,
+    /// Of the next ping.
+    pub(super) nonce: AtomicU64,
+}
+
+impl Devices {
     pub(super) async fn attach_device(
-        &self,
+        self: &Arc<Self>,
         caller: &Caller,
         mut incoming: Streaming<pb::DeviceMessage>,
     ) -> Result<impl Stream<Item = Result<pb::LaneMessage, Status>> + Send + use<>, Status> {
-        let permit = self.inner.devices.clone().try_acquire_owned().map_err(|_| {
+        let permit = self.slots.clone().try_acquire_owned().map_err(|_| {
             let detail = format!(
-                "this node takes {} devices at most",
-                self.inner.config.limits.attached_devices
+                "this node accepts at most {} devices",
+                self.core.config.limits.attached_devices
             );
             super::full(DeviceReason::TooManyDevices.as_str(), &detail)
         })?;
         let first = tokio::time::timeout(HELLO_WITHIN, incoming.message())
             .await
-            .map_err(|_| Status::deadline_exceeded("hello: it did not come in time"))??
-            .ok_or_else(|| Status::invalid_argument("hello: the stream ended before it"))?;
+            .map_err(|_| Status::deadline_exceeded("hello: not received in time"))??
+            .ok_or_else(|| Status::invalid_argument("hello: the stream ended before it was received"))?;
         let hello = match decode_device_message(first).map_err(|invalid| portcullis_wire::status::invalid(&invalid))? {
             DeviceFrame::Hello(hello) => hello,
             DeviceFrame::Message(_) | DeviceFrame::Pong(_) => {
-                let invalid = InvalidField::new("message", "an attached stream starts with hello");
+                let invalid = InvalidField::new("message", "an attach stream must start with hello");
                 return Err(portcullis_wire::status::invalid(&invalid));
             }
         };
         caller.attaches_as(&hello.device)?;
-        self.inner.access.attaches_to(caller, hello.lane)?;
+        self.core.access.attaches_to(caller, hello.lane)?;
         let (to_device, from_lane) = mpsc::channel(TO_DEVICE);
         let (route, placement) = self.route(&hello, to_device)?;
         let (out, answers) = mpsc::channel(TO_DEVICE);
         let serving = Serving {
-            gateway: self.clone(),
+            devices: Arc::clone(self),
             hello,
             route,
             placement,
             out,
-            _counted: Counted::new(permit, self.inner.attached.clone()),
+            _counted: Counted::new(permit, self.attached.clone()),
         };
         tokio::spawn(serving.run(incoming, from_lane));
         Ok(ReceiverStream::new(answers))
@@ -103,7 +121,7 @@ impl Gateway {
 
     /// Finds the lane's actor and announces the device to it.
     fn route(&self, hello: &Hello, to_device: mpsc::Sender<ToDevice>) -> Result<(Route, Placement), Status> {
-        let view = self.inner.consensus.view();
+        let view = self.core.consensus.view();
         let lane = view.ledger.lane(hello.lane).ok_or_else(|| {
             super::absent(
                 RefusalReason::UnknownLane,
@@ -122,9 +140,9 @@ impl Gateway {
                 Duration::from_millis(250),
             )
         };
-        if !*self.inner.heartbeats.in_touch().borrow() {
+        if !*self.core.heartbeats.in_touch().borrow() {
             return Err(retry(format!(
-                "this node is cut off and cannot know where {} runs; ask another one",
+                "this node is cut off and cannot determine where {} runs; try another node",
                 hello.lane
             )));
         }
@@ -132,18 +150,17 @@ impl Gateway {
             .ledger
             .placement(&ActorKey::Lane(hello.lane))
             .filter(|placement| placement.live)
-            .ok_or_else(|| retry(format!("{} has no home right now", hello.lane)))?;
-        if placement.node == self.inner.config.node.id && placement.boot == self.inner.boot {
+            .ok_or_else(|| retry(format!("{} is not running on any node right now", hello.lane)))?;
+        if placement.node == self.core.config.node.id && placement.boot == self.boot {
             let host = self
-                .inner
                 .host
                 .load_full()
                 .ok_or_else(|| retry("this node is starting".to_owned()))?;
             let port = attach_here(&host, hello.lane, hello.device.clone(), hello.boot, to_device)?;
             return Ok((Route::Here(Box::new(port)), placement));
         }
-        if hello.home_only && placement.node != self.inner.config.node.id {
-            let mut members = self.inner.consensus.members();
+        if hello.home_only && placement.node != self.core.config.node.id {
+            let mut members = self.core.consensus.members();
             let home = members
                 .remove(&placement.node.0)
                 .ok_or_else(|| retry(format!("{} runs on {}, which is leaving", hello.lane, placement.node)))?;
@@ -154,7 +171,6 @@ impl Gateway {
             return Err(portcullis_wire::status::lane_elsewhere(hello.lane, &home));
         }
         let port = self
-            .inner
             .links
             .open_device(
                 placement.node,
@@ -229,7 +245,7 @@ impl Drop for Counted {
 
 /// One attached device.
 struct Serving {
-    gateway: Gateway,
+    devices: Arc<Devices>,
     hello: Hello,
     route: Route,
     placement: Placement,
@@ -239,17 +255,17 @@ struct Serving {
 
 impl Serving {
     async fn run(self, mut incoming: Streaming<pb::DeviceMessage>, mut from_lane: mpsc::Receiver<ToDevice>) {
-        let idle = self.gateway.inner.config.limits.stream_idle;
+        let idle = self.devices.core.config.limits.stream_idle;
         let mut pings = tokio::time::interval(PING_EVERY);
         pings.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut heard = tokio::time::Instant::now();
         let mut looked = heard;
-        let mut homes = self.gateway.inner.homes.clone();
+        let mut homes = self.devices.homes.clone();
         // It may have moved since the route was found.
         homes.mark_changed();
-        let stop = self.gateway.inner.stop.clone();
-        let inner = &self.gateway.inner;
-        let mut cut_off = std::pin::pin!(cut_off(inner.heartbeats.in_touch(), inner.config.liveness.down));
+        let stop = self.devices.core.stop.clone();
+        let core = &self.devices.core;
+        let mut cut_off = std::pin::pin!(cut_off(core.heartbeats.in_touch(), core.config.liveness.down));
         let why = loop {
             tokio::select! {
                 // What the lane has said goes out before anything ends the attachment.
@@ -259,13 +275,13 @@ impl Serving {
                     if let ToDevice::Refused { reason, .. } = &message
                         && matches!(reason, DeviceReason::SignatureInvalid | DeviceReason::ReadingOfAnotherDevice | DeviceReason::ReadingReplayed)
                     {
-                        inner.access.monitor().forged(self.hello.device.as_str(), reason.as_str());
+                        core.access.monitor().forged(self.hello.device.as_str(), reason.as_str());
                     }
                     if matches!(message, ToDevice::PassReport(_)) && !self.hello.pass_reports {
                         continue;
                     }
                     if let ToDevice::Barrier { open, inspection, entry, .. } = &message {
-                        self.gateway.trace_barrier(*inspection, *entry, *open);
+                        self.devices.core.trace_barrier(*inspection, *entry, *open);
                     }
                     let last = matches!(message, ToDevice::Detached { .. });
                     if !self.send(LaneFrame::Message(message)).await || last {
@@ -296,7 +312,7 @@ impl Serving {
                         }
                         Ok(DeviceFrame::Pong(_)) => {}
                         Ok(DeviceFrame::Hello(_)) => {
-                            self.refuse(&InvalidField::new("hello", "it comes first and only once")).await;
+                            self.refuse(&InvalidField::new("hello", "it must be sent first and only once")).await;
                             return;
                         }
                         Err(invalid) => {
@@ -313,11 +329,11 @@ impl Serving {
                     }
                     looked = tokio::time::Instant::now();
                     if heard.elapsed() > PONG_WITHIN {
-                        let text = format!("nothing came from the device for {} s, no pong either", PONG_WITHIN.as_secs());
+                        let text = format!("no message or pong received from the device for {} s", PONG_WITHIN.as_secs());
                         let _ = self.out.send_timeout(Err(Status::deadline_exceeded(text)), SEND_WITHIN).await;
                         return;
                     }
-                    if !self.send(LaneFrame::Ping(self.gateway.next_nonce())).await {
+                    if !self.send(LaneFrame::Ping(self.devices.nonce.fetch_add(1, Ordering::Relaxed))).await {
                         return;
                     }
                 }
@@ -337,7 +353,7 @@ impl Serving {
         tokio::select! {
             taken = self.route.deliver(message) => if taken { Ok(()) } else { Err(DeviceReason::LaneGaveUp) },
             reason = self.route.gone() => Err(reason),
-            () = self.gateway.inner.stop.cancelled() => Err(DeviceReason::NodeStopping),
+            () = self.devices.core.stop.cancelled() => Err(DeviceReason::NodeStopping),
             () = self.out.closed() => Err(DeviceReason::DeviceGone),
             () = tokio::time::sleep(idle) => Err(DeviceReason::LaneOverloaded),
         }

@@ -11,7 +11,7 @@ use portcullis_wire::inspection::{InspectionView, encode_inspection, encode_sum}
 use portcullis_wire::vocabulary::encode_tier;
 use tonic::Status;
 
-use super::{Asked, Gateway, Viewed};
+use super::{Asked, Core, Viewed};
 
 /// Cases in an answer, if nobody says how many, and at most.
 const USUAL: u32 = 100;
@@ -19,10 +19,10 @@ const MOST: u32 = 500;
 /// The longest text about the goods, in characters.
 const GOODS_MAX: usize = 60;
 
-impl Gateway {
+impl Core {
     /// The port's time, which is never before that of the log.
     pub(super) fn now(&self, ledger: &Ledger) -> Timestamp {
-        self.inner.port_time.now().max(ledger.now())
+        self.port_time.now().max(ledger.now())
     }
 
     pub(super) async fn waiting_cases(

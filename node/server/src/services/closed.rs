@@ -1,30 +1,24 @@
 //! Closed inspections, which the ledger no longer holds: found through the index, rebuilt from the decision log.
 
-use std::sync::Arc;
-
 use portcullis_consensus::View;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::InspectionNo;
-use portcullis_domain::inspection::{Conclusion, Inspection};
+use portcullis_domain::inspection::Inspection;
 use portcullis_wire::watch::ListQuery;
 use tonic::Status;
 
-use super::{Gateway, failed_read};
+use super::{Core, failed_read};
 use crate::closed::{self, Course, CourseError};
 
 /// The most closed inspections that are rebuilt for one page of a list, whether they are wanted or not.
 const REBUILT_MAX: usize = 100;
 /// Inspections asked of the index at once.
 const NUMBERS: usize = 500;
-/// Commands among which the last inspections are looked for at once. A container takes some ten.
-const STRETCH: u64 = 4_096;
-/// So many times: a million commands.
-const STRETCHES_MAX: usize = 256;
 
-impl Gateway {
+impl Core {
     /// All events of an inspection, open or closed, oldest first; none if there is no such inspection.
     pub(super) async fn course(&self, no: InspectionNo) -> Result<Course, Status> {
-        let course = closed::course(&self.inner.consensus, no).await;
+        let course = closed::course(&self.consensus, no).await;
         course.map_err(|error| unreadable(&error))
     }
 
@@ -33,7 +27,7 @@ impl Gateway {
         if no.0 > view.ledger.number().0 {
             return Ok(None);
         }
-        let closed = closed::read(&self.inner.consensus, no).await;
+        let closed = closed::read(&self.consensus, no).await;
         closed.map_err(|error| unreadable(&error))
     }
 
@@ -43,58 +37,12 @@ impl Gateway {
         view: &View,
         equipment: &EquipmentId,
     ) -> Result<Option<(Inspection, Course)>, Status> {
-        let consensus = &self.inner.consensus;
+        let consensus = &self.consensus;
         let last = consensus.last_inspection_of_container(equipment, view.ledger.number().0);
         match last.await.map_err(|error| failed_read(&error))? {
             Some(no) => self.closed(view, InspectionNo(no)).await,
             None => Ok(None),
         }
-    }
-
-    /// Shows the inspections that the engine has concluded, those announced last first, closed ones too: so many, or fewer where the log
-    /// has none within reach. Exercises among them come on top.
-    pub(super) async fn each_concluded(
-        &self,
-        view: &View,
-        wanted: usize,
-        mut look: impl FnMut(&Inspection, &Conclusion) + Send,
-    ) -> Result<(), Status> {
-        let (mut missing, mut rebuilt) = (wanted, 0);
-        let mut end = view.ledger.number().0.saturating_add(1);
-        for _ in 0..STRETCHES_MAX {
-            let begin = end.saturating_sub(STRETCH);
-            let numbers = self.inner.consensus.inspections(begin, STRETCH as usize).await;
-            let numbers = numbers.map_err(|error| failed_read(&error))?;
-            for no in numbers.into_iter().filter(|no| *no < end).rev().map(InspectionNo) {
-                if missing == 0 || rebuilt >= 2 * wanted {
-                    return Ok(());
-                }
-                let inspection = match view.ledger.inspection(no) {
-                    Some(open) => Arc::clone(open),
-                    None => {
-                        rebuilt += 1;
-                        match closed::read(&self.inner.consensus, no).await {
-                            Ok(Some((closed, _))) => Arc::new(closed),
-                            Ok(None) => continue,
-                            Err(CourseError::Damaged(error)) => {
-                                tracing::warn!(inspection = %no, error, "left out of a statistic: it cannot be read");
-                                continue;
-                            }
-                            Err(error @ CourseError::Read(_)) => return Err(unreadable(&error)),
-                        }
-                    }
-                };
-                if let Some(conclusion) = &inspection.conclusion {
-                    look(&inspection, conclusion);
-                    missing -= usize::from(!inspection.is_simulated());
-                }
-            }
-            if begin == 0 {
-                break;
-            }
-            end = begin;
-        }
-        Ok(())
     }
 
     /// One page of the closed inspections that a list asks for, ascending, and the last number that was looked at when
@@ -108,7 +56,7 @@ impl Gateway {
         let mut rebuilt = 0;
         let mut from = query.after.map_or(0, |after| after.0.saturating_add(1));
         loop {
-            let consensus = &self.inner.consensus;
+            let consensus = &self.consensus;
             let numbers = match &query.container {
                 Some(container) => consensus.inspections_of_container(container, from, NUMBERS).await,
                 None => consensus.inspections(from, NUMBERS).await,

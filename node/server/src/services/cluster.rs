@@ -1,6 +1,7 @@
 //! How the cluster and this node are doing, for SREs.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use portcullis_actors::block_in_place;
 use portcullis_consensus::{CommitStages, Consistency, StageTime};
@@ -15,7 +16,8 @@ use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Request, Response, Status};
 
-use super::{Asked, Gateway};
+use super::{Asked, Core, Gateway};
+use crate::link::HostSlot;
 use crate::telemetry::{figure, recent};
 
 #[tonic::async_trait]
@@ -24,11 +26,15 @@ impl ClusterService for Gateway {
         &self,
         request: Request<pb::WriteStateRequest>,
     ) -> Result<Response<pb::WriteStateResponse>, Status> {
-        let consensus = &self.inner.consensus;
+        let consensus = &self.core.consensus;
         let pb::WriteStateRequest { node: asked, position } = request.into_inner();
         let own = consensus.node();
         if asked != own {
-            let why = format!("this is {}, not {}; ask that one", NodeId(own), NodeId(asked));
+            let why = format!(
+                "this is {}, not {}; send the request to that node",
+                NodeId(own),
+                NodeId(asked)
+            );
             return Err(status::invalid(&InvalidField::new("node", why)));
         }
         let position = match position {
@@ -38,7 +44,7 @@ impl ClusterService for Gateway {
         let is_written = || consensus.status().snapshot.unwrap_or(0) >= position;
         if !is_written() {
             // The answer has to come before the call is given up; what was begun goes on.
-            let half = self.inner.config.limits.call / 2;
+            let half = self.core.config.limits.call / 2;
             if let Ok(Err(error)) = tokio::time::timeout(half, consensus.snapshot()).await {
                 return Err(status::internal(&error.to_string()));
             }
@@ -48,9 +54,9 @@ impl ClusterService for Gateway {
     }
 
     async fn get_status(&self, _: Request<pb::GetStatusRequest>) -> Result<Response<pb::GetStatusResponse>, Status> {
-        let inner = &self.inner;
-        let status = inner.consensus.status();
-        let view = inner.consensus.view();
+        let core = &self.core;
+        let status = core.consensus.status();
+        let view = core.consensus.view();
         let ledger = &view.ledger;
 
         let mut stages: BTreeMap<i32, u64> = BTreeMap::new();
@@ -71,16 +77,17 @@ impl ClusterService for Gateway {
             .collect();
         if members.is_empty() {
             members.extend(
-                inner
-                    .config
+                core.config
                     .cluster
                     .peers
                     .iter()
                     .map(|peer| (peer.id, peer.address.to_string())),
             );
         }
-        let nodes = members.iter().map(|(node, address)| self.node(*node, address, &status));
-        let has_quorum = *inner.heartbeats.quorum().borrow();
+        let nodes = members
+            .iter()
+            .map(|(node, address)| self.node.node(*node, address, &status));
+        let has_quorum = *core.heartbeats.quorum().borrow();
         let placements = ledger.placements().map(|(key, placement)| {
             let mut placement = encode_placement(key, placement);
             // Nobody runs actors without a quorum.
@@ -88,10 +95,10 @@ impl ClusterService for Gateway {
             placement
         });
         Ok(Response::new(pb::GetStatusResponse {
-            cluster_id: inner.cluster.to_string(),
+            cluster_id: core.cluster.to_string(),
             cluster_version: ledger.version(),
             leader: status.leader.filter(|_| has_quorum),
-            answering_node: inner.config.node.id.0,
+            answering_node: core.config.node.id.0,
             role: role(&status.role).into(),
             nodes: nodes.collect(),
             placements: placements.collect(),
@@ -103,14 +110,16 @@ impl ClusterService for Gateway {
                 .into_iter()
                 .map(|(stage, count)| pb::StageCount { stage, count })
                 .collect(),
-            port_time_ms: inner.port_time.now().0,
-            port_speed_permille: speed_permille(inner.port_time.rate.speed),
-            read_point: Some(self.read_point(&view, Consistency::Local)),
+            port_time_ms: core.port_time.now().0,
+            port_speed_permille: speed_permille(core.port_time.rate.speed),
+            read_point: Some(self.core.read_point(&view, Consistency::Local)),
             has_quorum,
             adrift: portcullis_wire::drift::encode_adrift(ledger),
             upgrade: Some(encode_upgrade(ledger, members.into_keys())),
-            time_zone: inner.config.time_zone.clone(),
-            drill: ledger.drill(self.now(ledger)).map(portcullis_wire::drill::encode_drill),
+            time_zone: core.config.time_zone.clone(),
+            drill: ledger
+                .drill(self.core.now(ledger))
+                .map(portcullis_wire::drill::encode_drill),
         }))
     }
 
@@ -118,18 +127,18 @@ impl ClusterService for Gateway {
         &self,
         _: Request<pb::GetNodeStatusRequest>,
     ) -> Result<Response<pb::GetNodeStatusResponse>, Status> {
-        Ok(Response::new(self.node_status()))
+        Ok(Response::new(self.node.node_status()))
     }
 
     async fn get_diagnostics(
         &self,
         _: Request<pb::GetDiagnosticsRequest>,
     ) -> Result<Response<pb::GetDiagnosticsResponse>, Status> {
-        let configuration = portcullis_config::to_toml(&self.inner.config);
+        let configuration = portcullis_config::to_toml(&self.core.config);
         Ok(Response::new(pb::GetDiagnosticsResponse {
-            status: Some(self.node_status()),
+            status: Some(self.node.node_status()),
             configuration: recent::without_people(&configuration),
-            figures: block_in_place(|| figure::text(&self.figures())),
+            figures: block_in_place(|| figure::text(&self.metrics.figures())),
             log: recent::lines(),
         }))
     }
@@ -138,16 +147,16 @@ impl ClusterService for Gateway {
         &self,
         request: Request<pb::InitClusterRequest>,
     ) -> Result<Response<pb::InitClusterResponse>, Status> {
-        self.init(request).await
+        self.members.init(request).await
     }
 
     async fn drain_node(
         &self,
         request: Request<pb::DrainNodeRequest>,
     ) -> Result<Response<pb::DrainNodeResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let request = request.into_inner();
-        let applied = self.drain(&asked, request.context, request.node, true).await?;
+        let applied = self.members.drain(&asked, request.context, request.node, true).await?;
         Ok(Response::new(pb::DrainNodeResponse {
             applied: Some(encode_applied(&applied)),
         }))
@@ -157,9 +166,9 @@ impl ClusterService for Gateway {
         &self,
         request: Request<pb::UndrainNodeRequest>,
     ) -> Result<Response<pb::UndrainNodeResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let request = request.into_inner();
-        let applied = self.drain(&asked, request.context, request.node, false).await?;
+        let applied = self.members.drain(&asked, request.context, request.node, false).await?;
         Ok(Response::new(pb::UndrainNodeResponse {
             applied: Some(encode_applied(&applied)),
         }))
@@ -169,21 +178,21 @@ impl ClusterService for Gateway {
         &self,
         request: Request<pb::RemoveNodeRequest>,
     ) -> Result<Response<pb::RemoveNodeResponse>, Status> {
-        self.remove(request).await
+        self.members.remove(request).await
     }
 
     async fn transfer_leader(
         &self,
         request: Request<pb::TransferLeaderRequest>,
     ) -> Result<Response<pb::TransferLeaderResponse>, Status> {
-        self.transfer(request).await
+        self.members.transfer(request).await
     }
 
     async fn finish_upgrade(
         &self,
         request: Request<pb::FinishUpgradeRequest>,
     ) -> Result<Response<pb::FinishUpgradeResponse>, Status> {
-        self.finish(request).await
+        self.members.finish(request).await
     }
 }
 
@@ -202,32 +211,35 @@ fn encode_stages(stages: &CommitStages) -> pb::CommitStages {
     }
 }
 
-impl Gateway {
+/// This node, as status requests see it.
+pub(super) struct LocalNode {
+    pub(super) core: Arc<Core>,
+    pub(super) address: String,
+    pub(super) host: HostSlot,
+    pub(super) started: tokio::time::Instant,
+}
+
+impl LocalNode {
     fn node_status(&self) -> pb::GetNodeStatusResponse {
-        let inner = &self.inner;
-        let status = inner.consensus.status();
-        let view = inner.consensus.view();
-        let me = inner.config.node.id;
-        let address = inner.address.clone();
-        let running = inner
-            .host
-            .load()
-            .as_ref()
-            .map(|host| host.running())
-            .unwrap_or_default();
+        let core = &self.core;
+        let status = core.consensus.status();
+        let view = core.consensus.view();
+        let me = core.config.node.id;
+        let address = self.address.clone();
+        let running = self.host.load().as_ref().map(|host| host.running()).unwrap_or_default();
         pb::GetNodeStatusResponse {
-            cluster_id: inner.cluster.to_string(),
+            cluster_id: core.cluster.to_string(),
             node: Some(self.node(me, &address, &status)),
             leader: status.leader,
             running: running
                 .iter()
                 .filter_map(|(key, _)| Some(encode_placement(key, view.ledger.placement(key)?)))
                 .collect(),
-            port_time_ms: inner.port_time.now().0,
+            port_time_ms: core.port_time.now().0,
             program_version: env!("CARGO_PKG_VERSION").to_owned(),
-            uptime_ms: u64::try_from(inner.started.elapsed().as_millis()).unwrap_or(u64::MAX),
-            has_quorum: *inner.heartbeats.quorum().borrow(),
-            commit_stages: Some(encode_stages(&inner.consensus.commit_stages())),
+            uptime_ms: u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX),
+            has_quorum: *core.heartbeats.quorum().borrow(),
+            commit_stages: Some(encode_stages(&core.consensus.commit_stages())),
             indexed: status.indexed,
             missing_bundle: status.missing_bundle,
         }
@@ -235,12 +247,12 @@ impl Gateway {
 
     /// A node as this one sees it: the ledger's record, and the last heartbeat.
     fn node(&self, id: NodeId, address: &str, status: &portcullis_consensus::Status) -> pb::Node {
-        let inner = &self.inner;
-        let view = inner.consensus.view();
-        let me = id == inner.config.node.id;
-        let heard = inner.heartbeats.heard(id).filter(|_| !me);
+        let core = &self.core;
+        let view = core.consensus.view();
+        let me = id == core.config.node.id;
+        let heard = core.heartbeats.heard(id).filter(|_| !me);
         let heartbeat = if me {
-            Some(inner.heartbeats.own())
+            Some(core.heartbeats.own())
         } else {
             heard.as_ref().map(|heard| heard.heartbeat.clone())
         };
@@ -254,7 +266,7 @@ impl Gateway {
         });
         let mut node = portcullis_wire::cluster::encode_node(id, &record, heartbeat.as_ref());
         node.address = address.to_owned();
-        let now = inner.consensus.address_now(id.0, address.to_owned());
+        let now = core.consensus.address_now(id.0, address.to_owned());
         if !me && now != address {
             node.found_at = now;
         }
@@ -265,9 +277,9 @@ impl Gateway {
         node.voter = status.voters.contains_key(&id.0);
         view.ledger.zone(id).clone_into(&mut node.zone);
         // Without a quorum the ledger cannot take down who is gone.
-        let has_quorum = *inner.heartbeats.quorum().borrow();
+        let has_quorum = *core.heartbeats.quorum().borrow();
         if !has_quorum {
-            node.up = inner.heartbeats.answers(id);
+            node.up = core.heartbeats.answers(id);
         }
         if me {
             // Known here even while the ledger has an earlier process of this node.
@@ -289,8 +301,8 @@ impl Gateway {
         node.heartbeat_age_ms = heard
             .as_ref()
             .map(|heard| u64::try_from(heard.at.elapsed().as_millis()).unwrap_or(u64::MAX));
-        node.clock_offset_ms = inner.heartbeats.clock_offset_ms(id);
-        node.clock_error_ms = inner.heartbeats.clock_error_ms(id);
+        node.clock_offset_ms = core.heartbeats.clock_offset_ms(id);
+        node.clock_error_ms = core.heartbeats.clock_error_ms(id);
         node
     }
 }

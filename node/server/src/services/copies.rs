@@ -13,7 +13,7 @@ use portcullis_wire::{InvalidField, status};
 use tokio::time::{Instant, sleep};
 use tonic::{Status, Streaming};
 
-use super::{AGAIN_AFTER, Gateway, absent, failed_read};
+use super::{AGAIN_AFTER, Core, absent, failed_read};
 use crate::closed::deletion;
 
 /// How long another node may take to say how far it is.
@@ -23,11 +23,11 @@ const LOOK: Duration = Duration::from_millis(250);
 /// A node that has checked all but so many entries is up to date: new readings get all their copies before they are recorded.
 const CHECK_LAG: u64 = 2_048;
 
-impl Gateway {
+impl Core {
     /// Refuses to remove a node that is down while some reading may be on no node that is up. One that is up gives its readings away
     /// before it leaves, and only one does so at a time: two that are switched off early could take both copies with them.
     pub(super) async fn readings_without(&self, node: NodeId, deadline: Instant) -> Result<(), Status> {
-        let (consensus, heartbeats) = (&self.inner.consensus, &self.inner.heartbeats);
+        let (consensus, heartbeats) = (&self.consensus, &self.heartbeats);
         let refuse = |why: String| {
             let next = "Start the nodes that are down, or wait. If they are lost for good, use --force, and then \
                         `portcullis cluster import-readings` with a disk or backup that has the readings";
@@ -46,7 +46,7 @@ impl Gateway {
         };
         while let Some(other) = leaving() {
             if Instant::now() + ANSWER + LOOK >= deadline {
-                return refuse(format!("{other} is still leaving and giving its readings away"));
+                return refuse(format!("{other} is still leaving and transferring its readings"));
             }
             sleep(LOOK).await;
         }
@@ -106,7 +106,7 @@ impl Gateway {
                 )));
             }
         };
-        let lost = self.inner.consensus.lost_readings(after, ANSWER).await;
+        let lost = self.consensus.lost_readings(after, ANSWER).await;
         let lost = lost.map_err(|why| status::unavailable("READING_AWAY", &why, AGAIN_AFTER))?;
         let encode = |(digest, inspection): (Digest, InspectionNo)| pb::LostReading {
             digest: digest.0.to_vec().into(),
@@ -137,7 +137,7 @@ impl Gateway {
                 .iter()
                 .any(|one| one.evidence.digest == digest && one.evidence.readings.is_some())
         };
-        let view = self.inner.consensus.view();
+        let view = self.consensus.view();
         let named = match view.ledger.inspection(no) {
             Some(open) => names(open),
             None => match self.closed(&view, no).await? {
@@ -160,11 +160,7 @@ impl Gateway {
         if !named {
             return Err(invalid("data", format!("no evidence of {no} has the digest {digest}")));
         }
-        let kept = self
-            .inner
-            .consensus
-            .keep_readings(no, vec![(digest, content.freeze())])
-            .await;
+        let kept = self.consensus.keep_readings(no, vec![(digest, content.freeze())]).await;
         kept.map_err(|error| failed_read(&error))?;
         Ok(pb::ImportReadingResponse {
             digest: digest.0.to_vec().into(),

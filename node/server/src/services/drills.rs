@@ -1,5 +1,6 @@
 //! Drills: what the log knows of them, and what this node does to itself in their name.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_config::drill_from_toml;
@@ -19,8 +20,9 @@ use portcullis_wire::write::encode_applied;
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
-use super::{Asked, Gateway};
+use super::{Asked, Core, Gateway};
 use crate::access::Caller;
+use crate::platform::faults::Faults;
 use crate::platform::faults::{Fault, Harm, LASTS_MAX, STALL_MAX, is_supervised};
 
 /// The longest that a connection or a disk is slowed down by, milliseconds.
@@ -28,11 +30,19 @@ const SLOW_MAX_MS: u32 = 10_000;
 /// The farthest that a clock is put off, milliseconds.
 const CLOCK_OFF_MAX_MS: u64 = 3_600_000;
 
-impl Gateway {
+/// Fault injection on this node.
+pub(super) struct Drills {
+    pub(super) core: Arc<Core>,
+    pub(super) faults: Faults,
+    /// The node has a certificate.
+    pub(super) certified: bool,
+}
+
+impl Drills {
     /// The drill that is under way, as far as this node knows. By the log's own time: the clock of this node may be
     /// what the drill has put off.
     fn drill_now(&self) -> Option<Drill> {
-        self.inner.consensus.peek(|ledger| ledger.drill(ledger.now()).cloned())
+        self.core.consensus.peek(|ledger| ledger.drill(ledger.now()).cloned())
     }
 
     /// Writes what a request says about drills into the log.
@@ -41,9 +51,9 @@ impl Gateway {
         request: Request<R>,
         decode: fn(R) -> Result<ExternalCommand, InvalidField>,
     ) -> Result<Option<pb::Applied>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let command = decode(request.into_inner()).map_err(|error| invalid(&error))?;
-        Ok(Some(encode_applied(&self.write(command, &asked).await?)))
+        Ok(Some(encode_applied(&self.core.write(command, &asked).await?)))
     }
 }
 
@@ -54,7 +64,7 @@ impl DrillService for Gateway {
         request: Request<pb::BeginDrillRequest>,
     ) -> Result<Response<pb::BeginDrillResponse>, Status> {
         check_plan(&request.get_ref().name, &request.get_ref().plan).map_err(|error| invalid(&error))?;
-        let applied = self.record(request, decode_begin_drill).await?;
+        let applied = self.drills.record(request, decode_begin_drill).await?;
         Ok(Response::new(pb::BeginDrillResponse { applied }))
     }
 
@@ -63,7 +73,7 @@ impl DrillService for Gateway {
         request: Request<pb::ApproveDrillRequest>,
     ) -> Result<Response<pb::ApproveDrillResponse>, Status> {
         check_plan(&request.get_ref().name, &request.get_ref().plan).map_err(|error| invalid(&error))?;
-        let applied = self.record(request, decode_approve_drill).await?;
+        let applied = self.drills.record(request, decode_approve_drill).await?;
         Ok(Response::new(pb::ApproveDrillResponse { applied }))
     }
 
@@ -71,7 +81,7 @@ impl DrillService for Gateway {
         &self,
         request: Request<pb::SetDrillRulesRequest>,
     ) -> Result<Response<pb::SetDrillRulesResponse>, Status> {
-        let applied = self.record(request, decode_set_drill_rules).await?;
+        let applied = self.drills.record(request, decode_set_drill_rules).await?;
         Ok(Response::new(pb::SetDrillRulesResponse { applied }))
     }
 
@@ -79,12 +89,12 @@ impl DrillService for Gateway {
         &self,
         request: Request<pb::MarkDrillRequest>,
     ) -> Result<Response<pb::MarkDrillResponse>, Status> {
-        let applied = self.record(request, decode_mark_drill).await?;
+        let applied = self.drills.record(request, decode_mark_drill).await?;
         Ok(Response::new(pb::MarkDrillResponse { applied }))
     }
 
     async fn end_drill(&self, request: Request<pb::EndDrillRequest>) -> Result<Response<pb::EndDrillResponse>, Status> {
-        let applied = self.record(request, decode_end_drill).await?;
+        let applied = self.drills.record(request, decode_end_drill).await?;
         Ok(Response::new(pb::EndDrillResponse { applied }))
     }
 
@@ -94,20 +104,20 @@ impl DrillService for Gateway {
         let said = (!plan.is_empty()).then(|| Principal::new(principal)).transpose();
         let said = said.map_err(|error| invalid(&InvalidField::new("principal", error.to_string())))?;
         let leader = said.map(|said| caller.principal(said));
-        let faults = self.inner.faults.list();
-        Ok(Response::new(self.inner.consensus.peek(|ledger| {
-            let now = self.now(ledger);
+        let faults = self.drills.faults.list();
+        Ok(Response::new(self.core.consensus.peek(|ledger| {
+            let now = self.core.now(ledger);
             let unapproved = || ledger.approver(leader.as_ref()?, &plan, now).err();
             pb::GetDrillResponse {
                 drill: ledger.drill(now).map(encode_drill),
                 not_now: ledger.keeps_from_drills(now).or_else(unapproved).unwrap_or_default(),
                 faults: faults.iter().map(encode_fault).collect(),
                 supervised: is_supervised(),
-                node: self.inner.config.node.id.0,
+                node: self.core.config.node.id.0,
                 stopped: ledger
                     .drill(now)
-                    .is_some_and(|drill| self.inner.faults.is_stopped(drill.entry)),
-                certified: self.inner.identity.is_some(),
+                    .is_some_and(|drill| self.drills.faults.is_stopped(drill.entry)),
+                certified: self.drills.certified,
                 second_person: ledger.drills().second_person,
                 approvals: ledger.drills().approvals(now).map(encode_approval).collect(),
             }
@@ -126,24 +136,25 @@ impl DrillService for Gateway {
         let not_now = |why: &str| refused(&Refusal::new(RefusalReason::DrillNotNow, "", why.to_owned()));
         if matches!(harm, Harm::End | Harm::Stop | Harm::FailingDisk) && !is_supervised() {
             return Err(not_now(
-                "nobody is known to start this node again; if somebody does, say so with PORTCULLIS_SUPERVISED=1 in its environment",
+                "this node has no known supervisor to restart it; if it has one, set PORTCULLIS_SUPERVISED=1 in \
+                 its environment",
             ));
         }
         let drill = EntryNo(request.drill);
-        if self.inner.faults.is_stopped(drill) {
-            return Err(not_now("somebody has stopped this drill"));
+        if self.drills.faults.is_stopped(drill) {
+            return Err(not_now("this drill was stopped"));
         }
-        let Some(known) = self.drill_now().filter(|known| known.entry == drill) else {
+        let Some(known) = self.drills.drill_now().filter(|known| known.entry == drill) else {
             return Err(not_now(
-                "this node knows of no drill under way that began with that entry",
+                "this node knows of no running drill that started at that entry",
             ));
         };
         let planned = drill_from_toml(&known.plan).map(|plan| plan.faults).unwrap_or_default();
         if !planned.iter().any(|fault| harm.is_part_of(fault.does)) {
             return Err(not_now("the plan of this drill has no such fault"));
         }
-        let number = self.inner.faults.set(request.number, drill, harm, lasts);
-        let number = number.ok_or_else(|| not_now("the fault of that number is over"))?;
+        let number = self.drills.faults.set(request.number, drill, harm, lasts);
+        let number = number.ok_or_else(|| not_now("the fault with that number has ended"))?;
         Ok(Response::new(pb::SetFaultResponse { number }))
     }
 
@@ -151,11 +162,11 @@ impl DrillService for Gateway {
         &self,
         request: Request<pb::EndFaultsRequest>,
     ) -> Result<Response<pb::EndFaultsResponse>, Status> {
-        let under_way = self.drill_now().map(|drill| drill.entry);
+        let under_way = self.drills.drill_now().map(|drill| drill.entry);
         let ended = match request.into_inner().drill.map(EntryNo) {
             // The next one has begun meanwhile.
-            Some(meant) if under_way > Some(meant) => self.inner.faults.end(under_way),
-            _ => self.inner.faults.stop(under_way),
+            Some(meant) if under_way > Some(meant) => self.drills.faults.end(under_way),
+            _ => self.drills.faults.stop(under_way),
         };
         Ok(Response::new(pb::EndFaultsResponse { ended }))
     }
@@ -166,7 +177,7 @@ fn check_plan(name: &str, plan: &str) -> Result<(), InvalidField> {
     let plan = drill_from_toml(plan).map_err(|error| InvalidField::new("plan", error.to_string()))?;
     match plan.name == name {
         true => Ok(()),
-        false => Err(InvalidField::new("name", format!("the plan is that of {}", plan.name))),
+        false => Err(InvalidField::new("name", format!("the plan belongs to {}", plan.name))),
     }
 }
 

@@ -1,57 +1,74 @@
 //! How this node, the cluster and the port are, as figures for whoever watches over them.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use portcullis_consensus::Disk;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::id::{InspectionNo, NodeId};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::readiness::NotReady;
+use portcullis_identity::Identity;
 use portcullis_identity::Validity;
 
-use super::Gateway;
+use super::Core;
+use crate::archive::Archive;
 use crate::backup;
+use crate::telemetry::calls::Durations;
 use crate::telemetry::figure::Figure;
+use crate::telemetry::port::Port;
 
-impl Gateway {
+/// The sources of this node's metrics.
+pub(super) struct Metrics {
+    pub(super) core: Arc<Core>,
+    pub(super) calls: Durations,
+    pub(super) counted: Port,
+    pub(super) archive: Option<Archive>,
+    pub(super) identity: Option<Identity>,
+    pub(super) disk: Arc<dyn Disk>,
+    pub(super) started: tokio::time::Instant,
+}
+
+impl Metrics {
     /// Everything that is known now.
-    pub fn figures(&self) -> Vec<Figure> {
+    pub(super) fn figures(&self) -> Vec<Figure> {
         let mut figures = self.of_node();
         figures.extend(self.of_certificates());
         figures.extend(self.of_safekeeping());
         figures.extend(self.of_tasks());
-        figures.push(self.inner.access.monitor().figure());
+        figures.push(self.core.access.monitor().figure());
         figures.extend(self.of_neighbours());
-        figures.extend(self.inner.consensus.peek(|ledger| self.of_port(ledger)));
-        figures.extend(self.inner.counted.figures());
-        figures.push(self.inner.calls.figure());
+        figures.extend(self.core.consensus.peek(|ledger| self.of_port(ledger)));
+        figures.extend(self.counted.figures());
+        figures.push(self.calls.figure());
         figures
     }
 
     /// Whether clients and load balancers should come here, and else why not.
-    pub fn is_ready(&self) -> Result<(), String> {
-        if let Some(why) = self.inner.consensus.status().fatal {
+    pub(super) fn is_ready(&self) -> Result<(), String> {
+        if let Some(why) = self.core.consensus.status().fatal {
             return Err(format!("the node has to stop: {why}"));
         }
-        self.inner
+        self.core
             .heartbeats
             .readiness()
-            .map_err(|why| match (why, self.no_majority()) {
+            .map_err(|why| match (why, self.core.no_majority()) {
                 (NotReady::NoQuorum, Some(counted)) => counted,
                 _ => why.to_string(),
             })
     }
 
     fn of_node(&self) -> Vec<Figure> {
-        let inner = &self.inner;
-        let (status, own) = (inner.consensus.status(), inner.heartbeats.own());
+        let core = &self.core;
+        let (status, own) = (core.consensus.status(), core.heartbeats.own());
         let load = &own.load;
         // Whoever is cut off still remembers one.
-        let has_leader = status.leader.is_some() && *inner.heartbeats.quorum().borrow();
-        let copies = inner.consensus.copies();
-        let stages = inner.consensus.commit_stages();
+        let has_leader = status.leader.is_some() && *core.heartbeats.quorum().borrow();
+        let copies = core.consensus.copies();
+        let stages = core.consensus.commit_stages();
         let stages = [
             ("queue", stages.queue),
             ("agree", stages.agree),
@@ -61,66 +78,79 @@ impl Gateway {
         let stage = |name: &str| vec![("stage", name.to_owned())];
         let version = vec![("version", env!("CARGO_PKG_VERSION").to_owned())];
         let mut figures = vec![
-            Figure::gauge("portcullis_build_info", "The program that runs.").at(version, 1.0),
+            Figure::gauge("portcullis_build_info", "Build information of the running binary.").at(version, 1.0),
             Figure::gauge("portcullis_uptime_seconds", "Time since the process started.")
                 .in_unit("seconds")
-                .at(Vec::new(), inner.started.elapsed().as_secs_f64()),
+                .at(Vec::new(), self.started.elapsed().as_secs_f64()),
+            Figure::gauge("portcullis_has_quorum", "1 if this node can reach a quorum.")
+                .is(u64::from(*core.heartbeats.quorum().borrow())),
             Figure::gauge(
-                "portcullis_has_quorum",
-                "1 if a majority of the nodes answers this one.",
+                "portcullis_ready",
+                "1 if this node is ready to serve, as reported by /readyz.",
             )
-            .is(u64::from(*inner.heartbeats.quorum().borrow())),
-            Figure::gauge("portcullis_ready", "1 if this node can serve, as /readyz says.")
-                .is(u64::from(own.health.not_ready.is_empty())),
+            .is(u64::from(own.health.not_ready.is_empty())),
             Figure::gauge("portcullis_raft_has_leader", "1 if this node knows a leader.").is(u64::from(has_leader)),
-            Figure::gauge("portcullis_raft_is_leader", "1 if this node leads.").is(u64::from(inner.consensus.leads())),
-            Figure::gauge("portcullis_raft_term", "The newest term: it grows with each election.").is(status.term),
-            Figure::gauge("portcullis_raft_last", "Last entry of the Raft log.").is(status.last_index.unwrap_or(0)),
-            Figure::gauge("portcullis_raft_applied", "Last entry that is applied.").is(status.applied.unwrap_or(0)),
-            Figure::gauge("portcullis_raft_log_bytes", "The Raft log on the disk.")
+            Figure::gauge("portcullis_raft_is_leader", "1 if this node is the leader.")
+                .is(u64::from(core.consensus.leads())),
+            Figure::gauge(
+                "portcullis_raft_term",
+                "Current Raft term; increases with each election.",
+            )
+            .is(status.term),
+            Figure::gauge("portcullis_raft_last", "Index of the last Raft log entry.")
+                .is(status.last_index.unwrap_or(0)),
+            Figure::gauge("portcullis_raft_applied", "Index of the last applied Raft log entry.")
+                .is(status.applied.unwrap_or(0)),
+            Figure::gauge("portcullis_raft_log_bytes", "Size of the Raft log on disk.")
                 .in_unit("bytes")
                 .is(status.raft_bytes),
-            Figure::gauge("portcullis_log_entries", "Entries of the decision log.").is(status.log_size),
+            Figure::gauge("portcullis_log_entries", "Number of entries in the decision log.").is(status.log_size),
             Figure::gauge(
                 "portcullis_index_entries",
-                "Of those, how many can be found by container and time.",
+                "Number of decision log entries indexed by container and time.",
             )
             .is(status.indexed),
             Figure::counter(
                 "portcullis_commit_stage_seconds",
-                "Time of all commits that this node led, by stage.",
+                "Total time of the commits that this node led, by stage.",
             )
             .in_unit("seconds")
             .with(stages.map(|(name, time)| (stage(name), time.total.as_secs_f64()))),
-            Figure::counter("portcullis_commit_stages", "How often each stage was passed.")
-                .with(stages.map(|(name, time)| (stage(name), time.count as f64))),
-            Figure::gauge("portcullis_actors", "Actors that this node runs.").is(u64::from(load.actors)),
-            Figure::gauge("portcullis_devices", "Devices that are attached to it.").is(u64::from(load.devices)),
-            Figure::gauge("portcullis_memory_bytes", "Memory of the process.")
+            Figure::counter(
+                "portcullis_commit_stages",
+                "Number of times each commit stage completed.",
+            )
+            .with(stages.map(|(name, time)| (stage(name), time.count as f64))),
+            Figure::gauge("portcullis_actors", "Number of actors running on this node.").is(u64::from(load.actors)),
+            Figure::gauge("portcullis_devices", "Number of devices attached to this node.").is(u64::from(load.devices)),
+            Figure::gauge("portcullis_memory_bytes", "Memory used by the process.")
                 .in_unit("bytes")
                 .is(load.memory_bytes),
-            Figure::gauge("portcullis_disk_free_bytes", "Room on the disk of the data folder.")
-                .in_unit("bytes")
-                .is(load.disk_free_bytes),
-            Figure::gauge("portcullis_disk_bytes", "All of that disk.")
+            Figure::gauge(
+                "portcullis_disk_free_bytes",
+                "Free space on the disk of the data directory.",
+            )
+            .in_unit("bytes")
+            .is(load.disk_free_bytes),
+            Figure::gauge("portcullis_disk_bytes", "Total size of the disk of the data directory.")
                 .in_unit("bytes")
                 .is(load.disk_bytes),
             Figure::gauge(
                 "portcullis_readings_missing",
-                "Raw readings that belong on this node and are not there yet.",
+                "Raw readings assigned to this node that it does not hold yet.",
             )
             .is(copies.missing),
-            Figure::gauge("portcullis_readings_alone", "Raw readings that are on this node alone.").is(copies.alone),
+            Figure::gauge("portcullis_readings_alone", "Raw readings stored only on this node.").is(copies.alone),
             Figure::gauge(
                 "portcullis_readings_lost",
                 "Raw readings that are on no node any more. Each is counted by one node, so sum over the nodes.",
             )
             .is(copies.lost),
         ];
-        if let Some((_, collector)) = inner.traced.get() {
+        if let Some((_, collector)) = core.traced.get() {
             let figure = Figure::counter(
                 "portcullis_telemetry_dropped",
-                "Steps of traces and log lines that no collector got.",
+                "Trace spans and log lines that were not delivered to a collector.",
             );
             figures.push(figure.is(collector.dropped()));
         }
@@ -128,7 +158,7 @@ impl Gateway {
     }
 
     fn of_certificates(&self) -> Vec<Figure> {
-        let Some(identity) = &self.inner.identity else {
+        let Some(identity) = &self.identity else {
             return Vec::new();
         };
         let seconds = |time: SystemTime| time.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
@@ -142,27 +172,27 @@ impl Gateway {
         vec![
             gauge(
                 "portcullis_certificate_end_seconds",
-                "When the first certificate of this node's chain expires, since 1970.",
+                "Earliest expiry in this node's certificate chain, as Unix time.",
             )
             .at(Vec::new(), seconds(own.ends)),
             gauge(
                 "portcullis_certificate_start_seconds",
-                "When that certificate became valid, since 1970.",
+                "Start of validity of the earliest-expiring certificate in this node's chain, as Unix time.",
             )
             .at(Vec::new(), seconds(own.starts)),
             gauge(
                 "portcullis_client_certificate_end_seconds",
-                "When the certificate that a client has shown expires, since 1970.",
+                "Expiry of the certificate that a client presented, as Unix time.",
             )
             .with(of_clients(|validity| validity.ends)),
             gauge(
                 "portcullis_client_certificate_start_seconds",
-                "When that certificate became valid, since 1970.",
+                "Start of validity of the certificate that a client presented, as Unix time.",
             )
             .with(of_clients(|validity| validity.starts)),
             gauge(
                 "portcullis_crl_next_update_seconds",
-                "When the revocation lists are due to be replaced, since 1970.",
+                "Next scheduled update of the certificate revocation lists, as Unix time.",
             )
             .with(identity.lists_due().map(|due| (Vec::new(), seconds(due)))),
         ]
@@ -170,15 +200,17 @@ impl Gateway {
 
     /// Background tasks and projections.
     fn of_tasks(&self) -> Vec<Figure> {
-        let size = self.inner.consensus.peek(|ledger| ledger.log().size());
-        let records = self.inner.heartbeats.tasks().records();
+        let size = self.core.consensus.peek(|ledger| ledger.log().size());
+        let records = self.core.heartbeats.tasks().records();
         let point = |task: &str, value: u64| (vec![("task", task.to_owned())], value as f64);
         let panics = records.iter().map(|(task, record)| point(task, record.panics));
+        let errors = records.iter().map(|(task, record)| point(task, record.errors));
         let lags = records
             .iter()
             .filter_map(|(task, record)| Some(point(task, size.saturating_sub(record.cursor?))));
         vec![
             Figure::counter("portcullis_task_panics", "Panics of a background task.").with(panics),
+            Figure::counter("portcullis_task_errors", "Errors after which a projection retried.").with(errors),
             Figure::gauge(
                 "portcullis_projection_lag_entries",
                 "Entries of the decision log that a projection has not processed yet.",
@@ -189,16 +221,16 @@ impl Gateway {
 
     /// Backups and the archive.
     fn of_safekeeping(&self) -> Vec<Figure> {
-        let inner = &self.inner;
-        let backed_up = backup::last_made_ms(&*inner.disk, &inner.config.node.data_dir).unwrap_or(0);
-        let fails = inner
+        let core = &self.core;
+        let backed_up = backup::last_made_ms(&*self.disk, &core.config.node.data_dir).unwrap_or(0);
+        let fails = self
             .archive
             .as_ref()
             .map(|archive| (Vec::new(), f64::from(u8::from(archive.is_failing()))));
         vec![
             Figure::gauge(
                 "portcullis_backup_timestamp_seconds",
-                "When this node was last backed up without error, since 1970; 0 if never.",
+                "Last successful backup of this node, as Unix time; 0 if there is none.",
             )
             .in_unit("seconds")
             .at(Vec::new(), backed_up as f64 / 1000.0),
@@ -212,23 +244,26 @@ impl Gateway {
 
     /// The other nodes, as this one hears them.
     fn of_neighbours(&self) -> Vec<Figure> {
-        let heartbeats = &self.inner.heartbeats;
-        let me = self.inner.config.node.id;
-        let members: Vec<NodeId> = self.inner.consensus.members().into_keys().map(NodeId).collect();
+        let heartbeats = &self.core.heartbeats;
+        let me = self.core.config.node.id;
+        let members: Vec<NodeId> = self.core.consensus.members().into_keys().map(NodeId).collect();
         let others = || members.iter().filter(|node| **node != me);
         let label = |node: &NodeId| vec![("peer", node.0.to_string())];
         let ages = others().filter_map(|node| Some((label(node), heartbeats.heard(*node)?.at.elapsed().as_secs_f64())));
         let answers = others().map(|node| (label(node), f64::from(u8::from(heartbeats.answers(*node)))));
         let mut figures = vec![
-            Figure::gauge("portcullis_peer_answers", "1 if another node answers this one.").with(answers),
-            Figure::gauge("portcullis_peer_heard_seconds", "Time since another node was heard.")
-                .in_unit("seconds")
-                .with(ages),
+            Figure::gauge("portcullis_peer_answers", "1 if the peer responds to this node.").with(answers),
+            Figure::gauge(
+                "portcullis_peer_heard_seconds",
+                "Time since the last contact with the peer.",
+            )
+            .in_unit("seconds")
+            .with(ages),
         ];
         if let Some(error) = heartbeats.clock_error_ms(me) {
             let figure = Figure::gauge(
                 "portcullis_clock_error_seconds",
-                "How far this node's clock is ahead of the others.",
+                "Clock skew of this node; positive if it is ahead of the others.",
             );
             figures.push(figure.in_unit("seconds").at(Vec::new(), error as f64 / 1000.0));
         }
@@ -236,7 +271,7 @@ impl Gateway {
     }
 
     fn of_port(&self, ledger: &Ledger) -> Vec<Figure> {
-        let now = self.now(ledger);
+        let now = self.core.now(ledger);
         let drill = ledger
             .drill(now)
             .map(|drill| (vec![("drill", drill.name.clone())], 1.0));
@@ -272,28 +307,31 @@ impl Gateway {
                 .map(move |(value, count)| (vec![(label, value.to_owned())], count as f64))
         };
         vec![
-            Figure::gauge("portcullis_cluster_version", "The rules and formats that hold.")
-                .is(u64::from(ledger.version())),
+            Figure::gauge(
+                "portcullis_cluster_version",
+                "Cluster version, which determines the rules and formats in effect.",
+            )
+            .is(u64::from(ledger.version())),
             Figure::gauge("portcullis_inspections", "Open inspections, by stage.").with(by("stage", stages)),
             Figure::gauge(
                 "portcullis_oldest_queued_seconds",
-                "Time of the port's clock since the container was announced that waits longest for a lane.",
+                "Time since the announcement of the container that has waited longest for a lane, on the port's \
+                 clock.",
             )
             .in_unit("seconds")
             .at(Vec::new(), oldest as f64 / 1000.0),
             Figure::gauge(
                 "portcullis_lanes",
-                "Lanes, by state; unserved ones are open and no node runs them.",
+                "Lanes, by state; unserved lanes are open but not running on any node.",
             )
             .with(by("state", lanes)),
-            Figure::gauge(
-                "portcullis_alarms",
-                "Alarms whose cause still stands, by what they are about.",
+            Figure::gauge("portcullis_alarms", "Active alarms, by subject.").with(by("about", alarms)),
+            Figure::gauge("portcullis_drill", "1 for the running drill.").with(drill),
+            Figure::counter(
+                "portcullis_fenced",
+                "Commands rejected because the actor had lost its placement.",
             )
-            .with(by("about", alarms)),
-            Figure::gauge("portcullis_drill", "1 for the drill that is under way.").with(drill),
-            Figure::counter("portcullis_fenced", "Commands of actors that had lost their placement.")
-                .is(ledger.fenced()),
+            .is(ledger.fenced()),
         ]
     }
 }

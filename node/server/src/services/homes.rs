@@ -10,27 +10,36 @@ use portcullis_domain::placement::{ActorKey, Placement};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use crate::tasks::{Tasks, supervise};
+
 /// Placement of each lane's actor.
 pub(super) type Homes = BTreeMap<LaneId, Placement>;
 
 /// Follows the replica until it is stopped; changes only when a placement does.
 pub(super) fn follow(consensus: Consensus, stop: CancellationToken) -> watch::Receiver<Homes> {
-    let mut changes = consensus.changes();
+    let changes = consensus.changes();
     let (homes, receiver) = watch::channel(consensus.peek(homes_in));
-    tokio::spawn(async move {
-        loop {
-            let now = consensus.peek(homes_in);
-            homes.send_if_modified(|known| {
-                let moved = *known != now;
-                *known = now;
-                moved
-            });
-            tokio::select! {
-                changed = changes.changed() => if changed.is_err() { return },
-                () = stop.cancelled() => return,
+    supervise!(
+        Tasks::current(),
+        "lane-placement",
+        stop,
+        [changes, consensus, homes],
+        async move {
+            let mut changes = changes;
+            loop {
+                let now = consensus.peek(homes_in);
+                homes.send_if_modified(|known| {
+                    let moved = *known != now;
+                    *known = now;
+                    moved
+                });
+                tokio::select! {
+                    changed = changes.changed() => if changed.is_err() { return },
+                    () = stop.cancelled() => return,
+                }
             }
         }
-    });
+    );
     receiver
 }
 

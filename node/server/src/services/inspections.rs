@@ -13,7 +13,7 @@ use portcullis_domain::outcome::RefusalReason;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection_service_server::InspectionService;
 use portcullis_wire::inspection::{InspectionView, decode_view, encode_inspection};
-use prost::Message as _;
+use prost::Message;
 use tonic::{Request, Response, Status};
 
 use super::{Asked, Gateway, Viewed};
@@ -31,11 +31,11 @@ impl InspectionService for Gateway {
     type SubmitStream = super::submit::Answers;
 
     async fn announce(&self, request: Request<pb::AnnounceRequest>) -> Result<Response<pb::AnnounceResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let salt: [u8; 16] = rand::random();
         let command = portcullis_wire::write::decode_announce(request.into_inner(), &salt)
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(portcullis_wire::write::encode_announce(&applied)))
     }
 
@@ -43,16 +43,16 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::GetInspectionRequest>,
     ) -> Result<Response<pb::GetInspectionResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let request = request.into_inner();
-        let Viewed { view, read_point } = self.view(request.consistency, &asked).await?;
+        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
         let ledger = &view.ledger;
         let found = match request.target {
             Some(pb::get_inspection_request::Target::Inspection(no)) => {
                 let no = InspectionNo(no);
                 let found = match ledger.inspection(no) {
                     Some(open) => Some(Found::Open(Arc::clone(open))),
-                    None => self.closed(&view, no).await?.map(Found::closed),
+                    None => self.core.closed(&view, no).await?.map(Found::closed),
                 };
                 found.ok_or_else(|| unknown(no))?
             }
@@ -61,7 +61,7 @@ impl InspectionService for Gateway {
                     .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
                 let found = match ledger.open_inspection(&equipment) {
                     Some(open) => Some(Found::Open(Arc::clone(open))),
-                    None => self.last_visit(&view, &equipment).await?.map(Found::closed),
+                    None => self.core.last_visit(&view, &equipment).await?.map(Found::closed),
                 };
                 found.ok_or_else(|| {
                     let detail = format!("no container {equipment} was ever announced");
@@ -78,11 +78,12 @@ impl InspectionService for Gateway {
         let (no, container) = match &found {
             Found::Open(inspection) | Found::Closed(inspection, _) => (inspection.no.0, &inspection.equipment),
         };
-        self.record_look(&asked.caller, "case", no, container.to_string())
+        self.access_log
+            .record_look(&asked.caller, "case", no, container.to_string())
             .await?;
         let (inspection, course) = match (found, detail) {
             (Found::Open(inspection), InspectionView::Full) => {
-                let course = self.course(inspection.no).await?;
+                let course = self.core.course(inspection.no).await?;
                 (inspection, course)
             }
             (Found::Open(inspection), InspectionView::Basic) => (inspection, Course::new()),
@@ -95,11 +96,11 @@ impl InspectionService for Gateway {
             .map(|(entry, leaf)| super::log::event_of(*entry, leaf))
             .collect::<Result<Vec<_>, _>>()?;
         Ok(Response::new(pb::GetInspectionResponse {
-            inspection: Some(encode(ledger, self.now(ledger), &inspection, detail)),
+            inspection: Some(encode(ledger, self.core.now(ledger), &inspection, detail)),
             read_point: Some(read_point),
             timeline,
             timeline_truncated: course.len() > TIMELINE_MAX,
-            trace_id: self.trace_of(&inspection),
+            trace_id: self.core.trace_of(&inspection),
         }))
     }
 
@@ -107,16 +108,16 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::ListInspectionsRequest>,
     ) -> Result<Response<pb::ListInspectionsResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let request = request.into_inner();
         let consistency = request.consistency;
-        let query = portcullis_wire::watch::decode_list(request, self.inner.cluster)
+        let query = portcullis_wire::watch::decode_list(request, self.core.cluster)
             .map_err(|unusable| portcullis_wire::status::unusable("page_token", &unusable))?;
-        let Viewed { view, read_point } = self.view(consistency, &asked).await?;
+        let Viewed { view, read_point } = self.core.view(consistency, &asked).await?;
         let ledger = &view.ledger;
-        let now = self.now(ledger);
+        let now = self.core.now(ledger);
         let (mut inspections, more_after): (Vec<pb::Inspection>, _) = if query.closed {
-            let (found, more_after) = self.closed_page(&view, &query).await?;
+            let (found, more_after) = self.core.closed_page(&view, &query).await?;
             let found = found
                 .iter()
                 .map(|inspection| encode(ledger, now, inspection, query.view));
@@ -141,10 +142,12 @@ impl InspectionService for Gateway {
         };
         let more_after = cut_to_fit(&mut inspections).or(more_after);
         if query.view == InspectionView::Full {
-            self.record_look(&asked.caller, "list", 0, String::new()).await?;
+            self.access_log
+                .record_look(&asked.caller, "list", 0, String::new())
+                .await?;
         }
         let next_page_token = more_after.map_or_else(String::new, |last| {
-            portcullis_wire::token::encode_page_token(self.inner.cluster, last, query.conditions())
+            portcullis_wire::token::encode_page_token(self.core.cluster, last, query.conditions())
         });
         Ok(Response::new(pb::ListInspectionsResponse {
             inspections,
@@ -155,8 +158,8 @@ impl InspectionService for Gateway {
 
     async fn watch(&self, request: Request<pb::WatchRequest>) -> Result<Response<Self::WatchStream>, Status> {
         let caller = Caller::of(&request);
-        let access = self.inner.access.clone();
-        let events = self.follow_events(request.into_inner()).await?;
+        let access = self.core.access.clone();
+        let events = self.watchers.follow_events(request.into_inner()).await?;
         let ended = access
             .ended(caller, "/portcullis.v1.InspectionService/Watch")
             .boxed()
@@ -170,17 +173,17 @@ impl InspectionService for Gateway {
         &self,
         request: Request<tonic::Streaming<pb::SubmitRequest>>,
     ) -> Result<Response<Self::SubmitStream>, Status> {
-        Ok(Response::new(self.take_batches(request)))
+        Ok(Response::new(self.core.take_batches(request)))
     }
 
     async fn adjudicate(
         &self,
         request: Request<pb::AdjudicateRequest>,
     ) -> Result<Response<pb::AdjudicateResponse>, Status> {
-        let asked = Asked::of(self, &request);
-        let command = portcullis_wire::write::decode_adjudicate(request.into_inner(), self.ruling_salt())
+        let asked = Asked::of(&self.core, &request);
+        let command = portcullis_wire::write::decode_adjudicate(request.into_inner(), self.core.ruling_salt())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(portcullis_wire::write::encode_adjudicate(&applied)))
     }
 
@@ -188,10 +191,10 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::ReserveInspectionRequest>,
     ) -> Result<Response<pb::ReserveInspectionResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let command = portcullis_wire::write::decode_reserve_inspection(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::ReserveInspectionResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
@@ -201,10 +204,10 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::AuthorizeRemovalRequest>,
     ) -> Result<Response<pb::AuthorizeRemovalResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let command = portcullis_wire::access::decode_authorize_removal(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::AuthorizeRemovalResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
@@ -214,14 +217,14 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::GetOwnFiguresRequest>,
     ) -> Result<Response<pb::GetOwnFiguresResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let Some(name) = asked.caller.proved() else {
-            let why = "only a node with certificates knows who asks";
+            let why = "only a node with certificates can identify the caller";
             return Err(Status::failed_precondition(why));
         };
         let officer = Principal::new(name.to_string()).map_err(|error| Status::internal(error.to_string()))?;
-        let Viewed { view, read_point } = self.view(request.into_inner().consistency, &asked).await?;
-        let mut figures = self.own_figures(&view, &officer).await?;
+        let Viewed { view, read_point } = self.core.view(request.into_inner().consistency, &asked).await?;
+        let mut figures = self.queries.own_figures(&view, &officer).await?;
         figures.read_point = Some(read_point);
         Ok(Response::new(figures))
     }
@@ -230,10 +233,11 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::ListSimilarCasesRequest>,
     ) -> Result<Response<pb::ListSimilarCasesResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let request = request.into_inner();
-        let Viewed { view, read_point } = self.view(request.consistency, &asked).await?;
+        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
         let mut similar = self
+            .queries
             .similar_cases(&view, InspectionNo(request.inspection), request.limit)
             .await?;
         similar.read_point = Some(read_point);
@@ -244,8 +248,9 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::ListCasesRequest>,
     ) -> Result<Response<pb::ListCasesResponse>, Status> {
-        let asked = Asked::of(self, &request);
-        self.waiting_cases(&asked, request.into_inner())
+        let asked = Asked::of(&self.core, &request);
+        self.core
+            .waiting_cases(&asked, request.into_inner())
             .await
             .map(Response::new)
     }
@@ -254,11 +259,11 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::AmendAnnouncementRequest>,
     ) -> Result<Response<pb::AmendAnnouncementResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let salt: [u8; 16] = rand::random();
         let command = portcullis_wire::write::decode_amend_announcement(request.into_inner(), &salt)
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(portcullis_wire::write::encode_amend_announcement(
             &applied,
         )))
@@ -268,10 +273,10 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::WithdrawAnnouncementRequest>,
     ) -> Result<Response<pb::WithdrawAnnouncementResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let command = portcullis_wire::write::decode_withdraw_announcement(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::WithdrawAnnouncementResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
@@ -281,10 +286,10 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::RecordExitRequest>,
     ) -> Result<Response<pb::RecordExitResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let command = portcullis_wire::write::decode_record_exit(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(portcullis_wire::write::encode_record_exit(&applied)))
     }
 
@@ -292,10 +297,10 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::ReportDepartureRequest>,
     ) -> Result<Response<pb::ReportDepartureResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let command = portcullis_wire::write::decode_report_departure(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::ReportDepartureResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
@@ -322,15 +327,20 @@ impl Found {
     }
 }
 
-/// Ends a page where clients would not take more in one message. The last inspection that is in it, if some are not.
-fn cut_to_fit(page: &mut Vec<pb::Inspection>) -> Option<InspectionNo> {
+/// How many items of a page clients take in one message.
+pub(super) fn fitting(page: &[impl Message]) -> usize {
     let mut bytes = 0;
-    let fit = page.iter().take_while(|inspection| {
-        bytes += inspection.encoded_len() + 16;
+    let fit = page.iter().take_while(|item| {
+        bytes += item.encoded_len() + 16;
         bytes <= PAGE_BYTES
     });
     // One alone is smaller than that.
-    let fit = fit.count().max(1);
+    fit.count().max(1)
+}
+
+/// Ends a page where clients would not take more in one message. The last inspection that is in it, if some are not.
+fn cut_to_fit(page: &mut Vec<pb::Inspection>) -> Option<InspectionNo> {
+    let fit = fitting(page);
     if fit >= page.len() {
         return None;
     }

@@ -14,13 +14,13 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::lane_service_server::LaneService;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::{Asked, Gateway, Viewed};
+use super::{Asked, Core, Gateway, Viewed};
 use crate::access::Caller;
 
-impl Gateway {
+impl Core {
     /// Why a lane is opened or closed, as far as the cluster's version has room for it.
     fn kept_reason(&self, reason: String) -> String {
-        let kept = self.inner.consensus.peek(|ledger| ledger.holds(Rule::LanesChange));
+        let kept = self.consensus.peek(|ledger| ledger.holds(Rule::LanesChange));
         if kept { reason } else { String::new() }
     }
 }
@@ -34,7 +34,7 @@ impl LaneService for Gateway {
         request: Request<Streaming<pb::DeviceMessage>>,
     ) -> Result<Response<Self::AttachStream>, Status> {
         let caller = Caller::of(&request);
-        let stream = self.attach_device(&caller, request.into_inner()).await?;
+        let stream = self.devices.attach_device(&caller, request.into_inner()).await?;
         Ok(Response::new(Box::pin(stream)))
     }
 
@@ -42,10 +42,10 @@ impl LaneService for Gateway {
         &self,
         request: Request<pb::DefineLaneRequest>,
     ) -> Result<Response<pb::DefineLaneResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let command = portcullis_wire::write::decode_define_lane(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::DefineLaneResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
@@ -55,22 +55,22 @@ impl LaneService for Gateway {
         &self,
         request: Request<pb::RemoveLaneRequest>,
     ) -> Result<Response<pb::RemoveLaneResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let command = portcullis_wire::write::decode_remove_lane(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::RemoveLaneResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
     }
 
     async fn open_lane(&self, request: Request<pb::OpenLaneRequest>) -> Result<Response<pb::OpenLaneResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let mut request = request.into_inner();
-        request.reason = self.kept_reason(request.reason);
+        request.reason = self.core.kept_reason(request.reason);
         let command = portcullis_wire::write::decode_open_lane(request)
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::OpenLaneResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
@@ -80,12 +80,12 @@ impl LaneService for Gateway {
         &self,
         request: Request<pb::CloseLaneRequest>,
     ) -> Result<Response<pb::CloseLaneResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let mut request = request.into_inner();
-        request.reason = self.kept_reason(request.reason);
+        request.reason = self.core.kept_reason(request.reason);
         let command = portcullis_wire::write::decode_close_lane(request)
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::CloseLaneResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
@@ -95,11 +95,11 @@ impl LaneService for Gateway {
         &self,
         request: Request<pb::ListLanesRequest>,
     ) -> Result<Response<pb::ListLanesResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let request = request.into_inner();
-        let Viewed { view, read_point } = self.view(request.consistency, &asked).await?;
+        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
         let ledger = &view.ledger;
-        let now = self.now(ledger);
+        let now = self.core.now(ledger);
         // How many, and since when the first one of them.
         let waiting = block_in_place(|| {
             let mut waiting: BTreeMap<&TerminalId, (u32, Timestamp)> = BTreeMap::new();
@@ -117,31 +117,31 @@ impl LaneService for Gateway {
                 let queued = waiting.get(&lane.spec.terminal).map_or(0, |(count, _)| *count);
                 let placement = ledger.placement(&ActorKey::Lane(id));
                 let mut shown = portcullis_wire::lane::encode_lane(lane, placement, queued, ledger.charts());
-                shown.scanned = self.inner.last_hour.scanned(id, now);
+                shown.scanned = self.last_hour.scanned(id, now);
                 shown
             })
             .collect();
-        let own = self.inner.heartbeats.own();
+        let own = self.core.heartbeats.own();
         for lane in &mut lanes {
             let home = lane.node.map(NodeId);
             let said = match home {
                 Some(node) if node == own.node => Some(own.absent.clone()),
                 node => node
-                    .and_then(|node| self.inner.heartbeats.latest(node))
+                    .and_then(|node| self.core.heartbeats.latest(node))
                     .map(|beat| beat.absent),
             };
             let devices = lane.definition.iter().flat_map(|definition| &definition.devices);
             let said = said.unwrap_or_default();
             let absent = devices.filter(|device| said.iter().any(|absent| absent.as_str() == device.id));
             lane.absent = absent.map(|device| device.id.clone()).collect();
-            if let Some(changed) = self.leaf(lane.entry).await? {
+            if let Some(changed) = self.core.leaf(lane.entry).await? {
                 lane.changed_at_ms = changed.at.0;
             }
             let number = lane.definition.as_ref().map_or(0, |definition| definition.lane);
             let Some(switched) = ledger.lane_switched(LaneId(number)) else {
                 continue;
             };
-            let Some(leaf) = self.leaf(switched.0).await? else {
+            let Some(leaf) = self.core.leaf(switched.0).await? else {
                 continue;
             };
             if let (Event::LaneSwitched { reason, .. }, Actor::External { principal, .. }) = (leaf.event, leaf.actor) {
@@ -158,7 +158,7 @@ impl LaneService for Gateway {
             lanes,
             read_point: Some(read_point),
             longest_wait_ms: first.map_or(0, |since| now.millis_since(since)),
-            usual_wait_ms: self.inner.last_hour.usual_wait(&shown, now),
+            usual_wait_ms: self.last_hour.usual_wait(&shown, now),
         }))
     }
 }

@@ -7,16 +7,16 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::log_service_server::LogService;
 use tonic::{Request, Response, Status};
 
-use super::{Asked, Gateway, Viewed};
+use super::{Asked, Core, Gateway, Viewed};
 
 #[tonic::async_trait]
 impl LogService for Gateway {
     async fn get_head(&self, request: Request<pb::GetHeadRequest>) -> Result<Response<pb::GetHeadResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let consistency = request.into_inner().consistency;
-        let Viewed { view, read_point } = self.view(consistency, &asked).await?;
+        let Viewed { view, read_point } = self.core.view(consistency, &asked).await?;
         Ok(Response::new(pb::GetHeadResponse {
-            cluster_id: self.inner.cluster.to_string(),
+            cluster_id: self.core.cluster.to_string(),
             size: view.log_size,
             root: view.root.0.to_vec().into(),
             read_point: Some(read_point),
@@ -25,12 +25,12 @@ impl LogService for Gateway {
 
     async fn get_entry(&self, request: Request<pb::GetEntryRequest>) -> Result<Response<pb::GetEntryResponse>, Status> {
         let entry = request.into_inner().entry;
-        let size = self.inner.consensus.view().log_size;
+        let size = self.core.consensus.view().log_size;
         if entry >= size {
             return Err(portcullis_wire::status::beyond_head(entry, size));
         }
         let leaves = self
-            .inner
+            .core
             .consensus
             .entries(entry, 1)
             .await
@@ -50,10 +50,10 @@ impl LogService for Gateway {
 
     async fn get_proof(&self, request: Request<pb::GetProofRequest>) -> Result<Response<pb::GetProofResponse>, Status> {
         let entry = request.into_inner().entry;
-        let proof = self.inner.consensus.proof(entry).await;
+        let proof = self.core.consensus.proof(entry).await;
         let proof = proof.map_err(|error| super::failed_read(&error))?;
         let Some(proof) = proof else {
-            let size = self.inner.consensus.view().log_size;
+            let size = self.core.consensus.view().log_size;
             return Err(portcullis_wire::status::beyond_head(entry, size));
         };
         let step = |(left, hash): (bool, Digest)| pb::ProofStep {
@@ -70,10 +70,10 @@ impl LogService for Gateway {
     }
 }
 
-impl Gateway {
+impl Core {
     /// When an entry was written, on the port's clock.
     pub(super) async fn leaf(&self, entry: u64) -> Result<Option<Leaf>, Status> {
-        let read = self.inner.consensus.entries(entry, 1).await;
+        let read = self.consensus.entries(entry, 1).await;
         let leaves = read.map_err(|error| super::failed_read(&error))?;
         let first = leaves.first().map(|(entry, bytes)| leaf_of(*entry, bytes));
         first.transpose()

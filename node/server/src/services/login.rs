@@ -1,5 +1,7 @@
 //! Logging in and out.
 
+use std::sync::Arc;
+
 use portcullis_domain::access::{Name, Role};
 use portcullis_domain::command::{CommandBody, ExternalBody, ExternalCommand};
 use portcullis_domain::id::{Digest, Principal, RequestId, SourceId};
@@ -15,8 +17,9 @@ use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Code, Request, Response, Status};
 
-use super::{AGAIN_AFTER, Asked, Gateway, Viewed};
+use super::{AGAIN_AFTER, Asked, Core, Gateway, Viewed};
 use crate::access::{Caller, LOGIN_SOURCE, Peer, Proof};
+use crate::login::Logins;
 use crate::login::{Account, Failed, Finished, Provider};
 
 /// Who may know of and end the sessions of others.
@@ -31,13 +34,13 @@ impl LoginService for Gateway {
             claimed: caller.proof == Proof::Claimed,
             ..Default::default()
         };
-        response.methods = self.inner.access.methods_of(&caller);
-        if let Some(provider) = self.inner.logins.provider() {
+        response.methods = self.core.access.methods_of(&caller);
+        if let Some(provider) = self.sessions.logins.provider() {
             response.provider = provider.issuer().to_owned();
         }
         if let Some(name) = caller.proved() {
             response.name = name.to_string();
-            self.inner.consensus.peek(|ledger| {
+            self.core.consensus.peek(|ledger| {
                 let grants = ledger.grants().filter(|(grant, _)| grant.name == *name);
                 response.grants = grants.map(|(grant, _)| encode_grant(grant)).collect();
                 let session = caller
@@ -54,7 +57,7 @@ impl LoginService for Gateway {
         &self,
         request: Request<pb::BeginLoginRequest>,
     ) -> Result<Response<pb::BeginLoginResponse>, Status> {
-        let provider = self.provider()?;
+        let provider = self.sessions.provider()?;
         let begun = match request.into_inner().way {
             Some(Way::RedirectUri(uri)) => provider.begin_in_browser(&uri).await,
             Some(Way::Device(_)) => provider.begin_elsewhere().await,
@@ -74,11 +77,11 @@ impl LoginService for Gateway {
         &self,
         request: Request<pb::FinishLoginRequest>,
     ) -> Result<Response<pb::FinishLoginResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let peer = request.extensions().get::<Peer>().cloned().unwrap_or_default();
         let refused = |status: &Status| {
             if status.code() != Code::Unavailable {
-                self.inner
+                self.core
                     .access
                     .monitor()
                     .authentication_failed(&peer, status.message());
@@ -88,10 +91,10 @@ impl LoginService for Gateway {
         let invalid = |invalid: InvalidField| status::invalid(&invalid);
         let session = digest_of_secret("secret", &request.secret).map_err(invalid)?;
         // It may be a repetition, whose link is used up.
-        if let Some(known) = self.session(&session) {
+        if let Some(known) = self.sessions.session(&session) {
             return Ok(known);
         }
-        let consensus = &self.inner.consensus;
+        let consensus = &self.core.consensus;
         let (login, name) = match request.login {
             None => return Err(invalid(InvalidField::missing("link"))),
             Some(Proved::Link(secret)) => {
@@ -100,10 +103,10 @@ impl LoginService for Gateway {
                 (Login::Link(link), name)
             }
             Some(Proved::Provider(pb::ProviderLogin { pending, code, state })) => {
-                let now_s = self.inner.port_time.unix_ms() / 1000;
-                let finished = self.provider()?.finish(&pending, &code, &state, now_s).await;
+                let now_s = self.core.port_time.unix_ms() / 1000;
+                let finished = self.sessions.provider()?.finish(&pending, &code, &state, now_s).await;
                 match finished.map_err(failed).inspect_err(refused)? {
-                    Finished::Account(account) => self.login_of(account).inspect_err(refused)?,
+                    Finished::Account(account) => self.sessions.login_of(account).inspect_err(refused)?,
                     waiting @ (Finished::NotYet | Finished::SlowDown) => {
                         return Ok(Response::new(pb::FinishLoginResponse {
                             waiting: true,
@@ -114,7 +117,7 @@ impl LoginService for Gateway {
                 }
             }
         };
-        let (lasts_ms, idle_ms) = self.inner.logins.lasts();
+        let (lasts_ms, idle_ms) = self.sessions.logins.lasts();
         let label = |error: portcullis_domain::id::InvalidId| status::internal(&error.to_string());
         let principal = name.map_or_else(|| LOGIN_SOURCE.to_owned(), |name| name.to_string());
         let command = ExternalCommand {
@@ -128,27 +131,28 @@ impl LoginService for Gateway {
                 idle_ms,
             },
         };
-        self.propose(CommandBody::External(command), &asked)
+        self.core
+            .propose(CommandBody::External(command), &asked)
             .await
             .inspect_err(refused)?;
         // The leader has it, and this node may apply it a moment later.
-        self.view(pb::Consistency::Quorum.into(), &asked).await?;
+        self.core.view(pb::Consistency::Quorum.into(), &asked).await?;
         let ended = || {
             status::denied(
                 Code::Unauthenticated,
                 "SESSION_ENDED",
-                "the session has ended already; log in again",
+                "the session has ended; log in again",
             )
         };
-        self.session(&session).ok_or_else(ended)
+        self.sessions.session(&session).ok_or_else(ended)
     }
 
     async fn create_login_link(
         &self,
         request: Request<pb::CreateLoginLinkRequest>,
     ) -> Result<Response<pb::CreateLoginLinkResponse>, Status> {
-        let asked = Asked::of(self, &request);
-        let logins = &self.inner.logins;
+        let asked = Asked::of(&self.core, &request);
+        let logins = &self.sessions.logins;
         let mut command = decode_create_login_link(request.into_inner(), |real| logins.port_ms(real))
             .map_err(|invalid| status::invalid(&invalid))?;
         let ExternalBody::MakeLoginLink { link, name, .. } = &command.body else {
@@ -158,18 +162,18 @@ impl LoginService for Gateway {
         if let Proof::Proved(node) = &asked.caller.proof
             && node.node().is_some()
         {
-            if self.inner.config.administrator.as_ref() != Some(name) {
-                let why =
-                    "whoever has a node's certificate makes links for the administrator in that node's file alone";
+            if self.core.config.administrator.as_ref() != Some(name) {
+                let why = "a node certificate can create login links only for the administrator in that node's \
+                     configuration";
                 return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", why));
             }
-            let principal = Principal::new(format!("{}.access.administrator", self.inner.config.node.id));
+            let principal = Principal::new(format!("{}.access.administrator", self.core.config.node.id));
             command.principal = principal.map_err(|error| status::internal(&error.to_string()))?;
         } else {
-            self.inner.access.sign(&asked.caller, &mut command)?;
+            self.core.access.sign(&asked.caller, &mut command)?;
         }
-        let applied = self.propose(CommandBody::External(command), &asked).await?;
-        let Viewed { view, .. } = self.view(pb::Consistency::Quorum.into(), &asked).await?;
+        let applied = self.core.propose(CommandBody::External(command), &asked).await?;
+        let Viewed { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &asked).await?;
         let ends = view.ledger.sessions().link(&link).map_or(0, |link| link.ends.0);
         Ok(Response::new(pb::CreateLoginLinkResponse {
             applied: Some(encode_applied(&applied)),
@@ -184,9 +188,9 @@ impl LoginService for Gateway {
         let caller = Caller::of(&request);
         let wanted = request.into_inner().name;
         let own = caller.proved().map(ToString::to_string).unwrap_or_default();
-        let may_see = self.inner.access.has_role(&caller, AUDITORS);
-        let now = self.inner.port_time.now();
-        let mut sessions: Vec<pb::SessionRecord> = self.inner.consensus.peek(|ledger| {
+        let may_see = self.core.access.has_role(&caller, AUDITORS);
+        let now = self.core.port_time.now();
+        let mut sessions: Vec<pb::SessionRecord> = self.core.consensus.peek(|ledger| {
             let now = now.max(ledger.now());
             let open = ledger.sessions().iter().filter(|(_, session)| session.holds(now));
             let encoded = open.map(|(id, session)| encode_session(id, session, caller.session.as_ref() == Some(id)));
@@ -202,33 +206,40 @@ impl LoginService for Gateway {
         &self,
         request: Request<pb::EndSessionsRequest>,
     ) -> Result<Response<pb::EndSessionsResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let own = asked.caller.proved();
         let (command, name) =
             decode_end_sessions(request.into_inner(), own).map_err(|invalid| status::invalid(&invalid))?;
-        if own != Some(&name) && !self.inner.access.has_role(&asked.caller, ADMINISTRATORS) {
-            let why = "only administrators log others out";
+        if own != Some(&name) && !self.core.access.has_role(&asked.caller, ADMINISTRATORS) {
+            let why = "only administrators may log out other users";
             return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", why));
         }
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::EndSessionsResponse {
             applied: Some(encode_applied(&applied)),
         }))
     }
 }
 
-impl Gateway {
+/// Login of people, by identity provider or link.
+pub(super) struct Sessions {
+    pub(super) core: Arc<Core>,
+    pub(super) logins: Logins,
+}
+
+impl Sessions {
     fn provider(&self) -> Result<&Provider, Status> {
         let none = || {
-            let why = "this port has no identity provider (login.issuer); log in with a link: `portcullis access link` makes one";
+            let why = "this port has no identity provider (login.issuer); log in with a link created by `portcullis access \
+             link`";
             status::denied(Code::FailedPrecondition, "NO_PROVIDER", why)
         };
-        self.inner.logins.provider().ok_or_else(none)
+        self.logins.provider().ok_or_else(none)
     }
 
     /// What an account logs in with, and as whom.
     fn login_of(&self, account: Account) -> Result<(Login, Option<Name>), Status> {
-        let (by_account, bound) = self.inner.consensus.peek(|ledger| {
+        let (by_account, bound) = self.core.consensus.peek(|ledger| {
             (
                 ledger.holds(Rule::AccountsAreBound),
                 ledger.person_of(&account.id).cloned(),
@@ -262,8 +273,8 @@ impl Gateway {
 
     /// A session that counts, as whoever has logged in is told of it.
     fn session(&self, session: &Digest) -> Option<Response<pb::FinishLoginResponse>> {
-        let now = self.inner.port_time.now();
-        self.inner.consensus.peek(|ledger| {
+        let now = self.core.port_time.now();
+        self.core.consensus.peek(|ledger| {
             let session = ledger.session(session, now)?;
             Some(Response::new(pb::FinishLoginResponse {
                 name: session.name.to_string(),
@@ -277,7 +288,7 @@ impl Gateway {
 fn failed(failed: Failed) -> Status {
     match failed {
         Failed::Provider(why) => {
-            tracing::warn!(why, "nobody can log in through the identity provider");
+            tracing::warn!(why, "login through the identity provider is unavailable");
             status::unavailable("PROVIDER_UNAVAILABLE", &why, AGAIN_AFTER)
         }
         Failed::Login(why) => status::denied(Code::Unauthenticated, "LOGIN_REFUSED", &why),

@@ -1,5 +1,6 @@
 //! Who has looked at what: putting it on record before anything is shown, and listing it.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -11,8 +12,9 @@ use portcullis_proto::v1::access_service_client::AccessServiceClient;
 use portcullis_wire::status;
 use tonic::{Request, Status};
 
-use super::{AGAIN_AFTER, Gateway};
+use super::{AGAIN_AFTER, Core};
 use crate::access::Caller;
+use crate::looks::Looks;
 use crate::looks::{Look, Wanted};
 
 /// How long another node may take to say who has looked there.
@@ -20,7 +22,13 @@ const ANSWER: Duration = Duration::from_secs(3);
 /// A message holds at least so many looks.
 const MESSAGE_BYTES: usize = 64 << 20;
 
-impl Gateway {
+/// Records and lists who read what.
+pub(super) struct AccessLog {
+    pub(super) core: Arc<Core>,
+    pub(super) looks: Looks,
+}
+
+impl AccessLog {
     /// Puts on record that a caller looks at something, if its name is proved.
     ///
     /// # Errors
@@ -35,21 +43,21 @@ impl Gateway {
         let Some(name) = caller.proved() else { return Ok(()) };
         // A terminal's system reads every case as its work.
         if name.kind == NameKind::Person || what == "readings" {
-            self.inner
+            self.core
                 .access
                 .monitor()
-                .read(&name.to_string(), self.inner.config.limits.bulk_reads);
+                .read(&name.to_string(), self.core.config.limits.bulk_reads);
         }
         let look = Look {
-            at_ms: self.inner.port_time.unix_ms(),
+            at_ms: self.core.port_time.unix_ms(),
             name: name.to_string(),
             what: what.to_owned(),
             inspection,
             detail,
         };
-        self.inner.looks.record(name, look).await.map_err(|why| {
-            tracing::error!(why, "who looks cannot be put on record, so nothing is shown");
-            let why = "this node cannot put on record who looks, so it shows nothing; ask another one";
+        self.looks.record(name, look).await.map_err(|why| {
+            tracing::error!(why, "cannot write the access log, so the read is refused");
+            let why = "this node cannot write the access log, so it refuses the read; try another node";
             status::unavailable("LOOK_NOT_RECORDED", why, AGAIN_AFTER)
         })
     }
@@ -61,11 +69,12 @@ impl Gateway {
                 .map(|one| one.evidence.digest.to_string())
                 .collect()
         };
-        let view = self.inner.consensus.view();
+        let view = self.core.consensus.view();
         Ok(match view.ledger.inspection(no) {
             Some(open) => digests(open),
             None if no.0 == 0 => Vec::new(),
             None => self
+                .core
                 .closed(&view, no)
                 .await?
                 .map(|(closed, _)| digests(&closed))
@@ -74,19 +83,14 @@ impl Gateway {
     }
 
     pub(super) async fn looks(&self, request: pb::ListLooksRequest) -> Result<pb::ListLooksResponse, Status> {
-        let own = self.inner.config.node.id.0;
+        let own = self.core.config.node.id.0;
         let wanted = Wanted {
             name: request.name.clone(),
             inspection: request.inspection,
             since_ms: request.since_ms,
             digests: self.digests_of(InspectionNo(request.inspection)).await?,
         };
-        let here = self
-            .inner
-            .looks
-            .list(wanted)
-            .await
-            .map_err(|why| status::internal(&why))?;
+        let here = self.looks.list(wanted).await.map_err(|why| status::internal(&why))?;
         let here = here.into_iter().map(|look| pb::Look {
             at_ms: look.at_ms,
             name: look.name,
@@ -103,13 +107,13 @@ impl Gateway {
             return Ok(response);
         }
         let others = self
-            .inner
+            .core
             .consensus
             .members()
             .into_iter()
             .filter(|(node, _)| *node != own);
         let asked = others.map(|(node, member)| {
-            let channel = (self.inner.connector)(&member.address, Some(node));
+            let channel = (self.core.connector)(&member.address, Some(node));
             let mut request = Request::new(pb::ListLooksRequest {
                 here: true,
                 ..request.clone()

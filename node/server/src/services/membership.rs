@@ -1,6 +1,7 @@
 //! Taking nodes in, and what operators ask of the members: found, drain, remove, hand over leadership.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_consensus::{ChangeError, Member};
@@ -20,8 +21,9 @@ use tokio::time::{Instant, timeout_at};
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 
-use super::{Asked, Gateway};
+use super::{Asked, Core, Gateway};
 use crate::access::PASSED_ON;
+use crate::members::removal::keeps_quorum;
 
 /// Between two looks at a node that starts again.
 const STARTS_AGAIN: Duration = Duration::from_millis(50);
@@ -37,23 +39,23 @@ enum Leads {
 #[tonic::async_trait]
 impl MembershipService for Gateway {
     async fn join(&self, request: Request<internal::JoinRequest>) -> Result<Response<internal::JoinResponse>, Status> {
-        let asked = Asked::of(self, &request);
-        let inner = &self.inner;
+        let asked = Asked::of(&self.core, &request);
+        let core = &self.core;
         let join = request.into_inner();
         let invalid = |field: &str, why: &str| status::invalid(&InvalidField::new(field, why));
-        if !join.cluster_id.is_empty() && join.cluster_id[..] != inner.cluster.0 {
+        if !join.cluster_id.is_empty() && join.cluster_id[..] != core.cluster.0 {
             return Err(invalid(
                 "cluster_id",
-                &format!("this is cluster {}; correct cluster.id or cluster.join", inner.cluster),
+                &format!("this is cluster {}; correct cluster.id or cluster.join", core.cluster),
             ));
         }
-        let view = inner.consensus.view();
+        let view = core.consensus.view();
         if join.version < view.ledger.version() {
             return Err(status::refused(&version::outdated(view.ledger.version())));
         }
         let incarnation = <[u8; 16]>::try_from(&join.incarnation[..]).map(Incarnation);
         let incarnation = incarnation.map_err(|_| invalid("incarnation", "expected 16 bytes"))?;
-        let members = inner.consensus.membership().borrow().clone();
+        let members = core.consensus.membership().borrow().clone();
         let wanted = join.node.map(NodeId);
         if let Some(wanted) = wanted {
             asked.caller.speaks_for(wanted)?;
@@ -76,9 +78,11 @@ impl MembershipService for Gateway {
                 address: join.address,
             },
         };
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         let Answer::Node { node } = applied.answer else {
-            return Err(status::internal("the ledger answered with something else than a node"));
+            return Err(status::internal(
+                "the ledger returned an unexpected outcome instead of a node",
+            ));
         };
         tracing::info!(%node, "a node was granted its id");
         let member = |(node, member): (u64, &Member)| internal::ClusterMember {
@@ -87,7 +91,7 @@ impl MembershipService for Gateway {
             voter: members.voters.contains_key(&node),
         };
         Ok(Response::new(internal::JoinResponse {
-            cluster_id: inner.cluster.0.to_vec().into(),
+            cluster_id: core.cluster.0.to_vec().into(),
             node: node.0,
             members: members.all().map(member).collect(),
         }))
@@ -97,23 +101,20 @@ impl MembershipService for Gateway {
         &self,
         request: Request<internal::TakeClusterIdRequest>,
     ) -> Result<Response<internal::TakeClusterIdResponse>, Status> {
-        let inner = &self.inner;
+        let core = &self.core;
         let cluster = <[u8; 16]>::try_from(&request.get_ref().cluster_id[..]).map(ClusterId);
         let cluster = cluster.map_err(|_| status::invalid(&InvalidField::new("cluster_id", "expected 16 bytes")))?;
-        let me = inner.config.node.id;
-        if let Some(configured) = inner.config.cluster.id {
+        let me = core.config.node.id;
+        if let Some(configured) = core.config.cluster.id {
             return Err(Status::failed_precondition(format!(
                 "{me} is configured for cluster {configured}, not {cluster}: give all nodes the same cluster.id, or none"
             )));
         }
-        if !inner.consensus.members().is_empty() {
-            let why = format!(
-                "{me} belongs to cluster {} already; see `cluster status`",
-                inner.cluster
-            );
+        if !core.consensus.members().is_empty() {
+            let why = format!("{me} belongs to cluster {} already; see `cluster status`", core.cluster);
             return Err(Status::failed_precondition(why));
         }
-        inner.tell.send_replace(Some(cluster));
+        self.members.tell.send_replace(Some(cluster));
         Ok(Response::new(internal::TakeClusterIdResponse {}))
     }
 }
@@ -131,37 +132,46 @@ fn label<T>(label: Result<T, portcullis_domain::id::InvalidId>) -> Result<T, Sta
     label.map_err(|error| status::internal(&error.to_string()))
 }
 
-impl Gateway {
+/// Bootstrap, membership changes and leadership transfer.
+pub(super) struct Members {
+    pub(super) core: Arc<Core>,
+    /// Where this node is reached.
+    pub(super) address: String,
+    /// Takes the id of the cluster that another node bootstraps with this one.
+    pub(super) tell: tokio::sync::watch::Sender<Option<ClusterId>>,
+}
+
+impl Members {
     pub(super) async fn init(
         &self,
         request: Request<pb::InitClusterRequest>,
     ) -> Result<Response<pb::InitClusterResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let deadline = Instant::now() + asked.within;
         let mut request = request.into_inner();
         let context = asked.context(&mut request.context)?;
-        let inner = &self.inner;
-        let me = inner.config.node.id;
+        let core = &self.core;
+        let me = core.config.node.id;
         let mut members: BTreeMap<u64, Member> = BTreeMap::new();
         for (index, member) in request.members.into_iter().enumerate() {
             let named = |field: &str| format!("members[{index}].{field}");
             let node = positive(&named("node"), member.node).map_err(|invalid| status::invalid(&invalid))?;
             if !member.address.contains(':') || members.values().any(|known| known.address == member.address) {
-                let why = "expected host:port, each once";
+                let why = "expected host:port, without duplicates";
                 return Err(status::invalid(&InvalidField::new(named("address"), why)));
             }
             members.insert(node, Member::new(member.address));
         }
         if members.is_empty() {
-            members.insert(me.0, Member::new(inner.address.clone()));
+            members.insert(me.0, Member::new(self.address.clone()));
         }
         if !members.contains_key(&me.0) {
-            let why = format!("{me} is asked and is not among them; ask one of the members");
+            let why = format!("{me} received the request but is not among the members; send it to one of them");
             return Err(status::invalid(&InvalidField::new("members", why)));
         }
-        let known = inner.consensus.members();
+        let known = core.consensus.members();
         if !known.is_empty() && known != members {
-            let why = format!("{me} is part of a cluster already; see `cluster status`");
+            let why = format!("{me} is already part of a cluster; see `cluster status`");
             return Err(status::refused(&Refusal::new(
                 RefusalReason::AlreadyFounded,
                 "members",
@@ -179,14 +189,13 @@ impl Gateway {
         for (node, member) in elsewhere {
             self.lend_id(node, member, deadline).await?;
         }
-        tracing::info!(principal = %context.principal, ?members, "the cluster is being founded");
-        inner
-            .consensus
+        tracing::info!(principal = %context.principal, ?members, "bootstrapping the cluster");
+        core.consensus
             .initialize(members)
             .await
             .map_err(|error| failed(&error))?;
-        let mut changes = inner.consensus.changes();
-        let founded = || inner.consensus.view().ledger.cluster().is_some();
+        let mut changes = core.consensus.changes();
+        let founded = || core.consensus.view().ledger.cluster().is_some();
         while !founded() {
             if !matches!(timeout_at(deadline, changes.changed()).await, Ok(Ok(()))) {
                 return Err(status::unavailable(
@@ -197,18 +206,18 @@ impl Gateway {
             }
         }
         Ok(Response::new(pb::InitClusterResponse {
-            cluster_id: inner.cluster.to_string(),
+            cluster_id: core.cluster.to_string(),
         }))
     }
 
     /// Another founder must be there and be who it is said to be.
     async fn ask_founder(&self, node: NodeId, member: &Member, deadline: Instant) -> Result<Founder, Status> {
         let field = format!("members.{node}");
-        let mut client = ClusterServiceClient::new((self.inner.connector)(&member.address, Some(node.0)));
+        let mut client = ClusterServiceClient::new((self.core.connector)(&member.address, Some(node.0)));
         let answer = timeout_at(deadline, client.get_node_status(pb::GetNodeStatusRequest {})).await;
         let Ok(Ok(answer)) = answer else {
             let detail = format!(
-                "Nothing was founded: {node} does not answer at {}. Start {node} and repeat",
+                "The cluster was not bootstrapped: {node} does not answer at {}. Start {node} and retry",
                 member.address
             );
             return Err(status::not_applied("MEMBER_UNREACHABLE", &detail, DRAINING));
@@ -217,12 +226,12 @@ impl Gateway {
         let id = found.node.map_or(0, |node| node.id);
         if id != node.0 {
             let why = format!(
-                "Nothing was founded: node-{id} listens on {}, not {node}",
+                "The cluster was not bootstrapped: node-{id} listens on {}, not {node}",
                 member.address
             );
             return Err(status::invalid(&InvalidField::new(field, why)));
         }
-        Ok(match found.cluster_id == self.inner.cluster.to_string() {
+        Ok(match found.cluster_id == self.core.cluster.to_string() {
             true => Founder::Ready,
             false => Founder::Elsewhere,
         })
@@ -231,13 +240,13 @@ impl Gateway {
     /// Has a founder that was started without an id take this cluster's, and waits until it is back.
     async fn lend_id(&self, node: NodeId, member: &Member, deadline: Instant) -> Result<(), Status> {
         let request = internal::TakeClusterIdRequest {
-            cluster_id: self.inner.cluster.0.to_vec().into(),
+            cluster_id: self.core.cluster.0.to_vec().into(),
         };
-        let mut client = MembershipServiceClient::new((self.inner.connector)(&member.address, Some(node.0)));
+        let mut client = MembershipServiceClient::new((self.core.connector)(&member.address, Some(node.0)));
         match timeout_at(deadline, client.take_cluster_id(request)).await {
             Ok(Ok(_)) => {}
             Ok(Err(why)) => {
-                let why = format!("Nothing was founded: {}", why.message());
+                let why = format!("The cluster was not bootstrapped: {}", why.message());
                 return Err(status::invalid(&InvalidField::new(format!("members.{node}"), why)));
             }
             Err(_) => {
@@ -271,27 +280,27 @@ impl Gateway {
             true => ExternalBody::DrainNode { node },
             false => ExternalBody::UndrainNode { node },
         };
-        self.write(context.command(body), asked).await
+        self.core.write(context.command(body), asked).await
     }
 
     pub(super) async fn finish(
         &self,
         request: Request<pb::FinishUpgradeRequest>,
     ) -> Result<Response<pb::FinishUpgradeResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let context = decode_context(request.into_inner().context).map_err(|invalid| status::invalid(&invalid))?;
-        let inner = &self.inner;
+        let core = &self.core;
         let version = Version::NEWEST;
         // Founders that never came up are members of the Raft group alone: the ledger does not know of them.
-        let members = inner.consensus.members().into_keys().map(NodeId);
-        let view = inner.consensus.view();
+        let members = core.consensus.members().into_keys().map(NodeId);
+        let view = core.consensus.view();
         if view.ledger.version() < version.number()
             && let Some(behind) = view.ledger.behind(version, members).first()
         {
             return Err(status::refused(&behind.refusal()));
         }
         let command = context.command(ExternalBody::FinishUpgrade { version });
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::FinishUpgradeResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
             cluster_version: version.number(),
@@ -302,13 +311,13 @@ impl Gateway {
         &self,
         request: Request<pb::RemoveNodeRequest>,
     ) -> Result<Response<pb::RemoveNodeResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let deadline = Instant::now() + asked.within;
         let mut message = request.into_inner();
         let context = asked.context(&mut message.context)?;
         let node = NodeId(positive("node", message.node).map_err(|invalid| status::invalid(&invalid))?);
-        let inner = &self.inner;
-        if inner.consensus.leads() && node == inner.config.node.id {
+        let core = &self.core;
+        if core.consensus.leads() && node == core.config.node.id {
             self.quorum_without(node)?;
             self.log_without(node, deadline).await?;
             // The next leader carries it out.
@@ -318,8 +327,8 @@ impl Gateway {
             let request = passing_on(message, deadline);
             return ClusterServiceClient::new(channel).remove_node(request).await;
         }
-        let ledger = inner.consensus.view().ledger.clone();
-        let members = inner.consensus.membership();
+        let ledger = core.consensus.view().ledger.clone();
+        let members = core.consensus.membership();
         let gone = ledger.enrolment(node).is_some_and(|known| known.removed);
         if !gone {
             if members.borrow().get(node.0).is_none() && ledger.enrolment(node).is_none() {
@@ -329,11 +338,12 @@ impl Gateway {
             self.quorum_without(node)?;
             self.log_without(node, deadline).await?;
             if !message.force {
-                self.readings_without(node, deadline).await?;
+                self.core.readings_without(node, deadline).await?;
             }
             self.empty(node, &context, &asked, deadline).await?;
         }
         let applied = self
+            .core
             .write(context.command(ExternalBody::RemoveNode { node }), &asked)
             .await?;
         let mut members = members;
@@ -346,42 +356,27 @@ impl Gateway {
 
     /// Refuses unless more than half of the voters that would be left are up.
     fn quorum_without(&self, node: NodeId) -> Result<(), Status> {
-        let inner = &self.inner;
-        let membership = inner.consensus.membership();
-        let members = membership.borrow();
-        if !members.voters.contains_key(&node.0) {
-            return Ok(());
-        }
-        let rest: Vec<NodeId> = members
+        let core = &self.core;
+        let voters: Vec<NodeId> = core
+            .consensus
+            .membership()
+            .borrow()
             .voters
             .keys()
             .copied()
             .map(NodeId)
-            .filter(|other| *other != node)
             .collect();
-        let counts = |other: &&NodeId| inner.heartbeats.is_up(**other) && !inner.heartbeats.is_deaf(**other);
-        let up = rest.iter().filter(counts).count();
-        if 2 * up > rest.len() {
-            return Ok(());
-        }
-        Err(status::refused(&Refusal::new(
-            RefusalReason::QuorumAtRisk,
-            "node",
-            format!(
-                "without {node} there are {} voters, of which {up} are up; bring others up or add one first",
-                rest.len()
-            ),
-        )))
+        let available = |other| core.heartbeats.is_up(other) && !core.heartbeats.is_deaf(other);
+        keeps_quorum(node, &voters, available).map_err(|refusal| status::refused(&refusal))
     }
 
     /// Refuses unless the voters that would be left hold the decision log.
     async fn log_without(&self, node: NodeId, deadline: Instant) -> Result<(), Status> {
-        let inner = &self.inner;
-        let voters = inner.consensus.membership().borrow().voters.clone();
+        let core = &self.core;
+        let voters = core.consensus.membership().borrow().voters.clone();
         let rest = voters.into_keys().filter(|other| *other != node.0).collect();
         let patience = deadline.saturating_duration_since(Instant::now());
-        inner
-            .consensus
+        core.consensus
             .log_survives_with(&rest, patience)
             .await
             .map_err(|why| status::refused(&Refusal::new(RefusalReason::LogAtRisk, "node", why)))
@@ -395,9 +390,9 @@ impl Gateway {
         asked: &Asked,
         deadline: Instant,
     ) -> Result<(), Status> {
-        let inner = &self.inner;
+        let core = &self.core;
         let carried = || {
-            let view = inner.consensus.view();
+            let view = core.consensus.view();
             let up = view.ledger.node(node).is_some_and(|record| record.up);
             let keys = view
                 .ledger
@@ -409,7 +404,7 @@ impl Gateway {
         if carried().is_empty() {
             return Ok(());
         }
-        let mut changes = inner.consensus.changes();
+        let mut changes = core.consensus.changes();
         loop {
             let keys = carried();
             if keys.is_empty() {
@@ -417,10 +412,11 @@ impl Gateway {
             }
             // Somebody else may have put it back into service since. A drain that is repeated changes nothing, so each is a
             // request of its own: one that was answered once would be answered from memory.
-            if !inner.consensus.peek(|ledger| ledger.carries_nothing(node)) {
+            if !core.consensus.peek(|ledger| ledger.carries_nothing(node)) {
                 let mut drain = context.clone();
                 drain.request = label(RequestId::new(format!("drain-{:032x}", rand::random::<u128>())))?;
-                self.write(drain.command(ExternalBody::DrainNode { node }), asked)
+                self.core
+                    .write(drain.command(ExternalBody::DrainNode { node }), asked)
                     .await?;
             }
             if !matches!(timeout_at(deadline, changes.changed()).await, Ok(Ok(()))) {
@@ -434,7 +430,7 @@ impl Gateway {
         &self,
         request: Request<pb::TransferLeaderRequest>,
     ) -> Result<Response<pb::TransferLeaderResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let deadline = Instant::now() + asked.within;
         let mut message = request.into_inner();
         let context = asked.context(&mut message.context)?;
@@ -451,32 +447,32 @@ impl Gateway {
     }
 
     async fn hand_over(&self, to: Option<NodeId>, deadline: Instant) -> Result<(NodeId, Duration), Status> {
-        let inner = &self.inner;
-        let Some(to) = to.or_else(|| inner.heartbeats.freshest()) else {
+        let core = &self.core;
+        let Some(to) = to.or_else(|| core.heartbeats.freshest()) else {
             return Err(status::refused(&Refusal::new(
                 RefusalReason::QuorumAtRisk,
                 "node",
-                "no other voter has been heard of lately",
+                "no other voter has responded recently",
             )));
         };
-        if !inner.consensus.membership().borrow().voters.contains_key(&to.0) {
+        if !core.consensus.membership().borrow().voters.contains_key(&to.0) {
             let detail = format!("{to} is not a voter; see `cluster status`");
             return Err(super::absent(RefusalReason::UnknownNode, "node", detail));
         }
         let patience = deadline.saturating_duration_since(Instant::now());
-        let held = inner.consensus.transfer_leader(to.0, patience).await;
+        let held = core.consensus.transfer_leader(to.0, patience).await;
         held.map(|held| (to, held)).map_err(|error| failed(&error))
     }
 
     fn leads(&self, passed_on: bool) -> Result<Leads, Status> {
-        let inner = &self.inner;
-        if inner.consensus.leads() {
+        let core = &self.core;
+        if core.consensus.leads() {
             return Ok(Leads::Here);
         }
-        let leader = inner.consensus.leadership().borrow().leader;
-        let there = leader.and_then(|leader| Some((leader, inner.consensus.members().remove(&leader)?)));
+        let leader = core.consensus.leadership().borrow().leader;
+        let there = leader.and_then(|leader| Some((leader, core.consensus.members().remove(&leader)?)));
         match there.filter(|_| !passed_on) {
-            Some((leader, member)) => Ok(Leads::There((inner.connector)(&member.address, Some(leader)))),
+            Some((leader, member)) => Ok(Leads::There((core.connector)(&member.address, Some(leader)))),
             None => Err(status::not_applied(
                 "NO_LEADER",
                 "no leader is known right now",

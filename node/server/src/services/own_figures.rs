@@ -7,32 +7,28 @@ use portcullis_domain::inspection::{Adjudication, Ruling};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
-use super::Gateway;
+use super::search::Queries;
 
 /// Containers that are looked through.
 const LOOKED_THROUGH: usize = 1_000;
 
-impl Gateway {
+impl Queries {
     pub(super) async fn own_figures(
         &self,
         view: &View,
         officer: &Principal,
     ) -> Result<pb::GetOwnFiguresResponse, Status> {
-        let mut figures = pb::GetOwnFiguresResponse::default();
-        let mut took = Vec::new();
-        self.each_concluded(view, LOOKED_THROUGH, |inspection, conclusion| {
-            if let Some(exercise) = Exercise::of(&inspection.findings) {
-                return count_exercise(&mut figures, &exercise, &inspection.adjudications, officer);
-            }
-            count(
-                &mut figures,
-                &mut took,
-                &inspection.adjudications,
-                conclusion.at,
-                officer,
-            );
-        })
-        .await?;
+        let officer = officer.clone();
+        let counted = self.fold_concluded(
+            view,
+            LOOKED_THROUGH,
+            Default::default(),
+            move |(figures, took), case, conclusion| match Exercise::of(&case.findings) {
+                Some(exercise) => count_exercise(figures, &exercise, &case.adjudications, &officer),
+                None => count(figures, took, &case.adjudications, conclusion.at, &officer),
+            },
+        );
+        let (mut figures, mut took): (pb::GetOwnFiguresResponse, Vec<u64>) = counted.await?;
         took.sort_unstable();
         figures.usual_ms = took.get(took.len().saturating_sub(1) / 2).copied();
         Ok(figures)

@@ -32,14 +32,14 @@ impl PolicyService for Gateway {
         &self,
         request: Request<pb::ActivatePolicyRequest>,
     ) -> Result<Response<pb::ActivatePolicyResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let command = decode_activate_policy(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
         let sha256 = match &command.body {
             ExternalBody::AdoptPolicy { policy, .. } => policy.digest().0.to_vec(),
             _ => Vec::new(),
         };
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::ActivatePolicyResponse {
             applied: Some(encode_applied(&applied)),
             sha256: sha256.into(),
@@ -50,11 +50,11 @@ impl PolicyService for Gateway {
         &self,
         request: Request<pb::GetPolicyRequest>,
     ) -> Result<Response<pb::GetPolicyResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let request = request.into_inner();
         let wanted =
             decode_policy_digest(&request.sha256).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let Viewed { view, read_point } = self.view(request.consistency, &asked).await?;
+        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
         let ledger = &view.ledger;
         let found = match wanted {
             Some(digest) => ledger.policy_of(&digest).map(|policy| (digest, policy)),
@@ -78,12 +78,12 @@ impl PolicyService for Gateway {
         &self,
         request: Request<pb::TryPolicyRequest>,
     ) -> Result<Response<pb::TryPolicyResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let request = request.into_inner();
         let policy =
             decode_tried_policy(request.policy).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let Viewed { view, read_point } = self.view(request.consistency, &asked).await?;
-        let mut tried = self.tried(&view, &policy, request.containers).await?;
+        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
+        let mut tried = self.queries.tried(&view, policy, request.containers).await?;
         tried.read_point = Some(read_point);
         Ok(Response::new(tried))
     }
@@ -92,8 +92,8 @@ impl PolicyService for Gateway {
         &self,
         request: Request<pb::ListPoliciesRequest>,
     ) -> Result<Response<pb::ListPoliciesResponse>, Status> {
-        let asked = Asked::of(self, &request);
-        let Viewed { view, read_point } = self.view(request.into_inner().consistency, &asked).await?;
+        let asked = Asked::of(&self.core, &request);
+        let Viewed { view, read_point } = self.core.view(request.into_inner().consistency, &asked).await?;
         let ledger = &view.ledger;
         let mut policies: Vec<_> = ledger
             .policies()
@@ -108,7 +108,7 @@ impl PolicyService for Gateway {
     }
 
     async fn add_model(&self, request: Request<pb::AddModelRequest>) -> Result<Response<pb::AddModelResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let command =
             decode_add_model(request.into_inner()).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
         let sha256 = match &command.body {
@@ -116,7 +116,7 @@ impl PolicyService for Gateway {
             ExternalBody::AddModel(model) => match block_in_place(|| LearnedModel::read(model.bytes())) {
                 Ok(read) => {
                     // A replica that lags may not know yet that the upgrade is finished.
-                    let Viewed { view, .. } = self.view(pb::Consistency::Quorum.into(), &asked).await?;
+                    let Viewed { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &asked).await?;
                     let admitted = view.ledger.admits_version(read.since());
                     admitted.map_err(|refusal| portcullis_wire::status::refused(&refusal))?;
                     model.digest().0.to_vec()
@@ -128,7 +128,7 @@ impl PolicyService for Gateway {
             },
             _ => Vec::new(),
         };
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::AddModelResponse {
             applied: Some(encode_applied(&applied)),
             sha256: sha256.into(),
@@ -136,11 +136,11 @@ impl PolicyService for Gateway {
     }
 
     async fn get_model(&self, request: Request<pb::GetModelRequest>) -> Result<Response<pb::GetModelResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let request = request.into_inner();
         let digest =
             decode_model_digest(&request.sha256).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let Viewed { view, read_point } = self.view(request.consistency, &asked).await?;
+        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
         let model = view.ledger.model(&digest).ok_or_else(|| {
             let detail = format!("no model has the digest {digest}; see `risk ls`");
             super::absent(RefusalReason::UnknownModel, "sha256", detail)
@@ -155,8 +155,8 @@ impl PolicyService for Gateway {
         &self,
         request: Request<pb::ListModelsRequest>,
     ) -> Result<Response<pb::ListModelsResponse>, Status> {
-        let asked = Asked::of(self, &request);
-        let Viewed { view, read_point } = self.view(request.into_inner().consistency, &asked).await?;
+        let asked = Asked::of(&self.core, &request);
+        let Viewed { view, read_point } = self.core.view(request.into_inner().consistency, &asked).await?;
         let ledger = &view.ledger;
         let record = |(digest, model)| encode_model_record(ledger, digest, model, name_of(model));
         Ok(Response::new(pb::ListModelsResponse {
@@ -169,8 +169,8 @@ impl PolicyService for Gateway {
         &self,
         request: Request<pb::ListChartsRequest>,
     ) -> Result<Response<pb::ListChartsResponse>, Status> {
-        let asked = Asked::of(self, &request);
-        let Viewed { view, read_point } = self.view(request.into_inner().consistency, &asked).await?;
+        let asked = Asked::of(&self.core, &request);
+        let Viewed { view, read_point } = self.core.view(request.into_inner().consistency, &asked).await?;
         let ledger = &view.ledger;
         let watch = ledger.policy().and_then(|(_, policy)| policy.watch.as_ref());
         Ok(Response::new(pb::ListChartsResponse {
@@ -184,10 +184,10 @@ impl PolicyService for Gateway {
         &self,
         request: Request<pb::ResetChartRequest>,
     ) -> Result<Response<pb::ResetChartResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let command =
             decode_reset_chart(request.into_inner()).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::ResetChartResponse {
             applied: Some(encode_applied(&applied)),
         }))

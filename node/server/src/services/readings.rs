@@ -17,12 +17,14 @@ use portcullis_wire::kept::encode_kept;
 use portcullis_wire::retention::{decode_set_retention, encode_retention_of};
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
+use tokio::sync::Semaphore;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::forward::forward;
-use super::{AGAIN_AFTER, Asked, Gateway, failed_read, full};
+use super::{AGAIN_AFTER, Asked, Core, Gateway, failed_read, full};
 use crate::access::Caller;
+use crate::archive::Archive;
 use crate::closed::{Deletion, deletion};
 
 /// Readings are collected into messages up to this size; one reading has at most 1 MiB.
@@ -40,11 +42,11 @@ impl ReadingService for Gateway {
         &self,
         request: Request<pb::GetReadingRequest>,
     ) -> Result<Response<Self::GetReadingStream>, Status> {
-        let inner = &self.inner;
-        let Ok(place) = inner.readers.clone().try_acquire_owned() else {
+        let core = &self.core;
+        let Ok(place) = self.readings.readers.clone().try_acquire_owned() else {
             return Err(full(
                 "TOO_MANY_READERS",
-                &format!("this node gives readings to {READERS} callers already; ask again or ask another node"),
+                &format!("this node is already serving readings to {READERS} callers; retry or use another node"),
             ));
         };
         let caller = Caller::of(&request);
@@ -60,16 +62,16 @@ impl ReadingService for Gateway {
                 let digest = digest.map_err(|_| status::invalid(&InvalidField::new("digest", "expected 32 bytes")))?;
                 ("digest", Digest(digest))
             }
-            Some(Target::Source(source)) => ("source.device", self.digest_of(&source).await?),
+            Some(Target::Source(source)) => ("source.device", self.readings.digest_of(&source).await?),
             None => return Err(status::invalid(&InvalidField::missing("digest"))),
         };
         let found = match request.here {
-            true => inner
+            true => core
                 .consensus
                 .reading_here(digest)
                 .await
                 .map_err(|error| failed_read(&error)),
-            false => self.reading(digest).await,
+            false => self.readings.reading(digest).await,
         };
         let Some(kept) = found? else {
             let why = match request.here {
@@ -80,13 +82,13 @@ impl ReadingService for Gateway {
             };
             return Err(status::reading_missing(field, &why));
         };
-        self.record_look(&caller, "readings", of, detail).await?;
+        self.access_log.record_look(&caller, "readings", of, detail).await?;
         let messages = messages(digest, &kept)?.into_iter().map(move |message| {
             // Free when the last message has been taken, or none for too long.
             let _held = &place;
             Ok(message)
         });
-        let idle = inner.config.limits.stream_idle;
+        let idle = core.config.limits.stream_idle;
         Ok(Response::new(forward(stream::iter(messages), 1, idle)))
     }
 
@@ -94,7 +96,7 @@ impl ReadingService for Gateway {
         &self,
         _: Request<pb::GetReadingCopiesRequest>,
     ) -> Result<Response<pb::GetReadingCopiesResponse>, Status> {
-        let consensus = &self.inner.consensus;
+        let consensus = &self.core.consensus;
         let log_size = consensus.peek(|ledger| ledger.log().size());
         let keepers = consensus.keepers();
         let asked = keepers.iter().map(|node| async {
@@ -127,10 +129,10 @@ impl ReadingService for Gateway {
         &self,
         request: Request<pb::SetReadingCopiesRequest>,
     ) -> Result<Response<pb::SetReadingCopiesResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let command = portcullis_wire::retention::decode_set_reading_copies(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::SetReadingCopiesResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
@@ -140,29 +142,29 @@ impl ReadingService for Gateway {
         &self,
         request: Request<pb::ListLostReadingsRequest>,
     ) -> Result<Response<pb::ListLostReadingsResponse>, Status> {
-        self.lost_readings(request.into_inner()).await.map(Response::new)
+        self.core.lost_readings(request.into_inner()).await.map(Response::new)
     }
 
     async fn import_reading(
         &self,
         request: Request<Streaming<pb::ImportReadingRequest>>,
     ) -> Result<Response<pb::ImportReadingResponse>, Status> {
-        let Ok(_place) = self.inner.readers.clone().try_acquire_owned() else {
+        let Ok(_place) = self.readings.readers.clone().try_acquire_owned() else {
             return Err(full(
                 "TOO_MANY_READERS",
-                &format!("this node moves readings for {READERS} callers already; retry"),
+                &format!("this node is already transferring readings for {READERS} callers; retry"),
             ));
         };
-        self.import(request.into_inner()).await.map(Response::new)
+        self.core.import(request.into_inner()).await.map(Response::new)
     }
 
     async fn get_retention(
         &self,
         _: Request<pb::GetRetentionRequest>,
     ) -> Result<Response<pb::GetRetentionResponse>, Status> {
-        let mut response = self.inner.consensus.peek(encode_retention_of);
+        let mut response = self.core.consensus.peek(encode_retention_of);
         response.archive = self
-            .inner
+            .readings
             .archive
             .as_ref()
             .map(|archive| archive.url().to_owned())
@@ -174,24 +176,31 @@ impl ReadingService for Gateway {
         &self,
         request: Request<pb::SetRetentionRequest>,
     ) -> Result<Response<pb::SetRetentionResponse>, Status> {
-        let asked = Asked::of(self, &request);
+        let asked = Asked::of(&self.core, &request);
         let request = request.into_inner();
         if request.retention.is_some_and(|rules| rules.archive) {
-            self.try_archive().await?;
+            self.readings.try_archive().await?;
         }
         let command = decode_set_retention(request).map_err(|invalid| status::invalid(&invalid))?;
-        let applied = self.write(command, &asked).await?;
+        let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::SetRetentionResponse {
             applied: Some(encode_applied(&applied)),
         }))
     }
 }
 
-impl Gateway {
+/// Raw readings, on the nodes and in the archive.
+pub(super) struct Readings {
+    pub(super) core: Arc<Core>,
+    pub(super) archive: Option<Archive>,
+    pub(super) readers: Arc<Semaphore>,
+}
+
+impl Readings {
     /// From this node, another one, or the archive.
     async fn reading(&self, digest: Digest) -> Result<Option<Bytes>, Status> {
-        let on_disks = self.inner.consensus.reading(digest).await;
-        if let (Ok(None) | Err(_), Some(archive)) = (&on_disks, &self.inner.archive) {
+        let on_disks = self.core.consensus.reading(digest).await;
+        if let (Ok(None) | Err(_), Some(archive)) = (&on_disks, &self.archive) {
             match archive.get(digest).await {
                 Ok(None) => {}
                 Ok(found) => return Ok(found),
@@ -204,13 +213,13 @@ impl Gateway {
     /// Readings must not wait for an archive that was never there.
     async fn try_archive(&self) -> Result<(), Status> {
         let refuse = |why: String| status::invalid(&InvalidField::new("retention.archive", why));
-        let Some(archive) = &self.inner.archive else {
-            let why = "this node's configuration names no archive: set archive.url on every node and start it again";
+        let Some(archive) = &self.archive else {
+            let why = "this node has no archive configured: set archive.url on every node and restart it";
             return Err(refuse(why.to_owned()));
         };
         // The check writes the marker, which must not land beneath the mount point of an archive in use.
         let in_use = self
-            .inner
+            .core
             .consensus
             .peek(|ledger| ledger.former().is_some() || ledger.retention().0.archive);
         if in_use {
@@ -221,17 +230,17 @@ impl Gateway {
 
     /// What the readings of a source of an inspection are kept under.
     async fn digest_of(&self, source: &pb::ReadingSource) -> Result<Digest, Status> {
-        let view = self.inner.consensus.view();
+        let view = self.core.consensus.view();
         let no = InspectionNo(source.inspection);
         let evidence: Vec<(u32, Arc<Evidence>)> = match view.ledger.inspection(no) {
             Some(open) => spoken(open),
-            None => match self.closed(&view, no).await? {
+            None => match self.core.closed(&view, no).await? {
                 Some((closed, course)) => match deletion(&course) {
                     None => spoken(&closed),
-                    Some(Deletion { archived: true, .. }) if self.inner.archive.is_some() => spoken(&closed),
+                    Some(Deletion { archived: true, .. }) if self.archive.is_some() => spoken(&closed),
                     Some(Deletion { archived: true, .. }) => {
                         let why = format!(
-                            "the readings of {no} are in the port's archive, and the configuration of this node names none \
+                            "the readings of {no} are in the port's archive, but this node has no archive configured \
                              (archive.url)"
                         );
                         return Err(status::reading_missing("source.inspection", &why));

@@ -1,6 +1,7 @@
 //! Cases that are like another one, and what officers decided about them.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use portcullis_consensus::View;
 use portcullis_domain::evidence::{Modality, ThreatFamily};
@@ -13,7 +14,8 @@ use portcullis_wire::inspection::{InspectionView, encode_inspection};
 use portcullis_wire::vocabulary::{encode_family, encode_modality};
 use tonic::Status;
 
-use super::{Gateway, cases};
+use super::cases;
+use super::search::Queries;
 
 /// Containers that are looked through.
 const LOOKED_THROUGH: usize = 1_000;
@@ -66,10 +68,10 @@ impl Traits {
     }
 }
 
-impl Gateway {
+impl Queries {
     pub(super) async fn similar_cases(
         &self,
-        view: &View,
+        view: &Arc<View>,
         no: InspectionNo,
         limit: u32,
     ) -> Result<pb::ListSimilarCasesResponse, Status> {
@@ -79,28 +81,34 @@ impl Gateway {
         };
         let own = match view.ledger.inspection(no) {
             Some(open) => Traits::of(view, open),
-            None => match self.closed(view, no).await? {
+            None => match self.core.closed(view, no).await? {
                 Some((closed, _)) => Traits::of(view, &closed),
                 None => return Err(super::inspections::unknown(no)),
             },
         };
-        let now = self.now(&view.ledger);
-        let mut response = pb::ListSimilarCasesResponse::default();
-        let mut found = Vec::new();
-        self.each_concluded(view, LOOKED_THROUGH, |case, conclusion| {
-            if case.is_simulated() {
-                return;
-            }
-            response.containers += 1;
-            if case.no == no || conclusion.verdict.tier == Tier::Release || case.adjudications.is_empty() {
-                return;
-            }
-            let shared = own.shared_with(&Traits::of(view, case));
-            if shared.weight() > 0 {
-                found.push((shared.weight(), case.no, encode(&shared, case, now)));
-            }
-        })
-        .await?;
+        let now = self.core.now(&view.ledger);
+        let shared_view = Arc::clone(view);
+        let start = (pb::ListSimilarCasesResponse::default(), Vec::new());
+        let (mut response, mut found) = self
+            .fold_concluded(
+                view,
+                LOOKED_THROUGH,
+                start,
+                move |(response, found), case, conclusion| {
+                    if case.is_simulated() {
+                        return;
+                    }
+                    response.containers += 1;
+                    if case.no == no || conclusion.verdict.tier == Tier::Release || case.adjudications.is_empty() {
+                        return;
+                    }
+                    let shared = own.shared_with(&Traits::of(&shared_view, case));
+                    if shared.weight() > 0 {
+                        found.push((shared.weight(), case.no, encode(&shared, case, now)));
+                    }
+                },
+            )
+            .await?;
         found.sort_by_key(|(weight, no, _)| std::cmp::Reverse((*weight, *no)));
         found.truncate(limit as usize);
         response.cases = found.into_iter().map(|(_, _, case)| case).collect();

@@ -1,6 +1,7 @@
 //! Many writes over one stream: batches in, answers out as each batch is decided.
 
 use std::pin::Pin;
+use std::sync::Arc;
 
 use futures::{FutureExt, Stream};
 use portcullis_domain::command::{Command, CommandBody, ExternalCommand};
@@ -14,7 +15,7 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Status, Streaming};
 
-use super::{Asked, Gateway};
+use super::{Asked, Core};
 use crate::actor_ports::unstamped;
 
 /// Answers to batches.
@@ -58,7 +59,10 @@ impl Next {
     ) -> Self {
         let Ok(Some(batch)) = read else { return Self::Ended };
         if batch.submissions.len() > BATCH {
-            let why = format!("a batch has {BATCH} at most, this has {}", batch.submissions.len());
+            let why = format!(
+                "a batch may have at most {BATCH} items, but this one has {}",
+                batch.submissions.len()
+            );
             let invalid = InvalidField::new("submissions", why);
             place.send(Err(portcullis_wire::status::invalid(&invalid)));
             return Self::Ended;
@@ -67,16 +71,16 @@ impl Next {
     }
 }
 
-impl Gateway {
+impl Core {
     /// Takes batches until the client ends the stream or the node stops. What was taken is answered in either case.
-    pub(super) fn take_batches(&self, request: Request<Streaming<pb::SubmitRequest>>) -> Answers {
+    pub(super) fn take_batches(self: &Arc<Self>, request: Request<Streaming<pb::SubmitRequest>>) -> Answers {
         let asked = Asked::of(self, &request);
         let mut batches = request.into_inner();
         let (answers, outgoing) = mpsc::channel(BATCHES);
-        let gateway = self.clone();
+        let core = self.clone();
         tokio::spawn(async move {
-            let stop = gateway.inner.stop.clone();
-            let consensus = &gateway.inner.consensus;
+            let stop = core.stop.clone();
+            let consensus = &core.consensus;
             // Read, but there was no room for it together with those before.
             let mut ahead = None;
             let mut ended = false;
@@ -129,10 +133,10 @@ impl Gateway {
                     rooms.push(room);
                     group.push(taken);
                 }
-                let gateway = gateway.clone();
+                let core = core.clone();
                 let asked = asked.clone();
                 tokio::spawn(async move {
-                    gateway.submit_together(group, &asked).await;
+                    core.submit_together(group, &asked).await;
                     drop(rooms);
                 });
             }
@@ -148,7 +152,7 @@ impl Gateway {
             .map(|Taken { batch, place }| {
                 let decode = |(number, submission)| {
                     let (kind, mut command) = decode(number, submission, self.ruling_salt())?;
-                    self.inner.access.sign(&asked.caller, &mut command)?;
+                    self.access.sign(&asked.caller, &mut command)?;
                     commands.push(unstamped(CommandBody::External(command), asked.traceparent.clone()));
                     Ok(kind)
                 };
@@ -156,12 +160,7 @@ impl Gateway {
                 (batch.batch, kinds, place)
             })
             .collect();
-        let mut outcomes = self
-            .inner
-            .consensus
-            .propose_within(commands, asked.within)
-            .await
-            .into_iter();
+        let mut outcomes = self.consensus.propose_within(commands, asked.within).await.into_iter();
         for (batch, kinds, place) in group {
             let answer = |kind: Result<Kind, Status>| {
                 let result = kind.and_then(|kind| match outcomes.next() {

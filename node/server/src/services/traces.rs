@@ -5,14 +5,14 @@ use portcullis_domain::inspection::Inspection;
 use portcullis_domain::outcome::Applied;
 use portcullis_domain::policy::Tier;
 
-use super::Gateway;
+use super::Core;
 use crate::telemetry::trace::caller;
 
-impl Gateway {
+impl Core {
     /// The id of the trace that an inspection has at the port's collector; empty without one.
     pub(super) fn trace_of(&self, inspection: &Inspection) -> String {
         let tier = inspection.conclusion.as_ref().map(|conclusion| conclusion.verdict.tier);
-        let Some(((traces, _), tier)) = self.inner.traced.get().zip(tier) else {
+        let Some(((traces, _), tier)) = self.traced.get().zip(tier) else {
             return String::new();
         };
         match traces.keeps(inspection.no, tier == Tier::Release) {
@@ -23,7 +23,7 @@ impl Gateway {
 
     /// In the trace of whoever has announced a container, a link to that of its inspection. `since`: real time, milliseconds since 1970.
     pub(super) fn trace_announcement(&self, traceparent: &str, since: u64, applied: &Applied) {
-        let Some((traces, collector)) = self.inner.traced.get() else {
+        let Some((traces, collector)) = self.traced.get() else {
             return;
         };
         let (Some((trace, parent)), Some((no, _))) = (caller(traceparent), applied.answer.announced()) else {
@@ -32,27 +32,27 @@ impl Gateway {
         let mut span = traces.step(no, "announce", applied.entry.unwrap_or(EntryNo(applied.number.0)));
         (span.id.0, span.parent) = (trace, Some(parent));
         (span.begin, span.end) = (since * 1_000_000, collector.now());
-        span.node = Some(self.inner.config.node.id);
+        span.node = Some(self.config.node.id);
         span.links.push(traces.root(no));
         collector.send(span);
     }
 
     /// The last step of a screening: the order that leaves this node for the barrier.
     pub(super) fn trace_barrier(&self, no: InspectionNo, entry: EntryNo, open: bool) {
-        let Some((traces, collector)) = self.inner.traced.get() else {
+        let Some((traces, collector)) = self.traced.get() else {
             return;
         };
         if !traces.keeps(no, open) {
             return;
         }
         let mut span = traces.step(no, "order the barrier", entry);
-        let concluded = self.inner.consensus.peek(|ledger| {
+        let concluded = self.consensus.peek(|ledger| {
             let conclusion = ledger.inspection(no)?.conclusion.clone()?;
             Some(traces.nanos(conclusion.at))
         });
         span.end = collector.now();
         span.begin = concluded.unwrap_or(span.end).min(span.end);
-        span.node = Some(self.inner.config.node.id);
+        span.node = Some(self.config.node.id);
         span.about
             .push(("portcullis.barrier", if open { "open" } else { "shut" }.to_owned()));
         collector.send(span);

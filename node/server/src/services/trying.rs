@@ -12,51 +12,57 @@ use portcullis_proto::v1 as pb;
 use portcullis_wire::vocabulary::encode_tier;
 use tonic::Status;
 
-use super::Gateway;
+use super::search::Queries;
 
 /// Containers that are judged at most.
 const JUDGED_MAX: usize = 1_000;
 /// Those with another tier that are named at most.
 const NAMED_MAX: usize = 200;
 
-impl Gateway {
+impl Queries {
     pub(super) async fn tried(
         &self,
         view: &View,
-        policy: &Policy,
+        policy: Policy,
         wanted: u32,
     ) -> Result<pb::TryPolicyResponse, Status> {
         let wanted = match wanted as usize {
             0 => JUDGED_MAX,
             wanted => wanted.min(JUDGED_MAX),
         };
-        let mut response = pb::TryPolicyResponse::default();
+        let response = pb::TryPolicyResponse::default();
         let Some((_, active)) = view.ledger.policy() else {
             return Ok(response);
         };
-        let rule = view.ledger.fusion_rule();
-        let mut counts = BTreeMap::new();
-        self.each_concluded(view, wanted, |inspection, conclusion| {
-            if inspection.is_simulated() {
-                return;
-            }
-            // By the evidence that was there then.
-            let judged = |policy| inspection.judged_by(rule, policy, &conclusion.evidence, conclusion.at, &[]);
-            let was = judged(active);
-            let would_be = judged(policy);
-            response.containers += 1;
-            *counts.entry((was.tier, would_be.tier)).or_insert(0) += 1;
-            if was.tier != would_be.tier && response.differences.len() < NAMED_MAX {
-                response.differences.push(pb::TriedContainer {
-                    inspection: inspection.no.0,
-                    equipment_id: inspection.equipment.to_string(),
-                    active: encode_tier(was.tier).into(),
-                    tried: encode_tier(would_be.tier).into(),
-                    because: reason(policy, inspection, conclusion, would_be),
-                });
-            }
-        })
-        .await?;
+        let (rule, active) = (view.ledger.fusion_rule(), Arc::clone(active));
+        let start = (response, BTreeMap::new());
+        let (mut response, counts) = self
+            .fold_concluded(
+                view,
+                wanted,
+                start,
+                move |(response, counts), inspection, conclusion| {
+                    if inspection.is_simulated() {
+                        return;
+                    }
+                    // By the evidence that was there then.
+                    let judged = |policy| inspection.judged_by(rule, policy, &conclusion.evidence, conclusion.at, &[]);
+                    let was = judged(&active);
+                    let would_be = judged(&policy);
+                    response.containers += 1;
+                    *counts.entry((was.tier, would_be.tier)).or_insert(0) += 1;
+                    if was.tier != would_be.tier && response.differences.len() < NAMED_MAX {
+                        response.differences.push(pb::TriedContainer {
+                            inspection: inspection.no.0,
+                            equipment_id: inspection.equipment.to_string(),
+                            active: encode_tier(was.tier).into(),
+                            tried: encode_tier(would_be.tier).into(),
+                            because: reason(&policy, inspection, conclusion, would_be),
+                        });
+                    }
+                },
+            )
+            .await?;
         let counts = counts.into_iter().map(|((active, tried), containers)| pb::TriedCount {
             active: encode_tier(active).into(),
             tried: encode_tier(tried).into(),

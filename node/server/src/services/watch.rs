@@ -1,6 +1,7 @@
 //! Following the decision log as events, from a resume token, with bookmarks when nothing happens.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{Stream, StreamExt, stream};
@@ -11,10 +12,11 @@ use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::watch::{WatchFilter, WatchFrom};
+use tokio::sync::Semaphore;
 use tokio_stream::wrappers::IntervalStream;
 use tonic::Status;
 
-use super::Gateway;
+use super::Core;
 use super::forward::forward;
 
 /// A watcher hears at least this often: it then knows that it misses nothing and where to resume.
@@ -24,22 +26,25 @@ const WAITING: usize = 64;
 /// Visits of one container that are asked of the index at once.
 const VISITS: usize = 500;
 
-impl Gateway {
+/// The event streams that this node serves.
+pub(super) struct Watchers {
+    pub(super) core: Arc<Core>,
+    pub(super) slots: Arc<Semaphore>,
+}
+
+impl Watchers {
     pub(super) async fn follow_events(
         &self,
         request: pb::WatchRequest,
     ) -> Result<impl Stream<Item = Result<pb::WatchResponse, Status>> + Send + use<>, Status> {
-        let cluster = self.inner.cluster;
+        let cluster = self.core.cluster;
         let (filter, from) = portcullis_wire::watch::decode_watch(request, cluster)
             .map_err(|unusable| portcullis_wire::status::unusable("resume_token", &unusable))?;
-        let permit = self.inner.watchers.clone().try_acquire_owned().map_err(|_| {
-            let detail = format!(
-                "this node serves {} watchers at most",
-                self.inner.config.limits.watchers
-            );
+        let permit = self.slots.clone().try_acquire_owned().map_err(|_| {
+            let detail = format!("this node serves at most {} watchers", self.core.config.limits.watchers);
             super::full("TOO_MANY_WATCHERS", &detail)
         })?;
-        let view = self.inner.consensus.view();
+        let view = self.core.consensus.view();
         let size = view.log_size;
         let start = match from {
             WatchFrom::Entry(entry) if entry.0 > size => {
@@ -47,7 +52,7 @@ impl Gateway {
             }
             WatchFrom::Entry(entry) => portcullis_domain::mutant!(WatchResumesLate, (entry.0 + 1).min(size), entry.0),
             WatchFrom::Time(at) => {
-                let first = self.inner.consensus.first_entry_since(at).await;
+                let first = self.core.consensus.first_entry_since(at).await;
                 first.map_err(|error| super::failed_read(&error))?
             }
             WatchFrom::Now => size,
@@ -55,11 +60,11 @@ impl Gateway {
 
         let conditions = filter.conditions();
         let mut visits = self.visits(&view, &filter, from).await?;
-        let port_time = self.inner.port_time.clone();
-        let leaves = self.inner.consensus.follow(start).map(Item::Leaf);
+        let port_time = self.core.port_time.clone();
+        let leaves = self.core.consensus.follow(start).map(Item::Leaf);
         let ticks = IntervalStream::new(tokio::time::interval(BOOKMARK_EVERY)).map(|_| Item::Tick);
         let mut next = start;
-        let stop = self.inner.stop.clone();
+        let stop = self.core.stop.clone();
         let items = stream::select(leaves, ticks).take_until(async move { stop.cancelled().await });
         let events = items.filter_map(move |item| {
             // The permit lives as long as the stream.
@@ -105,11 +110,11 @@ impl Gateway {
             });
             std::future::ready(answer)
         });
-        Ok(forward(events, WAITING, self.inner.config.limits.stream_idle))
+        Ok(forward(events, WAITING, self.core.config.limits.stream_idle))
     }
 }
 
-impl Gateway {
+impl Watchers {
     /// The inspections of the containers that a watch asks for, as far as their events may come without naming them. Those
     /// to come are learned from their announcements.
     async fn visits(
@@ -129,7 +134,7 @@ impl Gateway {
                         open.filter(|no| *no >= after).into_iter().collect()
                     }
                     WatchFrom::Entry(_) | WatchFrom::Time(_) => {
-                        let visits = self.inner.consensus.inspections_of_container(container, after, VISITS);
+                        let visits = self.core.consensus.inspections_of_container(container, after, VISITS);
                         visits.await.map_err(|error| super::failed_read(&error))?
                     }
                 };

@@ -30,7 +30,7 @@ impl Durations {
 
     /// All of them. A stream counts until it begins.
     pub fn figure(&self) -> Figure {
-        let help = "Time until a call was answered; of streams until they began.";
+        let help = "Call latency; for streams, the time until the stream started.";
         let figure = Figure::new("rpc_server_call_duration_seconds", Kind::Histogram, help).in_unit("seconds");
         let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         all.iter().fold(figure, |figure, ((method, status), spread)| {

@@ -172,7 +172,7 @@ impl Shared {
         let Err(why) = sent else { return };
         self.dropped.fetch_add(count as u64, Ordering::Relaxed);
         if let Some(more) = self.said.now() {
-            tracing::warn!(%why, more, "the collector of telemetry does not take it; everything else goes on");
+            tracing::warn!(%why, more, "cannot export to the telemetry collector; the node is otherwise unaffected");
         }
     }
 

@@ -95,7 +95,7 @@ async fn send(traces: &Traces, collector: &Collector, consensus: &Consensus, no:
     let course = match closed::course(consensus, no).await {
         Ok(course) => course,
         Err(error) => {
-            tracing::debug!(inspection = %no, %error, "it gets no trace");
+            tracing::debug!(inspection = %no, %error, "cannot build a trace for the inspection");
             return;
         }
     };

@@ -118,29 +118,30 @@ impl Port {
                 .spread(Vec::new(), spread.clone())
         };
         vec![
-            Figure::counter("portcullis_events", "Entries of the decision log, by kind.").with(by("kind", &counted.events)),
-            Figure::counter("portcullis_conclusions", "What the engine concluded, by tier.")
+            Figure::counter("portcullis_events", "Decision log entries, by kind.").with(by("kind", &counted.events)),
+            Figure::counter("portcullis_conclusions", "Engine conclusions, by tier.")
                 .with(by("tier", &counted.conclusions)),
             Figure::counter(
                 "portcullis_rulings",
-                "What officers decided, by what the engine had concluded. A release of what was not concluded so was a needless hold.",
+                "Officer rulings, by the engine's conclusion. A release of a container that the engine did not \
+                 release is a false positive.",
             )
             .with(rulings),
-            Figure::counter("portcullis_findings", "Findings about readings and papers, by code.")
+            Figure::counter("portcullis_findings", "Findings about readings and documents, by code.")
                 .with(by("code", &counted.findings)),
             seconds(
                 "portcullis_wait_seconds",
-                "Time of the port's clock from being ready until a lane called the container up.",
+                "Time from a container being ready until a lane called it up, on the port's clock.",
                 &counted.wait,
             ),
             seconds(
                 "portcullis_screening_seconds",
-                "Time of the port's clock from the begin of the last pass to the conclusion.",
+                "Time from the start of the last pass to the conclusion, on the port's clock.",
                 &counted.screening,
             ),
             seconds(
                 "portcullis_turn_seconds",
-                "Time of the port's clock from the announcement to the departure.",
+                "Time from announcement to departure, on the port's clock.",
                 &counted.turn,
             ),
         ]

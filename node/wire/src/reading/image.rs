@@ -24,7 +24,10 @@ pub(super) fn decode_strip(strip: pb::ImageStrip) -> Result<ImageStrip, InvalidF
     }
     let pixels = usize::try_from(pixels).unwrap_or(usize::MAX);
     if strip.first_column.checked_add(width).is_none() {
-        return Err(InvalidField::new("first_column", "the last column has no number"));
+        return Err(InvalidField::new(
+            "first_column",
+            "the index of the last column overflows",
+        ));
     }
     Ok(ImageStrip {
         first_column: strip.first_column,

@@ -63,7 +63,10 @@ fn decode_samples(field: &str, numbers: &[i32], samples_max: usize) -> Result<Ve
     }
     let (pairs, rest) = numbers.as_chunks::<2>();
     if !rest.is_empty() {
-        return Err(InvalidField::new(field, "it ends between I and Q"));
+        return Err(InvalidField::new(
+            field,
+            "the last sample has an I value but no Q value",
+        ));
     }
     Ok(pairs.iter().map(|[i, q]| Iq { i: *i, q: *q }).collect())
 }

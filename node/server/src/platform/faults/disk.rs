@@ -56,6 +56,10 @@ impl Slowed {
 }
 
 impl Disk for Slowed {
+    fn is_real(&self) -> bool {
+        self.disk.is_real()
+    }
+
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
         self.disk.create_dir_all(path)
     }

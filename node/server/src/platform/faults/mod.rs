@@ -137,7 +137,7 @@ impl Faults {
         if faults.len() == KEPT {
             faults.remove(0);
         }
-        tracing::warn!(?harm, seconds = lasts.as_secs_f64(), %drill, "a drill: this node does harm to itself");
+        tracing::warn!(?harm, seconds = lasts.as_secs_f64(), %drill, "drill: injecting a fault into this node");
         match harm {
             Harm::Stall => {
                 let faults = self.clone();
@@ -187,7 +187,7 @@ impl Faults {
             .filter(|fault| fault.ends > now && Some(fault.drill) != but);
         let count = ended.map(|fault| fault.ends = now).count();
         if count > 0 {
-            tracing::warn!(count, "a drill: this node has taken back what it did to itself");
+            tracing::warn!(count, "drill: removed the injected faults from this node");
         }
         u32::try_from(count).unwrap_or(u32::MAX)
     }

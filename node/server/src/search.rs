@@ -1,0 +1,184 @@
+//! Keeps this node's search index up to date with the decision log, and runs queries on it. Nothing that decides waits for it.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use portcullis_consensus::{Blocking, Consensus, Consistency, LogLoad};
+use portcullis_domain::id::Digest;
+use portcullis_search::{Cursor, Error, Index, Reader};
+use tokio::sync::{Notify, Semaphore, watch};
+use tokio::time::{Instant, timeout};
+use tokio_util::sync::CancellationToken;
+
+use crate::projection::{self, Batch, Consumer};
+use crate::tasks;
+
+/// Within the data directory.
+const DIRECTORY: &str = "search";
+/// Queries that run at once; others wait.
+const READERS: usize = 4;
+/// How long a query waits for the index to catch up, and then for its turn.
+const WAIT: Duration = Duration::from_secs(2);
+/// The pause between batches while no query waits, which lets changes to one inspection be written together.
+const PAUSE: Duration = Duration::from_secs(1);
+/// Beside a busy log the pause is so many times as long as the batch took, up to [`PAUSE_MAX`]: commits come first.
+const BUSY_PAUSE: u32 = 100;
+const PAUSE_MAX: Duration = Duration::from_secs(5);
+/// An index that is so many entries behind a quiet log catches up without pauses.
+const FAR_BEHIND: u64 = 1024;
+
+/// Why a query has no result.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum QueryError {
+    /// It is being rebuilt, or lags.
+    #[error(
+        "the search index of this node is catching up with the decision log ({indexed} of {size} entries); retry, or use another node"
+    )]
+    Behind { indexed: u64, size: u64 },
+    /// All readers are busy.
+    #[error("this node runs at most {READERS} searches at once; retry")]
+    Busy,
+    /// The database failed.
+    #[error(transparent)]
+    Index(#[from] Error),
+}
+
+/// A node's search index. Clones share it.
+#[derive(Debug, Clone)]
+pub(crate) struct SearchIndex(Arc<Shared>);
+
+#[derive(Debug)]
+struct Shared {
+    index: Index,
+    /// How many entries it holds; 0 until it is known to be of this log.
+    indexed: watch::Sender<u64>,
+    /// The largest log size that a query has waited for.
+    wanted: watch::Sender<u64>,
+    lost: Notify,
+    readers: Arc<Semaphore>,
+}
+
+impl SearchIndex {
+    pub(crate) fn new(data_dir: &Path) -> Self {
+        Self(Arc::new(Shared {
+            index: Index::new(&data_dir.join(DIRECTORY)),
+            indexed: watch::Sender::new(0),
+            wanted: watch::Sender::new(0),
+            lost: Notify::new(),
+            readers: Arc::new(Semaphore::new(READERS)),
+        }))
+    }
+
+    /// Follows the log until `stop`.
+    pub(crate) async fn follow(self, consensus: Consensus, stop: CancellationToken) {
+        let indexer = Indexer {
+            shared: self.0,
+            load: LogLoad::new(*consensus.changes().borrow()),
+            consensus: consensus.clone(),
+        };
+        projection::follow(indexer, &consensus, 0, &stop).await;
+    }
+
+    /// Runs `query` on a blocking thread, once the index holds at least `size` entries.
+    pub(crate) async fn read<T: Send + 'static>(
+        &self,
+        size: u64,
+        query: impl FnOnce(&Reader<'_>) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, QueryError> {
+        let shared = &self.0;
+        let size = size.max(1);
+        shared.wanted.send_modify(|wanted| *wanted = size.max(*wanted));
+        let mut indexed = shared.indexed.subscribe();
+        let caught_up = timeout(WAIT, indexed.wait_for(|indexed| *indexed >= size))
+            .await
+            .is_ok();
+        if !caught_up {
+            let indexed = *indexed.borrow();
+            return Err(QueryError::Behind { indexed, size });
+        }
+        let Ok(Ok(permit)) = timeout(WAIT, Arc::clone(&shared.readers).acquire_owned()).await else {
+            return Err(QueryError::Busy);
+        };
+        let result = blocking(shared, move |index| {
+            let _permit = permit;
+            index.read(|reader| match reader.entries()? {
+                // It was reset since.
+                indexed if indexed < size => Ok(Err(QueryError::Behind { indexed, size })),
+                _ => query(reader).map(Ok),
+            })
+        })
+        .await;
+        if matches!(result, Err(Error::Damaged(_))) {
+            shared.lost.notify_one();
+        }
+        result?
+    }
+}
+
+async fn blocking<T: Send + 'static>(
+    shared: &Arc<Shared>,
+    work: impl FnOnce(&Index) -> Result<T, Error> + Send + 'static,
+) -> Result<T, Error> {
+    let shared = Arc::clone(shared);
+    Blocking::Threads.run(move || Ok(work(&shared.index))).await?
+}
+
+struct Indexer {
+    shared: Arc<Shared>,
+    consensus: Consensus,
+    load: LogLoad,
+}
+
+impl Indexer {
+    /// False if the index was made from another log, as after a restore into an old data directory.
+    async fn is_of_this_log(&self, cursor: Cursor) -> anyhow::Result<bool> {
+        if self.consensus.view().log_size <= cursor.entry {
+            // After a restart the node may not have applied its log again yet.
+            self.consensus.read_within(Consistency::Quorum, WAIT).await?;
+        }
+        let entries = self.consensus.entries(cursor.entry, 1).await?;
+        Ok(entries
+            .first()
+            .is_some_and(|(_, leaf)| Digest::of(leaf) == cursor.digest))
+    }
+}
+
+impl Consumer for Indexer {
+    async fn resume(&mut self, _: u64) -> anyhow::Result<u64> {
+        let mut cursor = blocking(&self.shared, Index::open).await?;
+        if let Some(stored) = cursor
+            && !self.is_of_this_log(stored).await?
+        {
+            tracing::warn!("the search index was made from another decision log; it is being rebuilt");
+            self.shared.index.discard();
+            cursor = blocking(&self.shared, Index::open).await?;
+        }
+        let next = cursor.map_or(0, |cursor| cursor.entry + 1);
+        self.shared.indexed.send_replace(next);
+        Ok(next)
+    }
+
+    async fn consume(&mut self, batch: Batch) -> anyhow::Result<()> {
+        let Some(next) = batch.last().map(|(entry, _)| entry + 1) else {
+            return Ok(());
+        };
+        let begun = Instant::now();
+        blocking(&self.shared, move |index| index.append(&batch)).await?;
+        self.shared.indexed.send_replace(next);
+        // Before the pause, which is not lag.
+        tasks::set_cursor(next);
+        let size = *self.consensus.changes().borrow();
+        let pause = match self.load.busy(size) {
+            true => (begun.elapsed() * BUSY_PAUSE).clamp(PAUSE, PAUSE_MAX),
+            false if size > next + FAR_BEHIND => return Ok(()),
+            false => PAUSE,
+        };
+        let _ = timeout(pause, self.shared.wanted.subscribe().wait_for(|wanted| *wanted > next)).await;
+        Ok(())
+    }
+
+    async fn lost(&self) {
+        self.shared.lost.notified().await;
+    }
+}

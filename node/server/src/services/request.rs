@@ -1,0 +1,237 @@
+//! What all services share: the caller and deadline of a request, writes, reads, and their errors as gRPC statuses.
+
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use portcullis_config::NodeConfig;
+use portcullis_consensus::{Connector, Consensus, Consistency, ProposeError, ReadError, Reason, View};
+use portcullis_domain::command::{CommandBody, ExternalCommand};
+use portcullis_domain::id::ClusterId;
+use portcullis_domain::outcome::{Applied, Outcome, Refusal, RefusalReason};
+use portcullis_domain::version::Rule;
+use portcullis_proto::v1 as pb;
+use portcullis_wire::context::{Context, decode_context, encode_context};
+use tokio_util::sync::CancellationToken;
+use tonic::{Request, Status};
+
+use crate::access::{Access, Caller};
+use crate::actor_ports::unstamped;
+use crate::clock::PortTime;
+use crate::heartbeat::Heartbeats;
+use crate::telemetry::collector::Collector;
+use crate::telemetry::trace::Traces;
+
+/// The retry delay of a read that failed.
+pub(super) const AGAIN_AFTER: Duration = Duration::from_millis(200);
+
+/// The node, as every request needs it.
+pub(super) struct Core {
+    pub(super) cluster: ClusterId,
+    pub(super) config: NodeConfig,
+    pub(super) consensus: Consensus,
+    pub(super) connector: Connector,
+    pub(super) heartbeats: Heartbeats,
+    pub(super) access: Access,
+    pub(super) port_time: PortTime,
+    /// Which inspections have a trace, and where it goes.
+    pub(super) traced: OnceLock<(Traces, Collector)>,
+    /// Ends every stream.
+    pub(super) stop: CancellationToken,
+}
+
+impl Core {
+    /// Proposes a command from outside and waits for its outcome.
+    pub(super) async fn write(&self, mut command: ExternalCommand, asked: &Asked) -> Result<Applied, Status> {
+        self.access.sign(&asked.caller, &mut command)?;
+        let since = self.port_time.unix_ms();
+        let applied = self.propose(CommandBody::External(command), asked).await?;
+        self.trace_announcement(&asked.traceparent, since, &applied);
+        Ok(applied)
+    }
+
+    /// What hides a ruling until another officer has decided, too; none where one officer is always enough.
+    pub(super) fn ruling_salt(&self) -> Option<[u8; 16]> {
+        let confirm = self.consensus.peek(|ledger| ledger.holds(Rule::OfficersConfirm));
+        confirm.then(rand::random)
+    }
+
+    /// The same in whatever name stands in the command.
+    pub(super) async fn propose(&self, command: CommandBody, asked: &Asked) -> Result<Applied, Status> {
+        let command = unstamped(command, asked.traceparent.clone());
+        let answers = self.consensus.propose_within(vec![command], asked.within).await;
+        match answers.into_iter().next() {
+            Some(Ok(Outcome::Applied(applied))) => Ok(applied),
+            Some(Ok(Outcome::Refused(refusal))) => Err(portcullis_wire::status::refused(&refusal)),
+            Some(Err(error)) => Err(match (&error, self.no_majority()) {
+                (
+                    ProposeError::NotApplied {
+                        reason, retry_after, ..
+                    },
+                    Some(why),
+                ) if matches!(reason, Reason::NoLeader | Reason::NoQuorum) => {
+                    portcullis_wire::status::not_applied(reason.as_str(), &why, *retry_after)
+                }
+                _ => failed_write(&error),
+            }),
+            None => Err(portcullis_wire::status::unknown("the node is stopping")),
+        }
+    }
+
+    /// A view that has seen what the request says it must have.
+    pub(super) async fn view(&self, consistency: i32, asked: &Asked) -> Result<Viewed, Status> {
+        let consistency = decode_consistency(consistency)?;
+        let read = self.consensus.read_within(consistency, asked.within).await;
+        let view = read.map_err(|error| match (&error, self.no_majority()) {
+            (ReadError::NoQuorum { .. }, Some(why)) => {
+                portcullis_wire::status::unavailable("NO_QUORUM", &why, AGAIN_AFTER)
+            }
+            _ => failed_read(&error),
+        })?;
+        let read_point = self.read_point(&view, consistency);
+        Ok(Viewed { view, read_point })
+    }
+
+    /// Why nothing can be decided, if that is because too few nodes answer.
+    pub(super) fn no_majority(&self) -> Option<String> {
+        let (answering, voters) = self.heartbeats.voters_that_answer();
+        (2 * answering <= voters).then(|| portcullis_wire::cluster::no_majority(answering, voters))
+    }
+
+    pub(super) fn read_point(&self, view: &View, consistency: Consistency) -> pb::ReadPoint {
+        pb::ReadPoint {
+            node: self.config.node.id.0,
+            command_number: view.ledger.number().0,
+            log_size: view.log_size,
+            linearizable: consistency != Consistency::Local,
+        }
+    }
+}
+
+/// What a read sees, and as of when.
+pub(super) struct Viewed {
+    pub(super) view: Arc<View>,
+    pub(super) read_point: pb::ReadPoint,
+}
+
+pub(super) fn decode_consistency(value: i32) -> Result<Consistency, Status> {
+    match pb::Consistency::try_from(value) {
+        Ok(pb::Consistency::Unspecified | pb::Consistency::Local) => Ok(Consistency::Local),
+        Ok(pb::Consistency::Lease) => Ok(Consistency::Lease),
+        Ok(pb::Consistency::Quorum) => Ok(Consistency::Quorum),
+        Err(_) => Err(portcullis_wire::status::invalid(&portcullis_wire::InvalidField::new(
+            "consistency",
+            format!("{value} is invalid; expected 1 (local), 2 (lease) or 3 (quorum)"),
+        ))),
+    }
+}
+
+/// What every call brings beside its message.
+#[derive(Clone)]
+pub(super) struct Asked {
+    pub(super) caller: Caller,
+    pub(super) traceparent: String,
+    pub(super) within: Duration,
+}
+
+impl Asked {
+    /// Reads trace context and deadline; a call without a deadline gets the configured one, which is also the longest.
+    pub(super) fn of<T>(core: &Core, request: &Request<T>) -> Self {
+        let longest = core.config.limits.call;
+        let stated = request
+            .metadata()
+            .get("grpc-timeout")
+            .and_then(|value| grpc_timeout(value.to_str().ok()?));
+        let traceparent = request
+            .metadata()
+            .get("traceparent")
+            .and_then(|value| value.to_str().ok())
+            .filter(|value| value.len() <= 64)
+            .unwrap_or_default()
+            .to_owned();
+        // A little less than the caller waits, so that our answer, also "unknown", still reaches it.
+        let within = stated.map_or(longest, |stated| stated.min(longest)).mul_f64(0.9);
+        Self {
+            caller: Caller::of(request),
+            traceparent,
+            within,
+        }
+    }
+
+    /// The context of a write that another node may have to carry out: from here on it has the name that the log will have.
+    pub(super) fn context(&self, of: &mut Option<pb::RequestContext>) -> Result<Context, Status> {
+        let context = decode_context(of.take()).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
+        let principal = self.caller.principal(context.principal.clone());
+        let context = Context { principal, ..context };
+        *of = Some(encode_context(&context));
+        Ok(context)
+    }
+}
+
+/// The `grpc-timeout` header: up to eight digits and a unit.
+fn grpc_timeout(text: &str) -> Option<Duration> {
+    let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
+    if digits.is_empty() || digits.len() > 8 {
+        return None;
+    }
+    let count: u64 = digits.parse().ok()?;
+    match unit {
+        "H" => Some(Duration::from_secs(count * 3600)),
+        "M" => Some(Duration::from_secs(count * 60)),
+        "S" => Some(Duration::from_secs(count)),
+        "m" => Some(Duration::from_millis(count)),
+        "u" => Some(Duration::from_micros(count)),
+        "n" => Some(Duration::from_nanos(count)),
+        _ => None,
+    }
+}
+
+pub(super) fn failed_write(error: &ProposeError) -> Status {
+    match error {
+        ProposeError::NotApplied {
+            reason,
+            detail,
+            retry_after,
+        } => portcullis_wire::status::not_applied(reason.as_str(), detail, *retry_after),
+        ProposeError::Stopped { detail } => {
+            portcullis_wire::status::not_applied("NODE_STOPPED", detail, Duration::from_millis(200))
+        }
+        ProposeError::Unknown { detail } => portcullis_wire::status::unknown(detail),
+    }
+}
+
+/// A read that the replicated core could not answer.
+pub(super) fn failed_read(error: &ReadError) -> Status {
+    let reason = match error {
+        ReadError::NoQuorum { .. } => "NO_QUORUM",
+        ReadError::NotHere { .. } => "ENTRY_NOT_HERE",
+        ReadError::IndexBehind { .. } => "INDEX_NOT_READY",
+        ReadError::ReadingAway { .. } => "READING_AWAY",
+        ReadError::Stopped => "NODE_STOPPED",
+        ReadError::Storage(_) => return portcullis_wire::status::internal(&error.to_string()),
+    };
+    portcullis_wire::status::unavailable(reason, &error.to_string(), AGAIN_AFTER)
+}
+
+/// Something that a request names and that is not there.
+pub(super) fn absent(reason: RefusalReason, field: &str, detail: String) -> Status {
+    portcullis_wire::status::refused(&Refusal::new(reason, field, detail))
+}
+
+/// A limit of this node that is reached for now.
+pub(super) fn full(reason: &str, detail: &str) -> Status {
+    portcullis_wire::status::unavailable(reason, detail, Duration::from_secs(1))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_timeout_header_is_read_and_nonsense_is_not() {
+        assert_eq!(grpc_timeout("250m"), Some(Duration::from_millis(250)));
+        assert_eq!(grpc_timeout("2S"), Some(Duration::from_secs(2)));
+        for nonsense in ["", "S", "123456789S", "5x", "-1S", "5é"] {
+            assert_eq!(grpc_timeout(nonsense), None, "{nonsense}");
+        }
+    }
+}

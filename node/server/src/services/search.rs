@@ -1,0 +1,98 @@
+//! Queries that the search index answers.
+
+use std::sync::Arc;
+
+use portcullis_consensus::View;
+use portcullis_domain::inspection::{Conclusion, Inspection};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::search_service_server::SearchService;
+use portcullis_wire::search::{decode_search, encode_search_result};
+use portcullis_wire::status;
+use portcullis_wire::token::encode_page_token;
+use tonic::{Request, Response, Status};
+
+use super::inspections::fitting;
+use super::{AGAIN_AFTER, Asked, Core, Gateway, Viewed};
+use crate::search::{QueryError, SearchIndex};
+
+#[tonic::async_trait]
+impl SearchService for Gateway {
+    async fn search_inspections(
+        &self,
+        request: Request<pb::SearchInspectionsRequest>,
+    ) -> Result<Response<pb::SearchInspectionsResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let response = self.queries.search(&asked, request.into_inner()).await?;
+        // Without the conditions: they may name a person.
+        self.access_log
+            .record_look(&asked.caller, "list", 0, "search".to_owned())
+            .await?;
+        Ok(Response::new(response))
+    }
+}
+
+/// Queries over many inspections, open and closed.
+pub(super) struct Queries {
+    pub(super) core: Arc<Core>,
+    pub(super) index: SearchIndex,
+}
+
+impl Queries {
+    async fn search(
+        &self,
+        asked: &Asked,
+        request: pb::SearchInspectionsRequest,
+    ) -> Result<pb::SearchInspectionsResponse, Status> {
+        let (cluster, consistency) = (self.core.cluster, request.consistency);
+        let search = decode_search(request, cluster).map_err(|unusable| status::unusable("page_token", &unusable))?;
+        let Viewed { view, read_point } = self.core.view(consistency, asked).await?;
+        let now = self.core.now(&view.ledger);
+        let page = self.index.read(view.log_size, move |reader| {
+            let (mut results, mut numbers) = (Vec::new(), Vec::new());
+            let mut last = reader.search(&search.query, |case| {
+                results.push(encode_search_result(&case, &search.query, now));
+                numbers.push(case.no);
+                results.len() < search.page_size
+            })?;
+            let fit = fitting(&results);
+            if fit < results.len() {
+                results.truncate(fit);
+                last = Some(numbers[fit - 1]);
+            }
+            Ok(pb::SearchInspectionsResponse {
+                results,
+                next_page_token: last
+                    .map_or_else(String::new, |last| encode_page_token(cluster, last, search.conditions)),
+                read_point: Some(read_point),
+            })
+        });
+        page.await.map_err(unanswered)
+    }
+
+    /// Folds the last `wanted` inspections that have a conclusion into `state`, newest first. Exercises among them come on top.
+    pub(super) async fn fold_concluded<S: Send + 'static>(
+        &self,
+        view: &View,
+        wanted: usize,
+        mut state: S,
+        mut fold: impl FnMut(&mut S, &Inspection, &Conclusion) + Send + 'static,
+    ) -> Result<S, Status> {
+        let folded = self.index.read(view.log_size, move |reader| {
+            reader.last_concluded(wanted, |case| {
+                if let Some(conclusion) = &case.conclusion {
+                    fold(&mut state, &case, conclusion);
+                }
+            })?;
+            Ok(state)
+        });
+        folded.await.map_err(unanswered)
+    }
+}
+
+pub(super) fn unanswered(error: QueryError) -> Status {
+    let reason = match error {
+        QueryError::Busy => "TOO_MANY_READERS",
+        QueryError::Behind { .. } | QueryError::Index(_) => "INDEX_NOT_READY",
+    };
+    status::unavailable(reason, &error.to_string(), AGAIN_AFTER)
+}
