@@ -2,9 +2,11 @@
 //! departure, as honest actors would lead it.
 
 use anyhow::bail;
-use portcullis_domain::command::{ClusterCommand, Command, CommandBody};
+use portcullis_domain::command::{ActorBody, ClusterCommand, Command, CommandBody, ExternalBody};
 use portcullis_domain::id::{ClusterId, LaneId, Timestamp};
+use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::ledger::Ledger;
+use portcullis_domain::manifest::GoodsItem;
 use portcullis_domain::policy::Policy;
 
 use super::visits::{BOOT, NODE, Visits};
@@ -16,6 +18,13 @@ const STEP_MS: u64 = 125;
 const STEPS_MOST: u32 = 24;
 /// The lane that everything goes through.
 const LANE: LaneId = LaneId(1);
+
+/// What a container carries, where not all carry the same.
+pub(super) struct Cargo {
+    pub(super) goods: Vec<GoodsItem>,
+    /// An officer seizes it.
+    pub(super) seized: bool,
+}
 
 /// A ledger that is being written.
 pub(super) struct Past {
@@ -53,15 +62,39 @@ impl Past {
     }
 
     /// Leads one container from its announcement to its departure, and gives the leaves that were written since the last call.
-    pub(super) fn inspection(&mut self, number: u64) -> anyhow::Result<Vec<Vec<u8>>> {
+    pub(super) fn inspection(&mut self, number: u64, cargo: Option<Cargo>) -> anyhow::Result<Vec<Vec<u8>>> {
         let equipment = self.visits.container(number)?;
-        let announcement = self.visits.announce(equipment.clone())?;
+        let (announcement, seized) = match cargo {
+            Some(cargo) => (
+                self.visits.announce_goods(equipment.clone(), cargo.goods)?,
+                cargo.seized,
+            ),
+            None => (self.visits.announce(equipment.clone())?, false),
+        };
         self.run(announcement)?;
         for _ in 0..STEPS_MOST {
             let Some(case) = self.ledger.open_inspection(&equipment).cloned() else {
                 return Ok(std::mem::take(&mut self.leaves));
             };
-            let (command, _) = self.visits.next(&self.ledger, &case, LANE, Timestamp(self.now))?;
+            let mut rule = |ruling| {
+                self.visits.external(ExternalBody::Adjudicate {
+                    inspection: case.no,
+                    ruling,
+                    reason: "examined".to_owned(),
+                })
+            };
+            let mut command = match case.stage {
+                Stage::UnderReview if seized => rule(Ruling::Hold)?,
+                Stage::Held if seized => rule(Ruling::Seize)?,
+                _ => self.visits.next(&self.ledger, &case, LANE, Timestamp(self.now))?.0,
+            };
+            if seized
+                && let CommandBody::Actor(actor) = &mut command
+                && let ActorBody::RecordEvidence { evidence, .. } = &mut actor.body
+            {
+                // Missing evidence brings it before an officer.
+                evidence.remove(0);
+            }
             self.run(command)?;
         }
         bail!("{equipment} does not leave the port")

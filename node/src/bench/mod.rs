@@ -21,6 +21,7 @@ mod month;
 mod read;
 mod report;
 mod restart;
+mod search;
 mod stages;
 mod submit;
 mod system;
@@ -57,6 +58,10 @@ pub fn run(global: &GlobalOptions, command: BenchCommand) -> anyhow::Result<Exit
             let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
             runtime.block_on(month::run(global, &args))
         }
+        BenchCommand::Search(args) => {
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+            runtime.block_on(search::run(global, &args))
+        }
         command => {
             // One thread: the load competes with the servers for cores.
             let runtime = tokio::runtime::Builder::new_current_thread()
@@ -78,7 +83,10 @@ async fn measure(global: &GlobalOptions, command: BenchCommand) -> anyhow::Resul
         BenchCommand::Restart(args) => args.bed.dir.as_deref(),
         BenchCommand::Inspect(args) => args.bed.dir.as_deref(),
         BenchCommand::Ceiling(args) => args.dir.as_deref(),
-        BenchCommand::Month(_) | BenchCommand::EchoServer { .. } | BenchCommand::Tied { .. } => None,
+        BenchCommand::Month(_)
+        | BenchCommand::Search(_)
+        | BenchCommand::EchoServer { .. }
+        | BenchCommand::Tied { .. } => None,
     };
     let asked_to_stop = portcullis_client::signal::asked_to_stop();
     let mut bed = Bed::make(dir)?;
@@ -127,7 +135,10 @@ async fn on(bed: &mut Bed, global: &GlobalOptions, command: &BenchCommand) -> an
         BenchCommand::Restart(args) => restart::run(bed, global, args).await,
         BenchCommand::Inspect(args) => inspect::run(bed, global, args).await,
         BenchCommand::Ceiling(args) => ceiling::run(bed, args).await,
-        BenchCommand::Month(_) | BenchCommand::EchoServer { .. } | BenchCommand::Tied { .. } => {
+        BenchCommand::Month(_)
+        | BenchCommand::Search(_)
+        | BenchCommand::EchoServer { .. }
+        | BenchCommand::Tied { .. } => {
             unreachable!("they have no bed")
         }
     }

@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::bed::Bed;
 use super::body::Series;
-use super::closed::Past;
+use super::closed::{Cargo, Past};
 use super::grpc::connect;
 use super::report::{Report, RestartResult, Results};
 use super::system::{System, status_of};
@@ -54,7 +54,7 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &RestartArg
     // The last node is left empty; it catches up over the network.
     let (empty, kept) = folders.split_last().context("there are nodes")?;
     let (closed, kept) = (args.closed, kept.to_vec());
-    let written = tokio::task::spawn_blocking(move || write(cluster, &kept, &members, closed));
+    let written = tokio::task::spawn_blocking(move || write(cluster, &kept, &members, closed, |_| None));
     let entries = written.await.context("writing the history")??;
     let history_bytes = size_of(&bed.dir().join("node-1/data"))?;
     bed.step();
@@ -116,11 +116,12 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &RestartArg
 }
 
 /// Writes the same history into every folder, and returns the number of its entries.
-fn write(
+pub(super) fn write(
     cluster: ClusterId,
     folders: &[(u64, std::path::PathBuf)],
     members: &BTreeMap<u64, Member>,
     closed: u64,
+    mut cargo: impl FnMut(u64) -> Option<Cargo>,
 ) -> anyhow::Result<u64> {
     let mut writers = Vec::new();
     for (node, folder) in folders {
@@ -141,7 +142,7 @@ fn write(
     };
     push(past.leaves())?;
     for number in 0..closed {
-        push(past.inspection(number)?)?;
+        push(past.inspection(number, cargo(number))?)?;
     }
     for writer in writers {
         writer.finish(past.ledger(), members.clone())?;
@@ -186,7 +187,7 @@ async fn serves_at(address: &str, series: Series, number: u64) -> anyhow::Result
 }
 
 /// Waits until a node says so of itself.
-async fn until(
+pub(super) async fn until(
     system: &mut System,
     address: &str,
     within: Duration,

@@ -96,6 +96,22 @@ impl Visits {
 
     /// A container is coming.
     pub(super) fn announce(&mut self, equipment: EquipmentId) -> anyhow::Result<CommandBody> {
+        let computers = GoodsItem {
+            sequence: 1,
+            commodity_code: "847130".into(),
+            description: "portable computers".into(),
+            gross_mass_g: Some(12_000_000),
+            ..GoodsItem::default()
+        };
+        self.announce_goods(equipment, vec![computers])
+    }
+
+    /// A container with these goods is coming.
+    pub(super) fn announce_goods(
+        &mut self,
+        equipment: EquipmentId,
+        goods: Vec<GoodsItem>,
+    ) -> anyhow::Result<CommandBody> {
         let announcement = Announcement {
             equipment,
             terminal: self.terminal.clone(),
@@ -103,13 +119,7 @@ impl Visits {
             due_at: None,
             priority: 0,
             manifest: Manifest {
-                goods: vec![GoodsItem {
-                    sequence: 1,
-                    commodity_code: "847130".into(),
-                    description: "portable computers".into(),
-                    gross_mass_g: Some(12_000_000),
-                    ..GoodsItem::default()
-                }],
+                goods,
                 gross_mass_g: Some(12_000_000),
                 ..Manifest::default()
             }

@@ -374,7 +374,7 @@ mod tests {
             .map(|folder| Path::new(&folder).join("wco-dm").join("declarations"));
         let files = folder.and_then(|folder| std::fs::read_dir(folder).ok());
         if files.is_none() {
-            eprintln!("skipped: no declarations; PORTCULLIS_TEST_DATA names the folder of public input files");
+            portcullis_test_support::Missing::OutsideData.skip("wco-dm/declarations");
         }
         files
             .into_iter()

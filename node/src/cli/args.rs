@@ -362,6 +362,12 @@ Examples:
     /// Inject faults into the running cluster to rehearse crashes, network partitions, slow nodes and other failures.
     #[command(subcommand)]
     Drill(DrillCommand),
+    /// Back-test targeting rules on past inspections.
+    #[command(subcommand)]
+    Rule(super::RuleCommand),
+    /// Check names and identifiers against sanctions lists and your own lists, without a cluster.
+    #[command(subcommand)]
+    Watchlist(super::WatchlistCommand),
     /// Show and change how long raw readings are kept.
     #[command(subcommand)]
     Retention(RetentionCommand),
@@ -595,6 +601,13 @@ Example:
         #[arg(long, default_value_t = 100)]
         limit: usize,
     },
+    /// Search open and closed inspections, newest first. All conditions must hold.
+    #[command(after_help = "\
+Examples:
+  portcullis inspection search 4565
+  portcullis inspection search --goods \"used tyre\" --origin CN,VN --since 2026-12-01
+  portcullis inspection search --hs 24 --tier review,exam --outcome released")]
+    Search(super::SearchArgs),
     /// Show an inspection: the reasons for its decision, the evidence and the timeline.
     Show {
         /// Inspection number, or the ID of a container in the port.

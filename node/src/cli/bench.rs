@@ -30,6 +30,8 @@ Examples:
     Inspect(InspectArgs),
     /// Measure startup with a long history: time until ready, catch-up time and memory.
     Restart(RestartArgs),
+    /// Measure search over a long history, and writes while the search index is rebuilt.
+    Search(SearchBenchArgs),
     /// Soak test: run a node through weeks of port traffic in minutes, and check that memory and disk use level off.
     #[command(visible_alias = "soak")]
     Month(MonthArgs),
@@ -326,6 +328,23 @@ pub struct RestartArgs {
     pub closed: u64,
     /// Give up after this many seconds.
     #[arg(long, default_value_t = 300, value_name = "S")]
+    pub within_s: u64,
+}
+
+/// `portcullis bench search`.
+#[derive(Debug, Clone, Args)]
+pub struct SearchBenchArgs {
+    /// Number of closed inspections in the history.
+    #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(100..=20_000_000))]
+    pub closed: u64,
+    /// CSV file with the columns hscode and description to draw goods from; by default a few built-in ones.
+    #[arg(long, value_name = "FILE")]
+    pub goods: Option<PathBuf>,
+    /// Directory for the node's data, kept afterwards; by default a temporary one that is removed.
+    #[arg(long, value_name = "DIR")]
+    pub dir: Option<PathBuf>,
+    /// Give up after waiting this many seconds for an index.
+    #[arg(long, default_value_t = 1800, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub within_s: u64,
 }
 

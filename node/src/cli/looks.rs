@@ -20,14 +20,8 @@ pub struct LooksArgs {
     #[arg(long, value_name = "ID", default_value_t = 0, hide_default_value = true)]
     inspection: u64,
     /// Only records since this date or time (UTC), such as 2026-12-01.
-    #[arg(long, value_name = "TIME", value_parser = parse_moment)]
+    #[arg(long, value_name = "TIME", value_parser = super::search::start)]
     since: Option<u64>,
-}
-
-fn parse_moment(text: &str) -> Result<u64, String> {
-    let day = format!("{text}T00:00");
-    let moment = time::parse(text).or_else(|| time::parse(&day));
-    moment.ok_or_else(|| "expected a date such as 2026-12-01, or a time such as 2026-12-01T08:00".to_owned())
 }
 
 pub(super) async fn list(cluster: &Cluster, output: &mut Output, args: &LooksArgs) -> Result<Exit, Failure> {
@@ -78,16 +72,4 @@ fn text(looks: &[v1::Look], screen: Screen) -> String {
         ]
     });
     screen.table(&COLUMNS, rows.collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_day_begins_at_midnight() {
-        assert_eq!(parse_moment("1970-01-02"), Ok(time::DAY_MS));
-        assert_eq!(parse_moment("1970-01-02T01:00"), Ok(time::DAY_MS + 3_600_000));
-        assert!(parse_moment("yesterday").is_err());
-    }
 }

@@ -41,8 +41,10 @@ mod request;
 mod restore;
 mod retention;
 mod risk;
+mod rule;
 mod ruling;
 mod screening;
+mod search;
 mod sessions;
 mod shell;
 mod span;
@@ -50,6 +52,7 @@ mod status;
 mod this_node;
 mod upgrade;
 mod wait;
+mod watchlist;
 mod words;
 
 use std::io::{self, IsTerminal};
@@ -69,7 +72,8 @@ pub use args::{
 pub use backup::{BackupArgs, CheckBackupArgs};
 pub use bench::{
     BenchCommand, CeilingArgs, ClientArgs, CommitArgs, ComparisonArgs, FailoverArgs, HandoverArgs, InspectArgs,
-    MonthArgs, NodesArgs, OtherSystem, PaceArgs, ReadArgs, ReadConsistency, RestartArgs, StreamArgs, Target,
+    MonthArgs, NodesArgs, OtherSystem, PaceArgs, ReadArgs, ReadConsistency, RestartArgs, SearchBenchArgs, StreamArgs,
+    Target,
 };
 pub use debug::DebugCommand;
 pub use doctor::DoctorArgs;
@@ -85,9 +89,12 @@ pub use policy::PolicyCommand;
 pub use restore::{RecoverArgs, RestoreArgs};
 pub use retention::RetentionCommand;
 pub use risk::RiskCommand;
+pub use rule::RuleCommand;
 pub use screening::ScreenArgs;
+pub use search::{Period, SearchArgs};
 pub use shell::ShellCommand;
 pub use wait::WaitArgs;
+pub use watchlist::{EvaluateNamesArgs, WatchlistCommand};
 
 use crate::client::Cluster;
 pub use crate::failure::Exit;
@@ -178,6 +185,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
         ClientCommand::Logout { options } => return login::log_out(global, output, options).await,
         ClientCommand::Log(LogCommand::Verify { file, root }) => return proof::verify(output, file, root.as_deref()),
         ClientCommand::Doctor(args) => return doctor::run(output, args).await,
+        ClientCommand::Watchlist(command) => return watchlist::run(output, command),
         ClientCommand::Shell(command) => return shell::run(command),
         ClientCommand::Errors(args) => return reasons::list(output, args.code.as_deref()),
         ClientCommand::Screen(args) => return screening::screen(output, args),
@@ -193,6 +201,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
         ClientCommand::Lane(command) => lane::run(cluster, output, command).await,
         ClientCommand::Inspection(command) => run_inspection(cluster, output, command).await,
         ClientCommand::Alarm(command) => alarm::run(cluster, output, command).await,
+        ClientCommand::Rule(command) => rule::run(cluster, output, command).await,
         ClientCommand::Retention(command) => retention::run(cluster, output, command).await,
         ClientCommand::Events(EventsCommand::Tail(args)) => events::tail(cluster, output, args).await,
         ClientCommand::Log(LogCommand::Head) => log::head(cluster, output).await,
@@ -211,6 +220,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
         | ClientCommand::Shell(_)
         | ClientCommand::Errors(_)
         | ClientCommand::Screen(_)
+        | ClientCommand::Watchlist(_)
         | ClientCommand::Evaluate(_)
         | ClientCommand::Policy(_)
         | ClientCommand::Risk(_) => Ok(Exit::Ok),
@@ -219,6 +229,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
 
 async fn run_inspection(cluster: &Cluster, output: &mut Output, command: InspectionCommand) -> Result<Exit, Failure> {
     match command {
+        InspectionCommand::Search(args) => search::run(cluster, output, args).await,
         InspectionCommand::Ls {
             stage,
             equipment,

@@ -536,10 +536,10 @@ Actors (--placements lists each fusion shard)
             (load.disk_free_bytes, load.disk_bytes) = (9_000_000, 100_000_000);
         }
         let expected = [
-            "the clock of node-1 is 2.0 s behind: set it, by NTP or the like",
-            "the clock of node-2 is 1 h 0 min ahead: set it, by NTP or the like",
+            "the clock of node-1 is 2.0 s behind: synchronize it, for example with NTP",
+            "the clock of node-2 is 1 h 0 min ahead: synchronize it, for example with NTP",
             "the cluster expects node-2 at 127.0.0.1:7402, but it listens on 127.0.0.1:24033: correct its address in its configuration",
-            "the disk of node-2 is about to be full: 9 MB are free",
+            "the disk of node-2 is almost full: 9 MB are free",
         ];
         assert_eq!(
             health(&status, 0),

@@ -34,6 +34,7 @@ mod real_input;
 mod restore;
 mod rolling_restart;
 mod rolling_upgrade;
+mod search;
 mod security;
 mod silent_device;
 mod start_up;

@@ -185,6 +185,19 @@ async fn inspections_come_to_their_conclusions_at_the_rate_they_are_announced() 
 }
 
 #[tokio::test]
+async fn searches_are_timed_and_writes_succeed_while_the_index_is_rebuilt() {
+    let report = bench(&["search", "--closed", "1000"]).await;
+    let rows = report["rows"].as_array().unwrap();
+    let row = |name: &str| rows.iter().find(|row| row["request"] == name).unwrap();
+    assert_eq!(report["same_results"], true);
+    assert_eq!(
+        (&row("container number")["results"], &row("tier and outcome")["results"]),
+        (&1.into(), &10.into())
+    );
+    assert!(number(row("write during a rebuild"), "p50_ms") > 0.0, "{report}");
+}
+
+#[tokio::test]
 async fn nodes_start_on_a_long_history_and_a_new_one_catches_up() {
     let report = bench(&["restart", "--closed", "1000"]).await;
     let row = &report["rows"][0];

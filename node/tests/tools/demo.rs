@@ -102,7 +102,7 @@ async fn demo(fault: Option<&str>) -> (Value, bool) {
     let report = finished.good();
     let passed = finished.stderr.contains("drill passed");
     // On a busy machine a node may be suspected at that moment. The cluster then refuses the drill, and the demo sends a signal.
-    let refused = finished.stderr.contains("no drill may begin");
+    let refused = finished.stderr.contains("no drill can start");
     assert_eq!(passed || refused, fault.is_some(), "{finished:?}");
     assert_eq!(report["faults"].as_array().unwrap().len(), usize::from(fault.is_some()));
     (report, passed)
@@ -177,7 +177,7 @@ async fn a_folder_takes_one_demo_at_a_time_and_ctrl_c_leaves_no_process_behind()
     let second = portcullis(&arguments, Duration::from_secs(15)).await;
     assert_eq!(second.code, Some(1), "{second:?}");
     assert!(
-        second.stderr.contains("another demo runs in") && second.stderr.contains("--dir"),
+        second.stderr.contains("another demo is running in") && second.stderr.contains("--dir"),
         "{second:?}"
     );
     let status = portcullis(

@@ -34,7 +34,7 @@ fn commands(text: &str) -> Vec<String> {
             found.extend(line.split('`').skip(1).step_by(2).map(str::to_owned));
         }
     }
-    found.retain(|command| command.starts_with("portcullis ") || command.starts_with("target/release/portcullis "));
+    found.retain(|command| command.starts_with("portcullis ") || command.starts_with("target/debug/portcullis "));
     found
 }
 

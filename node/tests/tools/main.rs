@@ -10,3 +10,4 @@ mod documents;
 mod judging;
 mod packages;
 mod screening;
+mod watchlist;

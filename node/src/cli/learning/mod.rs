@@ -57,6 +57,11 @@ Example:
 Example:
   portcullis evaluate schedule --per-minute 1.2")]
     Schedule(EvaluateScheduleArgs),
+    /// Evaluate watch-list name matching on labelled pairs: precision, recall and F1.
+    #[command(after_help = "\
+Example:
+  portcullis evaluate names --pairs pairs.csv")]
+    Names(super::EvaluateNamesArgs),
 }
 
 /// `portcullis evaluate fusion`.
@@ -239,5 +244,6 @@ pub(super) fn evaluate(output: &mut Output, command: &EvaluateCommand) -> Result
         EvaluateCommand::Risk(args) => evaluate::risk(output, args),
         EvaluateCommand::Radiation(args) => evaluate::radiation(output, args),
         EvaluateCommand::Schedule(args) => schedule::evaluate(output, args),
+        EvaluateCommand::Names(args) => super::watchlist::evaluate(output, args),
     }
 }

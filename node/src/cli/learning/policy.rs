@@ -277,7 +277,7 @@ mod tests {
             None,
             &LearnOptions::default(),
         );
-        assert!(missing.err().unwrap().to_string().contains("cannot read it: "));
+        assert!(missing.err().unwrap().to_string().contains("cannot read the file: "));
     }
 
     #[test]

@@ -1,0 +1,201 @@
+//! `portcullis inspection search`.
+
+use clap::{Args, ValueEnum};
+use portcullis_proto::v1;
+use serde_json::json;
+
+use super::json::to_json;
+use super::words;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::{Output, remark};
+use crate::screen::{Column, Screen, or_dash};
+use crate::time;
+
+/// The most results of one request.
+const PAGE: usize = 500;
+
+/// `portcullis inspection search`.
+#[derive(Debug, Clone, Args)]
+pub struct SearchArgs {
+    /// Any part of the container number, at least 3 letters and digits.
+    container: Option<String>,
+    /// The same as an option.
+    #[arg(
+        long = "container",
+        alias = "equipment",
+        value_name = "PART",
+        conflicts_with = "container"
+    )]
+    container_option: Option<String>,
+    /// Words that must all occur in the goods descriptions. "tyre" also finds "TYRES".
+    #[arg(long, value_name = "WORDS")]
+    goods: Option<String>,
+    /// HS code or its first digits, such as 40 or 4011.10. Repeat or separate with commas.
+    #[arg(long, visible_alias = "hs-code", value_name = "CODE", value_delimiter = ',')]
+    hs: Vec<String>,
+    /// Country of origin, such as CN. Repeat or separate with commas.
+    #[arg(long, value_name = "COUNTRY", value_delimiter = ',')]
+    origin: Vec<String>,
+    #[command(flatten)]
+    period: Period,
+    /// Tier that the engine concluded. Repeat or separate with commas.
+    #[arg(long, value_enum, ignore_case = true, value_delimiter = ',')]
+    tier: Vec<Tier>,
+    /// What has become of the container. Repeat or separate with commas.
+    #[arg(long, value_enum, ignore_case = true, value_delimiter = ',')]
+    outcome: Vec<Outcome>,
+    /// The most results to show; 0 shows all.
+    #[arg(long, default_value_t = 50)]
+    limit: usize,
+}
+
+/// When inspections were announced.
+#[derive(Debug, Clone, Copy, Args)]
+pub struct Period {
+    /// Announced on this date or later, such as 2026-12-01, or from a time such as 2026-12-01T08:00+01:00. UTC without an offset.
+    #[arg(long, value_name = "DATE", value_parser = start)]
+    pub(super) since: Option<u64>,
+    /// Announced on this date or earlier, or before this time.
+    #[arg(long, value_name = "DATE", value_parser = end)]
+    pub(super) until: Option<u64>,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum Tier {
+    Release = v1::Tier::Release as isize,
+    Review = v1::Tier::Review as isize,
+    Exam = v1::Tier::Exam as isize,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum Outcome {
+    /// No conclusion yet.
+    Pending = v1::InspectionOutcome::Pending as isize,
+    /// Under review, or held for an examination.
+    Held = v1::InspectionOutcome::Held as isize,
+    /// Released by the engine or an officer, departed or not.
+    Released = v1::InspectionOutcome::Released as isize,
+    /// Seized by customs.
+    Seized = v1::InspectionOutcome::Seized as isize,
+    /// The announcement was withdrawn.
+    Withdrawn = v1::InspectionOutcome::Withdrawn as isize,
+}
+
+/// Reads a time, or a date as its first moment.
+pub(super) fn start(text: &str) -> Result<u64, String> {
+    let moment = time::parse(text).or_else(|| time::parse(&format!("{}T00:00", text.trim())));
+    moment.ok_or_else(|| "expected a date such as 2026-12-01, or a time such as 2026-12-01T08:00".to_owned())
+}
+
+/// Reads a time, or a date as the first moment after it.
+fn end(text: &str) -> Result<u64, String> {
+    time::parse(text).map_or_else(|| Ok(start(text)? + time::DAY_MS), Ok)
+}
+
+pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: SearchArgs) -> Result<Exit, Failure> {
+    let limit = if args.limit == 0 { usize::MAX } else { args.limit };
+    let mut request = v1::SearchInspectionsRequest {
+        container: args.container.or(args.container_option).unwrap_or_default(),
+        goods: args.goods.unwrap_or_default(),
+        hs_codes: args.hs,
+        origins: args.origin,
+        since_ms: args.period.since,
+        until_ms: args.period.until,
+        tiers: args.tier.into_iter().map(|tier| tier as i32).collect(),
+        outcomes: args.outcome.into_iter().map(|outcome| outcome as i32).collect(),
+        ..Default::default()
+    };
+    let mut found = v1::SearchInspectionsResponse::default();
+    loop {
+        request.page_size = u32::try_from(PAGE.min(limit - found.results.len())).unwrap_or(u32::MAX);
+        let page = cluster.ask(&request).await?;
+        found.results.extend(page.results);
+        found.read_point = found.read_point.or(page.read_point);
+        request.page_token = page.next_page_token;
+        if request.page_token.is_empty() || found.results.len() >= limit {
+            break;
+        }
+    }
+    let more = !request.page_token.is_empty();
+    output.document(
+        || {
+            let mut json = to_json("SearchInspectionsResponse", &found);
+            if let Some(fields) = json.as_object_mut() {
+                fields.remove("next_page_token");
+                fields.insert("more".to_owned(), json!(more));
+            }
+            json
+        },
+        |screen| table(&found.results, screen),
+    )?;
+    if more {
+        remark(format!(
+            "Showing the newest {} matches; --limit 0 shows all.",
+            found.results.len()
+        ));
+    }
+    Ok(Exit::Ok)
+}
+
+const COLUMNS: [Column<'_>; 8] = [
+    Column::key("INSPECTION"),
+    Column::key("CONTAINER"),
+    Column::main("ANNOUNCED"),
+    Column::main("TIER"),
+    Column::key("OUTCOME"),
+    Column::extra("HS CODE"),
+    Column::extra("ORIGIN"),
+    Column::main("GOODS").prose(),
+];
+
+pub(super) fn table(results: &[v1::SearchResult], screen: Screen) -> String {
+    if results.is_empty() {
+        return "No inspections found.".to_owned();
+    }
+    let given = |text: &str| or_dash((!text.is_empty()).then_some(text));
+    let rows = results.iter().filter_map(|result| {
+        let inspection = result.inspection.as_ref()?;
+        Some(vec![
+            format!("insp-{}", inspection.number),
+            inspection.equipment_id.clone(),
+            screen.time(inspection.announced_at_ms),
+            or_dash(
+                inspection
+                    .conclusion
+                    .as_ref()
+                    .map(|conclusion| words::tier(conclusion.tier)),
+            ),
+            outcome(result.outcome()),
+            given(&result.hs_code),
+            given(&result.origin),
+            match result.goods_items {
+                0 | 1 => given(&result.goods),
+                items => format!("{} (+{} more)", result.goods, items - 1),
+            },
+        ])
+    });
+    screen.table(&COLUMNS, rows.collect())
+}
+
+pub(super) fn outcome(outcome: v1::InspectionOutcome) -> String {
+    outcome
+        .as_str_name()
+        .trim_start_matches("INSPECTION_OUTCOME_")
+        .to_ascii_lowercase()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_date_range_includes_its_last_day_and_a_time_is_taken_as_it_is() {
+        assert_eq!(
+            (start("1970-01-02"), end("1970-01-02")),
+            (Ok(time::DAY_MS), Ok(2 * time::DAY_MS))
+        );
+        assert_eq!(end("1970-01-02T01:00+01:00"), Ok(time::DAY_MS));
+        assert!(end("02.01.1970").unwrap_err().contains("2026-12-01"));
+    }
+}

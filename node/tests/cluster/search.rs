@@ -1,0 +1,148 @@
+//! `inspection search` and `rule test` on real nodes: every condition, and the index across restarts, deletion and another log.
+
+use std::time::Duration;
+
+use portcullis_simulator::{PortOptions, PortPlan};
+use serde_json::Value;
+
+use crate::support::{Cluster, announce, concluded, eventually, full_lane, left, portcullis};
+
+const WITHIN: Duration = Duration::from_secs(60);
+
+/// The results of a search, once the node's index has caught up.
+async fn search(cluster: &Cluster, arguments: &[&str]) -> Vec<Value> {
+    let endpoint = cluster.endpoint(1);
+    let arguments = [
+        &["inspection", "search", "--endpoint", &endpoint, "-o", "json"],
+        arguments,
+    ]
+    .concat();
+    eventually("a search is answered", async || {
+        let run = portcullis(&arguments, WITHIN).await;
+        match run.code {
+            Some(0) => Ok(run.json()["results"].as_array().unwrap().clone()),
+            _ => Err(format!("{run:?}")),
+        }
+    })
+    .await
+}
+
+async fn containers(cluster: &Cluster, arguments: &[&str]) -> Vec<String> {
+    let results = search(cluster, arguments).await;
+    let name = |result: &Value| result["inspection"]["equipment_id"].as_str().unwrap().to_owned();
+    results.iter().map(name).collect()
+}
+
+/// At a terminal without lanes, where it stays pending.
+async fn declare(cluster: &Cluster, container: &str, code: &str, description: &str, origin: &str) {
+    let mut request = announce(container, container, "T9");
+    let item = &mut request.announcement.as_mut().unwrap().manifest.as_mut().unwrap().goods[0];
+    (item.commodity_code, item.description, item.origin) = (code.to_owned(), description.to_owned(), origin.to_owned());
+    cluster.announce(&request).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn open_and_closed_inspections_are_found_and_a_deleted_index_gives_the_same_results() {
+    let mut cluster = Cluster::start(1, vec![full_lane()]).await;
+    let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());
+    let case = concluded(&cluster, &plan.visits()[0], 1).await;
+    left(&cluster, &case).await;
+    let (gone, tyres, coffee) = (case.equipment_id.as_str(), "MSKU1234565", "CSQU3054383");
+    declare(&cluster, tyres, "40122000", "Used TYRES, retreadable", "NL").await;
+    declare(&cluster, coffee, "090111", "Café vert", "BR").await;
+
+    let tier = case
+        .conclusion
+        .as_ref()
+        .unwrap()
+        .tier()
+        .as_str_name()
+        .trim_start_matches("TIER_");
+    let cases: [(&[&str], &[&str]); 10] = [
+        (&[], &[coffee, tyres, gone]),
+        (&["--limit", "1"], &[coffee]),
+        (&["u 1234"], &[tyres]),
+        (&["--container", &gone[2..9]], &[gone]),
+        (&["--goods", "tyre used"], &[tyres]),
+        (&["--hs", "4012.20,0901", "--outcome", "pending"], &[coffee, tyres]),
+        (
+            &["--origin", "br", "--goods", "cafe", "--since", "2020-01-01"],
+            &[coffee],
+        ),
+        (&["--until", "2020-01-01"], &[]),
+        (&["--tier", tier, "--outcome", "released"], &[gone]),
+        (&["--outcome", "seized,held"], &[]),
+    ];
+    for (arguments, expected) in cases {
+        assert_eq!(containers(&cluster, arguments).await, expected, "{arguments:?}");
+    }
+    let refused = portcullis(
+        &[
+            "inspection",
+            "search",
+            "--endpoint",
+            &cluster.endpoint(1),
+            "--origin",
+            "China",
+        ],
+        WITHIN,
+    )
+    .await;
+    assert!(
+        refused.code != Some(0) && refused.stderr.contains("two-letter"),
+        "{refused:?}"
+    );
+
+    let before = search(&cluster, &[gone]).await;
+    let index = cluster.node(1).data().join("search");
+    std::fs::remove_dir_all(&index).unwrap();
+    assert_eq!(search(&cluster, &[gone]).await, before, "deleted while the node runs");
+    cluster.kill_all().await;
+    cluster.node(1).start();
+    assert_eq!(search(&cluster, &[gone]).await, before, "after a crash");
+    assert_eq!(containers(&cluster, &[]).await, [coffee, tyres, gone]);
+
+    cluster.kill_all().await;
+    let mut other = Cluster::start(1, Vec::new()).await;
+    declare(&other, coffee, "090111", "Coffee", "BR").await;
+    other.kill_all().await;
+    let foreign = other.node(1).data().join("search");
+    std::fs::remove_dir_all(&foreign).unwrap();
+    std::fs::rename(&index, &foreign).unwrap();
+    other.node(1).start();
+    assert_eq!(
+        containers(&other, &[]).await,
+        [coffee],
+        "the index of another log is not used"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_rule_is_back_tested_and_a_missing_field_is_neither_a_match_nor_a_miss() {
+    let cluster = Cluster::start(1, Vec::new()).await;
+    for (container, origin) in [("AAAU1", "EC"), ("AAAU2", "NL"), ("AAAU3", ""), ("AAAU4", "EC")] {
+        declare(&cluster, container, "080390", "Bananas", origin).await;
+    }
+    assert_eq!(containers(&cluster, &[]).await.len(), 4);
+    let endpoint = cluster.endpoint(1);
+    let test =
+        async |more: &[&str]| portcullis(&[&["rule", "test", "--endpoint", &endpoint], more].concat(), WITHIN).await;
+    let rule = "goods.exists(g, g.hs_code.startsWith('08') && g.origin == 'EC')";
+    let tested = test(&[rule]).await.good();
+    assert_eq!(
+        [&tested["inspections"], &tested["matched"], &tested["unknown"]],
+        [4, 2, 1],
+        "{tested}"
+    );
+    assert_eq!(tested["examples"][0]["inspection"]["equipment_id"], "AAAU4");
+    assert!(
+        tested["unknown_reason"].as_str().unwrap().contains("origin"),
+        "{tested}"
+    );
+    assert_eq!(test(&[rule, "--until", "2020-01-01"]).await.good()["inspections"], 0);
+    let misspelt = test(&["container.gros_kg > 1"]).await;
+    assert!(
+        misspelt.code == Some(1) && misspelt.stderr.contains("container.gross_kg"),
+        "{misspelt:?}"
+    );
+}
