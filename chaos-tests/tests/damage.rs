@@ -355,7 +355,7 @@ async fn a_replica_that_differs_stops_itself(cluster: &mut Cluster, load: &Load,
         &[
             "the node has to stop",
             "differs from that of the majority",
-            "keep its data folder for the auditors",
+            "keep its data directory for the auditors",
             "new one with a new id",
         ],
     );

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 const HOUSE: &[(&str, &str, Option<&[&str]>)] = &[
     ("proto", "portcullis-proto", Some(&[])),
     ("actors/domain", "portcullis-domain", Some(&[])),
+    ("actors/rules", "portcullis-rules", Some(&["portcullis-domain"])),
     ("actors/detectors", "portcullis-detectors", Some(&["portcullis-domain"])),
     (
         "actors/learning",
@@ -37,6 +38,12 @@ const HOUSE: &[(&str, &str, Option<&[&str]>)] = &[
         "portcullis-consensus",
         Some(&["portcullis-domain", "portcullis-wire", "portcullis-proto"]),
     ),
+    ("node/search", "portcullis-search", Some(&["portcullis-domain"])),
+    (
+        "actors/watchlist",
+        "portcullis-watchlist",
+        Some(&["portcullis-domain", "portcullis-detectors"]),
+    ),
     ("node/identity", "portcullis-identity", Some(&["portcullis-domain"])),
     (
         "node/client",
@@ -61,6 +68,8 @@ const HOUSE: &[(&str, &str, Option<&[&str]>)] = &[
             "portcullis-domain",
             "portcullis-identity",
             "portcullis-proto",
+            "portcullis-rules",
+            "portcullis-search",
             "portcullis-wire",
         ]),
     ),
@@ -78,8 +87,10 @@ const HOUSE: &[(&str, &str, Option<&[&str]>)] = &[
             "portcullis-identity",
             "portcullis-learning",
             "portcullis-proto",
+            "portcullis-rules",
             "portcullis-server",
             "portcullis-simulator",
+            "portcullis-watchlist",
             "portcullis-wire",
         ]),
     ),
@@ -92,6 +103,8 @@ const HOUSE: &[(&str, &str, Option<&[&str]>)] = &[
 const CONFINED: &[(&str, &str)] = &[
     ("openraft", "node/consensus"),
     ("sled", "node/consensus"),
+    ("rusqlite", "node/search"),
+    ("cel", "actors/rules"),
     ("ractor", "actors"),
     // It replaces clock and entropy of the C library in whatever links it.
     ("mad-turmoil", "chaos-tests/sim"),

@@ -35,7 +35,7 @@ fn documents() -> Vec<(String, Vec<u8>)> {
     let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(std::path::PathBuf::from);
     match root.and_then(|root| std::fs::read(root.join("n42/passthrough.n42")).ok()) {
         Some(bytes) => documents.push(("recorded pass".to_owned(), bytes)),
-        None => eprintln!("skipped: n42/passthrough.n42 is not below PORTCULLIS_TEST_DATA"),
+        None => portcullis_test_support::Missing::OutsideData.skip("n42/passthrough.n42"),
     }
     documents
 }

@@ -7,7 +7,7 @@ pub(crate) fn load(path: &str) -> Option<Vec<u8>> {
     let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
     let bytes = root.and_then(|root| std::fs::read(root.join(path)).ok());
     if bytes.is_none() {
-        eprintln!("skipped: test data file {path} is not below PORTCULLIS_TEST_DATA");
+        portcullis_test_support::Missing::OutsideData.skip(path);
     }
     bytes
 }
@@ -17,7 +17,7 @@ pub(crate) fn list(folder: &str) -> Vec<String> {
     let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
     let entries = root.and_then(|root| std::fs::read_dir(root.join(folder)).ok());
     let Some(entries) = entries else {
-        eprintln!("skipped: test data folder {folder} is not below PORTCULLIS_TEST_DATA");
+        portcullis_test_support::Missing::OutsideData.skip(folder);
         return Vec::new();
     };
     let mut names: Vec<String> = entries

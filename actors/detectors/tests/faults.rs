@@ -24,7 +24,7 @@ fn load(name: &str) -> Option<Vec<u8>> {
             .find_map(|folder| std::fs::read(root.join(folder).join(name)).ok())
     });
     if bytes.is_none() {
-        eprintln!("skipped: test data file {name} is not in {FOLDERS:?} below PORTCULLIS_TEST_DATA");
+        portcullis_test_support::Missing::OutsideData.skip(name);
     }
     bytes
 }

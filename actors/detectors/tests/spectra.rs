@@ -32,7 +32,7 @@ impl Pass {
     fn of(path: &str) -> Option<Self> {
         let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
         let Some(bytes) = root.and_then(|root| std::fs::read(root.join(path)).ok()) else {
-            eprintln!("skipped: test data file {path} is not below PORTCULLIS_TEST_DATA");
+            portcullis_test_support::Missing::OutsideData.skip(path);
             return None;
         };
         let record = n42::read(&bytes).unwrap();

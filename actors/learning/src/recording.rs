@@ -246,7 +246,7 @@ mod tests {
         let path = std::env::var_os("PORTCULLIS_TEST_DATA").map(|folder| Path::new(&folder).join("n42").join(name));
         let found = path.and_then(|path| std::fs::read(path).ok());
         if found.is_none() {
-            eprintln!("skipped: {name} is not there; PORTCULLIS_TEST_DATA names the folder of public input files");
+            portcullis_test_support::Missing::OutsideData.skip(format_args!("n42/{name}"));
         }
         found
     }

@@ -186,7 +186,7 @@ struct Real {
 fn real_scans() -> Vec<Real> {
     let folder = std::env::var_os("PORTCULLIS_TEST_DATA").map(|root| PathBuf::from(root).join("recorded"));
     let Some(folder) = folder.filter(|folder| folder.join("labels.csv").exists()) else {
-        eprintln!("skipped: test data file recorded/labels.csv is not below PORTCULLIS_TEST_DATA");
+        portcullis_test_support::Missing::OutsideData.skip("recorded/labels.csv");
         return Vec::new();
     };
     let mut labels = csv::Reader::from_path(folder.join("labels.csv")).unwrap();

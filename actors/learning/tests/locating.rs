@@ -313,8 +313,9 @@ const REAL: [Real; 4] = [
 
 /// The real scans with their files of this name, in which `#` stands for the number; none without the outside data.
 fn real_files(name: &str) -> Vec<(&'static Real, Vec<u8>)> {
-    let Some(data) = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from) else {
-        eprintln!("SKIPPED: PORTCULLIS_TEST_DATA is not set");
+    let data = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
+    let Some(data) = data.filter(|data| data.join("recorded").is_dir()) else {
+        portcullis_test_support::Missing::OutsideData.skip("recorded");
         return Vec::new();
     };
     let read = |number: usize| std::fs::read(data.join("recorded").join(name.replace('#', &number.to_string())));

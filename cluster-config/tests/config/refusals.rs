@@ -488,7 +488,7 @@ fn what_the_check_passes_starts() {
         .map(|root| root.join("faults/15-three-nodes.toml"))
         .filter(|path| path.exists());
     let Some(path) = path else {
-        eprintln!("skipped: test data file faults/15-three-nodes.toml is not below PORTCULLIS_TEST_DATA");
+        portcullis_test_support::Missing::OutsideData.skip("faults/15-three-nodes.toml");
         return;
     };
     let error = NodeConfig::load(Some(&path), std::iter::empty(), &[]).unwrap_err();

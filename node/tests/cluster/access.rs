@@ -81,7 +81,7 @@ async fn strangers_and_those_who_lost_their_certificate_are_refused_and_the_hone
     std::fs::rename(port.path("person-ben.pem"), port.path("ben-before.pem")).unwrap();
     port.issue(&other, "person", "ben").await;
     let foreign = port.by("person-ben", &["cluster", "status"]).await;
-    refused(&foreign, "not known to the authority in your file");
+    refused(&foreign, "cannot be verified with the CA in your identity file");
 
     port.grant("system/tos-1", "viewer", &[]).await;
     port.by("system-tos-1", &["lane", "ls"]).await.good();
@@ -125,7 +125,7 @@ async fn strangers_and_those_who_lost_their_certificate_are_refused_and_the_hone
     let mut remark = String::new();
     let cut = remarks.read_line(&mut remark);
     tokio::time::timeout(RUN, cut).await.expect("it is cut off").unwrap();
-    assert!(remark.contains("No node continues"), "{remark}");
+    assert!(remark.contains("unavailable on all nodes"), "{remark}");
     following.kill().await.unwrap();
 
     // A node that shows the certificate of another one does not start.
@@ -134,7 +134,7 @@ async fn strangers_and_those_who_lost_their_certificate_are_refused_and_the_hone
     std::fs::write(port.path("swapped.toml"), swapped).unwrap();
     let swapped = run_node(&port.path("swapped.toml")).await;
     assert!(
-        swapped.contains("it is that of node-3, and this is node-2"),
+        swapped.contains("it belongs to node-3, but this is node-2"),
         "{swapped}"
     );
 }
@@ -216,7 +216,7 @@ async fn certificates_and_their_authority_are_exchanged_under_load_and_no_reques
     write("authorities.pem", &new);
     until_read(before).await;
     // Ben has one of the old authority.
-    refused(&port.by("person-ben", &["cluster", "status"]).await, "authority");
+    refused(&port.by("person-ben", &["cluster", "status"]).await, "with the CA");
     let status = port.by("person-ana", &["cluster", "status"]).await.good();
     assert_eq!(status["health"], "healthy", "{status}");
 }

@@ -42,7 +42,7 @@ async fn a_backup_is_restored_as_a_new_cluster_that_serves_what_the_old_one_knew
     // Nobody answers where this asks.
     let alone = ["backup", "--endpoint", "127.0.0.1:1", "--timeout", "100ms"];
     let busy = run(&alone, &[("--data-dir", &data), ("--to", &to)]).await;
-    assert!(busy.stderr.contains("node-2 runs, and could not be asked"), "{busy:?}");
+    assert!(busy.stderr.contains("node-2 is running, but the request"), "{busy:?}");
     for id in cluster.ids() {
         cluster.node(id).stop().await;
     }

@@ -236,7 +236,7 @@ async fn doctor_and_the_start_refuse_the_same_certificates_and_both_see_the_whol
     company.configure(&[("authorities", "root.cer")]);
     let told = company.doctor().await;
     assert!(
-        told.contains("ends in 23 h") || told.contains("ends in 24 h"),
+        told.contains("expires in 23 h") || told.contains("expires in 24 h"),
         "the intermediate expires first: {told}"
     );
 }

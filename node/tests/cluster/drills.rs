@@ -108,7 +108,7 @@ async fn with_roles_and_a_second_person_a_certificate_ends_while_an_officer_rule
     let refused = by(operator, &run).await;
     assert_eq!(refused.code, Some(16), "{refused:?}");
     assert!(
-        refused.stderr.contains("second person") && refused.stderr.contains("lack a role"),
+        refused.stderr.contains("second person") && refused.stderr.contains("lack a required role"),
         "{refused:?}"
     );
 
@@ -123,7 +123,7 @@ async fn with_roles_and_a_second_person_a_certificate_ends_while_an_officer_rule
     by("person-officer-2", &approve).await.good();
     may_begin(&[&mine, "--endpoint", &endpoints, "--identity", &identity(operator)]).await;
     let denied = by("person-officer-2", "drill stop").await;
-    assert!(denied.stderr.contains("the drill goes on"), "{denied:?}");
+    assert!(denied.stderr.contains("the drill is still running"), "{denied:?}");
     let report = by(operator, &run).await.good();
     assert!(
         report["checks"].to_string().contains("Every ruling counts once"),
@@ -304,7 +304,7 @@ async fn nothing_stays_behind_when_whoever_leads_a_drill_is_gone_or_the_margin_i
         aborted.json()["reason"]
             .as_str()
             .unwrap()
-            .contains("node-3 does not answer"),
+            .contains("node-3 does not respond"),
         "{aborted:?}"
     );
 

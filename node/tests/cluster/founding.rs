@@ -111,7 +111,7 @@ async fn nodes_without_a_common_id_are_founded_together_once_all_are_there_and_s
     eventually("whoever is missing is named", async || {
         let refused = init("2s").await;
         let says = format!(
-            "Nothing was founded: node-3 does not answer at {}. Start node-3 and repeat",
+            "The cluster was not bootstrapped: node-3 does not answer at {}. Start node-3 and retry",
             named(3)
         );
         match refused.stderr.contains(&says) {

@@ -298,7 +298,7 @@ async fn nodes_that_wait_are_founded_as_one_cluster() {
     .await;
     assert_eq!(refused.code, Some(1), "{refused:?}");
     assert!(
-        refused.stderr.contains("node-1 is asked and is not among them"),
+        refused.stderr.contains("node-1 received the request but is not among"),
         "{refused:?}"
     );
     let founded = cluster_command(&cluster, 1, &["init", "--members", &members.join(",")]).await;

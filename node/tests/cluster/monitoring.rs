@@ -352,6 +352,6 @@ async fn a_held_container_leads_to_its_trace_with_steps_of_all_nodes() {
             .iter()
             .any(|finding| finding["what"].as_str().unwrap().contains(text))
     };
-    assert!(says("the node runs at") && says("answers within"), "{found:?}");
+    assert!(says("the node runs at") && says("responds within"), "{found:?}");
     demo.interrupt().await;
 }

@@ -48,7 +48,7 @@ async fn a_node_reads_its_lanes_again_at_sighup_and_says_when_too_few_nodes_are_
     cluster.nodes.get_mut(&1).unwrap().kill().await;
     let silent = run(&["cluster", "status"]).await;
     assert!(
-        silent.stderr.contains("does not answer. Check that it runs"),
+        silent.stderr.contains("does not respond. Check that it is running"),
         "{silent:?}"
     );
 }

@@ -87,8 +87,8 @@ fn the_portal_pass_is_read_fast_enough_to_follow_a_lane() {
     let record = read(&bytes).unwrap();
     let taken = start.elapsed();
     eprintln!("{} samples in {taken:?}", record.samples.len());
-    // The pass itself lasts 33 s. Release builds take a tenth of this; the slack is for loaded machines.
-    assert!(taken < Duration::from_secs(2), "{taken:?}");
+    // The pass itself lasts 33 s. The `n42` bench measures the actual speed.
+    assert!(taken < Duration::from_secs(33), "{taken:?}");
 }
 
 #[test]

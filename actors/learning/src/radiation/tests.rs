@@ -99,7 +99,7 @@ fn the_public_table_is_told_apart_by_class_better_than_by_chance() {
     let path = std::env::var_os("PORTCULLIS_TEST_DATA")
         .map(|root| std::path::PathBuf::from(root).join("spectra/spectra_2x4x16_nai.csv"));
     let Some(text) = path.and_then(|path| std::fs::read_to_string(path).ok()) else {
-        eprintln!("skipped: test data file spectra/spectra_2x4x16_nai.csv is not below PORTCULLIS_TEST_DATA");
+        portcullis_test_support::Missing::OutsideData.skip("spectra/spectra_2x4x16_nai.csv");
         return;
     };
     // A handful of rows is enough here; the whole table is for `evaluate` in release mode.

@@ -12,7 +12,7 @@ fn load(name: &str) -> Option<Vec<Record>> {
         .map(|root| root.join("customs").join(name))
         .filter(|path| path.exists());
     let Some(path) = path else {
-        eprintln!("skipped: test data file customs/{name} is not below PORTCULLIS_TEST_DATA");
+        portcullis_test_support::Missing::OutsideData.skip(format_args!("customs/{name}"));
         return None;
     };
     Some(read_records(&path).unwrap())

@@ -9,7 +9,7 @@ fn records(name: &str) -> Option<Vec<Record>> {
     let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
     let path = root.map(|root| root.join(name)).filter(|path| path.exists());
     let Some(path) = path else {
-        eprintln!("skipped: test data file {name} is not below PORTCULLIS_TEST_DATA");
+        portcullis_test_support::Missing::OutsideData.skip(name);
         return None;
     };
     Some(read_records(&path).unwrap_or_else(|error| panic!("{error}")))
