@@ -18,6 +18,7 @@ const FILE: &str = "inspections.sqlite";
 const VFS: &str = "unix-excl";
 
 /// `hour` has the first and last inspection announced in each hour, which turns a date range into a range of row ids.
+/// Short prefixes, which match most rows, have posting lists of their own; FTS5 merges those of longer ones in memory for each query.
 const SCHEMA: &str = "
     CREATE TABLE cursor (id INTEGER PRIMARY KEY, entry INTEGER NOT NULL, digest BLOB NOT NULL);
     CREATE TABLE inspection (
@@ -26,7 +27,7 @@ const SCHEMA: &str = "
     CREATE TABLE hour (hour INTEGER PRIMARY KEY, first INTEGER NOT NULL, last INTEGER NOT NULL);
     CREATE INDEX concluded ON inspection (no) WHERE concluded;
     CREATE VIRTUAL TABLE terms USING fts5 (
-        goods, codes, content = '', contentless_delete = 1, tokenize = 'unicode61 remove_diacritics 2'
+        goods, codes, content = '', contentless_delete = 1, prefix = '3 4 5', tokenize = 'unicode61 remove_diacritics 2'
     );";
 
 /// The search index in a directory.

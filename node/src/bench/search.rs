@@ -76,8 +76,10 @@ impl Row {
 struct Measured {
     rows: Vec<Row>,
     rebuild_s: f64,
-    /// The peak of resident memory, less what the idle node had.
-    more_memory_mb: f64,
+    /// The peak of resident memory during the searches, less what the idle node had.
+    search_memory_mb: f64,
+    /// The same during the rebuild, with what the writes need.
+    rebuild_memory_mb: f64,
     index_mb: u64,
     /// The rebuilt index gave the same results.
     same_results: bool,
@@ -107,7 +109,8 @@ pub(super) async fn run(global: &GlobalOptions, args: &SearchBenchArgs) -> anyho
     });
     let document = json!({
         "closed": args.closed, "rows": rows.collect::<Vec<_>>(), "rebuild_s": measured.rebuild_s,
-        "more_memory_mb": measured.more_memory_mb, "index_mb": measured.index_mb, "same_results": measured.same_results,
+        "search_memory_mb": measured.search_memory_mb, "rebuild_memory_mb": measured.rebuild_memory_mb,
+        "index_mb": measured.index_mb, "same_results": measured.same_results,
     });
     print_document(global, || document, |screen| text(&measured, screen))?;
     if measured.same_results {
@@ -157,9 +160,12 @@ async fn measure(bed: &mut Bed, args: &SearchBenchArgs, catalogue: Catalogue) ->
     until(system, &address, within, |status| status.indexed >= entries).await?;
     let pid = system.server(1)?.pid().context("the node runs")?;
     let peak = || super::cpu::peak_resident_mb(pid).context("this system does not report the memory of a process");
-    // Resets the peak to what is resident now.
-    std::fs::write(format!("/proc/{pid}/clear_refs"), "5").context("resetting the peak memory of the node")?;
-    let (at_start, channel) = (peak()?, connect(&address)?);
+    let resident = || {
+        // Resets the peak to what is resident now.
+        std::fs::write(format!("/proc/{pid}/clear_refs"), "5").context("resetting the peak memory of the node")?;
+        peak()
+    };
+    let (idle, channel) = (resident()?, connect(&address)?);
     let (mut rows, mut before) = (Vec::new(), Vec::new());
     for (name, request) in &searches {
         let (mut latencies, mut results) = (Vec::new(), Vec::new());
@@ -171,6 +177,7 @@ async fn measure(bed: &mut Bed, args: &SearchBenchArgs, catalogue: Catalogue) ->
         rows.push(Row::new(name, Some(results.len()), latencies));
         before.push(results);
     }
+    let search_memory_mb = (peak()? - idle).round();
     let mut quiet = Vec::new();
     let (series, mut number) = (Series::random(), 0);
     let template = Template::new(&series.announce(), series);
@@ -191,6 +198,7 @@ async fn measure(bed: &mut Bed, args: &SearchBenchArgs, catalogue: Catalogue) ->
     bed.step();
 
     bed.say("rebuilding the search index under writes");
+    let idle = resident()?;
     let index = data.join("search");
     let (index_mb, begun) = (size_of(&index)? / 1_000_000, Instant::now());
     std::fs::remove_dir_all(&index).with_context(|| format!("deleting {}", index.display()))?;
@@ -216,7 +224,8 @@ async fn measure(bed: &mut Bed, args: &SearchBenchArgs, catalogue: Catalogue) ->
     Ok(Measured {
         rows,
         rebuild_s: (rebuilt.get().unwrap_or_default().as_secs_f64() * 10.0).round() / 10.0,
-        more_memory_mb: (peak()? - at_start).round(),
+        search_memory_mb,
+        rebuild_memory_mb: (peak()? - idle).round(),
         index_mb,
         same_results: before == after,
     })
@@ -355,7 +364,11 @@ fn text(measured: &Measured, screen: Screen) -> String {
     });
     let facts = screen.facts(&[
         ("Rebuild", format!("{} s", measured.rebuild_s)),
-        ("More memory", format!("{} MB", measured.more_memory_mb)),
+        ("Memory for searches", format!("{} MB", measured.search_memory_mb)),
+        (
+            "Memory for rebuild and writes",
+            format!("{} MB", measured.rebuild_memory_mb),
+        ),
         ("Index on disk", format!("{} MB", measured.index_mb)),
     ]);
     format!("{}\n\n{facts}", screen.table(&COLUMNS, rows.collect()))

@@ -119,9 +119,13 @@ fn text(tested: &v1::TestRuleResponse, screen: Screen) -> String {
             .chain(numbers)
             .collect()
     });
-    let mut parts = vec![screen.paragraph(&summary), screen.table(&COLUMNS, rows.collect())];
+    let mut text = format!(
+        "{}\n\n{}\n",
+        screen.paragraph(&summary),
+        screen.table(&COLUMNS, rows.collect())
+    );
     if matched > 0 {
-        parts.push(screen.section("Newest matches", |screen| search::table(&tested.examples, screen)));
+        text += &screen.section("Newest matches", |screen| search::table(&tested.examples, screen));
     }
-    parts.join("\n\n")
+    text.trim_end().to_owned()
 }

@@ -195,7 +195,7 @@ fn hits_text(query: &str, hits: &[Hit<'_>], files: &[String], screen: Screen) ->
         hits.len(),
         if hits.len() == 1 { "hit" } else { "hits" }
     );
-    screen.section(&title, |screen| {
+    let section = screen.section(&title, |screen| {
         let each = hits.iter().map(|hit| {
             screen.facts(&[
                 (
@@ -214,5 +214,6 @@ fn hits_text(query: &str, hits: &[Hit<'_>], files: &[String], screen: Screen) ->
             ])
         });
         each.collect::<Vec<_>>().join("\n\n")
-    })
+    });
+    section.trim().to_owned()
 }
