@@ -108,8 +108,9 @@ impl Cluster {
             nodes: Vec::new(),
         };
         for _ in 0..size {
-            let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-            cluster.addresses.push(listener.local_addr().unwrap());
+            cluster
+                .addresses
+                .push(portcullis_client::loopback::free_port().unwrap());
             cluster.folders.push(tempfile::tempdir().unwrap());
             cluster.nodes.push(None);
         }
