@@ -109,7 +109,13 @@ async fn readings_that_cannot_be_are_refused_become_findings_and_never_lead_to_a
     scale.say(FromDevice::Reading(true_one.clone())).await;
     scale.say(FromDevice::Reading(true_one)).await;
     assert_eq!(scale.refusal().await, (6, "READING_REPLAYED".to_owned()));
-    assert_eq!(cluster.head().await.size, before, "what is refused is not in the log");
+    // Alarms and membership entries may be logged meanwhile.
+    let size = cluster.head().await.size;
+    if size > before {
+        let logged = cluster.events(2, before, size).await;
+        let recorded = logged.iter().any(|event| event.kind.starts_with("evidence"));
+        assert!(!recorded, "what is refused is not in the log: {logged:?}");
+    }
 
     // The stream has gone on through all of that.
     let read = camera.reading(recognition(), about, SampleNo(1));
