@@ -115,6 +115,9 @@ async fn readings_that_cannot_be_are_refused_become_findings_and_never_lead_to_a
         let logged = cluster.events(2, before, size).await;
         let recorded = logged.iter().any(|event| event.kind.starts_with("evidence"));
         assert!(!recorded, "what is refused is not in the log: {logged:?}");
+        let timeline = cluster.inspection(2, inspection).await.timeline;
+        let changed = timeline.iter().any(|event| event.entry >= before);
+        assert!(!changed, "no entry is about the inspection: {timeline:?}");
     }
 
     // The stream has gone on through all of that.
