@@ -75,6 +75,10 @@ mutants! {
     RetriesStop "retries-stop" "P10" "An actor's command that had no answer is not asked about again.";
     NeverDown "never-down" "P10" "A node that is silent is never declared down.";
     PurgesTooMuch "purges-too-much" "raft" "The log is purged one entry beyond the newest snapshot.";
+    DrawsAgain "draws-again" "P15" "A container that is withdrawn and announced again gets a new draw and loses its selection.";
+    SelectionLowered "selection-lowered" "P15" "Reselection after an amendment drops earlier controls.";
+    HoldOverlooked "hold-overlooked" "P15" "A container on hold can be released.";
+    OneOfficerIsEnough "one-officer-is-enough" "P15" "The officer who requested a four-eyes action can approve it.";
 }
 
 static CHOSEN: AtomicUsize = AtomicUsize::new(usize::MAX);
