@@ -266,7 +266,7 @@ impl FusionActor {
                     .filter(|one| !one.steps.is_empty()),
             );
             let stop = FusionRule::AllEvidence.first_stop(
-                policy,
+                &case.policy_for(policy),
                 &Case {
                     manifest: &case.manifest,
                     evidence: &evidence,

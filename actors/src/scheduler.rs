@@ -107,7 +107,7 @@ impl Role for SchedulerActor {
             self.seen = ledger.number();
             self.seen_at = Instant::now();
         }
-        self.enqueue();
+        self.enqueue(&ledger);
         self.assign(&ledger);
         Ok(())
     }
@@ -155,7 +155,7 @@ impl SchedulerActor {
         }
     }
 
-    fn enqueue(&mut self) {
+    fn enqueue(&mut self, ledger: &Ledger) {
         let now = self.context.now();
         let pending: Vec<SchedulerTicket> = self.context.commands.pending().copied().collect();
         let due: Vec<InspectionNo> = self
@@ -163,6 +163,11 @@ impl SchedulerActor {
             .iter()
             .take_while(|(ready_at, _)| *ready_at <= now)
             .map(|(_, no)| *no)
+            .filter(|no| {
+                ledger
+                    .inspection(*no)
+                    .is_some_and(|case| !ledger.awaits_selection(case))
+            })
             .filter(|no| !pending.contains(&SchedulerTicket::Enqueue(*no)))
             .collect();
         for inspection in due {

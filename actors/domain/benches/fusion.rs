@@ -92,6 +92,7 @@ fn inspection(apart: bool) -> Inspection {
         declarations: Vec::new(),
         attention: portcullis_domain::ruling::Attention::default(),
         second_look: None,
+        targeting: Default::default(),
     }
 }
 

@@ -97,13 +97,18 @@ impl LaneActor {
         } else if !lane.open {
             self.turn_away(DeviceReason::LaneClosed, format!("{} is closed to containers", self.id));
         } else {
-            self.claim(case);
+            self.claim(ledger, case);
         }
     }
 
-    fn claim(&mut self, case: &Inspection) {
+    fn claim(&mut self, ledger: &Ledger, case: &Inspection) {
         let Some(standing) = &self.standing else { return };
-        match case.stage {
+        // Selection follows the scoring of the manifest within moments.
+        let stage = match ledger.awaits_selection(case) {
+            true => Stage::Announced,
+            false => case.stage,
+        };
+        match stage {
             // Also one that another lane has called up: it stands here and not there.
             Stage::Profiled | Stage::Queued | Stage::Assigned { .. } => {
                 if self.has_quorum() {

@@ -131,13 +131,14 @@ roles! {
     9 Administrator "administrator" "Grants and revokes roles, and founds, upgrades and changes the cluster.",
     10 Monitor "monitor" "Reads metrics and the status of the cluster, and nothing about containers or people.",
     11 Observer "observer" "Reads containers, lanes, alarms and policies, but not the decision log.",
+    12 PrivacyOfficer "privacy-officer" "Exports and erases personal data, and sets retention periods and legal holds.",
 }
 
 impl Role {
     /// The cluster version from which it can be granted.
     pub fn since(self) -> Version {
         match self {
-            Self::Monitor | Self::Observer => Version::V3,
+            Self::Monitor | Self::Observer | Self::PrivacyOfficer => Version::V3,
             _ => Version::V2,
         }
     }

@@ -171,6 +171,10 @@ finding_codes! {
     224 SubstanceFound "SUBSTANCE_FOUND" "The drift time of a peak matches a known substance.",
     225 TraceUnusable "TRACE_UNUSABLE" "A swab analysis is unusable.",
     226 TraceAlarm "TRACE_ALARM" "The trace detector raised its own alarm.",
+    // About selection.
+    240 SelectedForCheck "SELECTED_FOR_CHECK" "The container is selected for a document check.",
+    241 SelectedForExamination "SELECTED_FOR_EXAMINATION" "The container is selected for a physical examination.",
+    242 OnHold "ON_HOLD" "An officer has put the container on hold.",
 }
 
 impl FindingCode {
@@ -196,7 +200,10 @@ impl FindingCode {
             | Self::ModelAbstained
             | Self::ContainerLocated
             | Self::EmptyVerified
-            | Self::RowsDead => Version::V3,
+            | Self::RowsDead
+            | Self::SelectedForCheck
+            | Self::SelectedForExamination
+            | Self::OnHold => Version::V3,
             _ => Version::V1,
         }
     }
@@ -414,6 +421,9 @@ mod tests {
             F::Simulated,
             F::HiddenInExercise,
             F::LeftUnreleased,
+            F::SelectedForCheck,
+            F::SelectedForExamination,
+            F::OnHold,
         ];
         for version in Version::ALL {
             for code in FindingCode::ALL {

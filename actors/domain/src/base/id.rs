@@ -99,6 +99,11 @@ number_id! {
     PassNo(u32), ""
 }
 
+number_id! {
+    /// A targeting rule: the number of the command that added it.
+    RuleNo(u64), "rule-"
+}
+
 impl NodeId {
     /// No node: the first node has number 1.
     pub const NONE: Self = Self(0);
@@ -298,6 +303,14 @@ label_id! {
 label_id! {
     /// A terminal of the port.
     TerminalId
+}
+label_id! {
+    /// The name of a targeting rule.
+    RuleName
+}
+label_id! {
+    /// The name of a watch list.
+    ListName
 }
 label_id! {
     /// A detector or lane controller.

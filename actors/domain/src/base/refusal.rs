@@ -77,6 +77,10 @@ reasons! {
     43 DrillNotNow "DRILL_NOT_NOW" "The drill cannot start or continue now.",
     44 ReadingsAtRisk "READINGS_AT_RISK" "Some raw readings may exist only on nodes that are down.",
     45 UnknownAccount "UNKNOWN_ACCOUNT" "The identity provider account is not bound to a person.",
+    46 ControlOutstanding "CONTROL_OUTSTANDING" "A hold or an outstanding control prevents the release.",
+    47 UnknownRule "UNKNOWN_RULE" "There is no such targeting rule.",
+    48 UnknownList "UNKNOWN_LIST" "There is no such watch list.",
+    49 LegalHold "LEGAL_HOLD" "A legal hold prevents the erasure.",
 }
 
 impl fmt::Display for RefusalReason {

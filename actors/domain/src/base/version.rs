@@ -88,6 +88,8 @@ rules! {
     V3 FourEyesAreIndependent "Two rulings that one person could have made raise an alarm, and nobody involved closes such an alarm.",
     V3 RemovalsAreAuthorized "A seized container that leaves without an authorized removal raises an alarm.",
     V3 ReferencesHaveTags "A declaration's reference with a declarant's tag matches the same reference without one.",
+    V3 ContainersAreSelected "A policy, rules, watch lists and holds choose the controls of each container, and examinations are recorded.",
+    V3 PersonalDataIsErasable "Commands hold commitments to names, and the ledger keeps no name.",
 }
 
 impl Version {

@@ -10,7 +10,7 @@ use std::str::FromStr;
 use imbl::OrdMap;
 
 use crate::base::codec::canonical;
-use crate::base::id::{EntryNo, InvalidId, LaneId, NodeId, Principal, Timestamp};
+use crate::base::id::{EntryNo, InvalidId, LaneId, ListName, NodeId, Principal, Timestamp};
 use crate::base::version::Version;
 use crate::freight::equipment::EquipmentId;
 use crate::screening::chart_key::ChartKey;
@@ -43,6 +43,10 @@ pub enum AlarmKey {
     Archive(NodeId),
     /// A node has seen signs of an attack or of misuse.
     Security(Threat),
+    /// The key of the random draw was replaced, or its rate was lowered.
+    Draw,
+    /// A watch list is older than its maximum age, or unreadable.
+    List(ListName),
 }
 
 /// What security monitoring looks for.
@@ -77,7 +81,9 @@ impl Threat {
 
 canonical!(enum AlarmKey {
     1 => Exit(equipment), 2 => Drift(chart), 3 => Node(node), 4 => Clock(node), 5 => Disk(node), 6 => Lane(lane),
-    7 => Alone(equipment), 8 => Lost(readings), 9 => Archive(node), 10 => Security(threat)
+    7 => Alone(equipment), 8 => Lost(readings), 9 => Archive(node), 10 => Security(threat),
+    11 => Draw,
+    12 => List(name)
 });
 
 impl AlarmKey {
@@ -94,13 +100,15 @@ impl AlarmKey {
             Self::Lost(_) => "lost",
             Self::Archive(_) => "archive",
             Self::Security(_) => "security",
+            Self::Draw => "draw",
+            Self::List(_) => "list",
         }
     }
 
     /// The cluster version from which it can be raised.
     pub fn since(&self) -> Version {
         match self {
-            Self::Lost(_) | Self::Archive(_) | Self::Security(_) => Version::V3,
+            Self::Lost(_) | Self::Archive(_) | Self::Security(_) | Self::Draw | Self::List(_) => Version::V3,
             _ => Version::V2,
         }
     }
@@ -115,6 +123,8 @@ impl fmt::Display for AlarmKey {
             Self::Node(node) | Self::Clock(node) | Self::Disk(node) | Self::Archive(node) => write!(f, "{}", node.0),
             Self::Lost(readings) => write!(f, "{readings}"),
             Self::Security(threat) => f.write_str(threat.as_str()),
+            Self::Draw => f.write_str("changed"),
+            Self::List(name) => write!(f, "{name}"),
             Self::Lane(lane) => write!(f, "{}", lane.0),
         }
     }
@@ -126,7 +136,7 @@ impl FromStr for AlarmKey {
     fn from_str(text: &str) -> Result<Self, InvalidId> {
         let invalid = || {
             let why = "expected exit:<container>, alone:<container>, drift:<chart>, node:<id>, clock:<id>, disk:<id>, archive:<id>, \
-                       lane:<id>, lost:<count> or security:<kind>";
+                       lane:<id>, lost:<count>, security:<kind>, list:<name> or draw:changed";
             InvalidId::new("alarm", text, why)
         };
         match text.split_once(':') {
@@ -139,6 +149,8 @@ impl FromStr for AlarmKey {
             Some(("lane", lane)) => lane.parse().map(Self::Lane),
             Some(("archive", node)) => node.parse().map(Self::Archive),
             Some(("lost", readings)) => readings.parse().map(Self::Lost).map_err(|_| invalid()),
+            Some(("draw", "changed")) => Ok(Self::Draw),
+            Some(("list", name)) => name.parse().map(Self::List),
             Some(("security", kind)) => {
                 let threat = Threat::ALL.into_iter().find(|threat| threat.as_str() == kind);
                 threat.map(Self::Security).ok_or_else(invalid)
@@ -269,8 +281,10 @@ impl Alarms {
         if let Some(known) = self.0.get_mut(key) {
             // What has happened once does not end by itself: there is nothing more to wait for.
             match known.returned_at.is_some()
-                || matches!(key, AlarmKey::Exit(_) | AlarmKey::Alone(_) | AlarmKey::Security(_))
-            {
+                || matches!(
+                    key,
+                    AlarmKey::Exit(_) | AlarmKey::Alone(_) | AlarmKey::Security(_) | AlarmKey::Draw
+                ) {
                 true => drop(self.0.remove(key)),
                 false => known.acknowledged = Some(response),
             }

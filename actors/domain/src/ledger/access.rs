@@ -4,9 +4,10 @@ use super::validation::check_reason;
 use super::{Activation, Decision, Ledger};
 use crate::auth::access::{Grant, Name, NameKind, Role};
 use crate::base::id::TerminalId;
-use crate::log::command::ExternalBody;
+use crate::log::command::{ExternalBody, TargetingCommand};
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
+use crate::screening::targeting::Action;
 
 /// More grants are no list that anybody looks through.
 const GRANTS_MAX: usize = 10_000;
@@ -68,6 +69,23 @@ impl Ledger {
             | ExternalBody::CloseLane { lane }
             | ExternalBody::SwitchLane { lane, .. }
             | ExternalBody::RemoveLane { lane } => [of_lane(*lane), None],
+            ExternalBody::Targeting(
+                TargetingCommand::Refer { inspection, .. }
+                | TargetingCommand::RecordExamination { inspection, .. }
+                | TargetingCommand::AddPhoto { inspection, .. }
+                | TargetingCommand::Approve {
+                    action: Action::Waive { inspection } | Action::ReverseSeizure { inspection },
+                    ..
+                },
+            ) => [self.inspection(*inspection).map(|case| &case.terminal), None],
+            // The terminal of a container that is not announced is unknown, so its hold takes a grant for the whole port.
+            ExternalBody::Targeting(
+                TargetingCommand::PlaceHold { equipment, .. }
+                | TargetingCommand::Approve {
+                    action: Action::LiftHold { equipment },
+                    ..
+                },
+            ) if of_container(equipment).is_some() => [of_container(equipment), None],
             ExternalBody::RecordExit { .. } => [None, None],
             _ => return vec![Scope::Port],
         };

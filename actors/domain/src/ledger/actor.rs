@@ -76,6 +76,7 @@ impl Ledger {
                 let case = self.known_inspection(*inspection)?;
                 allow(key, &ActorKey::Scheduler(case.terminal.clone()))?;
                 at_stage(case, case.stage == Stage::Profiled, "profiled")?;
+                at_stage(case, !self.awaits_selection(case), "selected")?;
                 if case.ready_at > self.now {
                     return Err(Refusal::new(
                         RefusalReason::StalePlan,
@@ -164,7 +165,7 @@ impl Ledger {
         Decision::event(Event::Profiled {
             inspection: no,
             evidence: evidence.clone(),
-            queued: case.ready_at <= self.now,
+            queued: case.ready_at <= self.now && !self.is_subject_to_selection(case),
         })
     }
 
@@ -202,6 +203,17 @@ impl Ledger {
         if mutant!(LaneTakenTwice, false, lane.next.is_some()) {
             return Err(busy(id));
         }
+        self.is_able(lane, case)?;
+        Decision::event(Event::Assigned {
+            inspection: no,
+            lane: id,
+            claimed: false,
+        })
+    }
+
+    /// Whether a lane has every sensor that a container needs.
+    fn is_able(&self, lane: &Lane, case: &Inspection) -> Result<(), Refusal> {
+        let (id, no) = (lane.spec.id, case.no);
         let can = lane.spec.modalities();
         let (_, policy) = self.policy_in_force()?;
         if let Some(missing) = case.needs(policy).into_iter().find(|one| !can.contains(one)) {
@@ -211,11 +223,7 @@ impl Ledger {
                 format!("{id} has no {missing}, which the policy requires of {no}"),
             ));
         }
-        Decision::event(Event::Assigned {
-            inspection: no,
-            lane: id,
-            claimed: false,
-        })
+        Ok(())
     }
 
     fn claim(&self, key: &ActorKey, no: InspectionNo) -> Result<Decision, Refusal> {
@@ -228,7 +236,12 @@ impl Ledger {
             elsewhere || matches!(case.stage, Stage::Profiled | Stage::Queued),
             "waiting, or called up to another lane",
         )?;
+        at_stage(case, !self.awaits_selection(case), "selected")?;
         self.takes(lane, case)?;
+        // Or a driver could turn a selected scan into a review by choosing a lane without the sensors.
+        if case.targeting.selection.as_ref().is_some_and(|one| one.draw.is_some()) {
+            self.is_able(lane, case)?;
+        }
         if mutant!(LaneTakenTwice, false, lane.is_busy()) {
             return Err(busy(id));
         }
@@ -460,7 +473,7 @@ impl Ledger {
         )
     }
 
-    fn policy_in_force(&self) -> Result<(Digest, &Policy), Refusal> {
+    pub(super) fn policy_in_force(&self) -> Result<(Digest, &Policy), Refusal> {
         self.policy()
             .map(|(digest, policy)| (digest, policy.as_ref()))
             .ok_or_else(|| Refusal::new(RefusalReason::NotFounded, "policy", "no policy is active"))

@@ -181,7 +181,7 @@ impl Ledger {
             due_at: amendment.due_at.filter(|at| Some(*at) != case.due_at),
             priority: amendment.priority.filter(|priority| *priority != case.priority),
         };
-        if changes != Amendment::default() && !case.is_waiting() {
+        if changes != Amendment::default() && !is_changeable(case) {
             return Err(Refusal::new(
                 RefusalReason::WrongStage,
                 "equipment_id",
@@ -210,7 +210,10 @@ impl Ledger {
             Some(declaration) => {
                 let at = self::replaces(case, &declaration, replaces, self.holds(Rule::ReferencesHaveTags))?;
                 let known = usize::try_from(at).ok().and_then(|at| case.each_declaration().get(at));
-                match known.is_some_and(|known| says_the_same(known, &declaration)) {
+                // From version 3 on, a node reuses the commitment to an unchanged name, so another commitment is another party.
+                let exact = self.holds(Rule::PersonalDataIsErasable);
+                let same_parties = |known: &PackedManifest| !exact || known.parties() == declaration.parties();
+                match known.is_some_and(|known| says_the_same(known, &declaration) && same_parties(known)) {
                     true => (None, None),
                     false => (Some(declaration), Some(at)),
                 }
@@ -268,7 +271,7 @@ impl Ledger {
             }
             let all = together(&declarations);
             all.check().map_err(|error| invalid("manifest", &error))?;
-            if !case.is_waiting()
+            if !is_changeable(case)
                 && let Some(what) = change_of_load(&all, &case.manifest)
             {
                 findings.push(Finding::new(
@@ -278,11 +281,13 @@ impl Ledger {
                 ));
             }
         }
-        let reopened = case.stage == Stage::Released && findings.iter().any(|one| one.code == FindingCode::GoodsLate);
-        let after = match (reopened, &declaration) {
-            (true, _) => Stage::UnderReview,
-            (false, Some(_)) if case.is_waiting() => Stage::Announced,
-            _ => case.stage,
+        let late = findings.iter().any(|one| one.code == FindingCode::GoodsLate);
+        let weighed_again = declaration.is_some() && is_changeable(case);
+        let reopened = case.stage == Stage::Released && (late || weighed_again);
+        let after = match reopened {
+            _ if weighed_again => Stage::Announced,
+            true => Stage::UnderReview,
+            false => case.stage,
         };
         let answer = Answer::Announced {
             inspection: case.no,
@@ -316,7 +321,7 @@ impl Ledger {
         check_reason(&reason)?;
         let case = self.announced(&equipment)?;
         // What has been on a lane is in the port, and leaves it through a gate. An exercise is nowhere.
-        if !case.is_waiting() || (case.passes.0 > 0 && !case.is_simulated()) {
+        if !is_changeable(case) || (case.passes.0 > 0 && !case.is_simulated()) {
             return Err(Refusal::new(
                 RefusalReason::WrongStage,
                 "equipment_id",
@@ -378,6 +383,11 @@ struct Change {
     of_document: Vec<Finding>,
     /// What was announced as well, and is not to change.
     unchanged: Vec<AnnouncedField>,
+}
+
+/// Whether its announcement can still be changed or withdrawn: only selection has dealt with it.
+fn is_changeable(case: &Inspection) -> bool {
+    case.is_waiting() || case.is_on_documents()
 }
 
 /// An exercise and a real container never become one.

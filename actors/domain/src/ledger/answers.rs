@@ -253,6 +253,11 @@ fn put_comparable(body: &ExternalBody, out: &mut Vec<u8>) {
                 alone.put(out);
             }
         }
+        ExternalBody::Targeting(command) => {
+            // A tag that no other body has.
+            out.push(41);
+            command.put_comparable(out);
+        }
         other => other.put(out),
     }
 }

@@ -171,6 +171,14 @@ impl Cases {
         self.take_besides(from, |case| &mut case.second_look)
     }
 
+    pub(super) fn put_targeting(&self, out: &mut Vec<u8>) {
+        self.put_besides(out, |case| &case.targeting);
+    }
+
+    pub(super) fn take_targeting(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
+        self.take_besides(from, |case| &mut case.targeting)
+    }
+
     fn put_besides<T: Canonical + Default + PartialEq>(&self, out: &mut Vec<u8>, part: fn(&Inspection) -> &T) {
         let some: Vec<_> = self
             .from(InspectionNo(0))

@@ -67,6 +67,17 @@ impl Ledger {
             ClusterCommand::Found { .. } | ClusterCommand::Restore { .. } => unreachable!("handled above"),
             ClusterCommand::RaiseAlarm { alarm, detail } => self.raise_alarm(alarm, detail),
             ClusterCommand::ClearAlarm { alarm } => self.clear_alarm(alarm),
+            ClusterCommand::Select {
+                inspection,
+                expect,
+                inputs,
+            } => self.select(*inspection, *expect, inputs),
+            ClusterCommand::SetDrawKey {
+                public,
+                secret,
+                replaces,
+            } => self.set_draw_key(*public, *secret, *replaces),
+            ClusterCommand::ExpirePersonalData { records } => self.erase(records.clone(), String::new()),
             ClusterCommand::SetZone { node, zone } => self.set_zone(*node, zone),
             ClusterCommand::DeleteReadings {
                 fate,

@@ -8,6 +8,7 @@ use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 use crate::screening::drift::{ChartKey, DriftAlarm, Observed};
 use crate::screening::fusion::{Reason, Verdict};
+use crate::screening::inspection::Inspection;
 
 impl Ledger {
     /// Lets the charts count a conclusion, before it becomes the inspection's. Returns the alarms it raises.
@@ -19,13 +20,26 @@ impl Ledger {
         verdict: &Verdict,
     ) -> Vec<DriftAlarm> {
         // An exercise says nothing about real devices and containers.
-        if self.cases.get(no).is_some_and(|case| case.is_simulated()) {
+        // Nor do containers that were selected for their risk: the references describe all traffic.
+        let biased = |case: &Inspection| {
+            let selection = case.targeting.selection.as_ref();
+            selection.is_some_and(|one| one.draw.is_some() && one.drawn().is_none())
+        };
+        if self
+            .cases
+            .get(no)
+            .is_some_and(|case| case.is_simulated() || biased(case))
+        {
             return Vec::new();
         }
         let policy = self.policy.and_then(|digest| self.policies.get(&digest));
         let (Some(watch), Some(case)) = (policy.and_then(|policy| policy.watch.as_ref()), self.cases.get(no)) else {
             return Vec::new();
         };
+        // A container that is held only because it was drawn says nothing about the share that the evidence holds.
+        let by_evidence = case.targeting.selection.is_some() || case.targeting.hold.is_some();
+        let by_evidence = by_evidence.then(|| verdict.without_outstanding());
+        let verdict = by_evidence.as_ref().unwrap_or(verdict);
         let observed = Observed {
             inspection: no,
             lane: case.stage.lane(),

@@ -241,6 +241,9 @@ impl Ledger {
             Event::Departed { inspection, equipment } => {
                 let counts = self.cases.get(inspection).is_some_and(|case| !case.is_simulated());
                 let seizer = self.seizer_of(inspection);
+                if counts {
+                    self.end_hold(&equipment);
+                }
                 self.close(inspection, counts);
                 if self.holds(Rule::AlarmsStand) && counts {
                     let key = AlarmKey::Exit(equipment.clone());
@@ -260,7 +263,10 @@ impl Ledger {
                 }
             }
             // It never came, so it did not leave either.
-            Event::Withdrawn { inspection, .. } => self.close(inspection, false),
+            Event::Withdrawn { inspection, .. } => {
+                self.carry_selection(inspection, at);
+                self.close(inspection, false);
+            }
             Event::LeftUnreleased {
                 inspection,
                 ref equipment,
@@ -432,6 +438,20 @@ impl Ledger {
             }
             Event::CopiesSet { copies, .. } => self.copies = Some(copies),
             Event::NodeZoneSet { node, zone } => drop(self.zones.insert(node, zone)),
+            Event::Selected { .. }
+            | Event::RuleAdded { .. }
+            | Event::RuleRetired { .. }
+            | Event::ListImported { .. }
+            | Event::ListRemoved { .. }
+            | Event::HoldPlaced { .. }
+            | Event::ApprovalRequested { .. }
+            | Event::Approved { .. }
+            | Event::ExaminationRecorded { .. }
+            | Event::PhotoAdded { .. }
+            | Event::DrawKeySet { .. }
+            | Event::PersonalDataErased { .. }
+            | Event::LegalHoldSet { .. }
+            | Event::PrivacyRetentionSet { .. } => self.evolve_targeting(spot, &actor, event),
             Event::DrillMarked { .. } => {}
             Event::ReadingsDeleted { fate, until, .. } => {
                 self.swept.insert(fate, until);
@@ -440,7 +460,7 @@ impl Ledger {
         raised
     }
 
-    fn follow(&mut self, spot: Spot, no: InspectionNo, by: &Actor, event: Event) {
+    pub(super) fn follow(&mut self, spot: Spot, no: InspectionNo, by: &Actor, event: Event) {
         self.cases.change(no, |case| case.follow(spot, by, event));
     }
 

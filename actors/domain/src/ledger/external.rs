@@ -145,6 +145,7 @@ impl Ledger {
             }
             ExternalBody::SetCopies { copies, reason } => self.set_copies(copies, reason),
             ExternalBody::MarkDrill { mark } => self.mark_drill(mark),
+            ExternalBody::Targeting(command) => self.decide_targeting(principal, command),
         }
     }
 

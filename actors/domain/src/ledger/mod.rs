@@ -32,6 +32,7 @@ mod second_looks;
 mod sessions;
 mod snapshot;
 mod state;
+mod targeting;
 #[cfg(test)]
 mod testing;
 mod upgrade;
@@ -53,6 +54,7 @@ pub use access::Scope;
 pub use leaves::Leaves;
 pub use policies::Activation;
 pub use state::Ledger;
+pub use targeting::{CARRIED_MS, HOLDS_MAX};
 pub use upgrade::Behind;
 
 /// How long answers to external requests are kept at least, milliseconds of log time: from the answer on, or, to an
@@ -222,6 +224,7 @@ impl Ledger {
             body,
         } = command;
         let parties = match &body {
+            _ if self.holds(Rule::PersonalDataIsErasable) => Vec::new(),
             ExternalBody::Announce(announcement) => announcement.manifest.parties(),
             ExternalBody::Amend {
                 declaration: Some(declaration),

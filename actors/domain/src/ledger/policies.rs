@@ -154,6 +154,9 @@ impl Ledger {
             .iter()
             .filter(|one| !matches!(one.scope, Scope::Commodity(_)));
         let always: BTreeSet<Modality> = always.map(|one| one.modality).collect();
+        if policy.selection.as_ref().is_some_and(|one| !one.passive.is_empty()) {
+            self.check_sensors(policy, &[], "policy.selection.passive")?;
+        }
         for (terminal, equipped) in self.equipped() {
             let can = |wanted: &BTreeSet<Modality>| equipped.iter().any(|has| wanted.is_subset(has));
             let unable = |field: String, what: String| {
@@ -183,6 +186,33 @@ impl Ledger {
         Ok(())
     }
 
+    /// Refuses further sensors unless each terminal has a scheduled lane with them and all that any scan needs.
+    pub(super) fn check_sensors(&self, policy: &Policy, further: &[Modality], field: &str) -> Result<(), Refusal> {
+        let required = policy
+            .required
+            .iter()
+            .filter(|one| !matches!(one.scope, Scope::Commodity(_)));
+        let passive = policy.selection.iter().flat_map(|one| &one.passive);
+        let wanted: BTreeSet<Modality> = required
+            .map(|one| &one.modality)
+            .chain(passive)
+            .chain(further)
+            .copied()
+            .collect();
+        let mut equipped = self.equipped().into_iter();
+        match equipped.find(|(_, lanes)| !lanes.iter().any(|has| wanted.is_subset(has))) {
+            None => Ok(()),
+            Some((terminal, _)) => Err(Refusal::new(
+                RefusalReason::LaneUnable,
+                field,
+                format!(
+                    "no scheduled lane of {terminal} has all of {}; define such a lane first",
+                    words(&wanted)
+                ),
+            )),
+        }
+    }
+
     /// What the scheduled lanes of each terminal can measure; lanes that can measure the same are one.
     fn equipped(&self) -> BTreeMap<&TerminalId, BTreeSet<BTreeSet<Modality>>> {
         let mut equipped: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
@@ -196,6 +226,7 @@ impl Ledger {
     /// Makes a policy of the shelf the active one.
     pub(super) fn activate(&mut self, spot: Spot, policy: Digest, by: Actor, reason: String) {
         self.policy = Some(policy);
+        self.note_rates(spot, &by);
         // What was counted was compared with what another policy expects.
         self.charts.reset_all();
         self.forget_settled_drift();

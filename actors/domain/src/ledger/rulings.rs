@@ -7,7 +7,9 @@ use crate::base::version::Rule;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
 use crate::screening::inspection::{Adjudication, Inspection, Ruling, Stage};
+use crate::screening::policy::Tier;
 use crate::screening::ruling::{Awaited, FirstRuling, RESERVED_MAX_MS, TwoOfficers, WAITS_MS};
+use crate::screening::selection::Channel;
 
 /// What an officer decides, and how.
 pub(super) struct Asked {
@@ -26,6 +28,9 @@ impl Ledger {
         let inspection = self.known_inspection(no)?;
         check_reason(&asked.reason)?;
         self.may_be_ruled(inspection, asked.ruling)?;
+        if asked.ruling == Ruling::Release {
+            super::targeting::check_releasable(inspection)?;
+        }
         if asked.seen.0 != 0 && asked.seen != inspection.facts() {
             let why = format!("{no} has changed since you looked at it; look again, and decide then");
             return Err(Refusal::new(RefusalReason::CaseChanged, "facts", why));
@@ -127,6 +132,12 @@ impl Ledger {
     /// Whether the active policy wants a second officer.
     fn takes_two(&self, inspection: &Inspection, ruling: Ruling) -> bool {
         let concluded = inspection.conclusion.as_ref().map(|conclusion| conclusion.verdict.tier);
+        // Without a lane pass, the channel stands for the conclusion.
+        let concluded = concluded.or(inspection.targeting.channel().map(|channel| match channel {
+            Channel::Release => Tier::Release,
+            Channel::DocumentCheck | Channel::Scan => Tier::Review,
+            Channel::Examination => Tier::Exam,
+        }));
         let policy = self.policy().map(|(_, policy)| policy);
         concluded.zip(policy).is_some_and(|(concluded, policy)| {
             policy.two_officers.contains(&TwoOfficers { concluded, ruling }) && self.holds(Rule::OfficersConfirm)

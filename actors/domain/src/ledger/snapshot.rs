@@ -6,6 +6,7 @@ use imbl::OrdMap;
 use super::Ledger;
 use super::exits::Departures;
 use super::four_eyes::Origins;
+use super::targeting::Targets;
 use crate::auth::session::Sessions;
 use crate::base::codec::{Canonical, CodecError, Reader};
 use crate::base::version::{Rule, Version, unreadable};
@@ -101,6 +102,10 @@ impl Canonical for Ledger {
             self.zones.put(out);
             self.copies.put(out);
         }
+        if self.holds(Rule::ContainersAreSelected) {
+            self.cases.put_targeting(out);
+            self.targets.put(out);
+        }
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -161,6 +166,7 @@ impl Canonical for Ledger {
             removals: OrdMap::new(),
             zones: OrdMap::new(),
             copies: None,
+            targets: Targets::default(),
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
             let why = format!("a snapshot of version {} does not have this format", ledger.version);
@@ -211,6 +217,10 @@ impl Canonical for Ledger {
         if ledger.holds(Rule::CopiesSpanZones) {
             ledger.zones = Canonical::take(from)?;
             ledger.copies = Canonical::take(from)?;
+        }
+        if ledger.holds(Rule::ContainersAreSelected) {
+            ledger.cases.take_targeting(from)?;
+            ledger.targets = Canonical::take(from)?;
         }
         ledger.find_staying();
         Ok(ledger)

@@ -10,6 +10,7 @@ use super::cases::Cases;
 use super::exits::Departures;
 use super::four_eyes::Origins;
 use super::policies::Activation;
+use super::targeting::Targets;
 use crate::auth::access::{Grant, Name};
 use crate::auth::session::Sessions;
 use crate::base::id::{
@@ -89,6 +90,7 @@ pub struct Ledger {
     pub(super) zones: OrdMap<NodeId, String>,
     /// None until a port has set it.
     pub(super) copies: Option<u8>,
+    pub(super) targets: Targets,
 }
 
 impl Ledger {
@@ -218,7 +220,7 @@ impl Ledger {
         self.cases.changed_since(cursor)
     }
 
-    /// Personal fields of an open inspection's manifest. They are erased when it is closed; the log has their salted hashes.
+    /// The parties of an open inspection that was announced before cluster version 3. Later ones are in the personal data store.
     pub fn personal(&self, no: InspectionNo) -> &[Party] {
         self.personal.get(&no).map_or(&[], Vec::as_slice)
     }

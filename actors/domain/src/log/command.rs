@@ -4,6 +4,7 @@ mod actor;
 mod cluster;
 mod compatibility;
 mod external;
+mod targeting;
 
 use crate::base::codec::canonical;
 use crate::base::id::Timestamp;
@@ -11,6 +12,7 @@ use crate::base::id::Timestamp;
 pub use actor::{AbortCause, ActorBody, ActorCommand};
 pub use cluster::ClusterCommand;
 pub use external::{ExternalBody, ExternalCommand};
+pub use targeting::{Summary, TargetingCommand};
 
 /// One command, stamped by the leader.
 #[derive(Debug, Clone, PartialEq, Eq)]

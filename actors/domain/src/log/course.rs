@@ -1,6 +1,8 @@
 //! What each event does to the inspection that it is about. The ledger follows it as it happens, [`crate::rebuilding`] again
 //! long after; both call this, so they cannot differ.
 
+mod targeting;
+
 use std::sync::Arc;
 
 use crate::base::finding::{Finding, FindingCode};
@@ -14,6 +16,7 @@ use crate::screening::inspection::{Adjudication, Conclusion, Inspection, Recorde
 use crate::screening::policy::Tier;
 use crate::screening::ruling::{Attention, Awaited, Reservation};
 use crate::screening::second_look::SecondLook;
+use crate::screening::selection::Targeting;
 use crate::sensing::evidence::Evidence;
 
 /// A container that was called up and never came is called up again no sooner than this, milliseconds of log time.
@@ -60,6 +63,7 @@ impl Inspection {
             declarations: Vec::new(),
             attention: Attention::default(),
             second_look: None,
+            targeting: Targeting::default(),
         }
     }
 
@@ -100,12 +104,12 @@ impl Inspection {
                 self.amend(spot, amendment);
                 if let Some(declaration) = declaration {
                     self.declare(declaration, replaces);
-                    if self.is_waiting() {
+                    if self.is_waiting() || self.is_on_documents() {
                         // The manifest has to be weighed again.
                         self.stage = Stage::Announced;
                     }
                 }
-                if reopened {
+                if reopened && self.stage != Stage::Announced {
                     self.stage = Stage::UnderReview;
                 }
             }
@@ -119,6 +123,7 @@ impl Inspection {
             )),
             Event::Profiled { evidence, queued, .. } => {
                 self.record(spot, PassNo(0), [evidence]);
+                self.targeting.stale = self.targeting.selection.is_some();
                 self.stage = if queued { Stage::Queued } else { Stage::Profiled };
             }
             Event::Enqueued { .. } => self.stage = Stage::Queued,
@@ -176,6 +181,7 @@ impl Inspection {
                     Tier::Review => Stage::UnderReview,
                     Tier::Exam => Stage::Held,
                 };
+                self.targeting.note_conclusion();
                 self.conclusion = Some(Arc::new(Conclusion {
                     verdict,
                     policy,
@@ -212,7 +218,7 @@ impl Inspection {
                 self.departed_at = Some(spot.at);
             }
             Event::Withdrawn { .. } => self.stage = Stage::Withdrawn,
-            _ => {}
+            other => self.follow_targeting(spot, by, other),
         }
     }
 
@@ -255,6 +261,7 @@ impl Inspection {
                     ends: *ends,
                 });
             }
+            Event::ApprovalRequested { .. } => {}
             _ => return false,
         }
         true
@@ -265,6 +272,7 @@ impl Inspection {
             return;
         };
         self.attention.reservation = None;
+        self.targeting.review_due &= ruling != Ruling::Release;
         self.stage = match ruling {
             Ruling::Release => Stage::Released,
             Ruling::Hold => Stage::Held,

@@ -2,6 +2,7 @@
 
 mod classify;
 mod leaf;
+mod targeting;
 
 use std::sync::Arc;
 
@@ -9,7 +10,8 @@ use crate::auth::access::{Grant, Name};
 use crate::base::codec::canonical;
 use crate::base::finding::Finding;
 use crate::base::id::{
-    BootId, ClusterId, Digest, EntryNo, Epoch, Incarnation, InspectionNo, LaneId, NodeId, PassNo, Principal, Timestamp,
+    BootId, ClusterId, Digest, EntryNo, Epoch, Incarnation, InspectionNo, LaneId, ListName, NodeId, PassNo, Principal,
+    RuleNo, Timestamp,
 };
 use crate::cluster::alarm::AlarmKey;
 use crate::cluster::drill::DrillVerdict;
@@ -19,11 +21,16 @@ use crate::freight::manifest::Announcement;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::log::command::AbortCause;
 use crate::screening::drift::{ChartKey, DriftAlarm};
+use crate::screening::examination::Examination;
 use crate::screening::fusion::Verdict;
-use crate::screening::inspection::Ruling;
+use crate::screening::inspection::{Ruling, Stage};
 use crate::screening::policy::Policy;
+use crate::screening::privacy::{PrivacyRetention, Record};
 use crate::screening::retention::{DeletionRule, Fate, Retention};
 use crate::screening::ruling::FirstRuling;
+use crate::screening::selection::draw::PublicKey;
+use crate::screening::selection::{Controls, Hold, Selection};
+use crate::screening::targeting::{Action, ListVersion, RuleSpec};
 use crate::sensing::evidence::{Evidence, Modality};
 use crate::sensing::lane::LaneSpec;
 
@@ -356,7 +363,7 @@ pub enum Event {
         replaces: Option<u32>,
         /// What is odd about it.
         findings: Vec<Finding>,
-        /// The container was released, and is under review because of it.
+        /// The container was released, and is under review or selected again because of it.
         reopened: bool,
     },
     /// An announcement was taken back: the container does not come.
@@ -573,6 +580,140 @@ pub enum Event {
         /// Empty for none.
         zone: String,
     },
+    /// A container was selected, selected again, or referred by an officer.
+    Selected {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// The container.
+        equipment: EquipmentId,
+        /// Its selection from now on.
+        selection: Arc<Selection>,
+        /// The controls that this event requires.
+        added: Controls,
+        /// Its stage from now on.
+        stage: Stage,
+        /// A hold that was placed before the container was announced.
+        hold: Option<Arc<Hold>>,
+        /// The reason of an officer's referral; otherwise empty.
+        reason: String,
+    },
+    /// A targeting rule was added.
+    RuleAdded {
+        /// Its number.
+        rule: RuleNo,
+        /// The rule.
+        spec: Arc<RuleSpec>,
+    },
+    /// A targeting rule was retired.
+    RuleRetired {
+        /// The rule.
+        rule: RuleNo,
+        /// Why.
+        reason: String,
+    },
+    /// A version of a watch list was imported.
+    ListImported {
+        /// The version.
+        list: ListVersion,
+    },
+    /// A watch list was removed.
+    ListRemoved {
+        /// The list.
+        name: ListName,
+        /// Why.
+        reason: String,
+    },
+    /// A container was put on hold.
+    HoldPlaced {
+        /// Its inspection; none if it is not announced.
+        inspection: Option<InspectionNo>,
+        /// The container.
+        equipment: EquipmentId,
+        /// The commitment to the officer's note.
+        note: Digest,
+    },
+    /// An officer requested an action that takes two.
+    ApprovalRequested {
+        /// The inspection; none if the container is not announced.
+        inspection: Option<InspectionNo>,
+        /// The container.
+        equipment: EquipmentId,
+        /// The action.
+        action: Action,
+        /// Why.
+        reason: String,
+        /// When the request expires.
+        ends: Timestamp,
+    },
+    /// A second officer approved an action, and it was carried out.
+    Approved {
+        /// The inspection; none if the container is not announced.
+        inspection: Option<InspectionNo>,
+        /// The container.
+        equipment: EquipmentId,
+        /// The action.
+        action: Action,
+        /// The officer who requested it.
+        first: Principal,
+        /// The second officer's reason.
+        reason: String,
+        /// The stage of the inspection from now on, if it changes.
+        stage: Option<Stage>,
+    },
+    /// An examination was recorded or corrected.
+    ExaminationRecorded {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// The container.
+        equipment: EquipmentId,
+        /// The result.
+        examination: Examination,
+        /// Why it replaces the record before it.
+        correction: Option<String>,
+        /// Whether the record before it found something; none if this is the first.
+        found_before: Option<bool>,
+        /// The rules whose results count it.
+        rules: Vec<RuleNo>,
+    },
+    /// A photo was attached to an examination.
+    PhotoAdded {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// The container.
+        equipment: EquipmentId,
+        /// The commitment to the photo.
+        photo: Digest,
+    },
+    /// The key of the random draw was published.
+    DrawKeySet {
+        /// The public key.
+        public: PublicKey,
+        /// The commitment to the record that has the secret key.
+        secret: Digest,
+    },
+    /// Records of the personal data store are erased on every node.
+    PersonalDataErased {
+        /// The records.
+        records: Vec<Record>,
+        /// Why; empty if their retention period is over.
+        reason: String,
+    },
+    /// A legal hold on the personal data of an inspection began or ended.
+    LegalHoldSet {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// Whether the data is protected from now on.
+        held: bool,
+        /// Why.
+        reason: String,
+    },
+    /// The retention periods of personal data were set.
+    PrivacyRetentionSet {
+        /// The periods.
+        retention: PrivacyRetention,
+        /// Why.
+        reason: String,
+    },
 }
 
 canonical!(enum Event {
@@ -609,5 +750,19 @@ canonical!(enum Event {
     71 => DrillBegan { name, plan, ends, approved_by }, 72 => DrillEnded { name, verdict, reason },
     73 => DrillMarked { mark }, 74 => DrillApproved { name, plan, ends }, 75 => DrillRulesSet { second_person, reason },
     76 => AccountBound { name, account, reason }, 77 => RemovalAuthorized { inspection, equipment, reason },
-    78 => CopiesSet { copies, reason }, 79 => NodeZoneSet { node, zone }
+    78 => CopiesSet { copies, reason }, 79 => NodeZoneSet { node, zone },
+    80 => Selected { inspection, equipment, selection, added, stage, hold, reason },
+    81 => RuleAdded { rule, spec },
+    82 => RuleRetired { rule, reason },
+    83 => ListImported { list },
+    84 => ListRemoved { name, reason },
+    85 => HoldPlaced { inspection, equipment, note },
+    86 => ApprovalRequested { inspection, equipment, action, reason, ends },
+    87 => Approved { inspection, equipment, action, first, reason, stage },
+    88 => ExaminationRecorded { inspection, equipment, examination, correction, found_before, rules },
+    89 => PhotoAdded { inspection, equipment, photo },
+    90 => DrawKeySet { public, secret },
+    91 => PersonalDataErased { records, reason },
+    92 => LegalHoldSet { inspection, held, reason },
+    93 => PrivacyRetentionSet { retention, reason }
 });

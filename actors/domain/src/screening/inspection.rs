@@ -15,6 +15,7 @@ use crate::screening::fusion::{Case, FusionRule, Verdict, required_of};
 use crate::screening::policy::Policy;
 use crate::screening::ruling::{Attention, Awaited, Reservation};
 use crate::screening::second_look::SecondLook;
+use crate::screening::selection::Targeting;
 use crate::sensing::evidence::{Evidence, Modality};
 
 pub use crate::screening::adjudication::{Adjudication, Ruling};
@@ -179,12 +180,14 @@ pub struct Inspection {
     pub attention: Attention,
     /// The second look that was granted, if any.
     pub second_look: Option<SecondLook>,
+    /// Its selection, hold and examinations.
+    pub targeting: Targeting,
 }
 
 canonical!(struct Inspection {
     no, version, equipment, terminal, source, other_sources, announced_at, ready_at, due_at, priority, manifest,
     findings, stage, passes, pass_epoch, pass_complete, evidence, conclusion, adjudications, departed_at
-} besides { declarations, attention, second_look });
+} besides { declarations, attention, second_look, targeting });
 
 impl Inspection {
     /// Positions of the evidence that counts for a conclusion: the manifest's, as it was weighed last, that of the pass that
@@ -226,7 +229,8 @@ impl Inspection {
         now: Timestamp,
         adrift: &[ChartKey],
     ) -> Verdict {
-        rule.judge(policy, &self.as_case(&self.evidence_at(evidence), now, adrift))
+        let evidence = self.evidence_at(evidence);
+        self.with_outstanding(rule.judge(&self.policy_for(policy), &self.as_case(&evidence, now, adrift)))
     }
 
     /// What a lane has to measure for its next pass: what the policy requires, or what looks again. In order, each once.
@@ -234,7 +238,8 @@ impl Inspection {
         if let Some(look) = &self.second_look {
             return vec![look.with];
         }
-        let mut needs: Vec<Modality> = required_of(policy, &self.manifest).map(|one| one.modality).collect();
+        let policy = self.policy_for(policy);
+        let mut needs: Vec<Modality> = required_of(&policy, &self.manifest).map(|one| one.modality).collect();
         needs.sort_unstable();
         needs.dedup();
         needs
@@ -326,7 +331,10 @@ impl Inspection {
         }
         // What came in later gives officers something new to look at.
         let told = self.evidence.iter().map(|one| one.at);
-        let told = told.chain([self.conclusion.as_ref()?.at]).max()?;
+        let selected = self.targeting.selected.map(|(_, at)| at);
+        let selected = selected.filter(|_| matches!(self.stage, Stage::UnderReview | Stage::Held));
+        let asked = self.conclusion.as_ref().map(|conclusion| conclusion.at).max(selected)?;
+        let told = told.chain([asked]).max()?;
         let after = told.plus_millis(AFTER_CONCLUSION_MS);
         let before = self
             .due_at

@@ -1,14 +1,17 @@
-//! Policies, fusion, drift, scheduling, inspections, rulings and retention.
+//! Policies, selection, fusion, drift, scheduling, inspections, rulings and retention.
 
 pub(crate) mod adjudication;
 pub(crate) mod chart_key;
 pub mod drift;
+pub mod examination;
 pub mod fusion;
 pub mod inspection;
 pub mod policy;
+pub mod privacy;
 pub mod retention;
 pub mod ruling;
 pub mod schedule;
 pub mod search;
 pub mod second_look;
+pub mod selection;
 pub mod targeting;

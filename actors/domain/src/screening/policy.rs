@@ -4,6 +4,7 @@ mod check;
 mod encoding;
 pub(crate) mod four_eyes;
 pub(crate) mod rescan;
+mod selection;
 mod watch;
 
 use std::fmt;
@@ -18,6 +19,7 @@ use crate::freight::exchange::ExchangeRates;
 use crate::sensing::evidence::{Modality, ThreatFamily};
 
 pub use check::{InvalidPolicy, NAME_MAX, POINTS_MAX, RULES_MAX};
+pub use selection::{CERTAIN_PPM, History, SelectionPolicy};
 pub use watch::{SUM_LIMIT, Share, ShareReference, Watch, WeightReference};
 
 /// The engine's verdict, worse is greater.
@@ -196,6 +198,8 @@ pub struct Policy {
     pub look_again: Option<LookAgain>,
     /// Converts declared prices into the currency of a manifest model; without it, prices in other currencies are not weighed.
     pub exchange_rates: Option<ExchangeRates>,
+    /// Which containers are scanned; without it, all are.
+    pub selection: Option<SelectionPolicy>,
 }
 
 /// The fusion algorithm of this version: see [`crate::fusion`].
@@ -287,6 +291,9 @@ impl Policy {
         self.manifest_models.sort_by_key(|one| one.family);
         if let Some(table) = &mut self.exchange_rates {
             table.rates.sort();
+        }
+        if let Some(selection) = &mut self.selection {
+            selection.passive.sort_unstable();
         }
         if let Some(watch) = &mut self.watch {
             watch.weights.sort_by_key(|one| one.modality);
@@ -400,6 +407,7 @@ impl Policy {
             image_model: None,
             look_again: None,
             exchange_rates: None,
+            selection: None,
         }
     }
 }

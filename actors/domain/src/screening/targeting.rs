@@ -7,12 +7,16 @@ mod encoding;
 mod evaluate;
 mod expr;
 mod field;
+mod registry;
 
 use thiserror::Error;
 
 pub use self::evaluate::{Evaluation, STEPS_MAX, Unknown};
 pub use self::expr::{BinaryOp, Expr, Quantifier, Type, UnaryOp};
 pub use self::field::{Field, VISIBLE_FINDINGS};
+pub use self::registry::{
+    ACTIVE_RULES_MAX, Action, DrawKey, LISTS_MAX, ListVersion, Request, RuleRecord, RuleSpec, WatchList,
+};
 use crate::screening::inspection::Inspection;
 
 /// The most levels that the tree of a condition may have.

@@ -247,6 +247,7 @@ fn inspection(manifest: Manifest, evidence: Vec<Evidence>, policy: &Policy, verd
         declarations: Vec::new(),
         attention: portcullis_domain::ruling::Attention::default(),
         second_look: None,
+        targeting: Default::default(),
     }
 }
 

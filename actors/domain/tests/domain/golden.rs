@@ -112,6 +112,7 @@ fn policy() -> Policy {
         image_model: None,
         look_again: None,
         exchange_rates: None,
+        selection: None,
     }
 }
 
@@ -715,6 +716,20 @@ fn kind_of_event(event: &Event) -> usize {
         Event::RemovalAuthorized { .. } => 60,
         Event::CopiesSet { .. } => 61,
         Event::NodeZoneSet { .. } => 62,
+        Event::Selected { .. }
+        | Event::RuleAdded { .. }
+        | Event::RuleRetired { .. }
+        | Event::ListImported { .. }
+        | Event::ListRemoved { .. }
+        | Event::HoldPlaced { .. }
+        | Event::ApprovalRequested { .. }
+        | Event::Approved { .. }
+        | Event::ExaminationRecorded { .. }
+        | Event::PhotoAdded { .. }
+        | Event::DrawKeySet { .. }
+        | Event::PersonalDataErased { .. }
+        | Event::LegalHoldSet { .. }
+        | Event::PrivacyRetentionSet { .. } => unreachable!("pinned in selection.rs"),
     }
 }
 
@@ -929,6 +944,7 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
         ExternalBody::BindAccount { .. } => "bind_account",
         ExternalBody::AuthorizeRemoval { .. } => "authorize_removal",
         ExternalBody::SetCopies { .. } => "set_copies",
+        ExternalBody::Targeting(_) => unreachable!("pinned in selection.rs"),
     };
     Some((name, body))
 }
@@ -1059,6 +1075,9 @@ fn cluster_command(index: usize) -> Option<(&'static str, ClusterCommand)> {
         ClusterCommand::ClearAlarm { .. } => "clear_alarm",
         ClusterCommand::DeleteReadings { .. } => "delete_readings",
         ClusterCommand::SetZone { .. } => "set_zone",
+        ClusterCommand::Select { .. }
+        | ClusterCommand::SetDrawKey { .. }
+        | ClusterCommand::ExpirePersonalData { .. } => unreachable!("pinned in selection.rs"),
     };
     Some((name, body))
 }
@@ -1261,7 +1280,7 @@ fn upgraded() -> Ledger {
 // Comparing with the files.
 
 /// Compares values with the lines `name hex` of a file, both ways.
-fn compare<T: Canonical + PartialEq + Debug>(file: &str, values: &[(String, T)]) {
+pub(crate) fn compare<T: Canonical + PartialEq + Debug>(file: &str, values: &[(String, T)]) {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR"))
         .join("tests/golden")
         .join(file);
@@ -1285,7 +1304,7 @@ fn compare<T: Canonical + PartialEq + Debug>(file: &str, values: &[(String, T)])
 }
 
 /// Damages bytes in every place: decoding must answer, and what it accepts must have exactly these bytes.
-fn damage<T: Canonical>(name: &str, bytes: &[u8]) {
+pub(crate) fn damage<T: Canonical>(name: &str, bytes: &[u8]) {
     for end in 0..bytes.len() {
         assert!(
             from_bytes::<T>(&bytes[..end]).is_err(),

@@ -12,4 +12,5 @@ mod history;
 mod parts;
 mod properties;
 mod scenarios;
+mod selection;
 mod story;

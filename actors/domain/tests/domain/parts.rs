@@ -69,6 +69,8 @@ pub(crate) struct Substance {
     removals: OrdMap<InspectionNo, EntryNo>,
     zones: OrdMap<NodeId, String>,
     copies: Option<u8>,
+    /// The bytes of everything about targeting, which come last.
+    targeting: Vec<u8>,
 }
 
 /// A ledger, taken apart.
@@ -192,6 +194,7 @@ impl Parts {
                 removals: later(from, third)?,
                 zones: later(from, third)?,
                 copies: later(from, third)?,
+                targeting: from.take(from.remaining(), "targeting")?.to_vec(),
             },
             sealed,
             personal,

@@ -218,6 +218,7 @@ fn rules() -> Policy {
         image_model: None,
         look_again: None,
         exchange_rates: None,
+        selection: None,
     }
 }
 

@@ -3,11 +3,14 @@
 use std::sync::Arc;
 
 use crate::base::codec::canonical;
-use crate::base::id::{BootId, ClusterId, Digest, EntryNo, Epoch, Incarnation, InspectionNo, NodeId};
+use crate::base::id::{BootId, ClusterId, CommandNo, Digest, EntryNo, Epoch, Incarnation, InspectionNo, NodeId};
 use crate::cluster::alarm::AlarmKey;
 use crate::cluster::placement::ActorKey;
 use crate::screening::policy::Policy;
+use crate::screening::privacy::Record;
 use crate::screening::retention::{DeletionRule, Fate};
+use crate::screening::selection::Inputs;
+use crate::screening::selection::draw::PublicKey;
 
 /// A command of the cluster about itself: compare-and-set on what the proposer saw.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -121,6 +124,29 @@ pub enum ClusterCommand {
         /// Empty for none.
         zone: String,
     },
+    /// Selects a container, or selects it again.
+    Select {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// Its version when the inputs were computed.
+        expect: CommandNo,
+        /// The inputs.
+        inputs: Inputs,
+    },
+    /// Publishes the key of the random draw.
+    SetDrawKey {
+        /// The public key.
+        public: PublicKey,
+        /// The commitment to the record that has the secret key.
+        secret: Digest,
+        /// The key that the proposer saw.
+        replaces: Option<PublicKey>,
+    },
+    /// Erases personal data whose retention period is over.
+    ExpirePersonalData {
+        /// The records.
+        records: Vec<Record>,
+    },
 }
 
 canonical!(enum ClusterCommand {
@@ -128,5 +154,8 @@ canonical!(enum ClusterCommand {
     4 => Place { key, expect, node, boot }, 5 => HandOver { key, expect, node, boot }, 6 => ActivateVersion { version },
     7 => Enrol { node, incarnation, address }, 8 => Restore { cluster, former, size, root },
     9 => RaiseAlarm { alarm, detail }, 10 => ClearAlarm { alarm },
-    11 => DeleteReadings { fate, rule, from, until, inspections, archived }, 12 => SetZone { node, zone }
+    11 => DeleteReadings { fate, rule, from, until, inspections, archived }, 12 => SetZone { node, zone },
+    13 => Select { inspection, expect, inputs },
+    14 => SetDrawKey { public, secret, replaces },
+    15 => ExpirePersonalData { records }
 });

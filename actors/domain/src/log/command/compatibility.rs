@@ -125,10 +125,12 @@ impl CommandBody {
                 Login::Account(_) => Version::V3,
             },
             Self::External(ExternalCommand {
-                body: E::BindAccount { .. } | E::AuthorizeRemoval { .. } | E::SetCopies { .. },
+                body: E::BindAccount { .. } | E::AuthorizeRemoval { .. } | E::SetCopies { .. } | E::Targeting(_),
                 ..
             })
-            | Self::Cluster(C::SetZone { .. }) => Version::V3,
+            | Self::Cluster(
+                C::SetZone { .. } | C::Select { .. } | C::SetDrawKey { .. } | C::ExpirePersonalData { .. },
+            ) => Version::V3,
             Self::External(ExternalCommand {
                 body: E::FinishUpgrade { version },
                 ..

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::TargetingCommand;
 use crate::auth::access::{Grant, Name};
 use crate::auth::session::Login;
 use crate::base::codec::canonical;
@@ -323,6 +324,8 @@ pub enum ExternalBody {
         /// Why.
         reason: String,
     },
+    /// A command about rules, watch lists, holds, examinations or personal data.
+    Targeting(TargetingCommand),
 }
 
 canonical!(enum ExternalBody {
@@ -340,5 +343,6 @@ canonical!(enum ExternalBody {
     30 => Decide { inspection, ruling, reason, facts, alone, salt }, 31 => Reserve { inspection, lasts_ms },
     32 => SwitchLane { lane, open, reason }, 33 => BeginDrill { name, plan, lasts_ms }, 34 => EndDrill { drill, verdict, reason },
     35 => MarkDrill { mark }, 36 => ApproveDrill { name, plan }, 37 => SetDrillRules { second_person, reason },
-    38 => BindAccount { name, account, reason }, 39 => AuthorizeRemoval { inspection, reason }, 40 => SetCopies { copies, reason }
+    38 => BindAccount { name, account, reason }, 39 => AuthorizeRemoval { inspection, reason }, 40 => SetCopies { copies, reason },
+    41 => Targeting(command)
 });

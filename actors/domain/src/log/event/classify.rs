@@ -5,7 +5,7 @@ use crate::base::id::{InspectionNo, LaneId};
 use crate::cluster::alarm::AlarmKey;
 use crate::cluster::placement::ActorKey;
 use crate::freight::equipment::EquipmentId;
-use crate::screening::inspection::Ruling;
+use crate::screening::inspection::{Ruling, Stage};
 use crate::screening::policy::Tier;
 
 /// What an event is about, for indexes and filters.
@@ -88,6 +88,20 @@ impl Event {
             Self::SessionUsed { .. } => "session_used",
             Self::SessionsEnded { .. } => "sessions_ended",
             Self::ModelAdded { .. } => "model_added",
+            Self::Selected { .. } => "selected",
+            Self::RuleAdded { .. } => "rule_added",
+            Self::RuleRetired { .. } => "rule_retired",
+            Self::ListImported { .. } => "list_imported",
+            Self::ListRemoved { .. } => "list_removed",
+            Self::HoldPlaced { .. } => "hold_placed",
+            Self::ApprovalRequested { .. } => "approval_requested",
+            Self::Approved { .. } => "approved",
+            Self::ExaminationRecorded { .. } => "examination_recorded",
+            Self::PhotoAdded { .. } => "photo_added",
+            Self::DrawKeySet { .. } => "draw_key_set",
+            Self::PersonalDataErased { .. } => "personal_data_erased",
+            Self::LegalHoldSet { .. } => "legal_hold_set",
+            Self::PrivacyRetentionSet { .. } => "privacy_retention_set",
         }
     }
 
@@ -163,8 +177,26 @@ impl Event {
             | Self::RemovalAuthorized {
                 inspection, equipment, ..
             }
+            | Self::Selected {
+                inspection, equipment, ..
+            }
+            | Self::ExaminationRecorded {
+                inspection, equipment, ..
+            }
+            | Self::PhotoAdded {
+                inspection, equipment, ..
+            }
             | Self::Departed { inspection, equipment } => one(inspection, Some(equipment), None),
             Self::LeftUnreleased {
+                inspection, equipment, ..
+            }
+            | Self::HoldPlaced {
+                inspection, equipment, ..
+            }
+            | Self::ApprovalRequested {
+                inspection, equipment, ..
+            }
+            | Self::Approved {
                 inspection, equipment, ..
             } => Subjects {
                 inspections: inspection.iter().copied().collect(),
@@ -229,6 +261,14 @@ impl Event {
             | Self::NodeDrained { .. }
             | Self::NodeUndrained { .. }
             | Self::NodeRemoved { .. }
+            | Self::RuleAdded { .. }
+            | Self::RuleRetired { .. }
+            | Self::ListImported { .. }
+            | Self::ListRemoved { .. }
+            | Self::DrawKeySet { .. }
+            | Self::PersonalDataErased { .. }
+            | Self::LegalHoldSet { .. }
+            | Self::PrivacyRetentionSet { .. }
             | Self::Restored { .. } => Subjects::default(),
         }
     }
@@ -241,7 +281,11 @@ impl Event {
         match self {
             Self::Concluded { verdict, .. } => Some(verdict.tier == Tier::Release),
             Self::Adjudicated { ruling, .. } | Self::Ruled { ruling, .. } => Some(*ruling == Ruling::Release),
-            Self::EvidenceAfterConclusion { reopened: true, .. }
+            Self::Selected { stage, .. } | Self::Approved { stage: Some(stage), .. } => Some(*stage == Stage::Released),
+            Self::HoldPlaced {
+                inspection: Some(_), ..
+            }
+            | Self::EvidenceAfterConclusion { reopened: true, .. }
             | Self::Amended { reopened: true, .. }
             | Self::Disputed { .. }
             | Self::Announced { .. }

@@ -2,7 +2,7 @@
 
 use thiserror::Error;
 
-use super::{ALGORITHM, FamilyRule, ODDS_LIMIT, Policy, Scope, Tier, Watch};
+use super::{ALGORITHM, CERTAIN_PPM, FamilyRule, ODDS_LIMIT, Policy, Scope, Tier, Watch};
 use crate::freight::exchange::{DAY_MAX, RATES_MAX};
 use crate::sensing::evidence::{Modality, ThreatFamily};
 
@@ -18,8 +18,6 @@ const PREFIX_MAX: usize = 12;
 const PERMILLE_MAX: i32 = 2000;
 /// The longest that a container may wait for a second look: a day.
 const WAIT_MAX_S: u32 = 86_400;
-/// Certainty, in millionths.
-const CERTAIN_PPM: u32 = 1_000_000;
 
 /// Why a policy is none.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -86,6 +84,7 @@ impl Policy {
         self.check_manifest_models()?;
         self.check_look_again()?;
         self.check_exchange_rates()?;
+        self.selection.as_ref().map_or(Ok(()), super::SelectionPolicy::check)?;
         self.watch.as_ref().map_or(Ok(()), Watch::check)
     }
 

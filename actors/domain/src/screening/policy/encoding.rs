@@ -13,6 +13,7 @@ const SECTIONS: u16 = 1 << 11;
 
 // Section tags. A tag is never reused.
 const EXCHANGE_RATES: u16 = 1;
+const SELECTION: u16 = 2;
 
 /// A tag and the canonical bytes of its content.
 type Section = (u16, Vec<u8>);
@@ -20,7 +21,10 @@ type Section = (u16, Vec<u8>);
 impl Policy {
     /// Its tagged sections, by ascending tag.
     pub(super) fn sections(&self) -> Vec<Section> {
-        let all = [(EXCHANGE_RATES, self.exchange_rates.as_ref().map(to_bytes))];
+        let all = [
+            (EXCHANGE_RATES, self.exchange_rates.as_ref().map(to_bytes)),
+            (SELECTION, self.selection.as_ref().map(to_bytes)),
+        ];
         all.into_iter().filter_map(|(tag, bytes)| Some((tag, bytes?))).collect()
     }
 
@@ -33,6 +37,7 @@ impl Policy {
         for (tag, bytes) in sections {
             match tag {
                 EXCHANGE_RATES => self.exchange_rates = Some(from_bytes(&bytes)?),
+                SELECTION => self.selection = Some(from_bytes(&bytes)?),
                 // Skipping it would make this node decide differently from the others.
                 _ => return invalid(format!("section {tag} is unknown; install a newer portcullis")),
             }
@@ -94,6 +99,7 @@ impl Canonical for Policy {
             image_model: None,
             look_again: None,
             exchange_rates: None,
+            selection: None,
         };
         if algorithm & TWO_OFFICERS > 0 {
             policy.two_officers = Canonical::take(from)?;

@@ -269,6 +269,8 @@ impl Story {
             Event::Restored { size, .. } => format!(": from {size} entries"),
             Event::DriftAlarmed { alarm } => format!(": {} {} after {}", alarm.chart, alarm.trend, alarm.after),
             Event::ChartReset { chart, reason, .. } => format!(": {chart}, {reason:?}"),
+            // Targeting is tested in `selection.rs`.
+            _ => String::new(),
         }
     }
 

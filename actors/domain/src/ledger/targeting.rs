@@ -1,0 +1,177 @@
+//! The ledger's state for targeting, and how it is read.
+
+mod approvals;
+mod evolve;
+mod examinations;
+mod privacy;
+mod registry;
+mod select;
+
+use std::sync::Arc;
+
+use imbl::{OrdMap, Vector};
+
+use super::{Decision, Ledger};
+use crate::base::codec::canonical;
+use crate::base::id::{EntryNo, InspectionNo, ListName, Principal, RuleNo, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::freight::equipment::EquipmentId;
+use crate::log::command::{Summary, TargetingCommand};
+use crate::screening::inspection::Inspection;
+use crate::screening::privacy::PrivacyRetention;
+use crate::screening::selection::{Budget, Day, Hold, Selection};
+use crate::screening::targeting::{Action, DrawKey, Request, RuleRecord, WatchList};
+
+/// A withdrawn container keeps its draw and its controls for this long, in milliseconds: 90 days.
+pub const CARRIED_MS: u64 = 90 * 24 * 3600 * 1000;
+/// The most holds, and the most legal holds.
+pub const HOLDS_MAX: usize = 100_000;
+
+/// Empty before cluster version 3. Cloning is O(1).
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(super) struct Targets {
+    rules: OrdMap<RuleNo, RuleRecord>,
+    lists: OrdMap<ListName, WatchList>,
+    holds: OrdMap<EquipmentId, Arc<Hold>>,
+    requests: OrdMap<Action, Request>,
+    key: Option<DrawKey>,
+    /// The random shares of the last selective policy: both together, and that for examination.
+    rates: (u32, u32),
+    budget: Budget,
+    today: Day,
+    earlier_day: Day,
+    carried: OrdMap<EquipmentId, Carried>,
+    /// The keys of `carried`, in the order in which they expire.
+    withdrawals: Vector<(Timestamp, EquipmentId)>,
+    legal_holds: OrdMap<InspectionNo, EntryNo>,
+    retention: PrivacyRetention,
+}
+
+canonical!(struct Targets {
+    rules, lists, holds, requests, key, rates, budget, today, earlier_day, carried, withdrawals, legal_holds, retention
+});
+
+/// The selection of a withdrawn announcement, which the next announcement of the container inherits.
+#[derive(Debug, Clone, PartialEq)]
+struct Carried {
+    inspection: InspectionNo,
+    selection: Arc<Selection>,
+    at: Timestamp,
+}
+
+canonical!(struct Carried { inspection, selection, at });
+
+impl Ledger {
+    /// The targeting rules, oldest first. Only the newest of those that have ended are kept.
+    pub fn rules(&self) -> impl Iterator<Item = (RuleNo, &RuleRecord)> {
+        self.targets.rules.iter().map(|(no, rule)| (*no, rule))
+    }
+
+    /// A targeting rule.
+    pub fn rule(&self, no: RuleNo) -> Option<&RuleRecord> {
+        self.targets.rules.get(&no)
+    }
+
+    /// The watch lists, by name.
+    pub fn watch_lists(&self) -> impl Iterator<Item = &WatchList> {
+        self.targets.lists.values()
+    }
+
+    /// The holds, by container.
+    pub fn container_holds(&self) -> impl Iterator<Item = (&EquipmentId, &Arc<Hold>)> {
+        self.targets.holds.iter()
+    }
+
+    /// The hold on a container.
+    pub fn hold_on(&self, equipment: &EquipmentId) -> Option<&Arc<Hold>> {
+        self.targets.holds.get(equipment)
+    }
+
+    /// The key of the random draw.
+    pub fn draw_key(&self) -> Option<&DrawKey> {
+        self.targets.key.as_ref()
+    }
+
+    /// The last two days with selections under a selective policy, newest first. A day without any starts at 0.
+    pub fn selection_days(&self) -> [Day; 2] {
+        [self.targets.today, self.targets.earlier_day]
+    }
+
+    /// The inspections under a legal hold, each with the entry that says so.
+    pub fn legal_holds(&self) -> impl Iterator<Item = (InspectionNo, EntryNo)> {
+        self.targets.legal_holds.iter().map(|(no, entry)| (*no, *entry))
+    }
+
+    /// Whether a legal hold protects the personal data of an inspection.
+    pub fn is_under_legal_hold(&self, no: InspectionNo) -> bool {
+        self.targets.legal_holds.contains_key(&no)
+    }
+
+    /// The retention periods of personal data.
+    pub fn privacy_retention(&self) -> PrivacyRetention {
+        self.targets.retention
+    }
+
+    pub(super) fn decide_targeting(&self, by: &Principal, command: TargetingCommand) -> Result<Decision, Refusal> {
+        use TargetingCommand as T;
+        match command {
+            T::AddRule(spec) => self.add_rule(spec),
+            T::RetireRule { rule, reason } => self.retire_rule(rule, reason),
+            T::ImportList(list) => self.import_list(list),
+            T::RemoveList { name, reason } => self.remove_list(name, reason),
+            T::PlaceHold { equipment, note } => self.place_hold(equipment, note),
+            T::Refer {
+                inspection,
+                channel,
+                reason,
+            } => self.refer(inspection, channel, reason),
+            T::Approve { action, reason, closed } => self.approve(by, action, reason, closed),
+            T::RecordExamination {
+                inspection,
+                examination,
+                correction,
+                closed,
+            } => self.record_examination(inspection, examination, correction, closed),
+            T::AddPhoto {
+                inspection,
+                photo,
+                closed,
+            } => self.add_photo(inspection, photo, closed),
+            T::Erase { records, reason } => {
+                super::validation::check_reason(&reason)?;
+                self.erase(records, reason)
+            }
+            T::SetLegalHold {
+                inspection,
+                held,
+                reason,
+            } => self.set_legal_hold(inspection, held, reason),
+            T::SetPrivacyRetention { retention, reason } => self.set_privacy_retention(retention, reason),
+        }
+    }
+
+    /// The summary of an open inspection, or the one that came with the command for a closed one.
+    fn summary(&self, no: InspectionNo, closed: Option<Summary>) -> Result<Summary, Refusal> {
+        match closed.filter(|_| no.0 < self.number.0 && self.cases.get(no).is_none()) {
+            Some(summary) => Ok(summary),
+            None => self.known_inspection(no).map(Summary::of),
+        }
+    }
+}
+
+/// Refuses an officer's release while a hold or an examination is outstanding (P15).
+pub(super) fn check_releasable(case: &Inspection) -> Result<(), Refusal> {
+    let why = if case.targeting.is_on_hold() {
+        "is on hold; two officers have to lift the hold first (`hold lift`)"
+    } else if case.targeting.examination_due {
+        "is selected for an examination; record it (`inspection examine`), or have two officers waive it (`selection waive`)"
+    } else {
+        return Ok(());
+    };
+    let why = format!("{} ({}) {why}", case.equipment, case.no);
+    Err(Refusal::new(RefusalReason::ControlOutstanding, "ruling", why))
+}
+
+fn refuse<T>(reason: RefusalReason, field: &str, why: impl Into<String>) -> Result<T, Refusal> {
+    Err(Refusal::new(reason, field, why))
+}

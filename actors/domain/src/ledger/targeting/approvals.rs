@@ -1,0 +1,163 @@
+//! Holds, and the actions that take two officers (P15).
+
+use super::{HOLDS_MAX, refuse};
+use crate::base::id::{Digest, InspectionNo, Principal};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::freight::equipment::EquipmentId;
+use crate::ledger::validation::check_reason;
+use crate::ledger::{Decision, Ledger};
+use crate::log::command::Summary;
+use crate::log::event::Event;
+use crate::log::outcome::Answer;
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::ruling::WAITS_MS;
+use crate::screening::selection::Ground;
+use crate::screening::targeting::{Action, Request};
+
+/// The most requests that wait for a second officer.
+const REQUESTS_MAX: usize = 1000;
+
+/// What an action is about, and the stage that it leads to.
+type Effect = (Option<InspectionNo>, EquipmentId, Option<Stage>);
+
+impl Ledger {
+    /// The requests that wait for a second officer.
+    pub fn approval_requests(&self) -> impl Iterator<Item = (&Action, &Request)> {
+        let requests = self.targets.requests.iter();
+        requests.filter(|(action, request)| self.is_current(action, request))
+    }
+
+    /// A request lapses when it expires, and when the selection or hold that it is about has changed.
+    fn is_current(&self, action: &Action, request: &Request) -> bool {
+        let since = match action {
+            Action::Waive { inspection } => {
+                let case = self.cases.get(*inspection);
+                case.and_then(|case| case.targeting.selected).map(|(entry, _)| entry)
+            }
+            Action::LiftHold { equipment } => self.hold_on(equipment).map(|hold| hold.entry),
+            Action::ReverseSeizure { .. } | Action::DismissHit { .. } => Some(request.entry),
+        };
+        self.now < request.ends && since.is_some_and(|since| since <= request.entry)
+    }
+
+    pub(super) fn place_hold(&self, equipment: EquipmentId, note: Digest) -> Result<Decision, Refusal> {
+        if let Some(hold) = self.hold_on(&equipment) {
+            let why = format!("{} has already put {equipment} on hold; see `hold ls`", hold.by);
+            return refuse(RefusalReason::WrongStage, "equipment_id", why);
+        }
+        if self.targets.holds.len() >= HOLDS_MAX {
+            let why = format!("there are {HOLDS_MAX} holds; lift those that are obsolete");
+            return refuse(RefusalReason::TooMany, "equipment_id", why);
+        }
+        Decision::event(Event::HoldPlaced {
+            inspection: self.open_inspection(&equipment).map(|case| case.no),
+            equipment,
+            note,
+        })
+    }
+
+    pub(super) fn approve(
+        &self,
+        by: &Principal,
+        action: Action,
+        reason: String,
+        closed: Option<Summary>,
+    ) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        let (inspection, equipment, stage) = self.effect(&action, closed)?;
+        let request = self.targets.requests.get(&action);
+        let Some(request) = request.filter(|request| self.is_current(&action, request)) else {
+            if self.approval_requests().count() >= REQUESTS_MAX {
+                let why = format!("{REQUESTS_MAX} requests wait for a second officer; see `selection approvals`");
+                return refuse(RefusalReason::TooMany, "", why);
+            }
+            let event = Event::ApprovalRequested {
+                inspection,
+                equipment,
+                action,
+                reason,
+                ends: self.now.plus_millis(WAITS_MS),
+            };
+            return Decision::answered(event, Answer::AwaitsOfficer);
+        };
+        if let Some(origin) = mutant!(OneOfficerIsEnough, None, self.shared_origin(&request.by, by)) {
+            let origin: String = origin;
+            let why = format!("{origin} made the request to {action}; another officer has to approve it");
+            return refuse(RefusalReason::OwnRuling, "context.principal", why);
+        }
+        Decision::event(Event::Approved {
+            inspection,
+            equipment,
+            first: request.by.clone(),
+            action,
+            reason,
+            stage,
+        })
+    }
+
+    fn effect(&self, action: &Action, closed: Option<Summary>) -> Result<Effect, Refusal> {
+        match action {
+            Action::Waive { inspection } => {
+                let case = self.known_inspection(*inspection)?;
+                Ok((Some(case.no), case.equipment.clone(), self.stage_when_waived(case)?))
+            }
+            Action::LiftHold { equipment } => match self.hold_on(equipment) {
+                Some(_) => Ok((
+                    self.open_inspection(equipment).map(|case| case.no),
+                    equipment.clone(),
+                    None,
+                )),
+                None => {
+                    let why = format!("{equipment} is not on hold; see `hold ls`");
+                    refuse(RefusalReason::UnknownContainer, "equipment_id", why)
+                }
+            },
+            Action::ReverseSeizure { inspection } => match self.summary(*inspection, closed)? {
+                Summary {
+                    seized: true,
+                    equipment,
+                    ..
+                } => Ok((
+                    Some(*inspection),
+                    equipment,
+                    self.cases.get(*inspection).map(|_| Stage::Held),
+                )),
+                _ => refuse(
+                    RefusalReason::WrongStage,
+                    "inspection",
+                    format!("{inspection} is not seized"),
+                ),
+            },
+            Action::DismissHit { inspection, hit } => match self.summary(*inspection, closed)? {
+                Summary { hits, equipment, .. } if hits.contains(hit) => Ok((Some(*inspection), equipment, None)),
+                _ => {
+                    let why = format!("{inspection} has no such hit, or it is dismissed; see `watchlist hits`");
+                    refuse(RefusalReason::InvalidArgument, "hit", why)
+                }
+            },
+        }
+    }
+
+    /// None if it stays as it is: after a lane pass or a ruling, an officer still has to release the container.
+    fn stage_when_waived(&self, case: &Inspection) -> Result<Option<Stage>, Refusal> {
+        let wrong_stage = |why: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{} {why}", case.no));
+        if case.stage == Stage::Announced || self.awaits_selection(case) {
+            return wrong_stage("is not selected yet; retry in a moment");
+        }
+        if case.stage.lane().is_some() {
+            return wrong_stage("is called up or in a lane; wait for its conclusion");
+        }
+        let targeting = &case.targeting;
+        let Some(selection) = targeting.selection.as_ref().filter(|_| case.stage != Stage::Seized) else {
+            return wrong_stage("has no selection that could be waived");
+        };
+        let always = selection.grounds.contains(&Ground::Everything);
+        let waivable = (selection.controls.scan && !always) || !selection.controls.sensors.is_empty();
+        if !(targeting.review_due || targeting.examination_due || (waivable && case.conclusion.is_none())) {
+            return wrong_stage("has no outstanding control that could be waived");
+        }
+        let lane = always || !selection.passive.is_empty();
+        let moves = case.is_waiting() || case.is_on_documents();
+        Ok(moves.then(|| self.first_stage(case, lane, false, targeting.is_on_hold())))
+    }
+}

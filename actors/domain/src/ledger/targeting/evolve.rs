@@ -1,0 +1,228 @@
+//! Applying the events of targeting to the state.
+
+use std::sync::Arc;
+
+use super::{CARRIED_MS, Carried};
+use crate::base::id::{InspectionNo, RuleNo, Timestamp};
+use crate::cluster::alarm::AlarmKey;
+use crate::freight::equipment::EquipmentId;
+use crate::ledger::Ledger;
+use crate::log::course::Spot;
+use crate::log::event::{Actor, Event};
+use crate::screening::selection::{Day, Hold, Selection};
+use crate::screening::targeting::{Action, DrawKey, Request, RuleRecord, WatchList};
+
+/// The most rules that are kept, including those that have ended.
+const RULES_KEPT: usize = 1000;
+
+impl Ledger {
+    pub(in crate::ledger) fn evolve_targeting(&mut self, spot: Spot, actor: &Actor, event: Event) {
+        let Spot { entry, at, .. } = spot;
+        let by = match actor {
+            Actor::External { principal, .. } => Some(principal.clone()),
+            Actor::Placed { .. } | Actor::Cluster => None,
+        };
+        let targets = &mut self.targets;
+        match (&event, by) {
+            (
+                Event::Selected {
+                    inspection, selection, ..
+                },
+                _,
+            ) => self.count_selection(*inspection, selection, at),
+            (Event::RuleAdded { rule, spec }, Some(by)) => {
+                let ended = targets
+                    .rules
+                    .iter()
+                    .find(|(_, one)| one.has_ended(at))
+                    .map(|(no, _)| *no);
+                if let Some(oldest) = ended.filter(|_| targets.rules.len() >= RULES_KEPT) {
+                    targets.rules.remove(&oldest);
+                }
+                let record = RuleRecord {
+                    spec: Arc::clone(spec),
+                    by,
+                    at,
+                    retired: None,
+                    hits: 0,
+                    examined: 0,
+                    finds: 0,
+                };
+                targets.rules.insert(*rule, record);
+            }
+            (Event::RuleRetired { rule, .. }, _) => self.change_rule(*rule, |rule| rule.retired = Some(at)),
+            (Event::ListImported { list }, Some(by)) => {
+                let list = list.clone();
+                targets.lists.insert(list.name.clone(), WatchList { list, by, at });
+            }
+            (Event::ListRemoved { name, .. }, _) => {
+                targets.lists.remove(name);
+                self.alarms.forget(&AlarmKey::List(name.clone()));
+            }
+            (Event::HoldPlaced { equipment, note, .. }, Some(by)) => {
+                let note = *note;
+                targets
+                    .holds
+                    .insert(equipment.clone(), Arc::new(Hold { by, at, entry, note }));
+            }
+            (
+                Event::ApprovalRequested {
+                    equipment,
+                    action,
+                    reason,
+                    ends,
+                    ..
+                },
+                Some(by),
+            ) => {
+                let current = self.approval_requests();
+                self.targets.requests = current.map(|(action, one)| (action.clone(), one.clone())).collect();
+                let request = Request {
+                    equipment: equipment.clone(),
+                    by,
+                    reason: reason.clone(),
+                    entry,
+                    ends: *ends,
+                };
+                self.targets.requests.insert(action.clone(), request);
+            }
+            (Event::Approved { action, .. }, _) => {
+                targets.requests.remove(action);
+                match action {
+                    Action::LiftHold { equipment } => self.end_hold(equipment),
+                    Action::ReverseSeizure { inspection } => drop(self.removals.remove(inspection)),
+                    Action::Waive { .. } | Action::DismissHit { .. } => {}
+                }
+            }
+            (
+                Event::ExaminationRecorded {
+                    examination,
+                    found_before,
+                    rules,
+                    ..
+                },
+                _,
+            ) => {
+                for rule in rules {
+                    self.change_rule(*rule, |rule| {
+                        rule.examined += u64::from(found_before.is_none());
+                        rule.finds = rule.finds.saturating_sub(u64::from(*found_before == Some(true)));
+                        rule.finds += u64::from(!examination.finds.is_empty());
+                    });
+                }
+            }
+            (&Event::DrawKeySet { public, secret }, _) => {
+                let replaced = targets.key.replace(DrawKey { public, secret, entry });
+                if replaced.is_some() {
+                    let detail = format!("the key of the random draw was lost and replaced at entry {entry}");
+                    self.alarms.raise(AlarmKey::Draw, entry, at, detail);
+                }
+            }
+            (Event::LegalHoldSet { inspection, held, .. }, _) => match held {
+                true => drop(targets.legal_holds.insert(*inspection, entry)),
+                false => drop(targets.legal_holds.remove(inspection)),
+            },
+            (Event::PrivacyRetentionSet { retention, .. }, _) => targets.retention = *retention,
+            _ => {}
+        }
+        if let Some(no) = event.subjects().inspections.first() {
+            self.follow(spot, *no, actor, event);
+        }
+    }
+
+    fn change_rule(&mut self, no: RuleNo, change: impl FnOnce(&mut RuleRecord)) {
+        if let Some(rule) = self.targets.rules.get_mut(&no) {
+            change(rule);
+        }
+    }
+
+    /// Counts a selection for its rules and the budget, before it becomes the inspection's.
+    fn count_selection(&mut self, no: InspectionNo, selection: &Selection, at: Timestamp) {
+        let Some(case) = self.cases.get(no).filter(|case| !case.is_simulated()).cloned() else {
+            return;
+        };
+        let found = case.targeting.found();
+        let earlier = case.targeting.selection.as_deref();
+        for rule in selection
+            .rules()
+            .filter(|rule| earlier.is_none_or(|one| one.rules().all(|old| old != *rule)))
+        {
+            self.change_rule(rule, |rule| {
+                rule.hits += 1;
+                rule.examined += u64::from(found.is_some());
+                rule.finds += u64::from(found == Some(true));
+            });
+        }
+        let carried = self.carried(&case).map(|one| Arc::clone(&one.selection));
+        let counted = earlier.or(carried.as_deref()).filter(|one| one.draw.is_some());
+        self.targets.carried.remove(&case.equipment);
+        let policy = self.policy.and_then(|digest| self.policies.get(&digest));
+        let section = policy.and_then(|policy| policy.selection.as_ref());
+        let Some(section) = section.filter(|_| selection.draw.is_some()) else {
+            return;
+        };
+        let targets = &mut self.targets;
+        if Day::of(at).start != targets.today.start {
+            targets.earlier_day = std::mem::replace(&mut targets.today, Day::of(at));
+        }
+        match counted.map(Selection::basis) {
+            None => {
+                targets.budget.count(section, selection.risk, selection.basis());
+                targets.today.containers += 1;
+                targets.today.budget_ppm += u64::from(section.budget_ppm);
+            }
+            Some(None) => targets.budget.spend(selection.basis()),
+            Some(Some(_)) => return,
+        }
+        targets.today.add(selection.basis());
+    }
+
+    /// Keeps the selection of an inspection that is being withdrawn, and forgets those that are too old.
+    pub(in crate::ledger) fn carry_selection(&mut self, no: InspectionNo, at: Timestamp) {
+        mutant!(DrawsAgain, return);
+        let case = self.cases.get(no).filter(|case| !case.is_simulated());
+        let Some((case, selection)) = case.and_then(|case| Some((case, case.targeting.selection.clone()?))) else {
+            return;
+        };
+        let targets = &mut self.targets;
+        let carried = Carried {
+            inspection: no,
+            selection,
+            at,
+        };
+        targets.carried.insert(case.equipment.clone(), carried);
+        targets.withdrawals.push_back((at, case.equipment.clone()));
+        while let Some((withdrawn_at, equipment)) = targets.withdrawals.front()
+            && at.millis_since(*withdrawn_at) > CARRIED_MS
+        {
+            if targets
+                .carried
+                .get(equipment)
+                .is_some_and(|one| one.at == *withdrawn_at)
+            {
+                targets.carried.remove(equipment);
+            }
+            targets.withdrawals.pop_front();
+        }
+    }
+
+    pub(in crate::ledger) fn end_hold(&mut self, equipment: &EquipmentId) {
+        self.targets.holds.remove(equipment);
+    }
+
+    /// Raises an alarm if the policy that became active draws fewer containers than the last selective one did.
+    pub(in crate::ledger) fn note_rates(&mut self, spot: Spot, by: &Actor) {
+        let Some(section) = self.policy().and_then(|(_, policy)| policy.selection.as_ref()) else {
+            return;
+        };
+        let rates = (section.random_ppm(), section.random_examination_ppm);
+        let earlier = std::mem::replace(&mut self.targets.rates, rates);
+        if rates.0 < earlier.0 || rates.1 < earlier.1 {
+            let detail = format!("the policy of entry {} lowers the rate of the random draw", spot.entry);
+            self.alarms.raise(AlarmKey::Draw, spot.entry, spot.at, detail);
+            if let Actor::External { principal, .. } = by {
+                self.involve(AlarmKey::Draw, &[principal]);
+            }
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! Examination records and their photos.
+
+use super::refuse;
+use crate::base::id::{Digest, InspectionNo};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::ledger::validation::check_reason;
+use crate::ledger::{Decision, Ledger};
+use crate::log::command::Summary;
+use crate::log::event::Event;
+use crate::screening::examination::{Examination, PHOTOS_MAX, RECORDS_MAX};
+use crate::screening::fusion::CLOCKS_APART_MS;
+use crate::screening::inspection::Stage;
+
+impl Ledger {
+    pub(super) fn record_examination(
+        &self,
+        no: InspectionNo,
+        examination: Examination,
+        correction: Option<String>,
+        closed: Option<Summary>,
+    ) -> Result<Decision, Refusal> {
+        examination.check()?;
+        if examination
+            .examined_at
+            .is_some_and(|at| at.millis_since(self.now) > CLOCKS_APART_MS)
+        {
+            return refuse(RefusalReason::InvalidArgument, "examined_at_ms", "it is in the future");
+        }
+        let summary = self.summary(no, closed)?;
+        let due = self.cases.get(no).is_some_and(|case| case.targeting.examination_due);
+        match (&correction, summary.found) {
+            (Some(reason), Some(_)) => check_reason(reason)?,
+            (Some(_), None) => {
+                let why = format!("{no} has no examination record to correct");
+                return refuse(RefusalReason::WrongStage, "correction", why);
+            }
+            (None, Some(_)) if !due => {
+                let why = format!("{no} has an examination record; correct it, or refer the container again");
+                return refuse(RefusalReason::WrongStage, "correction", why);
+            }
+            (None, _) => self.check_examinable(no, &summary)?,
+        }
+        if summary.records as usize >= RECORDS_MAX {
+            let why = format!("{no} has {RECORDS_MAX} examination records, which is the limit");
+            return refuse(RefusalReason::TooMany, "inspection", why);
+        }
+        Decision::event(Event::ExaminationRecorded {
+            inspection: no,
+            equipment: summary.equipment,
+            examination,
+            correction,
+            found_before: summary.found,
+            rules: summary.rules,
+        })
+    }
+
+    pub(super) fn add_photo(
+        &self,
+        no: InspectionNo,
+        photo: Digest,
+        closed: Option<Summary>,
+    ) -> Result<Decision, Refusal> {
+        let summary = self.summary(no, closed)?;
+        if summary.found.is_none() {
+            self.check_examinable(no, &summary)?;
+        }
+        if summary.photos as usize >= PHOTOS_MAX {
+            let why = format!("{no} has {PHOTOS_MAX} photos, which is the limit");
+            return refuse(RefusalReason::TooMany, "photo", why);
+        }
+        Decision::event(Event::PhotoAdded {
+            inspection: no,
+            equipment: summary.equipment,
+            photo,
+        })
+    }
+
+    /// A container is examined while it is held or seized. The record may also follow its departure.
+    fn check_examinable(&self, no: InspectionNo, summary: &Summary) -> Result<(), Refusal> {
+        let why = match self.cases.get(no) {
+            None if summary.withdrawn => "was withdrawn, so there was no container to examine".to_owned(),
+            None => return Ok(()),
+            Some(case) if matches!(case.stage, Stage::Held | Stage::Seized) => return Ok(()),
+            Some(case) if case.targeting.examination_due || case.targeting.hold.is_some() => {
+                format!("is {}; it has to pass its lane first", case.stage)
+            }
+            Some(case) => format!(
+                "is {}; refer it for an examination first (`inspection refer`)",
+                case.stage
+            ),
+        };
+        refuse(RefusalReason::WrongStage, "inspection", format!("{no} {why}"))
+    }
+}

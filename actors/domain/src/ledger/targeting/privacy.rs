@@ -1,0 +1,72 @@
+//! Erasure, legal holds and retention periods. The ledger orders an erasure, and each node carries it out.
+
+use super::{HOLDS_MAX, refuse};
+use crate::base::id::InspectionNo;
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::ledger::validation::check_reason;
+use crate::ledger::{Decision, Ledger};
+use crate::log::event::Event;
+use crate::log::outcome::Answer;
+use crate::screening::privacy::{ERASED_MAX, PrivacyRetention, RETENTION_DAYS_MAX, Record};
+
+impl Ledger {
+    pub(in crate::ledger) fn erase(&self, records: Vec<Record>, reason: String) -> Result<Decision, Refusal> {
+        if records.len() > ERASED_MAX {
+            let why = format!("one command erases at most {ERASED_MAX} records");
+            return refuse(RefusalReason::TooMany, "records", why);
+        }
+        for (inspection, record) in &records {
+            if let Some(no) = inspection.filter(|no| self.is_under_legal_hold(*no)) {
+                let why = format!("{no} is under a legal hold; lift it first (`privacy hold --lift`)");
+                return refuse(RefusalReason::LegalHold, "records", why);
+            }
+            let key = self.draw_key().map(|key| key.secret);
+            if key == Some(*record) || self.watch_lists().any(|one| one.list.record == *record) {
+                let why = "a current watch list and the key of the draw cannot be erased";
+                return refuse(RefusalReason::InvalidArgument, "records", why);
+            }
+        }
+        match records.is_empty() {
+            true => Decision::nothing_new(Answer::Done),
+            false => Decision::event(Event::PersonalDataErased { records, reason }),
+        }
+    }
+
+    pub(super) fn set_legal_hold(&self, no: InspectionNo, held: bool, reason: String) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        if no.0 >= self.number.0 {
+            self.known_inspection(no)?;
+        }
+        if self.is_under_legal_hold(no) == held {
+            return Decision::nothing_new(Answer::Done);
+        }
+        if held && self.targets.legal_holds.len() >= HOLDS_MAX {
+            let why = format!("there are {HOLDS_MAX} legal holds; lift those that are obsolete");
+            return refuse(RefusalReason::TooMany, "inspection", why);
+        }
+        Decision::event(Event::LegalHoldSet {
+            inspection: no,
+            held,
+            reason,
+        })
+    }
+
+    pub(super) fn set_privacy_retention(
+        &self,
+        retention: PrivacyRetention,
+        reason: String,
+    ) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        if retention.days > retention.found_days || retention.found_days > RETENTION_DAYS_MAX {
+            let why = format!(
+                "it must be between the ordinary period of {} days and {RETENTION_DAYS_MAX}",
+                retention.days
+            );
+            return refuse(RefusalReason::InvalidArgument, "found_days", why);
+        }
+        match retention == self.targets.retention {
+            true => Decision::nothing_new(Answer::Done),
+            false => Decision::event(Event::PrivacyRetentionSet { retention, reason }),
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! Adding and ending rules and watch lists, and publishing the key of the draw.
+
+use std::sync::Arc;
+
+use super::refuse;
+use crate::base::id::{Digest, ListName, RuleNo};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::ledger::validation::check_reason;
+use crate::ledger::{Decision, Ledger};
+use crate::log::event::Event;
+use crate::log::outcome::Answer;
+use crate::screening::selection::Channel;
+use crate::screening::selection::draw::{PublicKey, is_public_key};
+use crate::screening::targeting::{ACTIVE_RULES_MAX, LISTS_MAX, ListVersion, RuleSpec};
+
+impl Ledger {
+    pub(super) fn add_rule(&self, spec: Arc<RuleSpec>) -> Result<Decision, Refusal> {
+        let invalid = |field: &str, why: &str| refuse(RefusalReason::InvalidArgument, field, why);
+        if spec.action == Channel::Release {
+            return invalid(
+                "action",
+                "a rule cannot release; choose a document check, a scan or an examination",
+            );
+        }
+        if spec.sensors.iter().any(|one| !one.is_measured()) {
+            return invalid("sensors", "the manifest is not a sensor");
+        }
+        if spec
+            .until
+            .is_some_and(|until| until <= self.now.max(spec.from.unwrap_or_default()))
+        {
+            return invalid(
+                "until_ms",
+                "the rule would never apply; give a time after its start and after now",
+            );
+        }
+        let current: Vec<_> = self.rules().filter(|(_, rule)| !rule.has_ended(self.now)).collect();
+        if let Some((no, _)) = current.iter().find(|(_, rule)| rule.spec.name == spec.name) {
+            return invalid(
+                "name",
+                &format!("{no} has this name; retire it first, or choose another name"),
+            );
+        }
+        if current.len() >= ACTIVE_RULES_MAX {
+            let why = format!("there are {ACTIVE_RULES_MAX} rules; retire one first");
+            return refuse(RefusalReason::TooMany, "", why);
+        }
+        if !spec.sensors.is_empty() {
+            self.check_sensors(self.policy_in_force()?.1, &spec.sensors, "sensors")?;
+        }
+        let rule = RuleNo(self.number.0);
+        Decision::event(Event::RuleAdded { rule, spec })
+    }
+
+    pub(super) fn retire_rule(&self, rule: RuleNo, reason: String) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        match self.rule(rule) {
+            None => refuse(
+                RefusalReason::UnknownRule,
+                "rule",
+                format!("there is no {rule}; see `rule ls`"),
+            ),
+            Some(known) if known.retired.is_some() => Decision::nothing_new(Answer::Done),
+            Some(_) => Decision::event(Event::RuleRetired { rule, reason }),
+        }
+    }
+
+    pub(super) fn import_list(&self, list: ListVersion) -> Result<Decision, Refusal> {
+        if list.entries == 0 {
+            return refuse(
+                RefusalReason::InvalidArgument,
+                "files",
+                "the list has no entries; check the download",
+            );
+        }
+        if list.max_age_days == 0 {
+            return refuse(RefusalReason::InvalidArgument, "max_age_days", "it must be at least 1");
+        }
+        if self.targets.lists.len() >= LISTS_MAX && !self.targets.lists.contains_key(&list.name) {
+            let why = format!("there are {LISTS_MAX} watch lists; remove one first");
+            return refuse(RefusalReason::TooMany, "name", why);
+        }
+        Decision::event(Event::ListImported { list })
+    }
+
+    pub(super) fn remove_list(&self, name: ListName, reason: String) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        if !self.targets.lists.contains_key(&name) {
+            let why = format!("there is no watch list {name}; see `watchlist ls`");
+            return refuse(RefusalReason::UnknownList, "name", why);
+        }
+        Decision::event(Event::ListRemoved { name, reason })
+    }
+
+    pub(in crate::ledger) fn set_draw_key(
+        &self,
+        public: PublicKey,
+        secret: Digest,
+        replaces: Option<PublicKey>,
+    ) -> Result<Decision, Refusal> {
+        match self.draw_key().map(|key| key.public) {
+            Some(known) if known == public => Decision::nothing_new(Answer::Done),
+            known if known != replaces => refuse(RefusalReason::StalePlan, "replaces", "another key is active"),
+            _ if !is_public_key(&public) => refuse(RefusalReason::InvalidArgument, "public", "it is no valid key"),
+            _ => Decision::event(Event::DrawKeySet { public, secret }),
+        }
+    }
+}

@@ -1,0 +1,405 @@
+//! Deciding a selection. Grounds and controls only accumulate, so that no amendment or later policy takes a container out (P15).
+
+use std::sync::Arc;
+
+use super::{Carried, refuse};
+use crate::base::finding::FindingCode;
+use crate::base::id::{CommandNo, Digest, InspectionNo};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
+use crate::ledger::validation::check_reason;
+use crate::ledger::{Decision, Ledger};
+use crate::log::event::Event;
+use crate::log::outcome::Answer;
+use crate::screening::fusion::{FusionRule, required_of};
+use crate::screening::inspection::{Inspection, Ruling, Stage};
+use crate::screening::policy::{Policy, Tier};
+use crate::screening::selection::{
+    CERTAIN_PPM, Channel, Controls, Draw, Ground, HITS_MAX, History, Inputs, Selection, SelectionPolicy, draw,
+    manifest_risk,
+};
+use crate::screening::targeting::Evaluation;
+use crate::sensing::evidence::Weights;
+
+/// A selection while grounds are added to it.
+struct Draft {
+    selection: Selection,
+    added: Controls,
+}
+
+impl Draft {
+    /// Adds a ground with its controls, unless it is known: its controls may have been carried out or waived since.
+    fn add(&mut self, ground: Ground, controls: &Controls) {
+        if self.selection.grounds.contains(&ground) {
+            return;
+        }
+        if !matches!(ground, Ground::Random(_) | Ground::Budget | Ground::Carried(_)) {
+            self.make_certain(controls);
+        }
+        self.selection.grounds.push(ground);
+        self.require(controls);
+    }
+
+    fn require(&mut self, controls: &Controls) {
+        self.selection.controls.add(controls);
+        self.added.add(controls);
+    }
+
+    fn make_certain(&mut self, controls: &Controls) {
+        if controls.scan {
+            self.selection.scan_ppm = CERTAIN_PPM;
+        }
+        if controls.examine {
+            self.selection.examine_ppm = CERTAIN_PPM;
+        }
+    }
+}
+
+impl Ledger {
+    /// Whether anything selects containers: a selective policy, a rule or a watch list.
+    pub fn is_selective(&self) -> bool {
+        self.holds(Rule::ContainersAreSelected)
+            && (self.policy().is_some_and(|(_, policy)| policy.selection.is_some())
+                || !self.targets.lists.is_empty()
+                || self.targets.rules.values().any(|rule| !rule.has_ended(self.now)))
+    }
+
+    /// Whether a container gets a selection once its manifest is weighed.
+    pub(in crate::ledger) fn is_subject_to_selection(&self, case: &Inspection) -> bool {
+        let unattached_hold = || case.targeting.hold.is_none() && self.hold_on(&case.equipment).is_some();
+        case.targeting.selection.is_some()
+            || (case.passes.0 == 0 && (self.is_selective() || unattached_hold() || self.carried(case).is_some()))
+    }
+
+    /// Whether a container cannot go on until it is selected. This can be so without [`Self::is_selective`].
+    pub fn awaits_selection(&self, case: &Inspection) -> bool {
+        let current = case.targeting.selection.is_some() && !case.targeting.stale;
+        case.stage == Stage::Profiled && !current && self.is_subject_to_selection(case)
+    }
+
+    /// The input of the draw that a container needs now, if it needs one.
+    pub fn draw_input(&self, case: &Inspection) -> Option<Vec<u8>> {
+        let selective = self.policy().is_some_and(|(_, policy)| policy.selection.is_some());
+        let drawn = self.carried(case).is_some_and(|one| one.selection.draw.is_some());
+        (selective && !drawn && case.targeting.selection.is_none() && self.awaits_selection(case))
+            .then(|| draw::input(&case.equipment, case.no))
+    }
+
+    /// Whether a `Select` command with these inputs would change anything.
+    pub fn would_select(&self, case: &Inspection, inputs: &Inputs) -> bool {
+        self.awaits_selection(case) || matches!(self.selection_for(case, inputs), Ok(Some(_)))
+    }
+
+    /// The [`Event::Selected`] that these inputs lead to; none if they change nothing.
+    ///
+    /// # Errors
+    /// When the container needs a draw and the proof is missing or invalid.
+    pub fn selection_for(&self, case: &Inspection, inputs: &Inputs) -> Result<Option<Event>, Refusal> {
+        if matches!(case.stage, Stage::Announced | Stage::Seized) {
+            return Ok(None);
+        }
+        let (digest, policy) = self.policy_in_force()?;
+        let awaited = self.awaits_selection(case);
+        let mut draft = self.draft(case, digest, policy);
+        let known = draft.selection.grounds.len();
+        self.add_mandatory(&mut draft, case, policy, inputs);
+        if let Some(section) = policy.selection.as_ref().filter(|_| awaited) {
+            self.add_by_risk(&mut draft, case, (policy, section), inputs)?;
+        }
+        let changed = awaited || draft.selection.grounds.len() > known;
+        Ok(changed.then(|| self.selected(case, policy, draft, String::new())))
+    }
+
+    pub(in crate::ledger) fn select(
+        &self,
+        no: InspectionNo,
+        expect: CommandNo,
+        inputs: &Inputs,
+    ) -> Result<Decision, Refusal> {
+        let case = self.known_inspection(no)?;
+        if case.version != expect {
+            let why = format!("{no} changed at {}; the inputs were computed at {expect}", case.version);
+            return refuse(RefusalReason::StalePlan, "expect", why);
+        }
+        match self.selection_for(case, inputs)? {
+            Some(event) => Decision::event(event),
+            None => Decision::nothing_new(Answer::Done),
+        }
+    }
+
+    pub(super) fn refer(&self, no: InspectionNo, channel: Channel, reason: String) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        let case = self.known_inspection(no)?;
+        let wrong_stage = |why: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{no} {why}"));
+        if channel < Channel::Scan {
+            return refuse(
+                RefusalReason::InvalidArgument,
+                "channel",
+                "refer for a scan or an examination",
+            );
+        } else if case.stage == Stage::Announced || self.awaits_selection(case) {
+            return wrong_stage("is not selected yet; retry in a moment, or put it on hold (`hold place`)");
+        } else if case.stage == Stage::Seized {
+            return wrong_stage("is seized; record its examination without a referral");
+        } else if channel == Channel::Scan && case.conclusion.is_some() {
+            return wrong_stage("has been through a lane already; refer it for an examination");
+        }
+        let (digest, policy) = self.policy_in_force()?;
+        let mut draft = self.draft(case, digest, policy);
+        let due = match channel {
+            Channel::Scan => draft.selection.controls.scan,
+            _ => case.targeting.examination_due,
+        };
+        if due {
+            return Decision::nothing_new(Answer::Done);
+        }
+        // A referral follows the draw and the scan, so it leaves their probabilities as they were.
+        if !draft.selection.grounds.contains(&Ground::Referral(channel)) {
+            draft.selection.grounds.push(Ground::Referral(channel));
+        }
+        draft.require(&Controls::of(channel));
+        if channel == Channel::Scan {
+            draft.selection.scan_ppm = CERTAIN_PPM;
+        }
+        Decision::event(self.selected(case, policy, draft, reason))
+    }
+
+    /// The selection that a container inherits. An exercise under its number inherits nothing.
+    pub(super) fn carried(&self, case: &Inspection) -> Option<&Carried> {
+        let carried = self.targets.carried.get(&case.equipment)?;
+        let current = self.now.millis_since(carried.at) <= super::CARRIED_MS;
+        (current && case.targeting.selection.is_none() && !case.is_simulated()).then_some(carried)
+    }
+
+    /// The selection so far.
+    fn draft(&self, case: &Inspection, digest: Digest, policy: &Policy) -> Draft {
+        let awaited = self.awaits_selection(case);
+        let empty = Selection {
+            controls: Controls::default(),
+            passive: Vec::new(),
+            grounds: Vec::new(),
+            risk: 0,
+            history: History::default(),
+            draw: None,
+            scan_ppm: 0,
+            examine_ppm: 0,
+            policy: digest,
+        };
+        let mut draft = Draft {
+            selection: case.targeting.selection.as_deref().cloned().unwrap_or(empty),
+            added: Controls::default(),
+        };
+        draft.selection.policy = digest;
+        mutant!(SelectionLowered, {
+            if awaited {
+                draft.selection.controls = Controls::default();
+            }
+        });
+        if let Some(Carried {
+            inspection, selection, ..
+        }) = self.carried(case).filter(|_| awaited)
+        {
+            draft.selection.draw.clone_from(&selection.draw);
+            draft.selection.risk = selection.risk;
+            (draft.selection.scan_ppm, draft.selection.examine_ppm) = (selection.scan_ppm, selection.examine_ppm);
+            if selection.channel() > Channel::Release {
+                draft.add(Ground::Carried(*inspection), &selection.controls);
+            }
+        }
+        match &policy.selection {
+            Some(section) if awaited => draft.selection.passive.clone_from(&section.passive),
+            _ if awaited => draft.add(Ground::Everything, &Controls::of(Channel::Scan)),
+            // It was queued when nothing was selective, so its scan is no news.
+            _ if case.targeting.selection.is_none() => {
+                draft.add(Ground::Everything, &Controls::of(Channel::Scan));
+                draft.added = Controls::default();
+            }
+            _ => {}
+        }
+        draft
+    }
+
+    /// Adds the grounds that need no risk and no draw. They apply to every container that has not left.
+    fn add_mandatory(&self, draft: &mut Draft, case: &Inspection, policy: &Policy, inputs: &Inputs) {
+        let (review, scan) = (Controls::of(Channel::DocumentCheck), Controls::of(Channel::Scan));
+        for (no, rule) in self.rules().filter(|(_, rule)| rule.is_active(self.now)) {
+            match rule.spec.condition.evaluate(case) {
+                Evaluation::Match => draft.add(Ground::Rule(no), &rule.spec.controls()),
+                // Or leaving a field out would evade the rule.
+                Evaluation::Unknown(_) if rule.spec.review_unknown => draft.add(Ground::RuleUnknown(no), &review),
+                Evaluation::Unknown(_) | Evaluation::NoMatch => {}
+            }
+        }
+        for hit in &inputs.hits {
+            if draft.selection.hits().count() < HITS_MAX {
+                let controls = Controls {
+                    scan: hit.exact,
+                    ..review.clone()
+                };
+                draft.add(Ground::List(hit.clone()), &controls);
+            }
+        }
+        if inputs.unscreened {
+            draft.add(Ground::Unscreened, &review);
+        }
+        if case.conclusion.is_some() || draft.selection.scan_ppm == CERTAIN_PPM {
+            return;
+        }
+        if self.hold_on(&case.equipment).is_some() {
+            draft.add(Ground::Hold, &scan);
+        } else if self.awaits_selection(case) && self.is_held_by_documents(case, policy) {
+            draft.add(Ground::Manifest, &scan);
+        }
+    }
+
+    /// Whether the manifest and the findings alone would keep a container from being released.
+    fn is_held_by_documents(&self, case: &Inspection, policy: &Policy) -> bool {
+        let unscanned = Policy {
+            required: Vec::new(),
+            ..policy.clone()
+        };
+        let evidence = Vec::from_iter(case.manifest_evidence());
+        let verdict = FusionRule::AllEvidence.judge(&unscanned, &case.as_case(&evidence, self.now, &[]));
+        verdict.tier > Tier::Release
+    }
+
+    /// Adds the thresholds, the random draw and the budget.
+    fn add_by_risk(
+        &self,
+        draft: &mut Draft,
+        case: &Inspection,
+        (policy, section): (&Policy, &SelectionPolicy),
+        inputs: &Inputs,
+    ) -> Result<(), Refusal> {
+        let first = self.draw_input(case).is_some();
+        if first {
+            let proved = self.draw_key().zip(inputs.proof);
+            draft.selection.draw =
+                proved.and_then(|(key, proof)| Draw::verified(key.public, &case.equipment, case.no, proof));
+            if draft.selection.draw.is_none() {
+                return refuse(
+                    RefusalReason::StalePlan,
+                    "inputs.proof",
+                    "it is no proof under the logged key",
+                );
+            }
+        }
+        let step = case.manifest_evidence().and_then(|evidence| evidence.total());
+        let risk = manifest_risk(policy, step.map_or(Weights::ZERO, |step| step.weights))
+            .saturating_add(section.history_weight(inputs.history));
+        let risen = first || risk > draft.selection.risk;
+        (draft.selection.risk, draft.selection.history) = (risk, inputs.history);
+        for (channel, from) in [
+            (Channel::DocumentCheck, section.check_from),
+            (Channel::Scan, section.scan_from),
+            (Channel::Examination, section.examine_from),
+        ] {
+            if from.is_some_and(|from| risk >= from) {
+                draft.add(Ground::Risk(channel), &Controls::of(channel));
+            }
+        }
+        let Some(Draw { lot, tie, .. }) = draft.selection.draw else {
+            return Ok(());
+        };
+        let scan = Controls::of(Channel::Scan);
+        let competes = risen && !draft.selection.controls.examine;
+        let by_budget = match competes {
+            // An exercise is there to be scanned, and an unmarked one must not stand out.
+            _ if case.is_simulated() => CERTAIN_PPM,
+            true => self.targets.budget.probability_ppm(section, risk),
+            false => 0,
+        };
+        if let Some(channel) = draw::sample(section, lot) {
+            let controls = Controls {
+                scan: true,
+                ..Controls::of(channel)
+            };
+            draft.add(Ground::Random(channel), &controls);
+        }
+        if !draft.selection.controls.scan && tie < by_budget {
+            draft.add(Ground::Budget, &scan);
+        }
+        let undrawn = u64::from(CERTAIN_PPM - section.random_ppm());
+        let by_budget = u32::try_from(undrawn * u64::from(by_budget) / u64::from(CERTAIN_PPM)).unwrap_or(0);
+        let selection = &mut draft.selection;
+        selection.scan_ppm = selection.scan_ppm.max(section.random_ppm() + by_budget);
+        selection.examine_ppm = selection.examine_ppm.max(section.random_examination_ppm);
+        Ok(())
+    }
+
+    /// Completes a selection with the stage that follows from it.
+    fn selected(&self, case: &Inspection, policy: &Policy, mut draft: Draft, reason: String) -> Event {
+        let hold = self.hold_on(&case.equipment).filter(|_| case.targeting.hold.is_none());
+        let on_hold = mutant!(HoldOverlooked, false, hold.is_some() || case.targeting.is_on_hold());
+        let stage = match case.stage {
+            _ if self.awaits_selection(case) => {
+                let review = draft.added.review || case.targeting.review_due;
+                let examine = draft.added.examine || mutant!(SelectionLowered, false, case.targeting.examination_due);
+                self.first_stage(case, draft.selection.needs_lane(), review, examine || on_hold)
+            }
+            // The scan must not undo what the container already waits for.
+            Stage::Released | Stage::UnderReview | Stage::Held if draft.added.scan && case.conclusion.is_none() => {
+                let ruled = case
+                    .adjudications
+                    .last()
+                    .is_some_and(|last| last.ruling == Ruling::Hold);
+                let examined = !case.targeting.examinations.is_empty();
+                draft.require(&Controls {
+                    review: case.stage == Stage::UnderReview || (case.stage == Stage::Held && examined),
+                    examine: case.stage == Stage::Held && ruled && !examined,
+                    ..Controls::default()
+                });
+                self.first_stage(case, true, false, false)
+            }
+            Stage::Released | Stage::UnderReview | Stage::Held => {
+                // An inspection has one conclusion, so an examination takes the place of a scan that comes too late.
+                if draft.added.scan && !was_scanned(case, policy, &draft.added) {
+                    draft.require(&Controls::of(Channel::Examination));
+                }
+                match (case.stage, &draft.added) {
+                    (_, Controls { examine: true, .. }) => Stage::Held,
+                    (Stage::Released, Controls { review: true, .. }) => Stage::UnderReview,
+                    (stage, _) => stage,
+                }
+            }
+            stage => stage,
+        };
+        Event::Selected {
+            inspection: case.no,
+            equipment: case.equipment.clone(),
+            selection: Arc::new(draft.selection),
+            added: draft.added,
+            stage,
+            hold: hold.cloned(),
+            reason,
+        }
+    }
+
+    /// The stage of a container without a conclusion that needs these controls.
+    pub(super) fn first_stage(&self, case: &Inspection, lane: bool, review: bool, held: bool) -> Stage {
+        let disputed = [FindingCode::GoodsDiffer, FindingCode::GoodsLate];
+        if lane || case.second_look.is_some() {
+            match case.ready_at <= self.now {
+                true => Stage::Queued,
+                false => Stage::Profiled,
+            }
+        } else if held {
+            Stage::Held
+        } else if review || case.findings.iter().any(|one| disputed.contains(&one.code)) {
+            Stage::UnderReview
+        } else {
+            Stage::Released
+        }
+    }
+}
+
+/// Whether the conclusion of a container rests on every sensor that a scan with these controls needs.
+fn was_scanned(case: &Inspection, policy: &Policy, controls: &Controls) -> bool {
+    let Some(conclusion) = &case.conclusion else {
+        return false;
+    };
+    let evidence = case.evidence_at(&conclusion.evidence);
+    let required = required_of(policy, &case.manifest).map(|one| one.modality);
+    let mut needed = required.chain(controls.sensors.iter().copied());
+    needed.all(|modality| evidence.iter().any(|one| one.modality == modality))
+}

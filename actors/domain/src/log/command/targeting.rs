@@ -1,0 +1,193 @@
+//! Commands about rules, watch lists, holds, examinations and personal data.
+
+use std::sync::Arc;
+
+use crate::base::codec::{Canonical, canonical};
+use crate::base::id::{Digest, InspectionNo, ListName, RuleNo};
+use crate::freight::equipment::EquipmentId;
+use crate::screening::examination::Examination;
+use crate::screening::inspection::Inspection;
+use crate::screening::privacy::{PrivacyRetention, Record};
+use crate::screening::search::Disposition;
+use crate::screening::selection::Channel;
+use crate::screening::targeting::{Action, ListVersion, RuleSpec};
+
+/// A command about targeting. All need cluster version 3.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum TargetingCommand {
+    /// Adds a rule. Its number is that of this command.
+    AddRule(Arc<RuleSpec>),
+    /// Ends a rule. Its selections stay.
+    RetireRule {
+        /// The rule.
+        rule: RuleNo,
+        /// Why.
+        reason: String,
+    },
+    /// Adds a watch list or replaces its version.
+    ImportList(ListVersion),
+    /// Removes a watch list. Its hits stay.
+    RemoveList {
+        /// The list.
+        name: ListName,
+        /// Why.
+        reason: String,
+    },
+    /// Puts a container on hold, announced or not.
+    PlaceHold {
+        /// The container.
+        equipment: EquipmentId,
+        /// The commitment to the officer's note.
+        note: Digest,
+    },
+    /// Refers a container for a scan or an examination.
+    Refer {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// The control.
+        channel: Channel,
+        /// Why.
+        reason: String,
+    },
+    /// Requests an action that takes two officers, or approves another officer's request for it.
+    Approve {
+        /// The action.
+        action: Action,
+        /// Why.
+        reason: String,
+        /// The inspection, if it is closed.
+        closed: Option<Summary>,
+    },
+    /// Records an examination, or corrects the last record.
+    RecordExamination {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// The result.
+        examination: Examination,
+        /// Why the last record is corrected; none for a new examination.
+        correction: Option<String>,
+        /// The inspection, if it is closed.
+        closed: Option<Summary>,
+    },
+    /// Attaches a photo to the examination.
+    AddPhoto {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// The commitment to the photo.
+        photo: Digest,
+        /// The inspection, if it is closed.
+        closed: Option<Summary>,
+    },
+    /// Erases records of the personal data store on every node.
+    Erase {
+        /// The records.
+        records: Vec<Record>,
+        /// Why.
+        reason: String,
+    },
+    /// Protects the personal data of an inspection from erasure, or ends that.
+    SetLegalHold {
+        /// The inspection, open or closed.
+        inspection: InspectionNo,
+        /// Whether it is protected.
+        held: bool,
+        /// Why.
+        reason: String,
+    },
+    /// Sets the retention periods of personal data.
+    SetPrivacyRetention {
+        /// The periods.
+        retention: PrivacyRetention,
+        /// Why.
+        reason: String,
+    },
+}
+
+canonical!(enum TargetingCommand {
+    1 => AddRule(spec),
+    2 => RetireRule { rule, reason },
+    3 => ImportList(list),
+    4 => RemoveList { name, reason },
+    5 => PlaceHold { equipment, note },
+    6 => Refer { inspection, channel, reason },
+    7 => Approve { action, reason, closed },
+    8 => RecordExamination { inspection, examination, correction, closed },
+    9 => AddPhoto { inspection, photo, closed },
+    10 => Erase { records, reason },
+    11 => SetLegalHold { inspection, held, reason },
+    12 => SetPrivacyRetention { retention, reason }
+});
+
+impl TargetingCommand {
+    /// Writes it without what differs between two attempts at one request: salted commitments, and what the node looked up.
+    pub(crate) fn put_comparable(&self, out: &mut Vec<u8>) {
+        let (mut same, blank) = (self.clone(), Digest([0; 32]));
+        match &mut same {
+            Self::AddRule(spec) => Arc::make_mut(spec).note = blank,
+            Self::ImportList(list) => list.record = blank,
+            Self::PlaceHold { note, .. } => *note = blank,
+            Self::Approve { closed, .. } => *closed = None,
+            Self::RecordExamination {
+                examination, closed, ..
+            } => {
+                (examination.notes, *closed) = (examination.notes.map(|_| blank), None);
+            }
+            Self::AddPhoto { photo, closed, .. } => (*photo, *closed) = (blank, None),
+            Self::Erase { records, .. } => records.clear(),
+            Self::RetireRule { .. }
+            | Self::RemoveList { .. }
+            | Self::Refer { .. }
+            | Self::SetLegalHold { .. }
+            | Self::SetPrivacyRetention { .. } => {}
+        }
+        same.put(out);
+    }
+}
+
+/// What the ledger needs to know of an inspection to change its outcome. The ledger has no closed inspections, so the node
+/// that takes the request rebuilds the inspection from the log and sends this along.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Summary {
+    /// The container.
+    pub equipment: EquipmentId,
+    /// The rules whose results count it.
+    pub rules: Vec<RuleNo>,
+    /// Its watch-list hits that are not dismissed.
+    pub hits: Vec<Digest>,
+    /// Whether the latest examination record found something.
+    pub found: Option<bool>,
+    /// The number of examination records.
+    pub records: u32,
+    /// The number of photos.
+    pub photos: u32,
+    /// It is seized.
+    pub seized: bool,
+    /// Its announcement was withdrawn.
+    pub withdrawn: bool,
+}
+
+canonical!(struct Summary { equipment, rules, hits, found, records, photos, seized, withdrawn });
+
+impl Summary {
+    /// The summary of an inspection.
+    pub fn of(case: &Inspection) -> Self {
+        let (targeting, disposition) = (&case.targeting, Disposition::of(case));
+        let count = |len: usize| u32::try_from(len).unwrap_or(u32::MAX);
+        let counted = targeting.selection.iter().filter(|_| !case.is_simulated());
+        let hits = targeting
+            .selection
+            .iter()
+            .flat_map(|one| one.hits())
+            .map(|hit| hit.record);
+        Self {
+            equipment: case.equipment.clone(),
+            rules: counted.flat_map(|one| one.rules()).collect(),
+            hits: hits.filter(|hit| !targeting.dismissed.contains(hit)).collect(),
+            found: targeting.found(),
+            records: count(targeting.examinations.len()),
+            photos: count(targeting.photos.len()),
+            seized: disposition == Disposition::Seized,
+            withdrawn: disposition == Disposition::Withdrawn,
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! The effect of selections, holds, approvals and examinations on an inspection.
+
+use std::sync::Arc;
+
+use super::Spot;
+use crate::base::id::Principal;
+use crate::log::event::{Actor, Event};
+use crate::screening::examination::ExaminationRecord;
+use crate::screening::inspection::{Adjudication, Inspection, Ruling, Stage};
+use crate::screening::selection::{Controls, Ground, Hold};
+use crate::screening::targeting::Action;
+
+impl Inspection {
+    /// Other events change nothing.
+    pub(super) fn follow_targeting(&mut self, spot: Spot, by: &Actor, event: Event) {
+        let targeting = &mut self.targeting;
+        match (event, by) {
+            (
+                Event::Selected {
+                    selection,
+                    added,
+                    stage,
+                    hold,
+                    ..
+                },
+                _,
+            ) => {
+                targeting.selection = Some(selection);
+                targeting.selected = Some((spot.entry, spot.at));
+                targeting.stale = false;
+                targeting.review_due |= added.review;
+                targeting.examination_due |= added.examine;
+                mutant!(SelectionLowered, targeting.examination_due = added.examine);
+                targeting.hold = hold.or(targeting.hold.take());
+                self.stage = stage;
+            }
+            (Event::HoldPlaced { note, .. }, Actor::External { principal, .. }) => {
+                targeting.hold = Some(Arc::new(Hold {
+                    by: principal.clone(),
+                    at: spot.at,
+                    entry: spot.entry,
+                    note,
+                }));
+                targeting.selected = Some((spot.entry, spot.at));
+                if matches!(self.stage, Stage::Released | Stage::UnderReview) {
+                    self.stage = Stage::Held;
+                }
+            }
+            (
+                Event::Approved {
+                    action,
+                    first,
+                    reason,
+                    stage,
+                    ..
+                },
+                Actor::External { principal, .. },
+            ) => {
+                self.carry_out(spot, action, [first, principal.clone()], &reason);
+                self.stage = stage.unwrap_or(self.stage);
+            }
+            (
+                Event::ExaminationRecorded {
+                    examination,
+                    correction,
+                    ..
+                },
+                Actor::External { principal, .. },
+            ) => {
+                targeting.examination_due &= correction.is_some();
+                targeting.examinations.push(Arc::new(ExaminationRecord {
+                    examination,
+                    correction,
+                    by: principal.clone(),
+                    at: spot.at,
+                    entry: spot.entry,
+                }));
+            }
+            (Event::PhotoAdded { photo, .. }, _) => targeting.photos.push(photo),
+            _ => {}
+        }
+    }
+
+    fn carry_out(&mut self, spot: Spot, action: Action, officers: [Principal; 2], reason: &str) {
+        let targeting = &mut self.targeting;
+        match action {
+            Action::Waive { .. } => {
+                if let Some(selection) = targeting.selection.as_mut().map(Arc::make_mut) {
+                    selection.controls = Controls {
+                        scan: selection.grounds.contains(&Ground::Everything),
+                        ..Controls::default()
+                    };
+                }
+                (targeting.review_due, targeting.examination_due, targeting.waived) = (false, false, true);
+            }
+            Action::LiftHold { .. } => targeting.hold = None,
+            Action::ReverseSeizure { .. } => self.adjudications.extend(officers.map(|by| Adjudication {
+                ruling: Ruling::Hold,
+                by,
+                reason: format!("seizure reversed: {reason}"),
+                at: spot.at,
+            })),
+            Action::DismissHit { hit, .. } => targeting.dismissed.push(hit),
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! Examination records: what was really inside a container.
+
+use crate::base::codec::canonical;
+use crate::base::id::{Digest, EntryNo, Principal, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::freight::manifest::{Amount, TEXT_MAX};
+use crate::sensing::evidence::ThreatFamily;
+
+/// The most finds in one record.
+pub const FINDS_MAX: usize = 20;
+/// The most records of one inspection, including corrections.
+pub const RECORDS_MAX: usize = 32;
+/// The most photos of one inspection.
+pub const PHOTOS_MAX: usize = 64;
+
+/// How a container was examined.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Method {
+    /// The doors were opened, and nothing was unloaded.
+    Tailgate,
+    /// Part of the cargo was unloaded.
+    Partial,
+    /// All cargo was unloaded.
+    Full,
+    /// A detection dog searched it.
+    Dog,
+    /// Samples were taken for a laboratory.
+    Sampling,
+}
+
+canonical!(enum Method { 1 => Tailgate, 2 => Partial, 3 => Full, 4 => Dog, 5 => Sampling });
+
+impl Method {
+    /// All methods.
+    pub const ALL: [Self; 5] = [Self::Tailgate, Self::Partial, Self::Full, Self::Dog, Self::Sampling];
+
+    /// The word in the API and on the command line.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Tailgate => "tailgate",
+            Self::Partial => "partial",
+            Self::Full => "full",
+            Self::Dog => "dog",
+            Self::Sampling => "sampling",
+        }
+    }
+}
+
+/// An amount of goods.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Quantity {
+    /// Thousandths of the unit.
+    pub thousandths: u64,
+    /// The unit, such as `kg` or `pieces`.
+    pub unit: String,
+}
+
+canonical!(struct Quantity { thousandths, unit });
+
+/// Something that an examination found.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Find {
+    /// The kind of threat.
+    pub family: ThreatFamily,
+    /// The goods.
+    pub goods: String,
+    /// How much.
+    pub quantity: Option<Quantity>,
+    /// The estimated value.
+    pub value: Option<Amount>,
+    /// Where it was hidden; may be empty.
+    pub hiding_place: String,
+}
+
+canonical!(struct Find { family, goods, quantity, value, hiding_place });
+
+/// The result of an examination.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Examination {
+    /// The method.
+    pub method: Method,
+    /// When it took place; without it, when it was recorded.
+    pub examined_at: Option<Timestamp>,
+    /// How long it took.
+    pub minutes: Option<u32>,
+    /// What was found; empty if nothing was.
+    pub finds: Vec<Find>,
+    /// The number of the new seal; may be empty.
+    pub new_seal: String,
+    /// The commitment to the officer's notes.
+    pub notes: Option<Digest>,
+}
+
+canonical!(struct Examination { method, examined_at, minutes, finds, new_seal, notes });
+
+impl Examination {
+    /// Checks it against the limits.
+    ///
+    /// # Errors
+    /// Names the first invalid field.
+    pub fn check(&self) -> Result<(), Refusal> {
+        let bad = |field: String, why: &str| Err(Refusal::new(RefusalReason::InvalidArgument, field, why));
+        let text = |field: String, text: &str, required: bool| match text.trim().is_empty() {
+            true if required => bad(field, "it is required"),
+            _ if text.len() > TEXT_MAX => bad(field, &format!("it has more than {TEXT_MAX} bytes; use the notes")),
+            _ => Ok(()),
+        };
+        if self.finds.len() > FINDS_MAX {
+            return bad("finds".to_owned(), &format!("at most {FINDS_MAX} are allowed"));
+        }
+        for (at, find) in self.finds.iter().enumerate() {
+            text(format!("finds[{at}].goods"), &find.goods, true)?;
+            text(format!("finds[{at}].hiding_place"), &find.hiding_place, false)?;
+            if let Some(quantity) = &find.quantity {
+                text(format!("finds[{at}].unit"), &quantity.unit, true)?;
+            }
+            let is_code = |code: &str| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase());
+            if find
+                .value
+                .as_ref()
+                .is_some_and(|one| one.hundredths < 0 || !is_code(&one.currency))
+            {
+                let why = "give an amount of 0 or more and an ISO 4217 currency code, such as EUR";
+                return bad(format!("finds[{at}].value"), why);
+            }
+        }
+        text("new_seal".to_owned(), &self.new_seal, false)
+    }
+}
+
+/// An examination as it stands in the log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ExaminationRecord {
+    /// The result.
+    pub examination: Examination,
+    /// Why it replaces the record before it; none if it is a new examination.
+    pub correction: Option<String>,
+    /// The officer.
+    pub by: Principal,
+    /// When it was recorded.
+    pub at: Timestamp,
+    /// The log entry.
+    pub entry: EntryNo,
+}
+
+canonical!(struct ExaminationRecord { examination, correction, by, at, entry });

@@ -1,0 +1,160 @@
+//! The policy section that says which containers are scanned.
+
+use super::ODDS_LIMIT;
+use super::check::{Checked, bad};
+use crate::base::codec::canonical;
+use crate::sensing::evidence::Modality;
+
+/// A probability of 1, in millionths.
+pub const CERTAIN_PPM: u32 = 1_000_000;
+/// The base rate counts as this many examinations of a trader.
+const PRIOR_EXAMINATIONS: u64 = 4;
+/// The largest weight of a trader's history, in milli-decibans.
+const HISTORY_LIMIT: i64 = 15_000;
+
+/// How containers are selected. Shares are in millionths of all containers, and risks in milli-decibans above the base rate.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SelectionPolicy {
+    /// The share that is scanned, including both random samples. Mandatory selections come on top.
+    pub budget_ppm: u32,
+    /// The share that is drawn for a scan.
+    pub random_scan_ppm: u32,
+    /// The further share that is drawn for a scan and an examination.
+    pub random_examination_ppm: u32,
+    /// Sensors that every container passes, selected or not, such as a radiation portal. Ascending.
+    pub passive: Vec<Modality>,
+    /// From this risk on, a document check is mandatory.
+    pub check_from: Option<i32>,
+    /// From this risk on, a scan is mandatory.
+    pub scan_from: Option<i32>,
+    /// From this risk on, an examination is mandatory.
+    pub examine_from: Option<i32>,
+    /// The share of examinations that find something, against which a trader's record is compared.
+    pub find_rate_ppm: u32,
+    /// Thousandths of the weight of a trader's history that count; 0 ignores it.
+    pub history_permille: u32,
+}
+
+canonical!(struct SelectionPolicy {
+    budget_ppm, random_scan_ppm, random_examination_ppm, passive, check_from, scan_from, examine_from, find_rate_ppm,
+    history_permille
+});
+
+/// The earlier visits of a trader.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct History {
+    /// All of them.
+    pub visits: u32,
+    /// Those with an examination record.
+    pub examined: u32,
+    /// Those in which the examination found something.
+    pub found: u32,
+}
+
+canonical!(struct History { visits, examined, found });
+
+impl SelectionPolicy {
+    /// A section with this budget, of which a tenth is drawn for a scan and another tenth for an examination.
+    pub fn with_budget(budget_ppm: u32) -> Self {
+        Self {
+            budget_ppm,
+            random_scan_ppm: budget_ppm / 10,
+            random_examination_ppm: budget_ppm / 10,
+            passive: Vec::new(),
+            check_from: None,
+            scan_from: None,
+            examine_from: None,
+            find_rate_ppm: 100_000,
+            history_permille: 1000,
+        }
+    }
+
+    /// The share of both random samples together.
+    pub fn random_ppm(&self) -> u32 {
+        self.random_scan_ppm.saturating_add(self.random_examination_ppm)
+    }
+
+    /// What a trader's history adds to the risk: the log odds ratio of a beta-binomial estimate to the base rate.
+    pub fn history_weight(&self, history: History) -> i32 {
+        let certain = u64::from(CERTAIN_PPM);
+        let rate = u64::from(self.find_rate_ppm).clamp(1, certain - 1);
+        let found = u64::from(history.found.min(history.examined));
+        let clean = u64::from(history.examined) - found;
+        let gain = |count: u64, share: u64| {
+            let prior = PRIOR_EXAMINATIONS * share;
+            milli_decibans(count * certain + prior) - milli_decibans(prior)
+        };
+        let weight = (gain(found, rate) - gain(clean, certain - rate)).clamp(-HISTORY_LIMIT, HISTORY_LIMIT);
+        i32::try_from(weight * i64::from(self.history_permille) / 1000).unwrap_or(0)
+    }
+
+    pub(super) fn check(&self) -> Checked {
+        if self.budget_ppm > CERTAIN_PPM {
+            return bad("selection.budget", "it is above 100 %");
+        }
+        if self.random_ppm() > self.budget_ppm {
+            let why = "the random samples are part of the budget and exceed it; lower them, or raise the budget";
+            return bad("selection.random_scan", why);
+        }
+        if !self.passive.is_sorted_by(|a, b| a < b) || self.passive.iter().any(|one| !one.is_measured()) {
+            return bad("selection.passive", "name sensors, each once and in ascending order");
+        }
+        for (name, risk) in [
+            ("check_from", self.check_from),
+            ("scan_from", self.scan_from),
+            ("examine_from", self.examine_from),
+        ] {
+            if risk.is_some_and(|risk| risk.unsigned_abs() > ODDS_LIMIT) {
+                return bad(
+                    format!("selection.{name}"),
+                    format!("it is beyond {ODDS_LIMIT} milli-decibans"),
+                );
+            }
+        }
+        if !(1..CERTAIN_PPM).contains(&self.find_rate_ppm) {
+            return bad("selection.find_rate", "it must be above 0 % and below 100 %");
+        }
+        if self.history_permille > 2000 {
+            return bad("selection.history", "it must be between 0 and 2000 permille");
+        }
+        Ok(())
+    }
+}
+
+/// 10,000 log10(value) of a positive value, in integers.
+fn milli_decibans(value: u64) -> i64 {
+    const FRACTION_BITS: u32 = 16;
+    let whole = value.ilog2();
+    // In [1, 2), with 62 bits after the point. Each squaring yields one more bit of the logarithm.
+    let mut mantissa = (u128::from(value) << 62) >> whole;
+    let mut log2 = i64::from(whole);
+    for _ in 0..FRACTION_BITS {
+        mantissa = (mantissa * mantissa) >> 62;
+        let bit = mantissa >> 63 > 0;
+        mantissa >>= u32::from(bit);
+        log2 = 2 * log2 + i64::from(bit);
+    }
+    (log2 * 30_103 / 10) >> FRACTION_BITS
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn finds_raise_a_traders_risk_and_clean_examinations_lower_it() {
+        let policy = SelectionPolicy::with_budget(50_000);
+        let weight = |examined, found| {
+            policy.history_weight(History {
+                visits: examined,
+                examined,
+                found,
+            })
+        };
+        assert_eq!(weight(0, 0), 0);
+        // 10 log10(1.4 / 0.4) and 10 log10(3.6 / 13.6).
+        assert!((weight(1, 1) - 5441).abs() <= 2, "{}", weight(1, 1));
+        assert!((weight(10, 0) + 5772).abs() <= 2, "{}", weight(10, 0));
+        assert_eq!(weight(u32::MAX, u32::MAX), 15_000);
+    }
+}

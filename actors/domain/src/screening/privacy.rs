@@ -1,0 +1,33 @@
+//! Retention of personal data. The data itself is in the personal data store, and the log has commitments to it.
+
+use crate::base::codec::canonical;
+use crate::base::id::{Digest, InspectionNo};
+
+/// The most records that one command erases.
+pub const ERASED_MAX: usize = 1000;
+/// The longest retention period, in days.
+pub const RETENTION_DAYS_MAX: u32 = 36_500;
+
+/// A record of the personal data store: the inspection that it belongs to, if any, and its commitment.
+pub type Record = (Option<InspectionNo>, Digest);
+
+/// How long personal data is kept after its inspection is closed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct PrivacyRetention {
+    /// Days for an ordinary inspection.
+    pub days: u32,
+    /// Days for an inspection with a find or a seizure.
+    pub found_days: u32,
+}
+
+canonical!(struct PrivacyRetention { days, found_days });
+
+impl Default for PrivacyRetention {
+    /// Three years and ten years.
+    fn default() -> Self {
+        Self {
+            days: 1096,
+            found_days: 3653,
+        }
+    }
+}

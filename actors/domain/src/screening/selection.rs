@@ -1,0 +1,282 @@
+//! Selection: which controls a container gets, why, and with what probability.
+
+mod budget;
+pub mod draw;
+mod state;
+
+pub use self::budget::{Budget, Day, WINDOW};
+pub use self::draw::Draw;
+pub use self::state::Targeting;
+pub use crate::screening::policy::{CERTAIN_PPM, History, SelectionPolicy};
+
+use crate::base::codec::canonical;
+use crate::base::id::{Digest, EntryNo, InspectionNo, ListName, Principal, RuleNo, Timestamp};
+use crate::screening::policy::Policy;
+use crate::sensing::evidence::{Modality, Weights};
+
+/// The most watch-list hits that an inspection records. Further ones are dropped: the first already leads to review.
+pub const HITS_MAX: usize = 64;
+
+/// The strictest control of a container; stricter is greater.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Channel {
+    /// Release on documents, after the passive checks.
+    Release,
+    /// An officer checks the documents.
+    DocumentCheck,
+    /// A scan in a lane.
+    Scan,
+    /// A physical examination.
+    Examination,
+}
+
+canonical!(enum Channel { 1 => Release, 2 => DocumentCheck, 3 => Scan, 4 => Examination });
+
+impl Channel {
+    /// All channels, in ascending order.
+    pub const ALL: [Self; 4] = [Self::Release, Self::DocumentCheck, Self::Scan, Self::Examination];
+
+    /// The word in the API and in logs.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Release => "release",
+            Self::DocumentCheck => "document_check",
+            Self::Scan => "scan",
+            Self::Examination => "examination",
+        }
+    }
+}
+
+/// The controls of a container. They are independent: a scan does not replace a document check.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Controls {
+    /// An officer checks the documents.
+    pub review: bool,
+    /// A scan with the sensors that the policy requires.
+    pub scan: bool,
+    /// A physical examination.
+    pub examine: bool,
+    /// Further sensors for the scan, ascending.
+    pub sensors: Vec<Modality>,
+}
+
+canonical!(struct Controls { review, scan, examine, sensors });
+
+impl Controls {
+    /// The one control that a channel stands for.
+    pub fn of(channel: Channel) -> Self {
+        Self {
+            review: channel == Channel::DocumentCheck,
+            scan: channel == Channel::Scan,
+            examine: channel == Channel::Examination,
+            sensors: Vec::new(),
+        }
+    }
+
+    /// The strictest of them.
+    pub fn channel(&self) -> Channel {
+        match self {
+            Self { examine: true, .. } => Channel::Examination,
+            Self { scan: true, .. } => Channel::Scan,
+            Self { review: true, .. } => Channel::DocumentCheck,
+            _ => Channel::Release,
+        }
+    }
+
+    /// Adds further controls.
+    pub fn add(&mut self, other: &Self) {
+        self.review |= other.review;
+        self.scan |= other.scan;
+        self.examine |= other.examine;
+        self.sensors.extend(&other.sensors);
+        self.sensors.sort_unstable();
+        self.sensors.dedup();
+    }
+}
+
+/// A match on a watch list. Both names are in the personal data store.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListHit {
+    /// The list.
+    pub list: ListName,
+    /// The digest of its files.
+    pub version: Digest,
+    /// The commitment to the record that says what matched which entry.
+    pub record: Digest,
+    /// The similarity, in thousandths.
+    pub score: u32,
+    /// The version of the matcher.
+    pub matcher: u32,
+    /// An identifier matched exactly, which leads to a scan and a review. A name leads to a review only.
+    pub exact: bool,
+}
+
+canonical!(struct ListHit { list, version, record, score, matcher, exact });
+
+/// One reason for a control.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Ground {
+    /// The policy has no selection section, or had none when the container was queued, so every container is scanned.
+    Everything,
+    /// A targeting rule matches.
+    Rule(RuleNo),
+    /// A targeting rule has no result, for instance because a field is missing.
+    RuleUnknown(RuleNo),
+    /// A watch list matches.
+    List(ListHit),
+    /// A name or a watch list could not be read, so the lists were not checked.
+    Unscreened,
+    /// The container is on hold.
+    Hold,
+    /// The random draw picked it for this channel.
+    Random(Channel),
+    /// Its risk reaches the policy's threshold for this channel.
+    Risk(Channel),
+    /// Its risk is among the highest, which the scan budget pays for.
+    Budget,
+    /// The policy would not release it on its documents alone.
+    Manifest,
+    /// An officer referred it to this channel.
+    Referral(Channel),
+    /// It was selected under this earlier announcement, which was withdrawn.
+    Carried(InspectionNo),
+}
+
+canonical!(enum Ground {
+    1 => Everything, 2 => Rule(rule), 3 => RuleUnknown(rule), 4 => List(hit), 5 => Unscreened, 6 => Hold,
+    7 => Random(channel), 8 => Risk(channel), 9 => Budget, 10 => Manifest, 11 => Referral(channel), 12 => Carried(inspection)
+});
+
+/// How a scan or an examination counts against the budget.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Basis {
+    /// Drawn at random: part of the budget.
+    Random,
+    /// Among the highest risks: the rest of the budget.
+    Risk,
+    /// On top of the budget.
+    Mandatory,
+}
+
+/// The selection of a container, with all that has accumulated since its announcement.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Selection {
+    /// The controls.
+    pub controls: Controls,
+    /// The sensors that every container passes. Nobody can waive them.
+    pub passive: Vec<Modality>,
+    /// The reasons, oldest first.
+    pub grounds: Vec<Ground>,
+    /// The risk, in milli-decibans above the base rate: see [`manifest_risk`] and [`SelectionPolicy::history_weight`].
+    pub risk: i32,
+    /// The trader's history that is part of the risk.
+    pub history: History,
+    /// The random draw; none if the policy scans every container.
+    pub draw: Option<Draw>,
+    /// The probability of a scan before the draw, in millionths.
+    pub scan_ppm: u32,
+    /// The probability of being selected for an examination before the draw, in millionths.
+    pub examine_ppm: u32,
+    /// The policy that was active at the latest change.
+    pub policy: Digest,
+}
+
+canonical!(struct Selection { controls, passive, grounds, risk, history, draw, scan_ppm, examine_ppm, policy });
+
+impl Selection {
+    /// The strictest control.
+    pub fn channel(&self) -> Channel {
+        self.controls.channel()
+    }
+
+    /// Whether the container has to pass a lane.
+    pub fn needs_lane(&self) -> bool {
+        self.controls.scan || !self.passive.is_empty()
+    }
+
+    /// The channel that the random draw picked it for.
+    pub fn drawn(&self) -> Option<Channel> {
+        let channels = self.grounds.iter().filter_map(|ground| match ground {
+            Ground::Random(channel) => Some(*channel),
+            _ => None,
+        });
+        channels.max()
+    }
+
+    /// How it counts against the budget; none if it is neither scanned nor examined.
+    pub fn basis(&self) -> Option<Basis> {
+        if self.drawn().is_some() {
+            Some(Basis::Random)
+        } else if self.grounds.contains(&Ground::Budget) {
+            Some(Basis::Risk)
+        } else {
+            (self.channel() >= Channel::Scan).then_some(Basis::Mandatory)
+        }
+    }
+
+    /// The rules that match.
+    pub fn rules(&self) -> impl Iterator<Item = RuleNo> {
+        self.grounds.iter().filter_map(|ground| match ground {
+            Ground::Rule(rule) => Some(*rule),
+            _ => None,
+        })
+    }
+
+    /// The watch-list hits.
+    pub fn hits(&self) -> impl Iterator<Item = &ListHit> {
+        self.grounds.iter().filter_map(|ground| match ground {
+            Ground::List(hit) => Some(hit),
+            _ => None,
+        })
+    }
+
+    /// The inputs with which an auditor re-derives it.
+    pub fn inputs(&self) -> Inputs {
+        Inputs {
+            proof: self.draw.as_ref().map(|draw| draw.proof),
+            history: self.history,
+            hits: self.hits().cloned().collect(),
+            unscreened: self.grounds.contains(&Ground::Unscreened),
+        }
+    }
+}
+
+/// The inputs of a selection that are computed outside the ledger, because they need names or the secret key.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Inputs {
+    /// The proof of the draw, if the container needs one.
+    pub proof: Option<draw::Proof>,
+    /// The trader's history.
+    pub history: History,
+    /// Watch-list hits that are not dismissed.
+    pub hits: Vec<ListHit>,
+    /// A name or a list could not be read.
+    pub unscreened: bool,
+}
+
+canonical!(struct Inputs { proof, history, hits, unscreened });
+
+/// An officer's order that a container must not leave. It belongs to the container number, so it outlasts a withdrawal.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Hold {
+    /// The officer.
+    pub by: Principal,
+    /// When it was placed.
+    pub at: Timestamp,
+    /// The log entry that placed it.
+    pub entry: EntryNo,
+    /// The commitment to the officer's note.
+    pub note: Digest,
+}
+
+canonical!(struct Hold { by, at, entry, note });
+
+/// The risk of a manifest with these weights: the strongest suspicion, or without any, the sum of what speaks for it.
+pub fn manifest_risk(policy: &Policy, weights: Weights) -> i32 {
+    let strongest = weights.0.into_iter().max().unwrap_or(0);
+    let risk: i64 = match strongest > 0 {
+        true => strongest.into(),
+        false => weights.0.into_iter().map(i64::from).sum(),
+    };
+    i32::try_from(risk * i64::from(policy.permille(Modality::Manifest)) / 1000).unwrap_or(0)
+}

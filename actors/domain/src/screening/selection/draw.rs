@@ -1,0 +1,158 @@
+//! The verifiable random draw: ECVRF-EDWARDS25519-SHA512-TAI of RFC 9381.
+//!
+//! A key and an input have exactly one output. Without the secret key nobody can predict it, and with the public key anybody can
+//! check it.
+
+use std::fmt;
+
+use curve25519_dalek::EdwardsPoint;
+use sha2::{Digest as _, Sha512};
+use vrf_rfc9381::ec::edwards25519::EdVrfProof;
+use vrf_rfc9381::ec::edwards25519::tai::{EdVrfEdwards25519TaiPublicKey, EdVrfEdwards25519TaiSecretKey};
+use vrf_rfc9381::{Proof as _, Prover as _, Verifier as _};
+
+use super::{CERTAIN_PPM, Channel, SelectionPolicy};
+use crate::base::codec::canonical;
+use crate::base::id::InspectionNo;
+use crate::freight::equipment::EquipmentId;
+
+/// A public key.
+pub type PublicKey = [u8; 32];
+/// A proof, `pi` in RFC 9381.
+pub type Proof = [u8; 80];
+
+/// The secret key of the draw.
+#[derive(Clone)]
+pub struct SecretKey(pub [u8; 32]);
+
+impl fmt::Debug for SecretKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("SecretKey")
+    }
+}
+
+impl SecretKey {
+    /// Its public key, derived as in RFC 8032.
+    pub fn public(&self) -> PublicKey {
+        let hash = Sha512::digest(self.0);
+        EdwardsPoint::mul_base_clamped(std::array::from_fn(|at| hash[at]))
+            .compress()
+            .0
+    }
+
+    /// The proof for an input.
+    pub fn prove(&self, input: &[u8]) -> Proof {
+        let key = EdVrfEdwards25519TaiSecretKey::from_slice(&self.0).expect("any 32 bytes are a key");
+        let proof = key
+            .prove(input)
+            .expect("hashing to the curve fails with probability 2^-256");
+        proof.encode_to_pi().try_into().expect("a proof has 80 bytes")
+    }
+}
+
+/// Whether bytes are a valid public key, and not of small order.
+pub fn is_public_key(key: &PublicKey) -> bool {
+    EdVrfEdwards25519TaiPublicKey::from_slice(key).is_ok()
+}
+
+/// The input of the draw for a visit, `alpha` in RFC 9381. It has nothing that an amendment can change.
+pub fn input(equipment: &EquipmentId, visit: InspectionNo) -> Vec<u8> {
+    format!("portcullis.draw.v1 {equipment} {}", visit.0).into_bytes()
+}
+
+/// The output, `beta` in RFC 9381, if the proof is valid.
+pub fn verify(key: &PublicKey, input: &[u8], proof: &Proof) -> Option<[u8; 64]> {
+    let decoded = EdVrfProof::decode_pi(proof).ok()?;
+    // The library reduces the scalar, which section 5.4.4 of the RFC forbids.
+    if decoded.encode_to_pi() != proof {
+        return None;
+    }
+    let key = EdVrfEdwards25519TaiPublicKey::from_slice(key).ok()?;
+    key.verify(input, decoded).ok().map(Into::into)
+}
+
+/// The draw of one visit.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Draw {
+    /// The key that was active.
+    pub key: PublicKey,
+    /// The inspection that it was made for: an earlier one, if the container was withdrawn and announced again.
+    pub visit: InspectionNo,
+    /// The proof.
+    pub proof: Proof,
+    /// Decides the random samples: bytes 0 to 7 of the output, big-endian, modulo a million.
+    pub lot: u32,
+    /// Decides between equal risks: bytes 8 to 15, likewise.
+    pub tie: u32,
+}
+
+canonical!(struct Draw { key, visit, proof, lot, tie });
+
+impl Draw {
+    /// The draw that a proof gives, if the proof is valid.
+    pub fn verified(key: PublicKey, equipment: &EquipmentId, visit: InspectionNo, proof: Proof) -> Option<Self> {
+        let output = verify(&key, &input(equipment, visit), &proof)?;
+        let uniform = |start: usize| {
+            let number = u64::from_be_bytes(std::array::from_fn(|at| output[start + at]));
+            u32::try_from(number % u64::from(CERTAIN_PPM)).unwrap_or(0)
+        };
+        Some(Self {
+            key,
+            visit,
+            proof,
+            lot: uniform(0),
+            tie: uniform(8),
+        })
+    }
+}
+
+/// The random sample that a lot falls into. A container that is drawn for an examination is scanned as well.
+pub fn sample(policy: &SelectionPolicy, lot: u32) -> Option<Channel> {
+    if lot < policy.random_examination_ppm {
+        Some(Channel::Examination)
+    } else {
+        (lot < policy.random_ppm()).then_some(Channel::Scan)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn bytes<const N: usize>(text: &str) -> [u8; N] {
+        hex::decode(text).unwrap().try_into().unwrap()
+    }
+
+    /// Example 16 of RFC 9381, appendix B.3.
+    #[test]
+    fn the_rfc_test_vector_is_reproduced() {
+        let secret = SecretKey(bytes(
+            "9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60",
+        ));
+        let public = bytes("d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a");
+        assert_eq!(secret.public(), public);
+        let proof = secret.prove(b"");
+        assert_eq!(
+            hex::encode(&proof[..32]),
+            "8657106690b5526245a92b003bb079ccd1a92130477671f6fc01ad16f26f723f"
+        );
+        assert_eq!(
+            hex::encode(&verify(&public, b"", &proof).unwrap()[..32]),
+            "90cf1df3b703cce59e2a35b925d411164068269d7b2d29f3301c03dd757876ff"
+        );
+        assert_eq!(verify(&public, b"other", &proof), None);
+    }
+
+    #[test]
+    fn an_unreduced_scalar_is_refused() {
+        let secret = SecretKey([7; 32]);
+        let mut proof = secret.prove(b"input");
+        // Adds the order of the group, little-endian.
+        let order: [u8; 32] = bytes("edd3f55c1a631258d69cf7a2def9de1400000000000000000000000000000010");
+        let mut carry = 0;
+        for (byte, add) in proof[48..].iter_mut().zip(order) {
+            [*byte, carry] = (u16::from(*byte) + u16::from(add) + u16::from(carry)).to_le_bytes();
+        }
+        assert_eq!(verify(&secret.public(), b"input", &proof), None);
+    }
+}

@@ -1,0 +1,201 @@
+//! The selection, hold and examinations of one inspection, and what they require.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use super::{CERTAIN_PPM, Channel, Controls, Hold, Selection};
+use crate::base::codec::canonical;
+use crate::base::finding::FindingCode;
+use crate::base::id::{Digest, EntryNo, Timestamp};
+use crate::screening::examination::ExaminationRecord;
+use crate::screening::fusion::{Reason, Verdict};
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::{Policy, Requirement, Scope, Tier};
+use crate::sensing::evidence::Modality;
+
+/// What targeting knows about an inspection. It is empty before cluster version 3.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Targeting {
+    /// Its selection; none while that is pending, or if nothing was selective when it was queued.
+    pub selection: Option<Arc<Selection>>,
+    /// The entry and the time of the latest selection or hold.
+    pub selected: Option<(EntryNo, Timestamp)>,
+    /// The manifest was weighed again after the selection.
+    pub stale: bool,
+    /// The hold on its container.
+    pub hold: Option<Arc<Hold>>,
+    /// No officer has released it since it was selected for a document check.
+    pub review_due: bool,
+    /// No examination was recorded since it was selected for one.
+    pub examination_due: bool,
+    /// Two officers have waived controls.
+    pub waived: bool,
+    /// Examination records and their corrections, oldest first. The last one counts.
+    pub examinations: Vec<Arc<ExaminationRecord>>,
+    /// Commitments to the photos of its examinations.
+    pub photos: Vec<Digest>,
+    /// The watch-list hits that were dismissed.
+    pub dismissed: Vec<Digest>,
+    /// What was required at the conclusion, which so re-derives after later changes.
+    concluded_under: Option<Arc<Demands>>,
+}
+
+canonical!(struct Targeting {
+    selection, selected, stale, hold, review_due, examination_due, waived, examinations, photos, dismissed, concluded_under
+});
+
+/// What targeting adds to the policy for a conclusion.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Demands {
+    /// The outstanding controls; `sensors` includes the passive ones.
+    controls: Controls,
+    hold: bool,
+}
+
+canonical!(struct Demands { controls, hold });
+
+impl Targeting {
+    /// The channel; none without a selection.
+    pub fn channel(&self) -> Option<Channel> {
+        self.selection.as_ref().map(|selection| selection.channel())
+    }
+
+    /// Whether the latest examination record found something; none without a record.
+    pub fn found(&self) -> Option<bool> {
+        let record = self.examinations.last()?;
+        Some(!record.examination.finds.is_empty())
+    }
+
+    pub(crate) fn is_on_hold(&self) -> bool {
+        mutant!(HoldOverlooked, false, self.hold.is_some())
+    }
+
+    pub(crate) fn note_conclusion(&mut self) {
+        self.concluded_under = self.demands().map(Arc::new);
+    }
+
+    fn demands(&self) -> Option<Demands> {
+        let mut controls = match &self.selection {
+            None if self.hold.is_none() => return None,
+            None => Controls::of(Channel::Scan),
+            Some(selection) => selection.controls.clone(),
+        };
+        controls
+            .sensors
+            .extend(self.selection.iter().flat_map(|one| &one.passive));
+        controls.review = self.review_due;
+        controls.examine = self.examination_due;
+        Some(Demands {
+            controls,
+            hold: self.is_on_hold(),
+        })
+    }
+}
+
+impl Inspection {
+    fn demands(&self) -> Option<Demands> {
+        match self.conclusion {
+            Some(_) => self.targeting.concluded_under.as_deref().cloned(),
+            None => self.targeting.demands(),
+        }
+    }
+
+    /// The policy with the evidence that this container's channel requires (P7).
+    pub fn policy_for<'a>(&self, policy: &'a Policy) -> Cow<'a, Policy> {
+        let controls = match self.demands() {
+            Some(Demands { controls, .. }) if !controls.scan || !controls.sensors.is_empty() => controls,
+            _ => return Cow::Borrowed(policy),
+        };
+        let mut own = policy.clone();
+        own.required.retain(|_| controls.scan);
+        own.required
+            .extend(controls.sensors.iter().map(|modality| requirement(policy, *modality)));
+        Cow::Owned(own)
+    }
+
+    /// Raises a verdict to the tier of the outstanding controls: a clean scan does not replace them.
+    pub(crate) fn with_outstanding(&self, mut verdict: Verdict) -> Verdict {
+        let Some(Demands { controls, hold }) = self.demands() else {
+            return verdict;
+        };
+        for (due, code, tier) in [
+            (hold, FindingCode::OnHold, Tier::Exam),
+            (controls.examine, FindingCode::SelectedForExamination, Tier::Exam),
+            (controls.review, FindingCode::SelectedForCheck, Tier::Review),
+        ] {
+            if due {
+                verdict.reasons.retain(|reason| *reason != Reason::NothingAgainst);
+                // Evidence of the same tier comes first: it tells the officer where to look.
+                let at = verdict.reasons.partition_point(|reason| reason.tier() >= tier);
+                verdict.reasons.insert(at, Reason::Found { code, tier });
+                verdict.tier = verdict.tier.max(tier);
+            }
+        }
+        verdict
+    }
+
+    /// Whether only its selection or a hold has put it where it is: no lane and no officer has dealt with it.
+    pub fn is_on_documents(&self) -> bool {
+        self.targeting.selection.is_some()
+            && matches!(self.stage, Stage::Released | Stage::UnderReview | Stage::Held)
+            && self.conclusion.is_none()
+            && self.passes.0 == 0
+            && self.adjudications.is_empty()
+            && self.targeting.examinations.is_empty()
+    }
+
+    /// The probability, in millionths, that this container was going to be examined: the weight of its outcome is the inverse.
+    ///
+    /// A container that its scan holds is examined whenever it is scanned. That an officer refers one after a review is taken as
+    /// certain, too, which is an approximation. Only the random sample gives estimates without such an assumption.
+    pub fn examination_ppm(&self) -> u32 {
+        let Some(selection) = &self.targeting.selection else {
+            return CERTAIN_PPM;
+        };
+        let by_evidence = self
+            .conclusion
+            .as_ref()
+            .map(|one| one.verdict.without_outstanding().tier);
+        let held_by_scan = by_evidence == Some(Tier::Exam);
+        let by_officer = self.targeting.found().is_some() && selection.drawn() != Some(Channel::Examination);
+        match held_by_scan || by_officer {
+            true if selection.controls.scan => selection.scan_ppm.max(selection.examine_ppm),
+            true => CERTAIN_PPM,
+            false => selection.examine_ppm,
+        }
+    }
+}
+
+impl Verdict {
+    /// The verdict of the evidence alone, without holds and outstanding controls.
+    #[must_use]
+    pub fn without_outstanding(&self) -> Self {
+        use FindingCode::{OnHold, SelectedForCheck, SelectedForExamination};
+        let mut verdict = self.clone();
+        verdict.reasons.retain(|reason| {
+            !matches!(
+                reason,
+                Reason::Found {
+                    code: OnHold | SelectedForCheck | SelectedForExamination,
+                    ..
+                }
+            )
+        });
+        if verdict.reasons.is_empty() {
+            verdict.reasons.push(Reason::NothingAgainst);
+        }
+        verdict.tier = verdict.reasons[0].tier();
+        verdict
+    }
+}
+
+/// The requirement for a sensor that a selection names: the policy's terms for it, or else a review if it is missing.
+fn requirement(policy: &Policy, modality: Modality) -> Requirement {
+    let known = policy.required.iter().find(|one| one.modality == modality);
+    Requirement {
+        modality,
+        scope: Scope::Every,
+        degraded_is_enough: known.is_none_or(|one| one.degraded_is_enough),
+        otherwise: known.map_or(Tier::Review, |one| one.otherwise),
+    }
+}

@@ -1,0 +1,406 @@
+//! Selection, holds, four-eyes approval and examination records.
+
+mod port;
+
+use std::collections::BTreeMap;
+
+use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::codec::to_bytes;
+use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody, Summary, TargetingCommand};
+use portcullis_domain::event::Leaf;
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::id::Digest;
+use portcullis_domain::inspection::{Ruling, Stage};
+use portcullis_domain::outcome::{Answer, RefusalReason};
+use portcullis_domain::privacy::PrivacyRetention;
+use portcullis_domain::selection::draw::SecretKey;
+use portcullis_domain::selection::{CERTAIN_PPM, Channel, Ground, Inputs, ListHit, SelectionPolicy};
+use portcullis_domain::targeting::{Action, ListVersion};
+use proptest::prelude::*;
+
+use self::port::{NOTE, PASSIVE, Port, SCANNING, examination, id, policy};
+use crate::golden::{compare, damage};
+
+const BOX: &str = "MSKU1234565";
+
+fn hit() -> Inputs {
+    let hit = ListHit {
+        list: "un".parse().unwrap(),
+        version: Digest([3; 32]),
+        record: Digest([4; 32]),
+        score: 930,
+        matcher: 1,
+        exact: false,
+    };
+    Inputs {
+        hits: vec![hit],
+        ..Inputs::default()
+    }
+}
+
+fn waiver(port: &Port) -> Action {
+    Action::Waive {
+        inspection: port.case(BOX).no,
+    }
+}
+
+#[test]
+fn a_policy_without_selection_queues_every_container_and_logs_no_selection() {
+    let mut port = Port::new(None);
+    assert_eq!(port.announce(BOX, "DE"), Stage::Queued);
+    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
+    assert_eq!(port.case(BOX).targeting.selection, None);
+}
+
+#[test]
+fn an_unselected_container_is_released_on_documents_without_a_lane() {
+    let mut port = Port::without_budget();
+    port.announce_only(BOX, "DE");
+    port.profile(BOX);
+    assert_eq!(
+        port.pass(BOX, SCANNING),
+        Err(RefusalReason::WrongStage),
+        "not before its selection"
+    );
+    assert_eq!(port.settle(BOX), Stage::Released);
+    assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(true));
+    assert_eq!(port.depart(BOX), Ok(Answer::Done));
+}
+
+#[test]
+fn a_passive_check_needs_only_its_sensor_and_a_selected_scan_needs_all() {
+    let mut port = Port::new(Some(SelectionPolicy {
+        passive: vec![Modality::Radiation],
+        scan_from: Some(5000),
+        ..SelectionPolicy::with_budget(0)
+    }));
+    assert_eq!(port.announce("A1", "DE"), Stage::Queued);
+    assert_eq!(port.pass("A1", PASSIVE), Ok(Stage::Released));
+    port.announce(BOX, "CO");
+    assert_eq!(port.pass(BOX, PASSIVE), Err(RefusalReason::LaneUnable));
+    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
+
+    // A scan is no longer possible for the first one, so it is examined.
+    port.add_rule("DE", Channel::Scan).unwrap();
+    assert_eq!(port.settle("A1"), Stage::Held);
+    assert_eq!(port.rule("A1", Ruling::Release), Err(RefusalReason::ControlOutstanding));
+    port.check();
+}
+
+#[test]
+fn the_budget_goes_to_risks_and_mandatory_rules_come_on_top() {
+    let mut port = Port::new(Some(SelectionPolicy::with_budget(100_000)));
+    port.add_rule("EC", Channel::Scan).unwrap();
+    let mut by_budget = BTreeMap::<&str, u32>::new();
+    for number in 0..500 {
+        let (container, country) = (format!("B{number}"), ["CO", "DE", "DE", "EC", "DE"][number % 5]);
+        port.announce(&container, country);
+        let selection = port.case(&container).targeting.selection.clone().unwrap();
+        assert!(selection.scan_ppm >= 20_000 && selection.examine_ppm == 10_000);
+        assert!(country != "EC" || (selection.controls.scan && selection.scan_ppm == CERTAIN_PPM));
+        *by_budget.entry(country).or_default() += u32::from(selection.grounds.contains(&Ground::Budget));
+    }
+    assert!(by_budget["CO"] > 10 * by_budget["DE"], "{by_budget:?}");
+    let [today, _] = port.ledger.selection_days();
+    assert!((45..=55).contains(&(today.random + today.risk)), "{today:?}");
+    assert!(today.containers == 500 && today.is_exceeded(), "{today:?}");
+    assert_eq!(port.ledger.rules().next().unwrap().1.hits, 100);
+}
+
+#[test]
+fn a_draw_needs_a_proof_under_the_logged_key() {
+    let mut port = Port::without_budget();
+    port.announce_only(BOX, "DE");
+    port.profile(BOX);
+    let case = port.case(BOX);
+    let input = port.ledger.draw_input(&case).unwrap();
+    for proof in [
+        None,
+        Some(SecretKey([8; 32]).prove(&input)),
+        Some(port::SECRET.prove(b"other")),
+    ] {
+        let inputs = Inputs {
+            proof,
+            ..Inputs::default()
+        };
+        let select = ClusterCommand::Select {
+            inspection: case.no,
+            expect: case.version,
+            inputs,
+        };
+        assert_eq!(port.cluster(select), Err(RefusalReason::StalePlan));
+    }
+}
+
+#[test]
+fn neither_an_amendment_nor_a_new_announcement_gives_a_new_draw_or_fewer_controls() {
+    let mut port = Port::without_budget();
+    port.add_rule("CO", Channel::Examination).unwrap();
+    assert_eq!(port.announce(BOX, "DE"), Stage::Released);
+    let draw = port.case(BOX).targeting.selection.clone().unwrap().draw.clone();
+    port.amend(BOX, "CO").unwrap();
+    assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(false));
+    assert_eq!(port.settle(BOX), Stage::Held);
+    port.amend(BOX, "DE").unwrap();
+    assert_eq!(port.settle(BOX), Stage::Held);
+    port.withdraw(BOX).unwrap();
+    port.adopt(policy(None));
+    assert_eq!(port.announce(BOX, "DE"), Stage::Queued);
+    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Held));
+    assert_eq!(port.case(BOX).targeting.selection.clone().unwrap().draw, draw);
+    port.check();
+}
+
+#[test]
+fn a_rule_without_a_result_leads_to_a_document_check() {
+    let mut port = Port::without_budget();
+    port.add_rule("CO", Channel::Scan).unwrap();
+    assert_eq!(port.announce(BOX, ""), Stage::UnderReview);
+    assert!(port.case(BOX).decide_by().is_some());
+    port.rule(BOX, Ruling::Release).unwrap();
+    assert_eq!(
+        port.settle(BOX),
+        Stage::Released,
+        "a known ground does not select it again"
+    );
+    assert_eq!(port.select(BOX, hit()), Stage::UnderReview, "a new one does");
+}
+
+#[test]
+fn a_clean_scan_does_not_replace_a_document_check() {
+    let mut port = Port::without_budget();
+    port.announce(BOX, "DE");
+    assert_eq!(port.select(BOX, hit()), Stage::UnderReview);
+    port.refer(BOX, Channel::Scan).unwrap();
+    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::UnderReview));
+    port.rule(BOX, Ruling::Release).unwrap();
+    port.check();
+}
+
+#[test]
+fn a_waiver_takes_two_officers_and_lapses_when_the_selection_changes() {
+    let mut port = Port::without_budget();
+    port.add_rule("CO", Channel::Scan).unwrap();
+    assert_eq!(port.announce(BOX, "CO"), Stage::Queued);
+    let waive = waiver(&port);
+    assert_eq!(port.approve("ana", &waive), Ok(Answer::AwaitsOfficer));
+    assert_eq!(port.approve("ana", &waive), Err(RefusalReason::OwnRuling));
+    port.select(BOX, hit());
+    assert_eq!(port.approve("ben", &waive), Ok(Answer::AwaitsOfficer));
+    assert_eq!(port.stage(BOX), Stage::Queued);
+    assert_eq!(port.approve("ana", &waive), Ok(Answer::Done));
+    assert_eq!(port.settle(BOX), Stage::Released);
+    port.check();
+}
+
+#[test]
+fn a_hold_before_the_announcement_leads_to_a_scan_and_takes_two_officers_to_lift() {
+    for selection in [None, Some(SelectionPolicy::with_budget(0))] {
+        let mut port = Port::new(selection);
+        port.hold(BOX).unwrap();
+        assert_eq!(port.announce(BOX, "DE"), Stage::Queued);
+        assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Held));
+        port.examine(BOX, false).unwrap();
+        assert_eq!(port.rule(BOX, Ruling::Release), Err(RefusalReason::ControlOutstanding));
+        port.approve_twice(&Action::LiftHold { equipment: id(BOX) }).unwrap();
+        assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
+        port.rule(BOX, Ruling::Release).unwrap();
+        port.check();
+    }
+}
+
+#[test]
+fn a_lower_rate_of_the_draw_raises_an_alarm_that_its_author_cannot_close() {
+    let mut port = Port::new(Some(SelectionPolicy::with_budget(50_000)));
+    port.adopt(policy(None));
+    assert!(!port.ledger.alarms().stands(&AlarmKey::Draw));
+    port.adopt(policy(Some(SelectionPolicy::with_budget(0))));
+    let acknowledge = || ExternalBody::AcknowledgeAlarm {
+        alarm: AlarmKey::Draw,
+        reason: "agreed".to_owned(),
+    };
+    assert_eq!(port.external("analyst", acknowledge()), Err(RefusalReason::OwnRuling));
+    assert_eq!(port.external("ana", acknowledge()), Ok(Answer::Done));
+}
+
+/// One visit with every command and event of targeting.
+#[test]
+fn an_examination_is_corrected_after_departure_and_the_bytes_are_pinned() {
+    use TargetingCommand as T;
+    let mut port = Port::without_budget();
+    let reason = || "ordered".to_owned();
+    port.add_rule("CO", Channel::Examination).unwrap();
+    let list = ListVersion {
+        name: "un".parse().unwrap(),
+        version: Digest([3; 32]),
+        record: Digest([6; 32]),
+        entries: 1003,
+        max_age_days: 7,
+    };
+    port.targeting("analyst", T::ImportList(list.clone())).unwrap();
+    port.announce_only(BOX, "CO");
+    port.profile(BOX);
+    assert_eq!(port.select(BOX, hit()), Stage::Held);
+    let inspection = port.case(BOX).no;
+    port.approve_twice(&Action::DismissHit {
+        inspection,
+        hit: Digest([4; 32]),
+    })
+    .unwrap();
+    port.examine(BOX, true).unwrap();
+    assert_eq!(
+        port.examine(BOX, false),
+        Err(RefusalReason::WrongStage),
+        "a correction says why"
+    );
+    port.targeting(
+        "ana",
+        T::AddPhoto {
+            inspection,
+            photo: NOTE,
+            closed: None,
+        },
+    )
+    .unwrap();
+    port.rule(BOX, Ruling::Seize).unwrap();
+    port.approve_twice(&Action::ReverseSeizure { inspection }).unwrap();
+    port.rule(BOX, Ruling::Release).unwrap();
+    port.depart(BOX).unwrap();
+
+    let results = |port: &Port| {
+        port.ledger
+            .rules()
+            .map(|(_, one)| (one.hits, one.examined, one.finds))
+            .next()
+    };
+    assert_eq!(results(&port), Some((1, 1, 1)));
+    let correct = T::RecordExamination {
+        inspection,
+        examination: examination(false),
+        correction: Some("the laboratory found flour".to_owned()),
+        closed: Some(Summary::of(&port.rebuilt(inspection))),
+    };
+    port.targeting("ben", correct).unwrap();
+    let closed = port.rebuilt(inspection);
+    assert_eq!((closed.stage, closed.targeting.found()), (Stage::Departed, Some(false)));
+    assert_eq!(
+        (results(&port), closed.examination_ppm()),
+        (Some((1, 1, 0)), CERTAIN_PPM)
+    );
+
+    let erase = || T::Erase {
+        records: vec![(Some(inspection), NOTE)],
+        reason: reason(),
+    };
+    let legal_hold = |held| T::SetLegalHold {
+        inspection,
+        held,
+        reason: reason(),
+    };
+    port.targeting("dpo", legal_hold(true)).unwrap();
+    assert_eq!(port.targeting("dpo", erase()), Err(RefusalReason::LegalHold));
+    let records = vec![(None, list.record)];
+    assert_eq!(
+        port.cluster(ClusterCommand::ExpirePersonalData { records }),
+        Err(RefusalReason::InvalidArgument)
+    );
+    let (rule, retention) = (
+        port.ledger.rules().next().unwrap().0,
+        PrivacyRetention {
+            days: 30,
+            found_days: 60,
+        },
+    );
+    for command in [
+        legal_hold(false),
+        erase(),
+        T::SetPrivacyRetention {
+            retention,
+            reason: reason(),
+        },
+        T::RetireRule { rule, reason: reason() },
+        T::RemoveList {
+            name: list.name,
+            reason: reason(),
+        },
+    ] {
+        port.targeting("dpo", command).unwrap();
+    }
+    port.announce("A1", "DE");
+    port.refer("A1", Channel::Examination).unwrap();
+    port.hold("A1").unwrap();
+    port.check();
+
+    // The first command of each kind, by its tag, and the first event of each kind.
+    let commands = port.commands.iter().rev().filter_map(|command| {
+        let name = match &command.body {
+            CommandBody::External(one) => match &one.body {
+                ExternalBody::Targeting(body) => format!("targeting_{:02}", to_bytes(body)[0]),
+                _ => return None,
+            },
+            CommandBody::Cluster(one) if to_bytes(one)[0] >= 13 => format!("cluster_{}", to_bytes(one)[0]),
+            _ => return None,
+        };
+        Some((name, command.clone()))
+    });
+    let leaves = port.leaves.iter().rev().filter(|leaf| to_bytes(&leaf.event)[0] >= 80);
+    let leaves = leaves.map(|leaf| (leaf.event.kind().to_owned(), leaf.clone()));
+    let commands = Vec::from_iter(BTreeMap::from_iter(commands));
+    let leaves = Vec::from_iter(BTreeMap::from_iter(leaves));
+    assert_eq!((commands.len(), leaves.len()), (15, 14));
+    compare("targeting-commands.hex", &commands);
+    compare("targeting-leaves.hex", &leaves);
+    for (name, command) in commands {
+        damage::<Command>(&name, &to_bytes(&command));
+    }
+    for (name, leaf) in leaves {
+        damage::<Leaf>(&name, &leaf.bytes());
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(300))]
+
+    /// P15: whatever a terminal system, an analyst and one officer do, in any order.
+    #[test]
+    fn one_officer_cannot_release_a_container_without_its_controls(
+        passive in any::<bool>(),
+        steps in prop::collection::vec((0..15_u8, prop::sample::select(vec!["DE", "CO", "EC"])), 1..40),
+    ) {
+        let section = SelectionPolicy {
+            passive: Vec::from_iter(passive.then_some(Modality::Radiation)),
+            ..SelectionPolicy::with_budget(300_000)
+        };
+        let mut port = Port::new(Some(section));
+        port.announce_only(BOX, "DE");
+        let (mut scan, mut examine, mut held) = (false, false, false);
+        for (step, country) in steps {
+            match step {
+                0..=2 => drop(port.settle(BOX)),
+                3 => drop(port.amend(BOX, country)),
+                4 => if port.withdraw(BOX).is_ok() { port.announce_only(BOX, country) },
+                5 => drop(port.add_rule(country, if country == "CO" { Channel::Examination } else { Channel::Scan })),
+                6 => drop(port.pass(BOX, PASSIVE)),
+                7 => drop(port.pass(BOX, SCANNING)),
+                8 | 9 => drop(port.rule(BOX, Ruling::Release)),
+                10 if country == "CO" => held |= port.hold(BOX).is_ok(),
+                10 => drop(port.approve("ana", &Action::LiftHold { equipment: id(BOX) })),
+                11 => drop(port.approve("ana", &waiver(&port))),
+                12 => drop(port.examine(BOX, false)),
+                13 => drop(port.refer(BOX, if country == "CO" { Channel::Examination } else { Channel::Scan })),
+                _ => port.adopt(policy((country != "DE").then(|| SelectionPolicy::with_budget(0)))),
+            }
+            let case = port.case(BOX);
+            if let Some(selection) = &case.targeting.selection {
+                scan |= selection.controls.scan;
+                examine |= selection.controls.examine;
+            }
+            if case.stage == Stage::Released {
+                let examined = case.targeting.found().is_some();
+                let scanned = case.evidence.iter().any(|one| one.evidence.modality == Modality::Radiography);
+                prop_assert!(!held && (!examine || examined) && (!scan || scanned || examined), "{case:#?}");
+            }
+        }
+        port.check();
+    }
+}
