@@ -24,8 +24,9 @@ pub use error::{FileError, ListError, QueryError};
 pub use evaluate::{PairsReport, evaluate_pairs};
 pub use index::{Hit, Index, MatchedOn};
 pub use list::{
-    Entry, EntryKind, Format, Identifier, IdentifierKind, ListedName, MAX_ENTRIES, MAX_FILE_BYTES, MAX_NAME_CHARS,
-    MAX_SHRINK_PERCENT, Shrinkage, Watchlist, normalize_identifier, suspicious_shrinkage,
+    Entry, EntryKind, Format, Identifier, IdentifierKind, ListedName, MAX_ENTRIES, MAX_FILE_BYTES, MAX_FILES,
+    MAX_IMPORT_BYTES, MAX_NAME_CHARS, MAX_SHRINK_PERCENT, Shrinkage, Watchlist, normalize_identifier,
+    suspicious_shrinkage,
 };
 pub use matching::{DEFAULT_THRESHOLD, MATCHER_VERSION, NameMatch, compare_names};
 pub use read::{read_list, read_lists};

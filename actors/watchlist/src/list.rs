@@ -6,12 +6,18 @@ use serde::Serialize;
 
 /// The largest file, and the largest unpacked workbook, in bytes.
 pub const MAX_FILE_BYTES: usize = 128 << 20;
+/// The most files of one list in a cluster.
+pub const MAX_FILES: usize = 16;
+/// The most bytes of those files together. With their names they fit a record of 128 MiB.
+pub const MAX_IMPORT_BYTES: usize = 127 << 20;
 /// The most entries in one list.
 pub const MAX_ENTRIES: usize = 500_000;
 /// The longest name or query, in characters.
 pub const MAX_NAME_CHARS: usize = 1_000;
 /// A new version may lose this share of its entries, names or identifiers before it is suspicious.
 pub const MAX_SHRINK_PERCENT: usize = 10;
+/// The end of each warning that [`Watchlist::truncation_warning`] reports.
+pub(crate) const MAY_BE_TRUNCATED: &str = "may be truncated";
 
 /// One version of a watch list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -39,6 +45,12 @@ impl Watchlist {
     /// The number of identifiers.
     pub fn identifier_count(&self) -> usize {
         self.entries.iter().map(|entry| entry.identifiers.len()).sum()
+    }
+
+    /// The warning that a file may be truncated although it could be read, if there is one.
+    pub fn truncation_warning(&self) -> Option<&str> {
+        let mut warnings = self.warnings.iter().map(String::as_str);
+        warnings.find(|warning| warning.ends_with(MAY_BE_TRUNCATED))
     }
 }
 
@@ -277,6 +289,13 @@ pub struct Shrinkage {
     pub new: usize,
 }
 
+impl Shrinkage {
+    /// The loss between two counts, if it is over [`MAX_SHRINK_PERCENT`] %.
+    pub fn between(what: &'static str, old: usize, new: usize) -> Option<Self> {
+        (old.saturating_sub(new) * 100 > old * MAX_SHRINK_PERCENT).then_some(Self { what, old, new })
+    }
+}
+
 impl fmt::Display for Shrinkage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { what, old, new } = self;
@@ -290,13 +309,23 @@ impl fmt::Display for Shrinkage {
 /// Reports a new version that has over [`MAX_SHRINK_PERCENT`] % fewer entries, names or identifiers than the old one.
 ///
 /// This catches what a reader cannot: a CSV file cut between two rows, a missing alias file, or a renamed column.
-pub fn suspicious_shrinkage(old: &Watchlist, new: &Watchlist) -> Option<Shrinkage> {
-    [
-        ("entries", old.entries.len(), new.entries.len()),
-        ("names", old.name_count(), new.name_count()),
-        ("identifiers", old.identifier_count(), new.identifier_count()),
-    ]
-    .into_iter()
-    .find(|(_, old, new)| old.saturating_sub(*new) * 100 > old * MAX_SHRINK_PERCENT)
-    .map(|(what, old, new)| Shrinkage { what, old, new })
+/// A version may consist of several files. Each format that both versions have is also compared alone, so that a large file does
+/// not hide the loss in a small one.
+pub fn suspicious_shrinkage(old: &[Watchlist], new: &[Watchlist]) -> Option<Shrinkage> {
+    let shared = new.iter().map(|list| list.format);
+    let shared = shared.filter(|format| old.iter().any(|list| list.format == *format));
+    std::iter::once(None).chain(shared.map(Some)).find_map(|format| {
+        let compare = |what, count: fn(&Watchlist) -> usize| {
+            let [old, new] = [old, new].map(|lists| {
+                let lists = lists
+                    .iter()
+                    .filter(|list| format.is_none_or(|format| list.format == format));
+                lists.map(count).sum()
+            });
+            Shrinkage::between(what, old, new)
+        };
+        compare("entries", |list| list.entries.len())
+            .or_else(|| compare("names", Watchlist::name_count))
+            .or_else(|| compare("identifiers", Watchlist::identifier_count))
+    })
 }

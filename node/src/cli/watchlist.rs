@@ -1,29 +1,67 @@
-//! `portcullis watchlist` and `portcullis evaluate names`. They work on files, without a cluster.
+//! `portcullis watchlist`.
 
-use std::io::Read as _;
-use std::path::{Path, PathBuf};
+mod import;
+mod offline;
+mod text;
 
-use clap::{Args, Subcommand};
-use portcullis_watchlist::{
-    DEFAULT_THRESHOLD, Hit, Index, MAX_FILE_BYTES, QueryError, Watchlist, evaluate_pairs, read_lists,
-};
-use serde_json::{Value, json};
+use std::path::PathBuf;
 
-use super::files;
+use clap::Subcommand;
+use portcullis_proto::v1;
+use portcullis_proto::v1::get_inspection_request::Target;
+use portcullis_watchlist::DEFAULT_THRESHOLD;
+use serde_json::json;
+
+pub use self::offline::EvaluateNamesArgs;
+pub(super) use self::offline::evaluate;
+use self::text::Shown;
+use super::args::{GlobalOptions, RequestOptions};
+use super::inspection;
+use super::json::to_json;
+use super::request::{context, encode, report};
+use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
-use crate::screen::Screen;
+
+/// A read right after an import or a dismissal has to show it, on whichever node.
+const CONSISTENCY: i32 = v1::Consistency::Quorum as i32;
 
 /// `portcullis watchlist`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum WatchlistCommand {
-    /// Check names and identifiers against list files, and give the reason for each hit.
+    /// Add a list to the cluster or replace its version. Every container that has not left is screened against it.
+    #[command(after_help = "\
+Examples:
+  portcullis watchlist import ofac sdn.xml consolidated.xml --max-age-days 7
+  portcullis watchlist import local tips.xlsx --allow-shrink")]
+    Import(import::ImportArgs),
+    /// List the cluster's watch lists, with version and age.
     #[command(after_help = "\
 Example:
-  portcullis watchlist check --list sdn.xml --list local.xlsx \"Zarvenko Shipping LLC\" --id \"IMO 9000003\"")]
+  portcullis watchlist ls")]
+    Ls,
+    /// Stop screening against a list. Its hits stay.
+    #[command(after_help = "\
+Example:
+  portcullis watchlist remove local --reason \"the operation has ended\"")]
+    Remove {
+        /// Name of the list.
+        name: String,
+        /// Reason, kept in the log.
+        #[arg(long)]
+        reason: String,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Check names and identifiers against the cluster's lists or against files, and give the reason for each hit.
+    #[command(after_help = "\
+Examples:
+  portcullis watchlist check \"Zarvenko Shipping LLC\" --id \"IMO 9000003\"
+  portcullis watchlist check --list sdn.xml --list local.xlsx \"Zarvenko Shipping LLC\"")]
     Check {
-        /// An OFAC, UN, EU or OpenSanctions file, or your own CSV or xlsx. Repeatable.
-        #[arg(long, value_name = "FILE", required = true)]
+        /// Check against this file, without a cluster: an OFAC, UN, EU or OpenSanctions file, or your own CSV or xlsx. Repeatable.
+        #[arg(long, value_name = "FILE")]
         list: Vec<PathBuf>,
         /// Names of companies, persons or vessels, each in quotes.
         #[arg(value_name = "NAME", required_unless_present = "id")]
@@ -35,7 +73,34 @@ Example:
         #[arg(long, default_value_t = DEFAULT_THRESHOLD, value_parser = clap::value_parser!(u8).range(1..=100))]
         threshold: u8,
     },
-    /// Show the format, digest, publication date and size of list files.
+    /// Show the hits of an inspection: list, entry, score and the reason for the match.
+    #[command(after_help = "\
+Example:
+  portcullis watchlist hits MSKU1234565")]
+    Hits {
+        /// Inspection number or container ID.
+        inspection: String,
+    },
+    /// Dismiss a false positive, also for later visits and list versions. A second officer has to run the same command.
+    #[command(after_help = "\
+Example:
+  portcullis watchlist dismiss MSKU1234565 1 --reason \"different registration number and country\"")]
+    Dismiss {
+        /// Inspection number or container ID.
+        inspection: String,
+        /// Number of the hit, as `watchlist hits` shows it.
+        hit: u32,
+        /// Reason, kept in the log without the names of the parties and of the entry.
+        #[arg(long)]
+        reason: String,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Show the format, digest, publication date and size of list files, without a cluster.
+    #[command(after_help = "\
+Example:
+  portcullis watchlist show sdn.csv alt.csv")]
     Show {
         /// The files. OFAC's alt.csv is merged into its sdn.csv.
         #[arg(value_name = "FILE", required = true)]
@@ -43,177 +108,127 @@ Example:
     },
 }
 
-/// `portcullis evaluate names`.
-#[derive(Debug, Clone, Args)]
-pub struct EvaluateNamesArgs {
-    /// CSV file with the columns name1, name2, is_match and, optionally, schema.
-    #[arg(long, value_name = "FILE")]
-    pairs: PathBuf,
-    /// The lowest score of a hit.
-    #[arg(long, default_value_t = DEFAULT_THRESHOLD, value_parser = clap::value_parser!(u8).range(1..=100))]
-    threshold: u8,
-}
-
-pub(super) fn run(output: &mut Output, command: &WatchlistCommand) -> Result<Exit, Failure> {
+pub(super) async fn run(
+    global: &GlobalOptions,
+    output: &mut Output,
+    command: &WatchlistCommand,
+) -> Result<Exit, Failure> {
     match command {
-        WatchlistCommand::Show { files } => {
-            let lists = load(files)?;
-            let each = || lists.iter().map(|(file, list)| (file, list));
+        WatchlistCommand::Import(args) => import::run(global, output, args).await,
+        WatchlistCommand::Ls => {
+            let request = v1::ListWatchlistsRequest {
+                consistency: CONSISTENCY,
+            };
+            let response = global.cluster()?.ask(&request).await?;
             output.document(
-                || json!({ "lists": each().map(summary).collect::<Vec<_>>() }),
-                |screen| {
-                    each()
-                        .map(|(file, list)| facts(file, list, screen))
-                        .collect::<Vec<_>>()
-                        .join("\n\n")
-                },
+                || to_json("ListWatchlistsResponse", &response),
+                |screen| text::lists(&response.lists, screen),
             )?;
+            Ok(Exit::Ok)
+        }
+        WatchlistCommand::Remove { name, reason, options } => {
+            let context = context(options, None)?;
+            let request = v1::RemoveWatchlistRequest {
+                context: encode(&context),
+                name: name.clone(),
+                reason: reason.clone(),
+            };
+            let applied = global.cluster()?.ask(&request).await?.applied;
+            report(
+                output,
+                applied,
+                &context,
+                json!({ "name": name }),
+                &format!("{name} is removed"),
+            )
         }
         WatchlistCommand::Check {
             list,
             names,
             id,
             threshold,
-        } => {
-            let (files, lists): (Vec<_>, Vec<_>) = load(list)?.into_iter().unzip();
-            let index = Index::new(lists);
-            let refused = |field: &str, error: QueryError| Failure::new(Exit::Error, error.to_string()).field(field);
-            let mut checks = Vec::new();
-            for name in names {
-                checks.push((
-                    name,
-                    index
-                        .check_name(name, *threshold)
-                        .map_err(|error| refused("NAME", error))?,
-                ));
-            }
-            for id in id {
-                checks.push((id, index.check_identifier(id).map_err(|error| refused("--id", error))?));
-            }
-            output.document(
-                || {
-                    let lists: Vec<_> = files.iter().zip(index.lists()).map(summary).collect();
-                    let checks = checks
-                        .iter()
-                        .map(|(query, hits)| json!({ "query": query, "hits": hits }));
-                    json!({ "lists": lists, "checks": checks.collect::<Vec<_>>() })
-                },
-                |screen| {
-                    let texts = checks
-                        .iter()
-                        .map(|(query, hits)| hits_text(query, hits, &files, screen));
-                    texts.collect::<Vec<_>>().join("\n\n")
-                },
-            )?;
+        } if list.is_empty() => {
+            let request = v1::CheckNameRequest {
+                names: names.clone(),
+                identifiers: id.clone(),
+                threshold: (*threshold).into(),
+                consistency: CONSISTENCY,
+            };
+            check(&global.cluster()?, output, &request).await
         }
+        WatchlistCommand::Check {
+            list,
+            names,
+            id,
+            threshold,
+        } => offline::check(output, list, names, id, *threshold),
+        WatchlistCommand::Hits { inspection } => {
+            let cluster = &global.cluster()?;
+            let request = v1::ListHitsRequest {
+                inspection: number(cluster, inspection).await?,
+                consistency: CONSISTENCY,
+            };
+            let response = cluster.ask(&request).await?;
+            output.document(
+                || to_json("ListHitsResponse", &response),
+                |screen| text::hits(&response, screen),
+            )?;
+            Ok(Exit::Ok)
+        }
+        WatchlistCommand::Dismiss {
+            inspection,
+            hit,
+            reason,
+            options,
+        } => {
+            let (cluster, context) = (&global.cluster()?, context(options, None)?);
+            let inspection = number(cluster, inspection).await?;
+            let request = v1::DismissHitRequest {
+                context: encode(&context),
+                inspection,
+                hit: *hit,
+                reason: reason.clone(),
+            };
+            let response = cluster.ask(&request).await?;
+            let done = match response.awaits_officer {
+                true => format!("hit {hit} of insp-{inspection} stands until a second officer dismisses it, too"),
+                false => format!("hit {hit} of insp-{inspection} is dismissed; this does not release the container"),
+            };
+            let more = json!({ "inspection": inspection, "hit": hit, "awaits_officer": response.awaits_officer });
+            report(output, response.applied, &context, more, &done)
+        }
+        WatchlistCommand::Show { files } => offline::show(output, files),
     }
-    Ok(Exit::Ok)
 }
 
-pub(super) fn evaluate(output: &mut Output, args: &EvaluateNamesArgs) -> Result<Exit, Failure> {
-    let report = evaluate_pairs(&read(&args.pairs)?, args.threshold)
-        .map_err(|error| files::failure(&args.pairs, error.to_string()))?;
+async fn check(cluster: &Cluster, output: &mut Output, request: &v1::CheckNameRequest) -> Result<Exit, Failure> {
+    let response = cluster.ask(request).await?;
+    for list in response.lists.iter().filter(|list| list.stale) {
+        remark(format!(
+            "warning: {} is older than its maximum age; import its current version",
+            list.name
+        ));
+    }
     output.document(
-        || json!(report),
+        || to_json("CheckNameResponse", &response),
         |screen| {
-            screen.facts(&[
-                ("Pairs", report.pairs.to_string()),
-                (
-                    "Precision",
-                    format!("{:.3} ({} false positives)", report.precision, report.false_positives),
-                ),
-                (
-                    "Recall",
-                    format!("{:.3} ({} false negatives)", report.recall, report.false_negatives),
-                ),
-                ("F1", format!("{:.3}", report.f1)),
-                (
-                    "Matcher",
-                    format!("version {}, threshold {}", report.matcher_version, report.threshold),
-                ),
-            ])
+            let texts = response.checks.iter().map(|check| {
+                let hits: Vec<_> = check.hits.iter().map(Shown::of).collect();
+                text::check(&check.query, &hits, check.omitted, screen)
+            });
+            texts.collect::<Vec<_>>().join("\n\n")
         },
     )?;
     Ok(Exit::Ok)
 }
 
-/// Reads at most one byte past the limit, which the list reader then refuses.
-fn read(path: &Path) -> Result<Vec<u8>, Failure> {
-    let mut bytes = Vec::new();
-    std::fs::File::open(path)
-        .and_then(|file| file.take(MAX_FILE_BYTES as u64 + 1).read_to_end(&mut bytes))
-        .map_err(|error| files::failure(path, format!("cannot read the file: {error}")))?;
-    Ok(bytes)
-}
-
-/// Reads the lists, and prints their warnings.
-fn load(paths: &[PathBuf]) -> Result<Vec<(String, Watchlist)>, Failure> {
-    let contents = paths.iter().map(|path| Ok((path.display().to_string(), read(path)?)));
-    let contents = contents.collect::<Result<Vec<_>, Failure>>()?;
-    let named: Vec<_> = contents
-        .iter()
-        .map(|(file, bytes)| (file.as_str(), bytes.as_slice()))
-        .collect();
-    let lists =
-        read_lists(&named).map_err(|failed| files::failure(Path::new(&failed.file), failed.error.to_string()))?;
-    for (file, list) in &lists {
-        for warning in &list.warnings {
-            remark(format!("warning: {file}: {warning}"));
+/// The number of the inspection that the user names; for a container, its latest.
+async fn number(cluster: &Cluster, inspection: &str) -> Result<u64, Failure> {
+    match inspection::target(inspection, false)? {
+        Target::Inspection(number) => Ok(number),
+        container @ Target::EquipmentId(_) => {
+            let found = inspection::get(cluster, container, v1::InspectionView::Basic).await?;
+            Ok(found.inspection.unwrap_or_default().number)
         }
     }
-    Ok(lists)
-}
-
-fn summary((file, list): (&String, &Watchlist)) -> Value {
-    json!({
-        "file": file, "format": list.format, "sha256": list.sha256, "aliases_sha256": list.aliases_sha256,
-        "published": list.published, "entries": list.entries.len(), "names": list.name_count(),
-        "identifiers": list.identifier_count(), "warnings": list.warnings,
-    })
-}
-
-fn facts(file: &str, list: &Watchlist, screen: Screen) -> String {
-    screen.facts(&[
-        ("File", file.to_owned()),
-        ("Format", list.format.to_string()),
-        ("SHA-256", list.sha256.clone()),
-        ("Alias file", list.aliases_sha256.clone().unwrap_or_default()),
-        ("Published", list.published.clone().unwrap_or_default()),
-        ("Entries", list.entries.len().to_string()),
-        ("Names", list.name_count().to_string()),
-        ("Identifiers", list.identifier_count().to_string()),
-    ])
-}
-
-fn hits_text(query: &str, hits: &[Hit<'_>], files: &[String], screen: Screen) -> String {
-    let query = query.escape_debug();
-    if hits.is_empty() {
-        return format!("{query}: no hit");
-    }
-    let title = format!(
-        "{query}: {} {}",
-        hits.len(),
-        if hits.len() == 1 { "hit" } else { "hits" }
-    );
-    let section = screen.section(&title, |screen| {
-        let each = hits.iter().map(|hit| {
-            screen.facts(&[
-                (
-                    "Entry",
-                    format!(
-                        "{} ({}, {} in {})",
-                        hit.entry.caption(),
-                        hit.entry.kind,
-                        hit.entry.id,
-                        files[hit.list]
-                    ),
-                ),
-                ("Matched", format!("{}, score {}", hit.matched, hit.score)),
-                ("Reason", hit.reason.clone()),
-                ("Listed for", hit.entry.programmes.join(", ")),
-            ])
-        });
-        each.collect::<Vec<_>>().join("\n\n")
-    });
-    section.trim().to_owned()
 }

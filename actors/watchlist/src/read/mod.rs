@@ -17,7 +17,9 @@ use portcullis_domain::text_file::{self, Marked, UnicodeForm};
 use sha2::{Digest as _, Sha256};
 
 use crate::error::{FileError, ListError};
-use crate::list::{Entry, Format, ListedName, MAX_ENTRIES, MAX_FILE_BYTES, MAX_NAME_CHARS, Watchlist, single_line};
+use crate::list::{
+    Entry, Format, ListedName, MAX_ENTRIES, MAX_FILE_BYTES, MAX_NAME_CHARS, MAY_BE_TRUNCATED, Watchlist, single_line,
+};
 
 /// OFAC's `sdn.xml` of May 2024 has 21 MB and 579,000 elements.
 const XML_LIMITS: Limits = Limits {
@@ -160,7 +162,9 @@ fn parse_csv(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Content, ListEr
         return plain::read_csv(&table, warnings).map(Content::List);
     };
     if !text.ends_with(['\n', '\r']) {
-        warnings.push("the last line has no line break, so the file may be truncated".to_owned());
+        warnings.push(format!(
+            "the last line has no line break, so the file {MAY_BE_TRUNCATED}"
+        ));
     }
     Ok(Content::List(parsed))
 }

@@ -7,7 +7,7 @@ use portcullis_detectors::xml::Element;
 use super::table::{self, Row};
 use super::{Content, DateOrder, Parsed, check_limit, identifiers, iso_date, quoted};
 use crate::error::ListError;
-use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES, Watchlist};
+use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES, MAY_BE_TRUNCATED, Watchlist};
 
 const MAIN_COLUMNS: usize = 12;
 const ALIAS_COLUMNS: usize = 5;
@@ -70,7 +70,9 @@ pub(super) fn read_csv(text: &str, warnings: &mut Vec<String>) -> Result<Option<
                 "it ends without a line break or OFAC's end-of-file marker".to_owned(),
             ));
         }
-        warnings.push("OFAC's end-of-file marker (byte 0x1A) is missing, so the file may be truncated".to_owned());
+        warnings.push(format!(
+            "OFAC's end-of-file marker (byte 0x1A) is missing, so the file {MAY_BE_TRUNCATED}"
+        ));
     }
     Ok(Some(content))
 }
@@ -151,7 +153,7 @@ pub(super) fn merge_aliases(list: &mut Watchlist, aliases: &[Alias]) {
     list.warnings.retain(|warning| warning != ALIASES_MISSING);
     if orphans > 0 {
         list.warnings.push(format!(
-            "aliases without an entry: {orphans}; the main file is truncated or of another date than the alias file"
+            "aliases without an entry: {orphans}; the main file is of another date than the alias file, or {MAY_BE_TRUNCATED}"
         ));
     }
 }

@@ -72,7 +72,7 @@ const COLUMNS: [(Column, &str); 17] = [
     ),
     (
         Column::Identifier(IdentifierKind::Other),
-        "identifier identifiers idnumber mmsi callsign",
+        "identifier identifiers idnumber mmsi callsign seal seals sealno sealnumber mrn",
     ),
     (Column::Kind, "kind type entitytype partytype typ"),
     (Column::Reference, "id ref reference entryid"),

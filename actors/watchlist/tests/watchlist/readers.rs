@@ -211,12 +211,12 @@ fn empty_foreign_and_oversized_files_are_errors_that_name_the_cause() {
 #[test]
 fn no_truncation_of_an_official_file_goes_unnoticed() {
     for text in [OFAC_CSV, OFAC_XML, UN_XML, EU_XML, EU_CSV, OPEN_SANCTIONS] {
-        let whole = read(text);
+        let whole = [read(text)];
         for length in 0..text.len() {
             if let Ok(cut) = read_list(&text.as_bytes()[..length]) {
-                let warned = cut.warnings.iter().any(|warning| warning.contains("truncated"));
+                let warned = cut.truncation_warning().is_some();
                 assert!(
-                    warned || suspicious_shrinkage(&whole, &cut).is_some(),
+                    warned || suspicious_shrinkage(&whole, &[cut]).is_some(),
                     "{length} bytes of {text}"
                 );
             }
@@ -227,9 +227,15 @@ fn no_truncation_of_an_official_file_goes_unnoticed() {
 
 #[test]
 fn losing_more_than_a_tenth_is_suspicious() {
-    let list = |entries: usize| read(&format!("Name\n{}", "Zarvenko\n".repeat(entries)));
+    let list = |entries: usize| [read(&format!("Name\n{}", "Zarvenko\n".repeat(entries)))];
     assert_eq!(suspicious_shrinkage(&list(100), &list(90)), None);
     assert_eq!(suspicious_shrinkage(&list(100), &list(200)), None);
     let message = suspicious_shrinkage(&list(100), &list(89)).unwrap().to_string();
     assert!(message.contains("89 entries and the old one has 100"));
+
+    // A large file does not hide the loss in a small one.
+    let [large] = list(1000);
+    let (whole, mut cut) = (read(UN_XML), read(UN_XML));
+    cut.entries.pop();
+    assert!(suspicious_shrinkage(&[large.clone(), whole], &[large, cut]).is_some());
 }

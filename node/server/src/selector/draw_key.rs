@@ -1,0 +1,90 @@
+//! The secret key of the random draw. A new key changes every pending draw, so it is replaced only when it is certainly lost.
+
+use std::time::Duration;
+
+use portcullis_domain::command::ClusterCommand;
+use portcullis_domain::selection::draw::{PublicKey, SecretKey};
+use portcullis_domain::targeting::DrawKey;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep};
+
+use super::Selector;
+use crate::personal::{Kind, Lookup};
+use crate::seldom::Seldom;
+use crate::tasks;
+
+const INTERVAL: Duration = Duration::from_millis(250);
+/// A key is lost once no node has had it for this long, with all nodes up.
+const LOST_AFTER: Duration = Duration::from_secs(30);
+
+/// The key pair that this leader has read.
+pub(super) type HeldKey = Option<(PublicKey, SecretKey)>;
+
+enum Search {
+    Found(SecretKey),
+    /// Every node is up, and none has it.
+    Nowhere,
+    /// A node that may have it does not respond.
+    Unknown,
+}
+
+/// While the policy is selective, keeps the logged key in `held`, and creates one if there is none.
+pub(super) async fn keep(selector: &Selector, held: watch::Sender<HeldKey>) {
+    let (mut nowhere_since, warning) = (None, Seldom::every(Duration::from_secs(60)));
+    loop {
+        let (draws, logged) = selector.consensus.peek(|ledger| {
+            let draws = ledger.policy().is_some_and(|(_, policy)| policy.selection.is_some());
+            (draws, ledger.draw_key().cloned())
+        });
+        let public = held.borrow().as_ref().map(|(public, _)| *public);
+        match logged {
+            None if draws => tasks::attempted(create(selector, None).await),
+            Some(key) if draws && public != Some(key.public) => {
+                let search = search(selector, &key).await;
+                nowhere_since = matches!(search, Search::Nowhere).then(|| nowhere_since.unwrap_or_else(Instant::now));
+                tasks::attempted(matches!(search, Search::Found(_)));
+                if let Search::Found(secret) = search {
+                    held.send_replace(Some((key.public, secret)));
+                } else if nowhere_since.is_some_and(|since| since.elapsed() >= LOST_AFTER) {
+                    if create(selector, Some(key.public)).await {
+                        nowhere_since = None;
+                    }
+                } else if warning.now().is_some() {
+                    tracing::warn!(
+                        "the key of the random draw cannot be read, so new containers wait; start or remove the nodes that are down"
+                    );
+                }
+            }
+            _ => nowhere_since = None,
+        }
+        sleep(INTERVAL).await;
+    }
+}
+
+async fn search(selector: &Selector, key: &DrawKey) -> Search {
+    let secret = match selector.personal.get(key.secret).await {
+        Ok(Lookup::Found(bytes)) => bytes.try_into().ok().map(SecretKey),
+        Ok(Lookup::Erased | Lookup::Missing) => None,
+        Err(_) => return Search::Unknown,
+    };
+    let up = |(node, _)| selector.heartbeats.is_up(portcullis_domain::id::NodeId(node));
+    match secret.filter(|secret| secret.public() == key.public) {
+        Some(secret) => Search::Found(secret),
+        None if selector.consensus.members().into_iter().all(up) => Search::Nowhere,
+        None => Search::Unknown,
+    }
+}
+
+/// Stores a new secret key on a quorum, then logs its public key.
+async fn create(selector: &Selector, replaces: Option<PublicKey>) -> bool {
+    let key = SecretKey(rand::random());
+    let Ok(secret) = selector.personal.put(Kind::DrawKey, key.0.to_vec()).await else {
+        return false;
+    };
+    let command = ClusterCommand::SetDrawKey {
+        public: key.public(),
+        secret,
+        replaces,
+    };
+    selector.propose(vec![command]).await == [true]
+}

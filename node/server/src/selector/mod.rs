@@ -1,0 +1,99 @@
+//! The selector computes the inputs of a selection that the ledger cannot: the proof of the draw, watch-list hits and the trader's
+//! history. It runs on the leader and proposes them; the ledger decides.
+
+mod alarms;
+mod draw_key;
+mod hits;
+mod inputs;
+mod lists;
+mod queue;
+mod worker;
+
+use portcullis_consensus::Consensus;
+use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::outcome::Outcome;
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+pub(crate) use self::hits::{HitRecord, Listed};
+pub(crate) use self::lists::{Files, ListState, Lists};
+use crate::actor_ports::unstamped;
+use crate::clock::PortTime;
+use crate::heartbeat::Heartbeats;
+use crate::personal::PersonalData;
+use crate::tasks::{supervise, while_leader};
+
+/// The parts of a node that the selector uses.
+#[derive(Clone)]
+struct Selector {
+    consensus: Consensus,
+    personal: PersonalData,
+    heartbeats: Heartbeats,
+    port_time: PortTime,
+    lists: Lists,
+}
+
+/// Starts the selector, and the task that keeps this node's watch lists indexed.
+pub(crate) fn start(
+    consensus: &Consensus,
+    personal: &PersonalData,
+    heartbeats: &Heartbeats,
+    port_time: &PortTime,
+    stop: &CancellationToken,
+) -> Lists {
+    let lists = Lists::default();
+    supervise!(
+        heartbeats.tasks(),
+        "watch-lists",
+        stop,
+        [lists, consensus, personal],
+        async move {
+            stop.run_until_cancelled(lists.follow(&consensus, &personal)).await;
+        }
+    );
+    let selector = Selector {
+        consensus: consensus.clone(),
+        personal: personal.clone(),
+        heartbeats: heartbeats.clone(),
+        port_time: port_time.clone(),
+        lists: lists.clone(),
+    };
+    supervise!(heartbeats.tasks(), "selector", stop, [selector], async move {
+        let consensus = &selector.consensus;
+        while_leader(consensus.node(), consensus.leadership(), &stop, |ended| {
+            selector.lead(ended)
+        })
+        .await;
+    });
+    lists
+}
+
+impl Selector {
+    /// Works for one term. Nothing is kept between terms: a new leader checks every open inspection.
+    async fn lead(&self, ended: CancellationToken) {
+        let (publish, key) = watch::channel(None);
+        let work = futures::future::join3(
+            Box::pin(worker::run(self, key)),
+            Box::pin(draw_key::keep(self, publish)),
+            Box::pin(alarms::watch(self)),
+        );
+        ended.run_until_cancelled(work).await;
+    }
+
+    /// Whether each command was applied.
+    async fn propose(&self, commands: Vec<ClusterCommand>) -> Vec<bool> {
+        let command = |command| unstamped(CommandBody::Cluster(command), String::new());
+        let outcomes = self
+            .consensus
+            .propose(commands.into_iter().map(command).collect())
+            .await;
+        let applied = outcomes.into_iter().map(|outcome| {
+            let applied = matches!(outcome, Ok(Outcome::Applied(_)));
+            if !applied {
+                tracing::debug!(?outcome, "a command of the selector was not applied");
+            }
+            applied
+        });
+        applied.collect()
+    }
+}

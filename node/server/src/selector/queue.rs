@@ -1,0 +1,123 @@
+//! The order in which the selector takes inspections.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use portcullis_domain::id::InspectionNo;
+use tokio::time::Instant;
+
+/// The most inspections in progress in each of the two classes.
+const IN_PROGRESS_MAX: usize = 128;
+
+/// Why an inspection is queued. Each class has its own places, so that neither can starve the other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Class {
+    /// It cannot go on until it is selected.
+    Awaiting,
+    /// Reselection, or a retry.
+    Recheck,
+}
+
+/// Each inspection is in progress at most once. One that is pushed meanwhile is queued again when it is done.
+#[derive(Debug, Default)]
+pub(super) struct Queue {
+    /// By class.
+    waiting: [BTreeSet<InspectionNo>; 2],
+    counts: [usize; 2],
+    /// The class that it was taken in, and the one that it was pushed in since.
+    in_progress: BTreeMap<InspectionNo, (Class, Option<Class>)>,
+    retries: BTreeSet<(Instant, InspectionNo)>,
+    retry_of: BTreeMap<InspectionNo, Instant>,
+}
+
+impl Queue {
+    pub(super) fn push(&mut self, no: InspectionNo, class: Class) {
+        match self.in_progress.get_mut(&no) {
+            Some((_, again)) => *again = Some(class),
+            None => {
+                self.waiting.iter_mut().for_each(|waiting| _ = waiting.remove(&no));
+                self.waiting[class as usize].insert(no);
+            }
+        }
+    }
+
+    /// Queues an inspection at a later time, in place of an earlier retry.
+    pub(super) fn retry(&mut self, no: InspectionNo, at: Instant) {
+        if let Some(earlier) = self.retry_of.insert(no, at) {
+            self.retries.remove(&(earlier, no));
+        }
+        self.retries.insert((at, no));
+    }
+
+    /// The next inspection for which there is a place. Call [`Self::done`] for it.
+    pub(super) fn take(&mut self, now: Instant) -> Option<InspectionNo> {
+        while let Some(&(at, no)) = self.retries.first()
+            && at <= now
+        {
+            self.retries.pop_first();
+            self.retry_of.remove(&no);
+            if !self.waiting[Class::Awaiting as usize].contains(&no) {
+                self.push(no, Class::Recheck);
+            }
+        }
+        [Class::Awaiting, Class::Recheck].into_iter().find_map(|class| {
+            let count = &mut self.counts[class as usize];
+            let no = (*count < IN_PROGRESS_MAX).then(|| self.waiting[class as usize].pop_first())??;
+            *count += 1;
+            self.in_progress.insert(no, (class, None));
+            Some(no)
+        })
+    }
+
+    pub(super) fn done(&mut self, no: InspectionNo) {
+        if let Some((class, again)) = self.in_progress.remove(&no) {
+            self.counts[class as usize] -= 1;
+            if let Some(class) = again {
+                self.push(no, class);
+            }
+        }
+    }
+
+    /// Whether [`Self::take`] has something without waiting for a retry.
+    pub(super) fn is_ready(&self) -> bool {
+        let mut classes = self.waiting.iter().zip(self.counts);
+        classes.any(|(waiting, count)| !waiting.is_empty() && count < IN_PROGRESS_MAX)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    fn drain(queue: &mut Queue, now: Instant) -> Vec<u64> {
+        std::iter::from_fn(|| queue.take(now)).map(|no| no.0).collect()
+    }
+
+    #[test]
+    fn stuck_rechecks_leave_places_for_new_containers() {
+        let (mut queue, now) = (Queue::default(), Instant::now());
+        (0..1000).for_each(|no| queue.push(InspectionNo(no), Class::Recheck));
+        assert_eq!(drain(&mut queue, now).len(), IN_PROGRESS_MAX);
+        assert!(!queue.is_ready());
+        queue.push(InspectionNo(5000), Class::Awaiting);
+        assert_eq!(drain(&mut queue, now), [5000]);
+    }
+
+    #[test]
+    fn a_change_during_the_work_is_not_lost_and_only_the_last_retry_counts() {
+        let (mut queue, now, no) = (Queue::default(), Instant::now(), InspectionNo(7));
+        queue.push(no, Class::Awaiting);
+        assert_eq!(drain(&mut queue, now), [7]);
+        queue.push(no, Class::Recheck);
+        assert!(drain(&mut queue, now).is_empty());
+        queue.done(no);
+        assert_eq!(drain(&mut queue, now), [7]);
+        queue.done(no);
+        let [soon, late] = [1, 60].map(|seconds| now + Duration::from_secs(seconds));
+        queue.retry(no, soon);
+        queue.retry(no, late);
+        assert!(drain(&mut queue, soon).is_empty());
+        assert_eq!(drain(&mut queue, late), [7]);
+    }
+}

@@ -1,0 +1,294 @@
+//! Follows the ledger, gathers the inputs of many inspections at once, and proposes their selections in batches.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt as _, StreamExt as _};
+use portcullis_actors::block_in_place;
+use portcullis_domain::command::ClusterCommand;
+use portcullis_domain::id::{CommandNo, Digest, InspectionNo, RuleNo};
+use portcullis_domain::inspection::{Inspection, Stage};
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::packed::PackedManifest;
+use portcullis_domain::targeting::ListVersion;
+use portcullis_domain::version::Rule;
+use tokio::sync::watch;
+use tokio::time::{Instant, MissedTickBehavior};
+
+use super::draw_key::HeldKey;
+use super::inputs::{Gathered, gather};
+use super::queue::{Class, Queue};
+use super::{ListState, Selector};
+use crate::tasks;
+
+/// The interval of retries, and of looking at the ledger while nothing is selective.
+const TICK: Duration = Duration::from_millis(250);
+/// The most selections in one proposal.
+const BATCH: usize = 64;
+/// From this size on a batch is computed off the async threads: a proof takes a fraction of a millisecond.
+const LONG_BATCH: usize = 8;
+/// A container that awaits selection goes to review once its inputs have been unreadable for this long.
+const AWAITING_GRACE: Duration = Duration::from_secs(5);
+/// The same for a reselection. It is longer because a short outage would otherwise send the whole yard to review.
+const RECHECK_GRACE: Duration = Duration::from_secs(30);
+/// The interval of further attempts after that.
+const OVERDUE_RETRY: Duration = Duration::from_secs(60);
+
+/// What selections depend on, apart from the inspection. After a change every open inspection is checked again.
+#[derive(Default, PartialEq)]
+struct Criteria {
+    policy: Option<Digest>,
+    rules: Vec<RuleNo>,
+    lists: Vec<ListVersion>,
+}
+
+/// One attempt at one inspection.
+struct Job {
+    case: Arc<Inspection>,
+    generation: u64,
+    started: Instant,
+    gathered: Gathered,
+}
+
+struct Worker<'a> {
+    selector: &'a Selector,
+    key: watch::Receiver<HeldKey>,
+    /// None before the first look at the ledger.
+    cursor: Option<CommandNo>,
+    selective: bool,
+    criteria: Criteria,
+    lists: Arc<[(ListVersion, ListState)]>,
+    /// Counts changes of the criteria, the states of the lists and the key. Inputs of an earlier generation are discarded.
+    generation: u64,
+    queue: Queue,
+    /// The declarations of each inspection that were screened against `criteria.lists`.
+    screened: BTreeMap<InspectionNo, Vec<PackedManifest>>,
+    /// Since when the inputs of an inspection have been unreadable.
+    failing: BTreeMap<InspectionNo, Instant>,
+    gathering: FuturesUnordered<BoxFuture<'a, Job>>,
+    ready: Vec<Job>,
+    proposing: FuturesUnordered<BoxFuture<'a, Vec<(Job, bool)>>>,
+}
+
+pub(super) async fn run(selector: &Selector, key: watch::Receiver<HeldKey>) {
+    let (mut log, mut lists, mut keys) = (selector.consensus.changes(), selector.lists.changes(), key.clone());
+    let mut tick = tokio::time::interval(TICK);
+    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut worker = Worker {
+        selector,
+        key,
+        cursor: None,
+        selective: false,
+        criteria: Criteria::default(),
+        lists: Arc::default(),
+        generation: 0,
+        queue: Queue::default(),
+        screened: BTreeMap::new(),
+        failing: BTreeMap::new(),
+        gathering: FuturesUnordered::new(),
+        ready: Vec::new(),
+        proposing: FuturesUnordered::new(),
+    };
+    loop {
+        let busy = !worker.ready.is_empty() || worker.queue.is_ready();
+        let mut loaded = false;
+        tokio::select! {
+            biased;
+            Ok(()) = lists.changed() => loaded = true,
+            Ok(()) = keys.changed() => loaded = true,
+            Some(answers) = worker.proposing.next() => worker.answered(answers),
+            Some(job) = worker.gathering.next() => worker.ready.push(job),
+            () = std::future::ready(()), if busy => {}
+            Ok(()) = log.changed(), if worker.selective => {}
+            _ = tick.tick() => {}
+        }
+        while let Some(Some(job)) = worker.gathering.next().now_or_never() {
+            worker.ready.push(job);
+        }
+        log.mark_unchanged();
+        if selector
+            .consensus
+            .peek(|ledger| ledger.holds(Rule::ContainersAreSelected))
+        {
+            let ledger = Arc::clone(&selector.consensus.view().ledger);
+            worker.follow(&ledger, loaded);
+            worker.dispatch(&ledger);
+            worker.propose(&ledger);
+        }
+        tokio::task::yield_now().await;
+    }
+}
+
+impl Worker<'_> {
+    /// Queues the inspections that have changed, or all of them. `loaded`: a list or the key has changed its state.
+    fn follow(&mut self, ledger: &Ledger, loaded: bool) {
+        if !loaded && self.cursor == Some(ledger.number()) {
+            return;
+        }
+        let active = ledger.rules().filter(|(_, rule)| rule.is_active(ledger.now()));
+        let criteria = Criteria {
+            policy: ledger.policy().map(|(digest, _)| digest),
+            rules: active.map(|(no, _)| no).collect(),
+            lists: ledger.watch_lists().map(|one| one.list.clone()).collect(),
+        };
+        self.selective = ledger.is_selective();
+        match self.cursor.replace(ledger.number()) {
+            Some(cursor) if !loaded && criteria == self.criteria => {
+                ledger
+                    .changed_since(cursor)
+                    .for_each(|case| self.consider(ledger, case));
+            }
+            _ => {
+                if criteria.lists != self.criteria.lists {
+                    self.screened.clear();
+                }
+                let lists = criteria.lists.iter();
+                self.lists = lists
+                    .map(|list| (list.clone(), self.selector.lists.state(list)))
+                    .collect();
+                (self.criteria, self.generation) = (criteria, self.generation + 1);
+                ledger
+                    .inspections_from(InspectionNo(0))
+                    .for_each(|case| self.consider(ledger, case));
+            }
+        }
+        if self.screened.len() > 2 * ledger.inspection_count() {
+            self.screened.retain(|no, _| ledger.inspection(*no).is_some());
+        }
+    }
+
+    fn consider(&mut self, ledger: &Ledger, case: &Inspection) {
+        if matches!(case.stage, Stage::Announced | Stage::Seized) {
+            return;
+        }
+        if ledger.awaits_selection(case) {
+            self.queue.push(case.no, Class::Awaiting);
+        } else if self.selective || case.targeting.hold.is_some() {
+            self.queue.push(case.no, Class::Recheck);
+        }
+    }
+
+    /// Starts gathering inputs for as many queued inspections as there are places.
+    fn dispatch(&mut self, ledger: &Ledger) {
+        let started = Instant::now();
+        let draws = ledger.policy().is_some_and(|(_, policy)| policy.selection.is_some());
+        let loading = self.lists.iter().any(|(_, state)| matches!(state, ListState::Loading));
+        let held = self.key.borrow().as_ref().map(|(public, _)| *public);
+        let has_key = held.is_some() && held == ledger.draw_key().map(|key| key.public);
+        while let Some(no) = self.queue.take(started) {
+            let Some(case) = ledger.inspection(no) else {
+                self.failing.remove(&no);
+                self.queue.done(no);
+                continue;
+            };
+            // Every inspection is queued again once the list or the key has loaded.
+            if loading || (!has_key && ledger.draw_input(case).is_some()) {
+                self.queue.done(no);
+                continue;
+            }
+            let mut job = Job {
+                case: Arc::clone(case),
+                generation: self.generation,
+                started,
+                gathered: Gathered::default(),
+            };
+            let screened = self
+                .screened
+                .get(&no)
+                .is_some_and(|known| known == case.each_declaration());
+            let lists = if screened {
+                Arc::default()
+            } else {
+                Arc::clone(&self.lists)
+            };
+            let with_history = draws && ledger.awaits_selection(case);
+            if lists.is_empty() && !with_history {
+                self.ready.push(job);
+                continue;
+            }
+            let personal = &self.selector.personal;
+            self.gathering.push(Box::pin(async move {
+                job.gathered = gather(personal, &job.case, &lists, with_history).await;
+                job
+            }));
+        }
+    }
+
+    /// Proposes one batch of the gathered inputs, leaving out those that would change nothing.
+    fn propose(&mut self, ledger: &Ledger) {
+        let batch: Vec<Job> = self.ready.drain(..self.ready.len().min(BATCH)).collect();
+        let long = batch.len() >= LONG_BATCH;
+        let decide = || -> (Vec<Job>, Vec<ClusterCommand>) {
+            batch.into_iter().filter_map(|job| self.command(ledger, job)).unzip()
+        };
+        let (jobs, commands) = if long { block_in_place(decide) } else { decide() };
+        if !commands.is_empty() {
+            let selector = self.selector;
+            self.proposing.push(Box::pin(async move {
+                let applied = selector.propose(commands).await;
+                let applied = applied.into_iter().chain(std::iter::repeat(false));
+                jobs.into_iter().zip(applied).collect()
+            }));
+        }
+    }
+
+    /// The command for a job. Without one the job is finished.
+    fn command(&mut self, ledger: &Ledger, job: Job) -> Option<(Job, ClusterCommand)> {
+        let (case, no) = (&job.case, job.case.no);
+        // The change that outdated it has queued it again.
+        if job.generation != self.generation || ledger.inspection(no).map(|now| now.version) != Some(case.version) {
+            self.queue.done(no);
+            return None;
+        }
+        let (mut inputs, awaiting) = (job.gathered.inputs.clone(), ledger.awaits_selection(case));
+        if inputs.unscreened || job.gathered.lacks_history {
+            let since = *self.failing.entry(no).or_insert(job.started);
+            let overdue = since.elapsed() >= if awaiting { AWAITING_GRACE } else { RECHECK_GRACE };
+            let pause = if overdue && !awaiting { OVERDUE_RETRY } else { 4 * TICK };
+            self.queue.retry(no, Instant::now() + pause);
+            if awaiting && !overdue {
+                self.queue.done(no);
+                return None;
+            }
+            inputs.unscreened &= overdue;
+        } else {
+            self.failing.remove(&no);
+        }
+        if let Some(input) = ledger.draw_input(case) {
+            inputs.proof = self.key.borrow().as_ref().map(|(_, secret)| secret.prove(&input));
+        }
+        if !ledger.would_select(case, &inputs) {
+            self.finish(&job);
+            return None;
+        }
+        let command = ClusterCommand::Select {
+            inspection: no,
+            expect: case.version,
+            inputs,
+        };
+        Some((job, command))
+    }
+
+    fn answered(&mut self, answers: Vec<(Job, bool)>) {
+        tasks::attempted(answers.iter().any(|(_, applied)| *applied));
+        for (job, applied) in answers {
+            if applied {
+                self.finish(&job);
+            } else {
+                self.queue.retry(job.case.no, Instant::now() + TICK);
+                self.queue.done(job.case.no);
+            }
+        }
+    }
+
+    /// The log has everything that this job found.
+    fn finish(&mut self, job: &Job) {
+        if job.generation == self.generation && !self.lists.is_empty() && !job.gathered.inputs.unscreened {
+            self.screened.insert(job.case.no, job.case.each_declaration().to_vec());
+        }
+        self.queue.done(job.case.no);
+    }
+}

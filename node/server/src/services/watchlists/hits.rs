@@ -1,0 +1,127 @@
+//! The hits of an inspection, and dismissing a false positive.
+
+use std::sync::Arc;
+
+use portcullis_consensus::View;
+use portcullis_domain::command::{ExternalBody, Summary, TargetingCommand};
+use portcullis_domain::id::InspectionNo;
+use portcullis_domain::inspection::{Inspection, Stage};
+use portcullis_domain::outcome::{Answer, RefusalReason};
+use portcullis_domain::selection::{Ground, ListHit};
+use portcullis_domain::targeting::Action;
+use portcullis_proto::v1 as pb;
+use portcullis_wire::context::decode_context;
+use portcullis_wire::status;
+use portcullis_wire::write::encode_applied;
+use tonic::Status;
+
+use super::{count, invalid};
+use crate::personal::Lookup;
+use crate::selector::{HitRecord, Listed};
+use crate::services::{Asked, Core, Viewed, absent};
+
+pub(super) async fn list(
+    core: &Core,
+    asked: &Asked,
+    request: pb::ListHitsRequest,
+) -> Result<pb::ListHitsResponse, Status> {
+    let Viewed { view, read_point } = core.view(request.consistency, asked).await?;
+    let case = inspection(core, &view, InspectionNo(request.inspection)).await?;
+    let mut hits = Vec::new();
+    for hit in logged(&case) {
+        let record = read(core, &hit).await;
+        let action = Action::DismissHit {
+            inspection: case.no,
+            hit: hit.record,
+        };
+        let request = view.ledger.approval_requests().find(|(pending, _)| **pending == action);
+        hits.push(pb::WatchlistHit {
+            number: count(hits.len() + 1),
+            field: record.field,
+            declared: record.declared,
+            listed: Some(record.listed.encode(&hit.list, hit.version)),
+            dismissed: case.targeting.dismissed.contains(&hit.record),
+            dismissal_requested_by: request.map(|(_, request)| request.by.to_string()).unwrap_or_default(),
+        });
+    }
+    let selection = case.targeting.selection.as_ref();
+    Ok(pb::ListHitsResponse {
+        inspection: case.no.0,
+        equipment_id: case.equipment.to_string(),
+        hits,
+        unscreened: selection.is_some_and(|one| one.grounds.contains(&Ground::Unscreened)),
+        pending: case.stage == Stage::Announced || view.ledger.awaits_selection(&case),
+        read_point: Some(read_point),
+    })
+}
+
+pub(super) async fn dismiss(
+    core: &Core,
+    asked: &Asked,
+    request: pb::DismissHitRequest,
+) -> Result<pb::DismissHitResponse, Status> {
+    let context = decode_context(request.context).map_err(|field| status::invalid(&field))?;
+    let view = core.view(pb::Consistency::Quorum.into(), asked).await?.view;
+    let case = inspection(core, &view, InspectionNo(request.inspection)).await?;
+    let hits = logged(&case);
+    let Some(hit) = (request.hit as usize).checked_sub(1).and_then(|at| hits.get(at)) else {
+        let why = format!("{} has no hit {}; see `watchlist hits`", case.no, request.hit);
+        return Err(invalid("hit", why));
+    };
+    // The listed name is close to the party's, so it must not enter the log either.
+    let listed = read(core, hit).await.listed;
+    let names = [
+        (listed.entry_name.as_str(), "[listed entry]"),
+        (listed.matched.as_str(), "[listed entry]"),
+    ];
+    let reason = core.personal.redact(&case, &request.reason).await?;
+    let body = ExternalBody::Targeting(TargetingCommand::Approve {
+        action: Action::DismissHit {
+            inspection: case.no,
+            hit: hit.record,
+        },
+        reason: portcullis_personal::redact(&reason, &names),
+        closed: Some(Summary::of(&case)),
+    });
+    let applied = core.write(context.command(body), asked).await?;
+    Ok(pb::DismissHitResponse {
+        awaits_officer: applied.answer == Answer::AwaitsOfficer,
+        applied: Some(encode_applied(&applied)),
+    })
+}
+
+async fn inspection(core: &Core, view: &View, no: InspectionNo) -> Result<Arc<Inspection>, Status> {
+    if let Some(open) = view.ledger.inspection(no) {
+        return Ok(Arc::clone(open));
+    }
+    let closed = core.closed(view, no).await?.map(|(closed, _)| Arc::new(closed));
+    closed.ok_or_else(|| {
+        absent(
+            RefusalReason::UnknownInspection,
+            "inspection",
+            format!("there is no {no}"),
+        )
+    })
+}
+
+/// Grounds are only ever appended, so a position in this list keeps its meaning.
+fn logged(case: &Inspection) -> Vec<ListHit> {
+    let selection = case.targeting.selection.iter();
+    selection.flat_map(|one| one.hits()).cloned().collect()
+}
+
+/// The record of a hit, or what the log says about it.
+async fn read(core: &Core, hit: &ListHit) -> HitRecord {
+    let without_names = |why: &str| HitRecord {
+        field: String::new(),
+        declared: why.to_owned(),
+        listed: Listed::logged(hit),
+    };
+    match core.personal.get(hit.record).await {
+        Ok(Lookup::Found(content)) => {
+            serde_json::from_slice(&content).unwrap_or_else(|_| without_names("(unavailable)"))
+        }
+        Ok(Lookup::Erased) => without_names("(erased)"),
+        Ok(Lookup::Missing) | Err(_) => without_names("(unavailable)"),
+    }
+}

@@ -1,0 +1,111 @@
+//! Importing a watch list. Nothing is stored before every file has been read and compared with the current version.
+
+use portcullis_domain::command::{ExternalBody, TargetingCommand};
+use portcullis_domain::targeting::ListVersion;
+use portcullis_proto::v1 as pb;
+use portcullis_watchlist::{MAX_ENTRIES, MAX_FILES, MAX_IMPORT_BYTES, Shrinkage, Watchlist, suspicious_shrinkage};
+use portcullis_wire::context::decode_context;
+use portcullis_wire::status;
+use portcullis_wire::write::encode_applied;
+use prost::Message as _;
+use tonic::Status;
+
+use super::{Asked, Gateway, count, invalid, list_name};
+use crate::personal::{Kind, Lookup};
+use crate::selector::{Files, ListState};
+
+const DEFAULT_MAX_AGE_DAYS: u32 = 30;
+const FILE_NAME_MAX: usize = 255;
+
+pub(super) async fn import(
+    gateway: &Gateway,
+    asked: &Asked,
+    request: pb::ImportWatchlistRequest,
+) -> Result<pb::ImportWatchlistResponse, Status> {
+    let Gateway { core, lists, .. } = gateway;
+    let context = decode_context(request.context).map_err(|field| status::invalid(&field))?;
+    let name = list_name(&request.name)?;
+    if request.max_age_days == Some(0) {
+        return Err(invalid("max_age_days", "it must be at least 1"));
+    }
+    check_sizes(&request.files)?;
+    let files = Files { files: request.files };
+    let parsed = lists.parse(move || (files.version(), files.read(), files)).await;
+    let (version, read, files) = parsed.ok_or_else(|| status::internal("reading the files failed"))?;
+    let read = read.map_err(|error| invalid("files", error.to_string()))?;
+    let mut warnings = Vec::new();
+    for (file, list) in &read {
+        if let Some(warning) = list.truncation_warning().filter(|_| !request.allow_shrink) {
+            return Err(suspicious(&format!("{file}: {warning}")));
+        }
+        warnings.extend(list.warnings.iter().map(|warning| format!("{file}: {warning}")));
+    }
+    let new: Vec<Watchlist> = read.into_iter().map(|(_, list)| list).collect();
+    let entries: usize = new.iter().map(|list| list.entries.len()).sum();
+    if entries > MAX_ENTRIES {
+        let why = format!("they have more than {MAX_ENTRIES} entries; import them as several lists");
+        return Err(invalid("files", why));
+    }
+
+    let view = core.view(pb::Consistency::Quorum.into(), asked).await?.view;
+    let current = view.ledger.watch_lists().find(|one| one.list.name == name);
+    let current = current.map(|one| one.list.clone());
+    let same = current.as_ref().filter(|old| old.version == version);
+    if let Some(old) = current.as_ref().filter(|_| same.is_none() && !request.allow_shrink) {
+        let shrinkage = match lists.loaded(old, asked.within / 3).await {
+            ListState::Ready(old) => suspicious_shrinkage(old.index.lists(), &new),
+            ListState::Loading | ListState::Unreadable => Shrinkage::between("entries", old.entries as usize, entries),
+        };
+        if let Some(shrinkage) = shrinkage {
+            return Err(suspicious(&shrinkage.to_string()));
+        }
+    }
+    drop(new);
+
+    // A renewal keeps the record, and with it the indexes, unless it has been lost.
+    let record = match same {
+        Some(old) if matches!(core.personal.get(old.record).await, Ok(Lookup::Found(_))) => old.record,
+        _ => core.personal.put(Kind::WatchList, files.encode_to_vec()).await?,
+    };
+    let max_age_days = request.max_age_days.or(current.as_ref().map(|old| old.max_age_days));
+    let list = ListVersion {
+        name,
+        version,
+        record,
+        entries: count(entries),
+        max_age_days: max_age_days.unwrap_or(DEFAULT_MAX_AGE_DAYS),
+    };
+    let body = ExternalBody::Targeting(TargetingCommand::ImportList(list));
+    let applied = core.write(context.command(body), asked).await?;
+    Ok(pb::ImportWatchlistResponse {
+        applied: Some(encode_applied(&applied)),
+        version: version.0.to_vec().into(),
+        entries: count(entries),
+        previous_entries: current.as_ref().map(|old| old.entries),
+        renewed: same.is_some(),
+        warnings,
+    })
+}
+
+fn check_sizes(files: &[pb::WatchlistFile]) -> Result<(), Status> {
+    let why = if !(1..=MAX_FILES).contains(&files.len()) {
+        format!("give 1 to {MAX_FILES} files")
+    } else if files.iter().any(|file| file.name.len() > FILE_NAME_MAX) {
+        format!("a file name has more than {FILE_NAME_MAX} bytes; shorten it")
+    } else if files.iter().map(|file| file.content.len()).sum::<usize>() > MAX_IMPORT_BYTES {
+        format!(
+            "they have more than {} MiB; import them as several lists",
+            MAX_IMPORT_BYTES >> 20
+        )
+    } else {
+        return Ok(());
+    };
+    Err(invalid("files", why))
+}
+
+fn suspicious(why: &str) -> Status {
+    invalid(
+        "files",
+        format!("{why}; if it is correct, import it with --allow-shrink"),
+    )
+}

@@ -1,0 +1,78 @@
+//! `portcullis watchlist import`.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use portcullis_proto::v1;
+use portcullis_watchlist::{MAX_FILES, MAX_IMPORT_BYTES};
+use serde_json::json;
+
+use super::offline;
+use crate::cli::args::{GlobalOptions, RequestOptions};
+use crate::cli::files;
+use crate::cli::request::{context, encode, report};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure, plain};
+use crate::output::{Output, remark};
+use crate::screen::short;
+
+/// The arguments of `portcullis watchlist import`.
+#[derive(Debug, Clone, Args)]
+pub struct ImportArgs {
+    /// Name of the list, such as ofac. It is kept in the log.
+    name: String,
+    /// All files of the list: OFAC, UN, EU or OpenSanctions files, or your own CSV or xlsx.
+    #[arg(value_name = "FILE", required = true, num_args = 1..=MAX_FILES)]
+    files: Vec<PathBuf>,
+    /// Raise an alarm after this many days without an import. Default: as before, or 30 for a new list.
+    #[arg(long, value_name = "DAYS", value_parser = clap::value_parser!(u32).range(1..))]
+    max_age_days: Option<u32>,
+    /// Accept a version that has lost over 10 % of its entries, names or identifiers, or a file that may be truncated.
+    #[arg(long)]
+    allow_shrink: bool,
+    /// Request options.
+    #[command(flatten)]
+    options: RequestOptions,
+}
+
+pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &ImportArgs) -> Result<Exit, Failure> {
+    let context = context(&args.options, None)?;
+    let (mut uploads, mut bytes) = (Vec::new(), 0);
+    for path in &args.files {
+        let content = offline::read(path)?;
+        bytes += content.len();
+        if bytes > MAX_IMPORT_BYTES {
+            let why = format!("the files of one list may have {} MiB together", MAX_IMPORT_BYTES >> 20);
+            return Err(files::failure(path, why).next("import them as several lists"));
+        }
+        uploads.push(v1::WatchlistFile {
+            name: path.file_name().unwrap_or_default().to_string_lossy().into_owned(),
+            content: content.into(),
+        });
+    }
+    let request = v1::ImportWatchlistRequest {
+        context: encode(&context),
+        name: args.name.clone(),
+        files: uploads,
+        max_age_days: args.max_age_days,
+        allow_shrink: args.allow_shrink,
+    };
+    // The upload and the parsing come on top of an ordinary request: a second for each MiB.
+    let timeout = global.timeout.saturating_add(Duration::from_secs((bytes >> 20) as u64));
+    let imported = Cluster::new(&global.endpoints, timeout)?.ask(&request).await?;
+    for warning in &imported.warnings {
+        remark(format!("warning: {}", plain(warning)));
+    }
+    let (name, entries, version) = (&args.name, imported.entries, short(&imported.version));
+    let done = match imported.previous_entries {
+        _ if imported.renewed => format!("{name} is unchanged and renewed: version {version}, entries: {entries}"),
+        Some(before) => format!("{name} is updated to version {version}, entries: {entries}, before: {before}"),
+        None => format!("{name} is imported: version {version}, entries: {entries}"),
+    };
+    let more = json!({
+        "name": name, "version": hex::encode(&imported.version), "entries": entries,
+        "previous_entries": imported.previous_entries, "renewed": imported.renewed, "warnings": imported.warnings,
+    });
+    report(output, imported.applied, &context, more, &done)
+}

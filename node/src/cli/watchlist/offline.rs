@@ -1,0 +1,165 @@
+//! `portcullis watchlist show`, `watchlist check --list` and `evaluate names`. They work on files, without a cluster.
+
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use portcullis_watchlist::{
+    DEFAULT_THRESHOLD, Hit, Index, MAX_FILE_BYTES, QueryError, Watchlist, evaluate_pairs, read_lists,
+};
+use serde_json::{Value, json};
+
+use super::text::{self, Shown};
+use crate::cli::files;
+use crate::failure::{Exit, Failure};
+use crate::output::{Output, remark};
+use crate::screen::Screen;
+
+/// `portcullis evaluate names`.
+#[derive(Debug, Clone, Args)]
+pub struct EvaluateNamesArgs {
+    /// CSV file with the columns name1, name2, is_match and, optionally, schema.
+    #[arg(long, value_name = "FILE")]
+    pairs: PathBuf,
+    /// The lowest score of a hit.
+    #[arg(long, default_value_t = DEFAULT_THRESHOLD, value_parser = clap::value_parser!(u8).range(1..=100))]
+    threshold: u8,
+}
+
+pub(super) fn show(output: &mut Output, files: &[PathBuf]) -> Result<Exit, Failure> {
+    let lists = load(files)?;
+    let each = || lists.iter().map(|(file, list)| (file, list));
+    output.document(
+        || json!({ "lists": each().map(summary).collect::<Vec<_>>() }),
+        |screen| {
+            let texts = each().map(|(file, list)| facts(file, list, screen));
+            texts.collect::<Vec<_>>().join("\n\n")
+        },
+    )?;
+    Ok(Exit::Ok)
+}
+
+pub(super) fn check(
+    output: &mut Output,
+    files: &[PathBuf],
+    names: &[String],
+    ids: &[String],
+    threshold: u8,
+) -> Result<Exit, Failure> {
+    let (files, lists): (Vec<_>, Vec<_>) = load(files)?.into_iter().unzip();
+    let index = Index::new(lists);
+    let refused = |field: &str, error: QueryError| Failure::new(Exit::Error, error.to_string()).field(field);
+    let mut checks = Vec::new();
+    for name in names {
+        let hits = index.check_name(name, threshold);
+        checks.push((name, hits.map_err(|error| refused("NAME", error))?));
+    }
+    for id in ids {
+        checks.push((id, index.check_identifier(id).map_err(|error| refused("--id", error))?));
+    }
+    output.document(
+        || {
+            let lists: Vec<_> = files.iter().zip(index.lists()).map(summary).collect();
+            let checks = checks
+                .iter()
+                .map(|(query, hits)| json!({ "query": query, "hits": hits }));
+            json!({ "lists": lists, "checks": checks.collect::<Vec<_>>() })
+        },
+        |screen| {
+            let texts = checks.iter().map(|(query, hits)| {
+                let hits: Vec<_> = hits.iter().map(|hit| shown(hit, &files[hit.list])).collect();
+                text::check(query, &hits, 0, screen)
+            });
+            texts.collect::<Vec<_>>().join("\n\n")
+        },
+    )?;
+    Ok(Exit::Ok)
+}
+
+pub(in crate::cli) fn evaluate(output: &mut Output, args: &EvaluateNamesArgs) -> Result<Exit, Failure> {
+    let report = evaluate_pairs(&read(&args.pairs)?, args.threshold)
+        .map_err(|error| files::failure(&args.pairs, error.to_string()))?;
+    output.document(
+        || json!(report),
+        |screen| {
+            screen.facts(&[
+                ("Pairs", report.pairs.to_string()),
+                (
+                    "Precision",
+                    format!("{:.3} ({} false positives)", report.precision, report.false_positives),
+                ),
+                (
+                    "Recall",
+                    format!("{:.3} ({} false negatives)", report.recall, report.false_negatives),
+                ),
+                ("F1", format!("{:.3}", report.f1)),
+                (
+                    "Matcher",
+                    format!("version {}, threshold {}", report.matcher_version, report.threshold),
+                ),
+            ])
+        },
+    )?;
+    Ok(Exit::Ok)
+}
+
+/// Reads at most one byte past the limit, which the list reader then refuses.
+pub(super) fn read(path: &Path) -> Result<Vec<u8>, Failure> {
+    let mut bytes = Vec::new();
+    std::fs::File::open(path)
+        .and_then(|file| file.take(MAX_FILE_BYTES as u64 + 1).read_to_end(&mut bytes))
+        .map_err(|error| files::failure(path, format!("cannot read the file: {error}")))?;
+    Ok(bytes)
+}
+
+/// Reads the lists, and prints their warnings.
+fn load(paths: &[PathBuf]) -> Result<Vec<(String, Watchlist)>, Failure> {
+    let contents = paths.iter().map(|path| Ok((path.display().to_string(), read(path)?)));
+    let contents = contents.collect::<Result<Vec<_>, Failure>>()?;
+    let named: Vec<_> = contents
+        .iter()
+        .map(|(file, bytes)| (file.as_str(), bytes.as_slice()))
+        .collect();
+    let lists =
+        read_lists(&named).map_err(|failed| files::failure(Path::new(&failed.file), failed.error.to_string()))?;
+    for (file, list) in &lists {
+        for warning in &list.warnings {
+            remark(format!("warning: {file}: {warning}"));
+        }
+    }
+    Ok(lists)
+}
+
+fn summary((file, list): (&String, &Watchlist)) -> Value {
+    json!({
+        "file": file, "format": list.format, "sha256": list.sha256, "aliases_sha256": list.aliases_sha256,
+        "published": list.published, "entries": list.entries.len(), "names": list.name_count(),
+        "identifiers": list.identifier_count(), "warnings": list.warnings,
+    })
+}
+
+fn facts(file: &str, list: &Watchlist, screen: Screen) -> String {
+    screen.facts(&[
+        ("File", file.to_owned()),
+        ("Format", list.format.to_string()),
+        ("SHA-256", list.sha256.clone()),
+        ("Alias file", list.aliases_sha256.clone().unwrap_or_default()),
+        ("Published", list.published.clone().unwrap_or_default()),
+        ("Entries", list.entries.len().to_string()),
+        ("Names", list.name_count().to_string()),
+        ("Identifiers", list.identifier_count().to_string()),
+    ])
+}
+
+fn shown<'a>(hit: &'a Hit<'_>, file: &'a str) -> Shown<'a> {
+    Shown {
+        list: file,
+        id: &hit.entry.id,
+        name: hit.entry.caption(),
+        kind: hit.entry.kind.to_string(),
+        programmes: &hit.entry.programmes,
+        matched: hit.matched,
+        score: hit.score.into(),
+        reason: &hit.reason,
+    }
+}

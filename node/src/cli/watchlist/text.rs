@@ -1,0 +1,137 @@
+//! Watch lists and hits as text.
+
+use portcullis_proto::v1;
+
+use crate::screen::{Column, Screen, short};
+
+/// A matching entry, from a file or from the cluster.
+pub(super) struct Shown<'a> {
+    pub(super) list: &'a str,
+    pub(super) id: &'a str,
+    /// Empty if the hit's personal data cannot be read.
+    pub(super) name: &'a str,
+    pub(super) kind: String,
+    pub(super) programmes: &'a [String],
+    pub(super) matched: &'a str,
+    pub(super) score: u32,
+    pub(super) reason: &'a str,
+}
+
+impl<'a> Shown<'a> {
+    pub(super) fn of(hit: &'a v1::WatchlistMatch) -> Self {
+        Self {
+            list: &hit.list,
+            id: &hit.entry_id,
+            name: &hit.entry_name,
+            kind: hit.entry_kind.clone(),
+            programmes: &hit.programmes,
+            matched: &hit.matched,
+            score: hit.score,
+            reason: &hit.reason,
+        }
+    }
+
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        let Self {
+            list,
+            id,
+            name,
+            kind,
+            matched,
+            score,
+            ..
+        } = self;
+        if name.is_empty() {
+            return vec![("List", (*list).to_owned()), ("Score", score.to_string())];
+        }
+        vec![
+            ("Entry", format!("{name} ({kind}, {id} in {list})")),
+            ("Matched", format!("{matched}, score {score}")),
+            ("Reason", self.reason.to_owned()),
+            ("Listed for", self.programmes.join(", ")),
+        ]
+    }
+}
+
+/// The result for one name or identifier.
+pub(super) fn check(query: &str, hits: &[Shown<'_>], omitted: u32, screen: Screen) -> String {
+    let query = query.escape_debug();
+    let title = match (hits.len(), omitted) {
+        (0, _) => return format!("{query}: no hit"),
+        (1, 0) => format!("{query}: 1 hit"),
+        (count, 0) => format!("{query}: {count} hits"),
+        (count, _) => format!("{query}: the best {count} hits; {omitted} more are not shown"),
+    };
+    let section = screen.section(&title, |screen| {
+        let each = hits.iter().map(|hit| screen.facts(&hit.facts()));
+        each.collect::<Vec<_>>().join("\n\n")
+    });
+    section.trim().to_owned()
+}
+
+pub(super) fn hits(response: &v1::ListHitsResponse, screen: Screen) -> String {
+    let container = format!("insp-{} ({})", response.inspection, response.equipment_id);
+    let mut parts = vec![screen.paragraph(&match (response.hits.len(), response.pending) {
+        (0, true) => format!("{container} is not screened yet."),
+        (0, false) => format!("{container} has no watch-list hit."),
+        (1, _) => format!("{container} has 1 watch-list hit."),
+        (count, _) => format!("{container} has {count} watch-list hits."),
+    })];
+    if response.unscreened {
+        let why = "A list or a name could not be read in time. Check its parties with `portcullis watchlist check`.";
+        parts.push(screen.paragraph(why));
+    }
+    for hit in &response.hits {
+        let state = match (hit.dismissed, hit.dismissal_requested_by.as_str()) {
+            (true, _) => "dismissed".to_owned(),
+            (false, "") => "open".to_owned(),
+            (false, officer) => format!("open; {officer} has requested its dismissal"),
+        };
+        let declared = match hit.field.as_str() {
+            "" => hit.declared.clone(),
+            field => format!("{} ({field})", hit.declared),
+        };
+        let mut facts = vec![("Hit", format!("{}, {state}", hit.number)), ("Declared", declared)];
+        for listed in hit.listed.iter() {
+            facts.extend(Shown::of(listed).facts());
+            facts.push(("List version", short(&listed.version)));
+        }
+        parts.push(screen.facts(&facts));
+    }
+    parts.join("\n\n")
+}
+
+pub(super) fn lists(lists: &[v1::Watchlist], screen: Screen) -> String {
+    const COLUMNS: [Column<'_>; 8] = [
+        Column::key("LIST"),
+        Column::key("STATE"),
+        Column::key("ENTRIES").number(),
+        Column::main("IMPORTED"),
+        Column::main("MAX AGE"),
+        Column::main("VERSION"),
+        Column::extra("PUBLISHED"),
+        Column::extra("BY"),
+    ];
+    if lists.is_empty() {
+        return "No watch lists. Add one with `portcullis watchlist import NAME FILE`.".to_owned();
+    }
+    let rows = lists.iter().map(|list| {
+        let state = match list.state() {
+            v1::WatchlistState::Unreadable => "UNREADABLE",
+            _ if list.stale => "STALE",
+            v1::WatchlistState::Ready => "ready",
+            v1::WatchlistState::Loading | v1::WatchlistState::Unspecified => "loading",
+        };
+        vec![
+            list.name.clone(),
+            state.to_owned(),
+            list.entries.to_string(),
+            screen.time(list.imported_at_ms),
+            format!("{} d", list.max_age_days),
+            short(&list.version),
+            list.published.clone(),
+            list.imported_by.clone(),
+        ]
+    });
+    screen.table(&COLUMNS, rows.collect())
+}

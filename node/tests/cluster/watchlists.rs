@@ -1,0 +1,213 @@
+//! Watch lists in a cluster with certificates: imports, hits, dismissals, a failover and a stale list.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use portcullis_config::policy_to_toml;
+use portcullis_domain::policy::{Policy, SelectionPolicy};
+use serde_json::{Value, json};
+
+use crate::certified::{Port, refused};
+use crate::support::{Finished, eventually};
+
+/// An officer, analyst and auditor.
+const BEN: &str = "person-ben";
+/// An officer.
+const CLEO: &str = "person-cleo";
+const TERMINAL: &str = "system-tos-1";
+
+const EARLIER: &str = "MSKU1234565";
+const RETURNING: &str = "CSQU3054383";
+const LISTED: &str = "CBHU6192031";
+const LATER: &str = "TEMU3412100";
+
+/// The declared spelling of the list's OOO Zarvenko Shipping.
+const TRADER: &str = "Sarwenko Shipping LLC";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_hit_leads_to_review_and_a_dismissal_outlasts_new_versions_visits_and_leaders() {
+    let mut port = selective_port().await;
+    failed(
+        &port.by(BEN, &["watchlist", "check", TRADER]).await,
+        "has no watch list",
+    );
+    announce(&port, EARLIER, TRADER).await;
+    at_stage(&port, EARLIER, "released").await;
+
+    // The import reaches a container that was released before it.
+    let first = "Name,Container,Reason\nOOO Zarvenko Shipping,,undervaluation\nBrellik Marine,,\nQuillon Oil,,\n";
+    let imported = import(&port, first, &["--max-age-days", "2"]).await.good();
+    assert_eq!(imported["entries"], 3);
+    at_stage(&port, EARLIER, "under_review").await;
+    let hit = hits(&port, EARLIER).await.remove(0);
+    assert_eq!([&hit["field"], &hit["declared"]], ["importer", TRADER]);
+    assert_eq!(hit["listed"]["version"], imported["version"]);
+    assert!(hit["listed"]["reason"].to_string().contains("sounds like"), "{hit}");
+    let checked = port.by(BEN, &["watchlist", "check", TRADER]).await.good();
+    assert_eq!(checked["checks"][0]["hits"], json!([hit["listed"]]));
+    for words in [&["watchlist", "hits", EARLIER][..], &["watchlist", "ls"]] {
+        refused(&port.by(TERMINAL, words).await, "NOT_PERMITTED");
+    }
+
+    damaged_files_leave_the_list_alone(&port, first, &imported["version"]).await;
+    two_officers_dismiss(&port).await;
+
+    // In the new version the entry is on another line.
+    let second = first.replace("Reason\n", &format!("Reason\n,{LISTED},tip-off\nDorvath Metals,,\n"));
+    assert_eq!(import(&port, &second, &[]).await.good()["previous_entries"], 3);
+    announce(&port, LISTED, "Honest Cocoa BV").await;
+    at_stage(&port, LISTED, "queued").await;
+    assert_eq!(hits(&port, LISTED).await[0]["listed"]["exact"], true);
+
+    // The next leader has the lists, the dismissal and the key of the draw.
+    let leader = port.by(BEN, &["cluster", "status"]).await.good()["leader"].as_u64();
+    port.nodes[leader.unwrap() as usize - 1].kill().await.unwrap();
+    announce(&port, RETURNING, TRADER).await;
+    announce(&port, LATER, "Metals Dorvath Ltd").await;
+    at_stage(&port, RETURNING, "released").await;
+    at_stage(&port, LATER, "under_review").await;
+    for (container, count) in [(EARLIER, 1), (LISTED, 1), (RETURNING, 0), (LATER, 1)] {
+        assert_eq!(hits(&port, container).await.len(), count, "{container}");
+    }
+
+    restart_days_later(&mut port, 3).await;
+    until_alarm_stands(&port, true).await;
+    assert_eq!(import(&port, &second, &[]).await.good()["renewed"], true);
+    until_alarm_stands(&port, false).await;
+
+    let remove = ["watchlist", "remove", "local", "--reason", "ended"];
+    refused(&port.by(CLEO, &remove).await, "NOT_PERMITTED");
+    port.by(BEN, &remove).await.good();
+    assert_eq!(port.by(BEN, &["watchlist", "ls"]).await.good()["lists"], json!([]));
+    assert_eq!(hits(&port, LATER).await[0]["listed"]["entry_name"], "Dorvath Metals");
+    let looks = port.by(BEN, &["access", "looks"]).await.stdout;
+    assert!(
+        looks.contains("watchlist hits") && looks.contains("watchlist check"),
+        "{looks}"
+    );
+    assert!(!looks.contains("Sarwenko"), "{looks}");
+}
+
+async fn damaged_files_leave_the_list_alone(port: &Port, whole: &str, version: &Value) {
+    failed(&import(port, "", &["--allow-shrink"]).await, "is empty");
+    let cut_in_a_row = &whole[..whole.find("Marine").unwrap()];
+    failed(&import(port, cut_in_a_row, &["--allow-shrink"]).await, "local.csv");
+    let cut_between_rows = &whole[..whole.find("Quillon").unwrap()];
+    failed(
+        &import(port, cut_between_rows, &[]).await,
+        "2 entries and the old one has 3",
+    );
+    let listed = port.by(BEN, &["watchlist", "ls"]).await.good();
+    assert_eq!(&listed["lists"][0]["version"], version);
+    assert_eq!(
+        import(port, cut_between_rows, &["--allow-shrink"]).await.good()["entries"],
+        2
+    );
+    import(port, whole, &[]).await.good();
+}
+
+async fn two_officers_dismiss(port: &Port) {
+    let reason = format!("{TRADER} is not OOO Zarvenko Shipping");
+    let dismiss = ["watchlist", "dismiss", EARLIER, "1", "--reason", &reason];
+    assert_eq!(port.by(BEN, &dismiss).await.good()["awaits_officer"], true);
+    failed(&port.by(BEN, &dismiss).await, "another officer");
+    assert_eq!(hits(port, EARLIER).await[0]["dismissal_requested_by"], "person/ben");
+    let entry = port.by(CLEO, &dismiss).await.good()["entry"].to_string();
+    assert_eq!(hits(port, EARLIER).await[0]["dismissed"], true);
+    let logged = eventually("the node has the entry", async || {
+        let logged = port.by(BEN, &["log", "entry", &entry]).await;
+        (logged.code == Some(0)).then_some(logged.stdout).ok_or(logged.stderr)
+    })
+    .await;
+    assert!(logged.contains("[importer] is not [listed entry]"), "{logged}");
+}
+
+/// A cluster whose policy has a budget of 0, so that only the lists select.
+async fn selective_port() -> Port {
+    let port = Port::found().await;
+    port.issue(&port.path("pki"), "person", "cleo").await;
+    for role in ["officer", "analyst", "auditor"] {
+        port.grant("person/ben", role, &[]).await;
+    }
+    port.grant("person/cleo", "officer", &[]).await;
+    port.grant("system/tos-1", "system", &[]).await;
+    let policy = Policy {
+        name: "selective".to_owned(),
+        selection: Some(SelectionPolicy::with_budget(0)),
+        ..Policy::first()
+    };
+    let file = port.path("selective.toml");
+    std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
+    let activate = ["policy", "activate", &file, "--reason", "test"];
+    port.by("person-ana", &activate).await.good();
+    port
+}
+
+async fn restart_days_later(port: &mut Port, days: u64) {
+    for node in &mut port.nodes {
+        // One has been killed already.
+        let _ = node.kill().await;
+    }
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as u64;
+    port.more = format!(
+        "[clock]\nepoch_ms = {now}\norigin_ms = {}\n",
+        now + days * 24 * 3600 * 1000
+    );
+    port.start(true);
+}
+
+async fn until_alarm_stands(port: &Port, wanted: bool) {
+    eventually("the alarm of the list changes", async || {
+        let listed = port.by("person-ana", &["alarm", "ls"]).await;
+        let alarms = serde_json::from_str::<Value>(&listed.stdout).map_err(|_| listed.stderr)?;
+        let mut each = alarms["alarms"].as_array().unwrap().iter();
+        let stands = each.any(|alarm| alarm["name"] == "list:local" && alarm["returned_at_ms"].is_null());
+        (stands == wanted).then_some(()).ok_or(listed.stdout)
+    })
+    .await;
+}
+
+async fn import(port: &Port, csv: &str, options: &[&str]) -> Finished {
+    let file = port.path("local.csv");
+    std::fs::write(&file, csv).unwrap();
+    port.by(BEN, &[&["watchlist", "import", "local", &file], options].concat())
+        .await
+}
+
+async fn announce(port: &Port, container: &str, importer: &str) {
+    let declaration = format!(
+        "<?xml version='1.0'?><MetaData xmlns='urn:wco:datamodel:WCO:DocumentMetaData-DMS:2'>\
+         <WCODataModelVersionCode>3.6</WCODataModelVersionCode><WCOTypeName>DEC</WCOTypeName><Declaration>\
+         <FunctionCode>9</FunctionCode><FunctionalReferenceID>L-{container}</FunctionalReferenceID><TypeCode>IMA</TypeCode>\
+         <GoodsShipment><Consignment><ContainerCode>1</ContainerCode>\
+         <TransportEquipment><ID>{container}</ID></TransportEquipment></Consignment>\
+         <GovernmentAgencyGoodsItem><SequenceNumeric>1</SequenceNumeric><Commodity><Description>Cocoa</Description>\
+         <Classification><ID>18040000</ID><IdentificationTypeCode>TSP</IdentificationTypeCode></Classification>\
+         <GoodsMeasure><GrossMassMeasure unitCode='KGM'>15000</GrossMassMeasure></GoodsMeasure></Commodity>\
+         </GovernmentAgencyGoodsItem><Importer><Name>{importer}</Name></Importer></GoodsShipment></Declaration></MetaData>"
+    );
+    let file = port.path("declaration.xml");
+    std::fs::write(&file, declaration).unwrap();
+    port.by(TERMINAL, &["announce", "--declaration", &file]).await.good();
+}
+
+async fn at_stage(port: &Port, container: &str, stage: &str) {
+    eventually(&format!("{container} is {stage}"), async || {
+        let shown = port.by(CLEO, &["inspection", "show", container]).await;
+        let json = serde_json::from_str::<Value>(&shown.stdout).map_err(|_| shown.stderr)?;
+        (json["inspection"]["stage"] == stage).then_some(()).ok_or(shown.stdout)
+    })
+    .await;
+}
+
+async fn hits(port: &Port, container: &str) -> Vec<Value> {
+    let listed = port.by(CLEO, &["watchlist", "hits", container]).await.good();
+    assert_eq!(listed["unscreened"], false, "{listed}");
+    listed["hits"].as_array().unwrap().clone()
+}
+
+fn failed(finished: &Finished, why: &str) {
+    assert!(
+        finished.code != Some(0) && finished.stderr.contains(why),
+        "{finished:?}"
+    );
+}
