@@ -1,14 +1,15 @@
 //! Backing a node's data folder up, and restoring it as the first node of a new cluster.
 //!
-//! A backup is a folder: the newest snapshot, all bundles of the decision log, the raw readings, and a `manifest` with size and
-//! SHA-256 of each file and with size and Merkle root of the decision log. It is checked leaf by leaf when it is made and
-//! again before it is restored.
+//! A backup is a folder: the newest snapshot, all bundles of the decision log, the raw readings, the personal data store, and a
+//! `manifest` with size and SHA-256 of each file and with size and Merkle root of the decision log. It is checked leaf by leaf
+//! when it is made and again before it is restored.
 //!
 //! The node may run: what is copied is never changed again, only added to, and the node is asked to write its state down first.
 //! It has only its share of the readings. The others come from the nodes that run; what nobody gives is counted.
 //!
 //! [`store`] keeps incremental backups in an object store, and [`recover`] goes on from the folder of the last node.
 
+mod personal;
 mod recovery;
 pub mod store;
 
@@ -161,6 +162,7 @@ pub async fn make(data_dir: &Path, to: &Path, with_readings: bool, nodes: &dyn R
     let made = async {
         make_private(to)?;
         copy_state(data_dir, to, runs).await?;
+        personal::back_up(data_dir, to)?;
         take(data_dir, to, cluster, node, with_readings.then_some(nodes)).await
     };
     let made = made.await;
@@ -296,7 +298,7 @@ async fn take(
 fn write_manifest(to: &Path, reader: &HistoryReader, cluster: ClusterId, node: NodeId) -> anyhow::Result<Manifest> {
     let (size, root) = reader.head();
     let mut files = BTreeMap::new();
-    for folder in ["meta", "snap", "tlog", "blobs"] {
+    for folder in ["meta", "snap", "tlog", "blobs", portcullis_personal::DIRECTORY] {
         for name in names(&to.join(folder))? {
             let path = format!("{folder}/{name}");
             files.insert(path.clone(), entry_of(&to.join(&path))?);
@@ -454,6 +456,7 @@ fn write(
     for name in manifest.files.keys().filter(|name| name.starts_with("blobs/")) {
         copy(&from.join(name), data_dir, name)?;
     }
+    personal::restore(from, manifest, data_dir)?;
     let members = BTreeMap::from([(node.0, Member::new(address))]);
     writer.finish(&reader.ledger().detached(), members)?;
     Ok(())

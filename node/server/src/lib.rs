@@ -19,6 +19,8 @@
 //! | [`closed`] | inspections that are in the decision log alone |
 //! | `tasks`, `projection` | supervised background tasks; consumers of the decision log |
 //! | `search` | the search index, one of those consumers |
+//! | `personal` | the replicated, erasable personal data store |
+//! | `selector` | computes the inputs of each selection on the leader |
 //! | [`retention`] | which raw readings the port's rules no longer keep |
 //! | [`archive`] | the object store that they go to |
 //! | [`actor_ports`] | gives the actors what they need |
@@ -51,6 +53,7 @@ pub mod looks;
 pub mod members;
 pub mod neighbours;
 pub mod peer;
+mod personal;
 #[allow(clippy::disallowed_methods, reason = "a real machine")]
 pub mod platform;
 pub mod process;
@@ -58,6 +61,7 @@ mod projection;
 pub mod retention;
 mod search;
 pub mod seldom;
+mod selector;
 pub mod services;
 pub mod stamps;
 pub mod taken;

@@ -147,6 +147,7 @@ async fn remove(
         more["readings"] = to_json("GetReadingCopiesResponse", &copies);
         done = format!("{done}; raw readings: {}", readings::in_words(&copies));
     }
+    done += ". Delete its data directory when you no longer need it: erasures of personal data do not reach it";
     report(output, removed.applied, context, more, &done)
 }
 

@@ -155,7 +155,10 @@ async fn recovered(config: &NodeConfig, to: Option<&Path>) -> anyhow::Result<Res
                     .with_context(|| format!("the old data directory is now {}; rename it back", kept.display()))?;
                 return Err(error).context("nothing was changed; specify a new directory with --to");
             }
-            next.push(format!("The old data directory is kept as {}.", kept.display()));
+            next.push(format!(
+                "The old data directory is kept as {}. It holds personal data: delete it once the new cluster works.",
+                kept.display()
+            ));
         }
     }
     Ok(Restored {
@@ -202,6 +205,7 @@ fn report(output: &mut Output, restored: Restored) -> Result<Exit, Failure> {
         "Add nodes with IDs that the old cluster never used: `portcullis pki invite`, or without TLS `cluster join`."
             .to_owned(),
     );
+    next.push("Repeat any `portcullis privacy erase` that is missing from the new cluster's log.".to_owned());
     next.push("Never start another node of the old cluster; with TLS, revoke their certificates.".to_owned());
     if !readings.missing.is_empty() {
         next.push(

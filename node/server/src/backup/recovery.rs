@@ -44,6 +44,7 @@ pub async fn recover(
     make_private(&backup)?;
     super::copy_state(&replayed, &backup, false).await?;
     link_all(data_dir, &backup, "blobs")?;
+    super::personal::back_up(data_dir, &backup)?;
     write_manifest(&backup, &open(&backup)?, former, node)?;
     let restored = restore(&backup, to, cluster, node, address)?;
     // Who has seen what is kept with the node.

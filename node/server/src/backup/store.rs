@@ -6,10 +6,11 @@
 //! | `state/ID` | its snapshot |
 //! | `tlog/NUMBER.bundle` | the decision log, the same for all backups and nodes |
 //! | `readings/INSPECTION/DIGEST` | raw readings, until the port's rules have deleted them in every backup that is kept |
+//! | `personal/NODE/DIGEST` | parts of a node's personal data store, until no backup that is kept has them |
 //!
 //! Several nodes can share a store: they write the same bytes under the same names, and nothing that a later backup needs is pruned.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
@@ -23,9 +24,12 @@ use portcullis_config::ArchiveSection;
 use portcullis_consensus::{Disk as _, HistoryReader, StdDisk, StoredReadings};
 use portcullis_domain::id::{ClusterId, Digest, InspectionNo, NodeId};
 use portcullis_domain::keeping::Mention;
+use portcullis_personal::Parts;
 use serde::{Deserialize, Serialize};
 
-use super::{BATCH_BYTES, BUNDLES_WITHIN, LOOK, RunningNodes, make_private, open, owner, write_down, write_manifest};
+use super::{
+    BATCH_BYTES, BUNDLES_WITHIN, LOOK, RunningNodes, make_private, open, owner, personal, write_down, write_manifest,
+};
 
 /// Version of a backup's record.
 const FORMAT: u32 = 1;
@@ -61,6 +65,9 @@ pub struct Stored {
     pub readings_through: u64,
     /// Those that nobody had, as inspection and digest. The next backup asks again.
     pub missing: Vec<(u64, String)>,
+    /// The parts of the personal data store: name and SHA-256.
+    #[serde(default)]
+    personal: BTreeMap<String, String>,
 }
 
 /// What one run has done.
@@ -226,8 +233,9 @@ impl Store {
             bundles: reader.bundles(),
             readings_through: before.map_or(0, |before| before.readings_through),
             missing: before.map(|before| before.missing.clone()).unwrap_or_default(),
+            personal: BTreeMap::new(),
         };
-        let mut uploaded = 0;
+        let mut uploaded = self.add_personal(&mut stored, data_dir, &backups).await?;
         for number in before.map_or(0, |before| before.bundles)..stored.bundles {
             let path = reader.verified_bundle(number)?;
             let content = std::fs::read(data_dir.join(&path)).with_context(|| format!("reading {path}"))?;
@@ -257,6 +265,25 @@ impl Store {
             uploaded,
             pruned,
         })
+    }
+
+    /// Uploads the parts that this node's previous backup lacks.
+    async fn add_personal(&self, stored: &mut Stored, data_dir: &Path, backups: &[Stored]) -> anyhow::Result<u64> {
+        // An older one could be pruned by another node meanwhile.
+        let mut newest = backups.iter().rev().take(NEWEST_KEPT / 2);
+        let previous = newest.find(|previous| previous.node == stored.node);
+        let known: BTreeSet<String> = previous.into_iter().flat_map(Stored::personal_keys).collect();
+        let mut uploaded = 0;
+        for part in personal::parts(data_dir)? {
+            let (name, part) = part?;
+            let digest = Digest::of(&part).to_string();
+            let key = stored.personal_key(&digest);
+            if !known.contains(&key) {
+                uploaded += self.put(key, part.into()).await?;
+            }
+            stored.personal.insert(name, digest);
+        }
+        Ok(uploaded)
     }
 
     async fn add_readings(
@@ -317,7 +344,12 @@ impl Store {
                 }
             }
         }
+        let needed: BTreeSet<String> = kept.iter().flat_map(|at| backups[*at].personal_keys()).collect();
         for (_, stored) in backups.iter().enumerate().filter(|(at, _)| !kept.contains(at)) {
+            // Before the record that names them: names must not stay behind if this is interrupted.
+            for key in stored.personal_keys().filter(|key| !needed.contains(key)) {
+                self.delete(&key.into()).await?;
+            }
             self.delete(&stored.key().into()).await?;
             self.delete(&stored.state_key().into()).await?;
         }
@@ -363,6 +395,14 @@ impl Store {
             };
             write(&path, &content)?;
         }
+        for (name, digest) in &stored.personal {
+            let key = stored.personal_key(digest);
+            let part = self.get(&key).await?;
+            let part = part.filter(|part| Digest::of(part).to_string() == *digest);
+            let part =
+                part.with_context(|| format!("{key} is missing or damaged in {}; use another backup", self.url))?;
+            personal::add_part(to, name, &part)?;
+        }
         let reader = open(to)?;
         let (size, root) = reader.head();
         ensure!(
@@ -393,13 +433,21 @@ impl Store {
 }
 
 impl Stored {
-    /// Whether its snapshot stays within the folder that it is downloaded into.
+    /// Whether its files stay within the folder that it is downloaded into.
     fn is_sound(&self) -> bool {
         let index = self
             .snapshot
             .strip_prefix("snap/")
             .and_then(|name| name.strip_suffix(".snap"));
-        index.is_some_and(|index| index.parse::<u64>().is_ok())
+        index.is_some_and(|index| index.parse::<u64>().is_ok()) && self.personal.keys().all(|name| Parts::is_name(name))
+    }
+
+    fn personal_key(&self, digest: &str) -> String {
+        format!("{}/personal/{}/{digest}", self.cluster, self.node)
+    }
+
+    fn personal_keys(&self) -> impl Iterator<Item = String> {
+        self.personal.values().map(|digest| self.personal_key(digest))
     }
 
     fn key(&self) -> String {

@@ -14,18 +14,22 @@ use portcullis_identity::Identity;
 use portcullis_proto::internal::v1::heartbeat_service_server::HeartbeatServiceServer;
 use portcullis_proto::internal::v1::link_service_server::LinkServiceServer;
 use portcullis_proto::internal::v1::membership_service_server::MembershipServiceServer;
+use portcullis_proto::internal::v1::personal_records_server::PersonalRecordsServer;
 use portcullis_proto::v1::access_service_server::AccessServiceServer;
 use portcullis_proto::v1::alarm_service_server::AlarmServiceServer;
 use portcullis_proto::v1::cluster_service_server::ClusterServiceServer;
 use portcullis_proto::v1::drill_service_server::DrillServiceServer;
+use portcullis_proto::v1::examination_service_server::ExaminationServiceServer;
 use portcullis_proto::v1::inspection_service_server::InspectionServiceServer;
 use portcullis_proto::v1::lane_service_server::LaneServiceServer;
 use portcullis_proto::v1::log_service_server::LogServiceServer;
 use portcullis_proto::v1::login_service_server::LoginServiceServer;
 use portcullis_proto::v1::policy_service_server::PolicyServiceServer;
+use portcullis_proto::v1::privacy_service_server::PrivacyServiceServer;
 use portcullis_proto::v1::reading_service_server::ReadingServiceServer;
 use portcullis_proto::v1::search_service_server::SearchServiceServer;
 use portcullis_proto::v1::targeting_service_server::TargetingServiceServer;
+use portcullis_proto::v1::watchlist_service_server::WatchlistServiceServer;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
@@ -41,6 +45,7 @@ use tower::util::BoxCloneSyncService;
 use crate::access::{Connections, Guard, METRICS, Monitor, greeted_and_monitored};
 use crate::heartbeat::Heartbeats;
 use crate::link::LinkServer;
+use crate::personal::ReplicaService;
 use crate::platform::{Incoming, Pages, Platform};
 use crate::services::Gateway;
 use crate::telemetry::figure;
@@ -98,6 +103,15 @@ pub(super) fn serve(
         .add_service(PolicyServiceServer::new(gateway.clone()).max_decoding_message_size(limit))
         .add_service(SearchServiceServer::new(gateway.clone()).max_decoding_message_size(64 << 10))
         .add_service(TargetingServiceServer::new(gateway.clone()).max_decoding_message_size(64 << 10))
+        .add_service(
+            WatchlistServiceServer::new(gateway.clone()).max_decoding_message_size(portcullis_personal::CONTENT_MAX),
+        )
+        .add_service(
+            ExaminationServiceServer::new(gateway.clone())
+                .max_decoding_message_size(portcullis_wire::photo::PHOTO_BYTES_MAX + (1 << 20)),
+        )
+        .add_service(PrivacyServiceServer::new(gateway.clone()).max_decoding_message_size(64 << 10))
+        .add_service(PersonalRecordsServer::new(ReplicaService(gateway.personal())))
         .add_service(AccessServiceServer::new(gateway.clone()).max_decoding_message_size(64 << 10))
         .add_service(LoginServiceServer::new(gateway.clone()).max_decoding_message_size(64 << 10))
         .add_service(AlarmServiceServer::new(gateway.clone()).max_decoding_message_size(limit))
@@ -167,15 +181,18 @@ const ALONE: [&str; 5] = [
     TargetingServiceServer::<Gateway>::NAME,
 ];
 /// The node as a whole, and services that are of little use without a majority.
-const TOGETHER: [&str; 8] = [
+const TOGETHER: [&str; 11] = [
     "",
     AccessServiceServer::<Gateway>::NAME,
     AlarmServiceServer::<Gateway>::NAME,
     DrillServiceServer::<Gateway>::NAME,
+    ExaminationServiceServer::<Gateway>::NAME,
     InspectionServiceServer::<Gateway>::NAME,
     LaneServiceServer::<Gateway>::NAME,
     LoginServiceServer::<Gateway>::NAME,
     PolicyServiceServer::<Gateway>::NAME,
+    PrivacyServiceServer::<Gateway>::NAME,
+    WatchlistServiceServer::<Gateway>::NAME,
 ];
 
 /// Between two looks at whether the node is ready.

@@ -6,22 +6,20 @@ use std::sync::Arc;
 use futures::future::ready;
 use futures::{FutureExt as _, Stream, StreamExt as _, stream};
 use portcullis_actors::block_in_place;
-use portcullis_domain::id::{InspectionNo, Principal, Timestamp};
+use portcullis_domain::id::{InspectionNo, Principal};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection_service_server::InspectionService;
-use portcullis_wire::inspection::{InspectionView, decode_view, encode_inspection};
+use portcullis_wire::inspection::{InspectionView, decode_view};
 use prost::Message;
 use tonic::{Request, Response, Status};
 
+use super::cases::shown;
 use super::{Asked, Gateway, Viewed};
 use crate::access::Caller;
 use crate::closed::Course;
 
-/// The most events that the timeline of one answer has.
-const TIMELINE_MAX: usize = 500;
 /// The most bytes of inspections in one answer. Clients of gRPC take 4 MiB unless they are told otherwise.
 const PAGE_BYTES: usize = 3 << 20;
 
@@ -44,6 +42,7 @@ impl InspectionService for Gateway {
         request: Request<pb::GetInspectionRequest>,
     ) -> Result<Response<pb::GetInspectionResponse>, Status> {
         let asked = Asked::of(&self.core, &request);
+        let audience = self.core.audience(&asked.caller);
         let request = request.into_inner();
         let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
         let ledger = &view.ledger;
@@ -90,16 +89,12 @@ impl InspectionService for Gateway {
             (Found::Closed(inspection, course), InspectionView::Full) => (inspection, course),
             (Found::Closed(inspection, _), InspectionView::Basic) => (inspection, Course::new()),
         };
-        let timeline = course
-            .iter()
-            .take(TIMELINE_MAX)
-            .map(|(entry, leaf)| super::log::event_of(*entry, leaf))
-            .collect::<Result<Vec<_>, _>>()?;
+        let (timeline, timeline_truncated) = super::log::timeline(&course, audience)?;
         Ok(Response::new(pb::GetInspectionResponse {
-            inspection: Some(encode(ledger, self.core.now(ledger), &inspection, detail)),
+            inspection: Some(shown(ledger, self.core.now(ledger), &inspection, detail, audience)),
             read_point: Some(read_point),
             timeline,
-            timeline_truncated: course.len() > TIMELINE_MAX,
+            timeline_truncated,
             trace_id: self.core.trace_of(&inspection),
         }))
     }
@@ -109,6 +104,7 @@ impl InspectionService for Gateway {
         request: Request<pb::ListInspectionsRequest>,
     ) -> Result<Response<pb::ListInspectionsResponse>, Status> {
         let asked = Asked::of(&self.core, &request);
+        let audience = self.core.audience(&asked.caller);
         let request = request.into_inner();
         let consistency = request.consistency;
         let query = portcullis_wire::watch::decode_list(request, self.core.cluster)
@@ -120,7 +116,7 @@ impl InspectionService for Gateway {
             let (found, more_after) = self.core.closed_page(&view, &query).await?;
             let found = found
                 .iter()
-                .map(|inspection| encode(ledger, now, inspection, query.view));
+                .map(|inspection| shown(ledger, now, inspection, query.view, audience));
             (found.collect(), more_after)
         } else {
             let first = InspectionNo(query.after.map_or(0, |after| after.0.saturating_add(1)));
@@ -136,7 +132,7 @@ impl InspectionService for Gateway {
                 let more_after = found.last().filter(|_| more).map(|last| last.no);
                 let found = found
                     .into_iter()
-                    .map(|inspection| encode(ledger, now, inspection, query.view));
+                    .map(|inspection| shown(ledger, now, inspection, query.view, audience));
                 (found.collect(), more_after)
             })
         };
@@ -159,7 +155,10 @@ impl InspectionService for Gateway {
     async fn watch(&self, request: Request<pb::WatchRequest>) -> Result<Response<Self::WatchStream>, Status> {
         let caller = Caller::of(&request);
         let access = self.core.access.clone();
-        let events = self.watchers.follow_events(request.into_inner()).await?;
+        let events = self
+            .watchers
+            .follow_events(request.into_inner(), caller.clone())
+            .await?;
         let ended = access
             .ended(caller, "/portcullis.v1.InspectionService/Watch")
             .boxed()
@@ -346,14 +345,6 @@ fn cut_to_fit(page: &mut Vec<pb::Inspection>) -> Option<InspectionNo> {
     }
     page.truncate(fit);
     page.last().map(|last| InspectionNo(last.number))
-}
-
-fn encode(ledger: &Ledger, now: Timestamp, inspection: &Inspection, detail: InspectionView) -> pb::Inspection {
-    let judged_by = inspection
-        .conclusion
-        .as_ref()
-        .and_then(|conclusion| ledger.policy_of(&conclusion.policy));
-    encode_inspection(inspection, judged_by.map(AsRef::as_ref), detail, now)
 }
 
 #[cfg(test)]

@@ -338,7 +338,9 @@ impl Members {
             self.quorum_without(node)?;
             self.log_without(node, deadline).await?;
             if !message.force {
-                self.core.readings_without(node, deadline).await?;
+                core.readings_without(node, deadline).await?;
+                let within = deadline.saturating_duration_since(Instant::now()) / 2;
+                core.personal.check_removal(node, within).await?;
             }
             self.empty(node, &context, &asked, deadline).await?;
         }

@@ -9,8 +9,10 @@ mod closed;
 mod cluster;
 mod copies;
 mod drills;
+mod examinations;
 mod figures;
 mod forward;
+mod holds;
 mod homes;
 mod inspections;
 mod lanes;
@@ -20,15 +22,19 @@ mod looks;
 mod membership;
 mod own_figures;
 mod policies;
+mod privacy;
 mod readings;
 mod request;
+mod rules;
 mod search;
+mod selections;
 mod similar;
 mod submit;
 mod targeting;
 mod traces;
 mod trying;
 mod watch;
+mod watchlists;
 
 use std::sync::atomic::{AtomicU32, AtomicU64};
 use std::sync::{Arc, OnceLock};
@@ -49,6 +55,7 @@ use crate::last_hour::LastHour;
 use crate::link::{HostSlot, Links};
 use crate::login::Logins;
 use crate::looks::Looks;
+use crate::personal::PersonalData;
 use crate::platform::faults::Faults;
 use crate::search::SearchIndex;
 use crate::tasks::supervise;
@@ -66,6 +73,7 @@ pub struct Gateway {
     devices: Arc<attach::Devices>,
     drills: Arc<drills::Drills>,
     last_hour: LastHour,
+    lists: crate::selector::Lists,
     members: Arc<membership::Members>,
     metrics: Arc<figures::Metrics>,
     node: Arc<cluster::LocalNode>,
@@ -126,9 +134,26 @@ pub struct Parts {
 }
 
 impl Gateway {
-    /// Services over these parts. Starts the search index in the data directory, if that is on the real file system.
+    /// Services over these parts. Starts the personal data store and the selector, and the search index if the data directory is
+    /// on the real file system.
     pub fn new(parts: Parts) -> Self {
         let started = tokio::time::Instant::now();
+        let personal = PersonalData::start(
+            parts.cluster,
+            &parts.config,
+            Arc::clone(&parts.disk),
+            &parts.consensus,
+            &parts.connector,
+            &parts.heartbeats,
+            &parts.stop,
+        );
+        let lists = crate::selector::start(
+            &parts.consensus,
+            &personal,
+            &parts.heartbeats,
+            &parts.port_time,
+            &parts.stop,
+        );
         let shared = Arc::new(Core {
             cluster: parts.cluster,
             config: parts.config,
@@ -137,6 +162,7 @@ impl Gateway {
             heartbeats: parts.heartbeats,
             access: parts.access,
             port_time: parts.port_time,
+            personal,
             traced: OnceLock::new(),
             stop: parts.stop,
         });
@@ -179,6 +205,7 @@ impl Gateway {
                 certified: parts.identity.is_some(),
             }),
             last_hour: parts.last_hour,
+            lists,
             members: Arc::new(membership::Members {
                 core: core(),
                 address: parts.address.clone(),
@@ -220,6 +247,11 @@ impl Gateway {
     /// Has the steps that happen here sent there. Only the first call counts.
     pub fn send_traces(&self, traces: Traces, collector: Collector) {
         let _ = self.core.traced.set((traces, collector));
+    }
+
+    /// This node's personal data store.
+    pub(crate) fn personal(&self) -> PersonalData {
+        self.core.personal.clone()
     }
 
     /// All metrics of this node.

@@ -18,6 +18,7 @@ use crate::access::{Access, Caller};
 use crate::actor_ports::unstamped;
 use crate::clock::PortTime;
 use crate::heartbeat::Heartbeats;
+use crate::personal::PersonalData;
 use crate::telemetry::collector::Collector;
 use crate::telemetry::trace::Traces;
 
@@ -33,6 +34,7 @@ pub(super) struct Core {
     pub(super) heartbeats: Heartbeats,
     pub(super) access: Access,
     pub(super) port_time: PortTime,
+    pub(super) personal: PersonalData,
     /// Which inspections have a trace, and where it goes.
     pub(super) traced: OnceLock<(Traces, Collector)>,
     /// Ends every stream.
@@ -40,11 +42,22 @@ pub(super) struct Core {
 }
 
 impl Core {
-    /// Proposes a command from outside and waits for its outcome.
+    /// Proposes a command from outside and waits for its outcome. Names of parties are taken out of it first.
     pub(super) async fn write(&self, mut command: ExternalCommand, asked: &Asked) -> Result<Applied, Status> {
         self.access.sign(&asked.caller, &mut command)?;
         let since = self.port_time.unix_ms();
-        let applied = self.propose(CommandBody::External(command), asked).await?;
+        let started = tokio::time::Instant::now();
+        let sealed = self.personal.seal(&mut [&mut command], asked.within).await;
+        sealed.refusal(0).map_or(Ok(()), Err)?;
+        let left = asked.within.saturating_sub(started.elapsed());
+        let applied = self.propose_within(CommandBody::External(command), asked, left).await;
+        if !applied
+            .as_ref()
+            .is_err_and(|status| status.code() == tonic::Code::Unknown)
+        {
+            sealed.decided();
+        }
+        let applied = applied?;
         self.trace_announcement(&asked.traceparent, since, &applied);
         Ok(applied)
     }
@@ -57,8 +70,12 @@ impl Core {
 
     /// The same in whatever name stands in the command.
     pub(super) async fn propose(&self, command: CommandBody, asked: &Asked) -> Result<Applied, Status> {
+        self.propose_within(command, asked, asked.within).await
+    }
+
+    async fn propose_within(&self, command: CommandBody, asked: &Asked, within: Duration) -> Result<Applied, Status> {
         let command = unstamped(command, asked.traceparent.clone());
-        let answers = self.consensus.propose_within(vec![command], asked.within).await;
+        let answers = self.consensus.propose_within(vec![command], within).await;
         match answers.into_iter().next() {
             Some(Ok(Outcome::Applied(applied))) => Ok(applied),
             Some(Ok(Outcome::Refused(refusal))) => Err(portcullis_wire::status::refused(&refusal)),

@@ -4,14 +4,16 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use futures::{FutureExt, Stream};
-use portcullis_domain::command::{Command, CommandBody, ExternalCommand};
+use portcullis_consensus::ProposeError;
+use portcullis_domain::command::{CommandBody, ExternalCommand};
 use portcullis_domain::outcome::Outcome;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::submission::Command as Submitted;
 use portcullis_proto::v1::submit_result::Result as Answer;
 use portcullis_wire::{InvalidField, write};
 use prost::Message;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Status, Streaming};
 
@@ -43,6 +45,12 @@ enum Kind {
 struct Taken {
     batch: pb::SubmitRequest,
     place: mpsc::OwnedPermit<Result<pb::SubmitResponse, Status>>,
+}
+
+/// Keeps a group from overtaking the one before, which may still be storing its names. A sender is dropped to pass the turn on.
+struct Turn {
+    previous: Option<oneshot::Receiver<()>>,
+    own: oneshot::Sender<()>,
 }
 
 /// What reading the next batch gave.
@@ -84,6 +92,7 @@ impl Core {
             // Read, but there was no room for it together with those before.
             let mut ahead = None;
             let mut ended = false;
+            let mut previous = None;
             while !ended {
                 let first = match ahead.take() {
                     Some(taken) => taken,
@@ -135,8 +144,13 @@ impl Core {
                 }
                 let core = core.clone();
                 let asked = asked.clone();
+                let (own, next) = oneshot::channel();
+                let turn = Turn {
+                    previous: previous.replace(next),
+                    own,
+                };
                 tokio::spawn(async move {
-                    core.submit_together(group, &asked).await;
+                    core.submit_together(group, turn, &asked).await;
                     drop(rooms);
                 });
             }
@@ -145,24 +159,50 @@ impl Core {
     }
 
     /// Proposes the commands of some batches and answers each batch.
-    async fn submit_together(&self, group: Vec<Taken>, asked: &Asked) {
-        let mut commands: Vec<Command> = Vec::new();
+    async fn submit_together(&self, group: Vec<Taken>, turn: Turn, asked: &Asked) {
+        let started = Instant::now();
+        let mut commands: Vec<ExternalCommand> = Vec::new();
         let group: Vec<_> = group
             .into_iter()
             .map(|Taken { batch, place }| {
                 let decode = |(number, submission)| {
                     let (kind, mut command) = decode(number, submission, self.ruling_salt())?;
                     self.access.sign(&asked.caller, &mut command)?;
-                    commands.push(unstamped(CommandBody::External(command), asked.traceparent.clone()));
+                    commands.push(command);
                     Ok(kind)
                 };
                 let kinds: Vec<Result<Kind, Status>> = batch.submissions.into_iter().enumerate().map(decode).collect();
                 (batch.batch, kinds, place)
             })
             .collect();
-        let mut outcomes = self.consensus.propose_within(commands, asked.within).await.into_iter();
+        let sealed = self
+            .personal
+            .seal(&mut Vec::from_iter(&mut commands), asked.within)
+            .await;
+        let refusals: Vec<Option<Status>> = (0..commands.len()).map(|at| sealed.refusal(at)).collect();
+        let commands = commands
+            .into_iter()
+            .zip(&refusals)
+            .filter(|(_, refusal)| refusal.is_none());
+        let commands =
+            commands.map(|(command, _)| unstamped(CommandBody::External(command), asked.traceparent.clone()));
+        let commands = commands.collect();
+        if let Some(previous) = turn.previous {
+            let _ = previous.await;
+        }
+        drop(turn.own);
+        let left = asked.within.saturating_sub(started.elapsed());
+        let outcomes = self.consensus.propose_within(commands, left).await;
+        if !outcomes
+            .iter()
+            .any(|outcome| matches!(outcome, Err(ProposeError::Unknown { .. })))
+        {
+            sealed.decided();
+        }
+        let (mut outcomes, mut refusals) = (outcomes.into_iter(), refusals.into_iter());
         for (batch, kinds, place) in group {
             let answer = |kind: Result<Kind, Status>| {
+                let kind = kind.and_then(|kind| refusals.next().flatten().map_or(Ok(kind), Err));
                 let result = kind.and_then(|kind| match outcomes.next() {
                     Some(Ok(Outcome::Applied(applied))) => Ok(encode(kind, &applied)),
                     Some(Ok(Outcome::Refused(refusal))) => Err(portcullis_wire::status::refused(&refusal)),

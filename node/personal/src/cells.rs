@@ -1,0 +1,84 @@
+//! The only tables that hold personal bytes, laid out so that SQLite never leaves a stale copy.
+//!
+//! `secure_delete` zeroes deleted rows and freed pages, but not the bytes that stay behind when rows move between pages. So:
+//! - A small value is a row of `cell`. That table is only appended to, which moves no rows. A row is overwritten in place with a
+//!   value of the same size, and reused through `free_cell`.
+//! - A large value is a row of `large_cell`, behind a page of zeros. It lies wholly in overflow pages, which never move.
+
+use rusqlite::params;
+
+use crate::error::Error;
+use crate::statements::Statements;
+
+/// The largest row of `cell`. It fits into a page.
+pub(crate) const SMALL_MAX: usize = 2048;
+const SMALL_MIN: usize = 64;
+/// The page size, and so more than SQLite keeps of a row in the table's own pages.
+const PADDING: usize = 4096;
+
+pub(crate) const SCHEMA: &str = "
+    CREATE TABLE cell (no INTEGER PRIMARY KEY, data BLOB NOT NULL);
+    CREATE TABLE free_cell (capacity INTEGER, no INTEGER, PRIMARY KEY (capacity, no)) WITHOUT ROWID;
+    CREATE TABLE large_cell (no INTEGER PRIMARY KEY, data BLOB NOT NULL);";
+
+const OVERWRITE: &str = "UPDATE cell SET data = ? WHERE no = ?";
+
+/// Where a value is. Its size determines the table.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Cell {
+    pub(crate) no: i64,
+    pub(crate) size: u32,
+}
+
+/// The size of the row for a small value.
+fn capacity(size: u32) -> Option<u32> {
+    (size as usize <= SMALL_MAX).then(|| size.next_power_of_two().max(SMALL_MIN as u32))
+}
+
+pub(crate) fn write(sql: &mut Statements<'_>, value: &[u8]) -> Result<Cell, Error> {
+    let size = u32::try_from(value.len()).map_err(|_| Error::Storage("a record is too large".to_owned()))?;
+    let Some(capacity) = capacity(size) else {
+        let no = sql.insert(
+            "INSERT INTO large_cell (data) VALUES (?)",
+            [[&[0; PADDING][..], value].concat()],
+        )?;
+        return Ok(Cell { no, size });
+    };
+    let mut data = value.to_vec();
+    data.resize(capacity as usize, 0);
+    let no = match sql.first(
+        "SELECT no FROM free_cell WHERE capacity = ? LIMIT 1",
+        [capacity],
+        |row| row.get(0),
+    )? {
+        Some(no) => {
+            sql.run(
+                "DELETE FROM free_cell WHERE capacity = ? AND no = ?",
+                params![capacity, no],
+            )?;
+            sql.run(OVERWRITE, params![data, no])?;
+            no
+        }
+        None => sql.insert("INSERT INTO cell (data) VALUES (?)", [data])?,
+    };
+    Ok(Cell { no, size })
+}
+
+pub(crate) fn read(sql: &mut Statements<'_>, cell: Cell) -> Result<Vec<u8>, Error> {
+    let (query, skipped) = match capacity(cell.size) {
+        Some(_) => ("SELECT data FROM cell WHERE no = ?", 0),
+        None => ("SELECT data FROM large_cell WHERE no = ?", PADDING),
+    };
+    let mut data: Vec<u8> = sql.first(query, [cell.no], |row| row.get(0))?.unwrap_or_default();
+    data.drain(..skipped.min(data.len()));
+    data.truncate(cell.size as usize);
+    Ok(data)
+}
+
+pub(crate) fn erase(sql: &mut Statements<'_>, cell: Cell) -> Result<(), Error> {
+    let Some(capacity) = capacity(cell.size) else {
+        return sql.run("DELETE FROM large_cell WHERE no = ?", [cell.no]);
+    };
+    sql.run(OVERWRITE, params![vec![0_u8; capacity as usize], cell.no])?;
+    sql.run("INSERT INTO free_cell VALUES (?, ?)", params![capacity, cell.no])
+}

@@ -1,0 +1,137 @@
+//! The store's files: opening them, checkpoints, and copying them for a backup while the node runs.
+//!
+//! Only a checkpoint writes to the database file, and it holds the directory's lock exclusively. A backup holds that lock shared,
+//! so it sees a database file that does not change and a WAL that only grows.
+
+use std::fs::{DirBuilder, File, TryLockError};
+use std::io::{self, ErrorKind, Read as _, Write as _};
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::path::Path;
+
+use rusqlite::config::DbConfig;
+use rusqlite::{Connection, OpenFlags};
+
+use crate::error::Error;
+
+/// The store's directory within a data directory or a backup.
+pub const DIRECTORY: &str = "personal";
+const DATABASE: &str = "records.sqlite";
+const WAL: &str = "records.sqlite-wal";
+/// Keeps the WAL index on the heap. As a mapped file it would crash the node when the disk is full or failing.
+const VFS: &str = "unix-excl";
+/// The size of the parts of a backup.
+const PART_BYTES: u64 = 4 << 20;
+
+/// Opens a file that only its owner can read, and creates it and its directory if needed. SQLite gives the WAL the same mode.
+fn append_to(directory: &Path, name: &str) -> io::Result<File> {
+    DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
+    File::options()
+        .create(true)
+        .append(true)
+        .mode(0o600)
+        .open(directory.join(name))
+}
+
+pub(crate) fn connect(directory: &Path) -> Result<Connection, Error> {
+    if !directory.join(DATABASE).try_exists()? {
+        append_to(directory, DATABASE)?;
+        for created in directory.ancestors().take(2).filter(|path| path.is_dir()) {
+            File::open(created)?.sync_all()?;
+        }
+    }
+    let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
+    let db = Connection::open_with_flags_and_vfs(directory.join(DATABASE), flags, VFS)?;
+    db.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
+    db.execute_batch("PRAGMA page_size = 4096; PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0;")?;
+    Ok(db)
+}
+
+pub(crate) fn wal_bytes(directory: &Path) -> u64 {
+    std::fs::metadata(directory.join(WAL)).map_or(0, |wal| wal.len())
+}
+
+/// Moves the WAL into the database file and truncates it. False if a backup is reading the files.
+pub(crate) fn checkpoint(db: &Connection, directory: &Path) -> Result<bool, Error> {
+    let lock = File::open(directory)?;
+    match lock.try_lock() {
+        Ok(()) => {}
+        Err(TryLockError::WouldBlock) => return Ok(false),
+        Err(TryLockError::Error(error)) => return Err(error.into()),
+    }
+    let busy: bool = db.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get(0))?;
+    // SQLite does not sync the truncation, which a power loss could undo. It holds no lock on the WAL that closing would drop.
+    File::open(directory.join(WAL))?.sync_all()?;
+    Ok(!busy)
+}
+
+/// A consistent copy of a store, also of one in use, as named parts. Until it is dropped, erasures on that node are not final.
+#[derive(Debug)]
+pub struct Parts {
+    _lock: Option<File>,
+    /// The files that are left, the next one last, each with its number of parts so far.
+    files: Vec<(&'static str, io::Take<File>, u64)>,
+}
+
+impl Parts {
+    /// Starts to read the store in `directory`; there are no parts if it does not exist. Not for the process that has it open.
+    ///
+    /// # Errors
+    /// When its files cannot be opened.
+    pub fn read(directory: &Path) -> io::Result<Self> {
+        let open = |path: &Path| match File::open(path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            opened => opened.map(Some),
+        };
+        let (lock, mut files) = (open(directory)?, Vec::new());
+        if let Some(lock) = &lock {
+            lock.lock_shared()?;
+            for name in [WAL, DATABASE] {
+                if let Some(file) = open(&directory.join(name))? {
+                    let length = file.metadata()?.len();
+                    files.push((name, file.take(length), 0));
+                }
+            }
+        }
+        Ok(Self { _lock: lock, files })
+    }
+
+    /// Whether `name` can be the name of a part. Such a name is safe as a file name.
+    pub fn is_name(name: &str) -> bool {
+        file_of(name).is_some()
+    }
+
+    /// Appends a part to the store in `directory`, which is being restored. Parts must come in the order of their names.
+    ///
+    /// # Errors
+    /// When the name is not that of a part, or the file cannot be written.
+    pub fn restore(directory: &Path, name: &str, part: &[u8]) -> io::Result<()> {
+        let file = file_of(name).ok_or_else(|| io::Error::other(format!("{name} is not a part of the store")))?;
+        let mut file = append_to(directory, file)?;
+        file.write_all(part)?;
+        file.sync_all()
+    }
+}
+
+fn file_of(part: &str) -> Option<&str> {
+    let (file, number) = part.rsplit_once('.')?;
+    ([DATABASE, WAL].contains(&file) && number.parse::<u64>().is_ok()).then_some(file)
+}
+
+impl Iterator for Parts {
+    type Item = io::Result<(String, Vec<u8>)>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        loop {
+            let (name, file, count) = self.files.last_mut()?;
+            let mut part = Vec::new();
+            match file.take(PART_BYTES).read_to_end(&mut part) {
+                Ok(0) => drop(self.files.pop()),
+                Ok(_) => {
+                    *count += 1;
+                    return Some(Ok((format!("{name}.{count:08}"), part)));
+                }
+                Err(error) => return Some(Err(error)),
+            }
+        }
+    }
+}

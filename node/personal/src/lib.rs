@@ -1,0 +1,25 @@
+//! One node's replica of the personal data store: names, notes, photos, watch lists and the key of the random draw.
+//!
+//! A [`Record`] is named by its commitment, which is all that the decision log holds of it. [`Change`]s from the log link records
+//! to inspections and erase them. After an erasure and a [checkpoint](Store::checkpoint), no byte of the record is in any file.
+//! Replication is in `portcullis-server`; `docs/adr/personal-data.md` explains the design.
+#![allow(clippy::missing_errors_doc)]
+
+mod cells;
+mod error;
+mod files;
+mod links;
+mod name;
+mod queries;
+mod record;
+mod statements;
+mod store;
+mod traders;
+
+pub use error::Error;
+pub use files::{DIRECTORY, Parts};
+pub use links::{Change, Cursor};
+pub use name::{normalize, redact};
+pub use queries::{Cutoffs, KnownHit, Linked, Trader, Visit};
+pub use record::{CONTENT_MAX, Kind, Lookup, Record, SALT_BYTES};
+pub use store::Store;

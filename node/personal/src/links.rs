@@ -1,0 +1,203 @@
+//! What the decision log says about records: their inspections, the outcomes of those, dismissals and erasures.
+
+use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
+use rusqlite::params;
+
+use crate::error::Error;
+use crate::statements::Statements;
+use crate::store::{self, Store};
+
+/// - `visit` has the inspections with records. Its retention period starts at `last_ms`; it is `live` while it has a link.
+/// - `standing` has the records that belong to a list, a rule, a hold or the draw. `owner` is null once that has ended.
+/// - `pair` has the party records that name one party, in both directions.
+/// - `appearance` has the inspections of each trader. The triggers keep the trader's totals, so a history needs no scan.
+pub(crate) const SCHEMA: &str = "
+    CREATE TABLE link (record INTEGER, inspection INTEGER, PRIMARY KEY (record, inspection)) WITHOUT ROWID;
+    CREATE INDEX link_by_inspection ON link (inspection);
+    CREATE TABLE visit (
+        inspection INTEGER PRIMARY KEY, container TEXT NOT NULL, first_ms INTEGER NOT NULL, last_ms INTEGER NOT NULL,
+        counted INTEGER NOT NULL, examined INTEGER NOT NULL DEFAULT 0, found INTEGER NOT NULL DEFAULT 0,
+        seized INTEGER NOT NULL DEFAULT 0, live INTEGER NOT NULL DEFAULT 0
+    );
+    CREATE INDEX live_visit ON visit (last_ms) WHERE live = 1;
+    CREATE TABLE standing (record INTEGER PRIMARY KEY, owner TEXT, last_ms INTEGER NOT NULL);
+    CREATE INDEX standing_by_owner ON standing (owner);
+    CREATE TABLE pair (record INTEGER, other INTEGER, PRIMARY KEY (record, other)) WITHOUT ROWID;
+    CREATE TABLE appearance (trader INTEGER, inspection INTEGER, PRIMARY KEY (trader, inspection)) WITHOUT ROWID;
+    CREATE INDEX appearance_by_inspection ON appearance (inspection);
+    CREATE TRIGGER appeared AFTER INSERT ON appearance BEGIN
+        UPDATE trader SET visits = visits + 1, examinations = examinations + examined, finds = finds + found
+        FROM visit WHERE inspection = NEW.inspection AND counted AND no = NEW.trader;
+    END;
+    CREATE TRIGGER disappeared AFTER DELETE ON appearance BEGIN
+        UPDATE trader SET visits = visits - 1, examinations = examinations - examined, finds = finds - found
+        FROM visit WHERE inspection = OLD.inspection AND counted AND no = OLD.trader;
+    END;
+    CREATE TRIGGER outcome AFTER UPDATE OF counted, examined, found ON visit BEGIN
+        UPDATE trader SET visits = visits + NEW.counted - OLD.counted,
+            examinations = examinations + NEW.counted * NEW.examined - OLD.counted * OLD.examined,
+            finds = finds + NEW.counted * NEW.found - OLD.counted * OLD.found
+        WHERE no IN (SELECT trader FROM appearance WHERE inspection = NEW.inspection);
+    END;";
+
+/// Adds the appearances of a party record. It needs the record and its link, which arrive in either order.
+pub(crate) const APPEAR: &str = "
+    INSERT OR IGNORE INTO appearance SELECT trader, inspection FROM record JOIN link ON link.record = record.no
+    WHERE id = ? AND kind > 16 AND trader IS NOT NULL";
+
+/// How far the store has followed the decision log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Cursor {
+    /// The next entry.
+    pub next: u64,
+    /// Whether the cluster has reached a version in which commitments have records.
+    pub linking: bool,
+}
+
+/// One fact from the decision log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Change {
+    /// An inspection exists. It must precede the other changes about that inspection; only the first counts.
+    Visit {
+        /// The inspection.
+        no: InspectionNo,
+        /// Its container.
+        container: String,
+        /// An exercise is no part of a trader's history.
+        exercise: bool,
+    },
+    /// A record belongs to an inspection.
+    Linked(InspectionNo, Digest),
+    /// Two linked party records are the number and the name of one party.
+    Paired(Digest, Digest),
+    /// A record belongs to a list, a rule, a hold or the draw, and supersedes that owner's earlier record.
+    Standing {
+        /// The record.
+        id: Digest,
+        /// A name for the owner.
+        owner: String,
+        /// When the owner ends by itself, if it does.
+        until: Option<Timestamp>,
+    },
+    /// The owner of a [`Change::Standing`] record has ended.
+    Ended(String),
+    /// A container has left.
+    Departed(InspectionNo),
+    /// An announcement was withdrawn, and so is no part of a trader's history.
+    Withdrawn(InspectionNo),
+    /// The latest examination record of an inspection, and whether it has a find.
+    Examined(InspectionNo, bool),
+    /// Whether a container is seized.
+    Seized(InspectionNo, bool),
+    /// A hit was dismissed.
+    Dismissed(Digest),
+    /// A record is erased and leaves a tombstone.
+    Erased(Digest),
+}
+
+/// SQLite has signed integers.
+pub(crate) fn int(value: u64) -> i64 {
+    i64::try_from(value).unwrap_or(i64::MAX)
+}
+
+impl Store {
+    /// Where to continue in the decision log.
+    pub fn cursor(&self) -> Result<Cursor, Error> {
+        let (next, linking): (i64, bool) = self.db.query_row("SELECT next_entry, linking FROM state", [], |row| {
+            Ok((row.get(0)?, row.get(1)?))
+        })?;
+        let next = next as u64;
+        Ok(Cursor { next, linking })
+    }
+
+    /// Applies changes, each with the time of its entry, and moves the cursor.
+    pub fn apply(&mut self, changes: &[(Timestamp, Change)], cursor: Cursor) -> Result<(), Error> {
+        // A power loss undoes the cursor with them, and then they are applied again.
+        self.write(false, |sql| {
+            for (at, change) in changes {
+                apply(sql, int(at.0), change)?;
+            }
+            sql.run(
+                "UPDATE state SET next_entry = ?, linking = ?",
+                params![int(cursor.next), cursor.linking],
+            )
+        })
+    }
+
+    /// Forgets all that came from the decision log except tombstones, to follow another log from its start.
+    pub fn forget_log(&mut self) -> Result<(), Error> {
+        self.write(true, |sql| {
+            [
+                "DELETE FROM appearance",
+                "DELETE FROM link",
+                "DELETE FROM pair",
+                "DELETE FROM visit",
+                "DELETE FROM standing",
+                "DELETE FROM record WHERE cell IS NULL AND erased = 0",
+                "UPDATE record SET referenced = 0, dismissed = 0",
+                "UPDATE state SET next_entry = 0, linking = 0",
+            ]
+            .into_iter()
+            .try_for_each(|statement| sql.run(statement, []))
+        })?;
+        self.checkpoint().map(drop)
+    }
+}
+
+fn apply(sql: &mut Statements<'_>, at: i64, change: &Change) -> Result<(), Error> {
+    const REFER: &str =
+        "INSERT INTO record (id, referenced) VALUES (?, 1) ON CONFLICT (id) DO UPDATE SET referenced = 1";
+    const END: &str = "UPDATE standing SET owner = NULL, last_ms = ? WHERE owner = ?";
+    match change {
+        Change::Visit { no, container, exercise } => sql.run(
+            "INSERT OR IGNORE INTO visit (inspection, container, first_ms, last_ms, counted) VALUES (?1, ?2, ?3, ?3, ?4)",
+            params![int(no.0), container, at, !exercise],
+        ),
+        Change::Linked(no, Digest(id)) => {
+            sql.run(REFER, [&id[..]])?;
+            let link = "INSERT OR IGNORE INTO link SELECT no, ? FROM record WHERE id = ? AND erased = 0";
+            sql.run(link, params![int(no.0), &id[..]])?;
+            sql.run("UPDATE visit SET last_ms = ?, live = 1 WHERE inspection = ?", [at, int(no.0)])?;
+            sql.run(APPEAR, [&id[..]])
+        }
+        Change::Paired(one, other) => [(one, other), (other, one)].into_iter().try_for_each(|(one, other)| {
+            sql.run(
+                "INSERT OR IGNORE INTO pair SELECT one.no, other.no FROM record AS one, record AS other WHERE one.id = ? AND other.id = ?",
+                [&one.0[..], &other.0[..]],
+            )
+        }),
+        Change::Standing { id, owner, until } => {
+            sql.run(REFER, [&id.0[..]])?;
+            sql.run(END, params![at, owner])?;
+            sql.run(
+                "INSERT OR REPLACE INTO standing SELECT no, ?, ? FROM record WHERE id = ? AND erased = 0",
+                params![owner, until.map_or(at, |until| int(until.0)), &id.0[..]],
+            )
+        }
+        Change::Ended(owner) => sql.run(END, params![at, owner]),
+        Change::Departed(no) => sql.run("UPDATE visit SET last_ms = ? WHERE inspection = ?", [at, int(no.0)]),
+        Change::Withdrawn(no) => {
+            sql.run("UPDATE visit SET last_ms = ?, counted = 0 WHERE inspection = ?", [at, int(no.0)])
+        }
+        Change::Examined(no, found) => {
+            sql.run("UPDATE visit SET examined = 1, found = ? WHERE inspection = ?", params![found, int(no.0)])
+        }
+        Change::Seized(no, seized) => {
+            sql.run("UPDATE visit SET seized = ? WHERE inspection = ?", params![seized, int(no.0)])
+        }
+        Change::Dismissed(id) => sql.run("UPDATE record SET dismissed = 1 WHERE id = ?", [&id.0[..]]),
+        Change::Erased(id) => {
+            store::clear(sql, *id)?;
+            [
+                "INSERT INTO record (id, erased) VALUES (?, 1) ON CONFLICT (id) DO UPDATE SET erased = 1",
+                "UPDATE visit SET live = 0 FROM record JOIN link ON link.record = record.no
+                 WHERE id = ? AND visit.inspection = link.inspection
+                 AND NOT EXISTS (SELECT 1 FROM link AS other WHERE other.inspection = link.inspection AND other.record != link.record)",
+                "DELETE FROM link WHERE record = (SELECT no FROM record WHERE id = ?)",
+                "DELETE FROM standing WHERE record = (SELECT no FROM record WHERE id = ?)",
+            ]
+            .into_iter()
+            .try_for_each(|statement| sql.run(statement, [&id.0[..]]))
+        }
+    }
+}

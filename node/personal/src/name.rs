@@ -1,0 +1,116 @@
+//! Names regardless of case, accents, spacing and punctuation, and finding them in free text.
+//!
+//! This is deliberately stricter than watch-list matching: an export or an erasure must not include a similar name.
+
+use std::ops::Range;
+
+use unicode_normalization::char::decompose_compatible;
+
+/// A shorter normalised name, in bytes, is not looked for in text: it would match ordinary words.
+const MENTION_MIN: usize = 3;
+
+/// Appends the normalised form of one character, which is empty for spaces, punctuation and accents.
+fn fold(c: char, out: &mut String) {
+    decompose_compatible(c, |part| {
+        for lower in part.to_lowercase() {
+            match lower {
+                'ß' => out.push_str("ss"),
+                'ς' => out.push('σ'),
+                _ if lower.is_alphanumeric() => out.push(lower),
+                // Japanese voicing marks distinguish names.
+                '\u{3099}' | '\u{309a}' => out.push(lower),
+                _ => {}
+            }
+        }
+    });
+}
+
+/// The form in which two spellings of a name are equal. A name without letters or digits is only trimmed.
+pub fn normalize(name: &str) -> String {
+    let mut folded = String::with_capacity(name.len());
+    name.chars().for_each(|c| fold(c, &mut folded));
+    if folded.is_empty() {
+        name.trim().to_owned()
+    } else {
+        folded
+    }
+}
+
+/// Whether the character continues a word, in a script that separates words by spaces.
+fn joins(c: char) -> bool {
+    c.is_alphanumeric() && !matches!(c, '\u{0e00}'..='\u{109f}' | '\u{1780}'..='\u{17ff}' | '\u{2e80}'..='\u{d7ff}')
+}
+
+/// The byte ranges at which `text` contains `name` as whole words.
+pub(crate) fn mentions(text: &str, name: &str) -> Vec<Range<usize>> {
+    let name = normalize(name);
+    if name.len() < MENTION_MIN {
+        return Vec::new();
+    }
+    // For each byte of `folded`, the character of `text` that it comes from.
+    let (mut folded, mut origins) = (String::new(), Vec::new());
+    for (at, c) in text.char_indices() {
+        fold(c, &mut folded);
+        origins.resize(folded.len(), at..at + c.len_utf8());
+    }
+    let splits_word = |at: usize| text[..at].ends_with(joins) && text[at..].starts_with(joins);
+    let mut found: Vec<Range<usize>> = Vec::new();
+    for (at, _) in folded.char_indices().filter(|(at, _)| folded[*at..].starts_with(&name)) {
+        let range = origins[at].start..origins[at + name.len() - 1].end;
+        let overlaps = found.last().is_some_and(|last| last.end > range.start);
+        if !overlaps && !splits_word(range.start) && !splits_word(range.end) {
+            found.push(range);
+        }
+    }
+    found
+}
+
+/// Replaces each mention of a name by its placeholder. Where two overlap, the first and then the longer one wins.
+pub fn redact(text: &str, names: &[(&str, &str)]) -> String {
+    let mut found = Vec::new();
+    for (name, placeholder) in names {
+        found.extend(mentions(text, name).into_iter().map(|range| (range, *placeholder)));
+    }
+    found.sort_by_key(|(range, _)| (range.start, std::cmp::Reverse(range.end)));
+    let (mut redacted, mut done) = (String::new(), 0);
+    for (range, placeholder) in found {
+        if range.start >= done {
+            redacted.push_str(&text[done..range.start]);
+            redacted.push_str(placeholder);
+        }
+        done = done.max(range.end);
+    }
+    redacted + &text[done..]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn spellings_of_one_name_are_equal_and_similar_names_are_not() {
+        assert_eq!(normalize("Müller & Söhne, S.A."), normalize(" MULLER SOHNE SA"));
+        assert_eq!(normalize("Straße"), normalize("STRASSE"));
+        assert_ne!(normalize("Muller SA"), normalize("Muller Ltd"));
+        assert_ne!(normalize("王伟"), normalize("王薇"));
+        assert_ne!(normalize("--"), normalize("?"));
+    }
+
+    #[test]
+    fn whole_words_are_redacted_in_any_spelling() {
+        let names = [
+            ("Ana", "[agent]"),
+            ("Ana Núñez", "[importer]"),
+            ("王伟", "[exporter]"),
+            ("A", "[carrier]"),
+        ];
+        for (text, expected) in [
+            ("called ANA  NUNEZ's office", "called [importer]'s office"),
+            ("a banana for Ana, an analyst", "a banana for [agent], an analyst"),
+            ("已联系王伟先生", "已联系[exporter]先生"),
+            ("", ""),
+        ] {
+            assert_eq!(redact(text, &names), expected);
+        }
+    }
+}

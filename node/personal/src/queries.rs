@@ -1,0 +1,289 @@
+//! Questions about traders, hits and retention.
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
+use portcullis_domain::manifest::PartyRole;
+use portcullis_domain::selection::History;
+use rusqlite::{Row, params};
+
+use crate::error::Error;
+use crate::links::int;
+use crate::name::mentions;
+use crate::record::{Kind, Record};
+use crate::statements::Statements;
+use crate::store::{Store, read};
+use crate::traders;
+
+/// What is known about a hit of one name on one list entry.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum KnownHit {
+    /// It is neither logged for this inspection nor dismissed.
+    New,
+    /// It is logged for this inspection.
+    Logged,
+    /// It was dismissed, on any inspection.
+    Dismissed,
+}
+
+/// The records of one normalised name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Trader {
+    /// The spelling of the newest visit.
+    pub name: String,
+    /// Its totals, without exercises and withdrawn announcements.
+    pub history: History,
+    /// Its newest inspections, newest first.
+    pub visits: Vec<Visit>,
+}
+
+/// An inspection that names a trader.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Visit {
+    /// The inspection.
+    pub inspection: InspectionNo,
+    /// Its container.
+    pub container: String,
+    /// When the log first linked a record to it, normally at its announcement.
+    pub at: Timestamp,
+    /// The trader's roles in it.
+    pub roles: Vec<PartyRole>,
+    /// Whether the latest examination found something; none without an examination.
+    pub found: Option<bool>,
+}
+
+/// A record that the log refers to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Linked {
+    /// Its commitment.
+    pub id: Digest,
+    /// What it holds; none if this store has never had it.
+    pub kind: Option<Kind>,
+    /// Its inspections, if it belongs to any.
+    pub inspections: Vec<InspectionNo>,
+}
+
+/// Records expire if their inspections were closed, or their owner ended, before these times.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Cutoffs {
+    /// For inspections, rules and holds.
+    pub ordinary: Timestamp,
+    /// For inspections with a find or a seizure.
+    pub found: Timestamp,
+    /// For watch lists.
+    pub lists: Timestamp,
+}
+
+fn history(row: &Row<'_>) -> rusqlite::Result<History> {
+    Ok(History {
+        visits: row.get(0)?,
+        examined: row.get(1)?,
+        found: row.get(2)?,
+    })
+}
+
+fn inspection(row: &Row<'_>) -> rusqlite::Result<InspectionNo> {
+    row.get(0).map(|no: i64| InspectionNo(no as u64))
+}
+
+fn id(row: &Row<'_>) -> rusqlite::Result<Digest> {
+    row.get(0).map(Digest)
+}
+
+/// A record that is stored and intact.
+fn stored(sql: &mut Statements<'_>, id: Digest) -> Result<Option<Record>, Error> {
+    match read(sql, id) {
+        Err(Error::Mismatch(_)) => Ok(None),
+        found => Ok(found?.found()),
+    }
+}
+
+fn linked(sql: &mut Statements<'_>, id: Digest) -> Result<Linked, Error> {
+    let kind: Option<Option<u8>> = sql.first("SELECT kind FROM record WHERE id = ?", [&id.0[..]], |row| row.get(0))?;
+    let links = "SELECT inspection FROM record JOIN link ON link.record = record.no WHERE id = ? ORDER BY inspection";
+    Ok(Linked {
+        id,
+        kind: kind.flatten().and_then(Kind::of_code),
+        inspections: sql.all(links, [&id.0[..]], inspection)?,
+    })
+}
+
+impl Store {
+    /// The visits of the trader that a party record names, before that record's inspection.
+    pub fn history(&self, party: Digest) -> Result<History, Error> {
+        let query = "
+            WITH party AS (SELECT trader, (SELECT max(inspection) FROM link WHERE record = no) AS own FROM record WHERE id = ?),
+            later AS (
+                SELECT count(*) AS visits, coalesce(sum(examined), 0) AS examinations, coalesce(sum(found), 0) AS finds
+                FROM party CROSS JOIN appearance ON appearance.trader = party.trader AND appearance.inspection >= own
+                CROSS JOIN visit ON visit.inspection = appearance.inspection WHERE counted
+            )
+            SELECT trader.visits - later.visits, trader.examinations - later.examinations, trader.finds - later.finds
+            FROM party JOIN trader ON trader.no = party.trader, later";
+        Ok(self
+            .statements()
+            .first(query, [&party.0[..]], history)?
+            .unwrap_or_default())
+    }
+
+    /// What is known about a hit of the party or container `name` on the list entry `entry`.
+    pub fn known_hit(&self, name: &str, entry: &str, no: InspectionNo) -> Result<KnownHit, Error> {
+        let sql = &mut self.statements();
+        let Some(trader) = traders::find(sql, name)? else {
+            return Ok(KnownHit::New);
+        };
+        let hits = sql.all(
+            "SELECT id, dismissed FROM record WHERE trader = ? AND kind = ?
+             AND (dismissed OR EXISTS (SELECT 1 FROM link WHERE record = no AND inspection = ?)) ORDER BY dismissed DESC",
+            params![trader, Kind::Hit.code(), int(no.0)],
+            |row| Ok((id(row)?, row.get(1)?)),
+        )?;
+        for (hit, dismissed) in hits {
+            if stored(sql, hit)?.and_then(|hit| hit.list_entry()).as_deref() == Some(entry) {
+                return Ok(if dismissed {
+                    KnownHit::Dismissed
+                } else {
+                    KnownHit::Logged
+                });
+            }
+        }
+        Ok(KnownHit::New)
+    }
+
+    /// Up to `max` traders whose normalised name contains that of `text`, each with up to `visits` of its inspections.
+    pub fn search(&self, text: &str, max: u32, visits: u32) -> Result<Vec<Trader>, Error> {
+        let sql = &mut self.statements();
+        let found = traders::search(sql, text, max)?;
+        found.into_iter().map(|no| trader(sql, no, visits)).collect()
+    }
+
+    /// The other values that declarations give for the party `name`: its numbers, or its names if `name` is a number.
+    pub fn aliases(&self, name: &str) -> Result<Vec<String>, Error> {
+        let sql = &mut self.statements();
+        let trader = traders::find(sql, name)?;
+        let query = "SELECT partner.id FROM record CROSS JOIN pair ON pair.record = record.no
+             CROSS JOIN record AS partner ON partner.no = other WHERE record.trader = ? GROUP BY partner.trader";
+        let mut aliases = Vec::new();
+        for partner in sql.all(query, [trader], id)? {
+            aliases.extend(stored(sql, partner)?.and_then(|partner| partner.subject()));
+        }
+        Ok(aliases)
+    }
+
+    /// The records about one name, by id: its party records with their [aliases](Self::aliases) and hits, the notes and photos
+    /// of its inspections, and other notes that mention it.
+    pub fn about(&self, name: &str) -> Result<Vec<Linked>, Error> {
+        let sql = &mut self.statements();
+        let (mut ids, aliases) = (BTreeSet::new(), self.aliases(name)?);
+        if let Some(trader) = traders::find(sql, name)? {
+            ids.extend(sql.all("SELECT id FROM record WHERE trader = ? AND referenced", [trader], id)?);
+            // Each partner, and the hits on it in the same inspection.
+            ids.extend(sql.all(
+                "SELECT related.id FROM record CROSS JOIN pair ON pair.record = record.no
+                 CROSS JOIN record AS partner ON partner.no = other CROSS JOIN link ON link.record = partner.no
+                 CROSS JOIN link AS beside USING (inspection) CROSS JOIN record AS related ON related.no = beside.record
+                 WHERE record.trader = ? AND (related.no = partner.no OR related.trader = partner.trader)",
+                [trader],
+                id,
+            )?);
+            ids.extend(sql.all(
+                "SELECT id FROM appearance CROSS JOIN link USING (inspection) CROSS JOIN record ON record.no = link.record
+                 WHERE appearance.trader = ? AND kind IN (?, ?)",
+                params![trader, Kind::Note.code(), Kind::Photo.code()],
+                id,
+            )?);
+        }
+        let notes = "SELECT id FROM record INDEXED BY record_by_kind WHERE trader IS NULL AND cell IS NOT NULL AND kind = ? AND referenced";
+        for note in sql.all(notes, [Kind::Note.code()], id)? {
+            let names_it = |note: Record| {
+                let text = String::from_utf8_lossy(note.content());
+                aliases
+                    .iter()
+                    .map(String::as_str)
+                    .chain([name])
+                    .any(|name| !mentions(&text, name).is_empty())
+            };
+            if stored(sql, note)?.is_some_and(names_it) {
+                ids.insert(note);
+            }
+        }
+        ids.into_iter().map(|id| linked(sql, id)).collect()
+    }
+
+    /// Up to `max` records whose every retention period has passed, and that `may_expire` accepts.
+    pub fn expired(
+        &self,
+        cutoffs: Cutoffs,
+        max: usize,
+        may_expire: impl Fn(&Linked) -> bool,
+    ) -> Result<Vec<Linked>, Error> {
+        let mut candidates = self.db.prepare(
+            "SELECT id FROM (
+                 SELECT record AS candidate FROM visit CROSS JOIN link USING (inspection)
+                 WHERE live = 1 AND last_ms < ?1 AND (last_ms < ?2 OR NOT (found OR seized))
+                 UNION ALL SELECT record FROM standing
+             ) CROSS JOIN record ON no = candidate
+             WHERE NOT EXISTS (
+                 SELECT 1 FROM link CROSS JOIN visit USING (inspection)
+                 WHERE record = candidate AND last_ms >= iif(found OR seized, ?2, ?1)
+             ) AND NOT EXISTS (SELECT 1 FROM standing WHERE record = candidate AND last_ms >= iif(kind = ?4, ?3, ?1))",
+        )?;
+        let Cutoffs { ordinary, found, lists } = cutoffs;
+        let parameters = params![int(ordinary.0), int(found.0), int(lists.0), Kind::WatchList.code()];
+        let (sql, mut seen, mut expired) = (&mut self.statements(), BTreeSet::new(), Vec::new());
+        for candidate in candidates.query_map(parameters, id)? {
+            let record = linked(sql, candidate?)?;
+            if expired.len() == max {
+                break;
+            }
+            if may_expire(&record) && seen.insert(record.id) {
+                expired.push(record);
+            }
+        }
+        Ok(expired)
+    }
+}
+
+fn trader(sql: &mut Statements<'_>, no: i64, max: u32) -> Result<Trader, Error> {
+    let mut visits = sql.all(
+        "SELECT inspection, container, first_ms, iif(examined, found, NULL) FROM appearance CROSS JOIN visit USING (inspection)
+         WHERE trader = ? ORDER BY appearance.inspection DESC LIMIT ?",
+        params![no, max],
+        |row| {
+            Ok(Visit {
+                inspection: inspection(row)?,
+                container: row.get(1)?,
+                at: Timestamp(row.get::<_, i64>(2)? as u64),
+                roles: Vec::new(),
+                found: row.get(3)?,
+            })
+        },
+    )?;
+    let mut name = None;
+    for visit in &mut visits {
+        let parties = sql.all(
+            "SELECT id FROM link CROSS JOIN record ON record.no = link.record WHERE inspection = ? AND trader = ? ORDER BY kind",
+            [int(visit.inspection.0), no],
+            id,
+        )?;
+        for party in parties {
+            if let Some(party) = stored(sql, party)?
+                && let Kind::Party(role) = party.kind()
+            {
+                visit.roles.push(role);
+                name = name.or_else(|| party.subject());
+            }
+        }
+        visit.roles.dedup();
+    }
+    let totals = sql.first(
+        "SELECT visits, examinations, finds FROM trader WHERE no = ?",
+        [no],
+        history,
+    )?;
+    Ok(Trader {
+        name: name.unwrap_or_default(),
+        history: totals.unwrap_or_default(),
+        visits,
+    })
+}

@@ -1,0 +1,182 @@
+//! Records: salted content, named by its commitment.
+
+use std::fmt;
+
+use portcullis_domain::codec::{self, Canonical as _};
+use portcullis_domain::id::Digest;
+use portcullis_domain::manifest::PartyRole;
+
+use crate::error::Error;
+
+/// Random bytes in front of the content. Without them a commitment could be checked against guessed names.
+pub const SALT_BYTES: usize = 16;
+/// The largest content of a record, bytes.
+pub const CONTENT_MAX: usize = 128 << 20;
+
+/// What a record holds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Kind {
+    /// The name of a party in a declaration.
+    Party(PartyRole),
+    /// A watch-list hit.
+    Hit,
+    /// Free text, such as an officer's note.
+    Note,
+    /// A photo of an examination.
+    Photo,
+    /// A watch-list file.
+    WatchList,
+    /// The secret key of the random draw.
+    DrawKey,
+}
+
+const CODES: [(u8, Kind); 10] = [
+    (1, Kind::Hit),
+    (2, Kind::Note),
+    (3, Kind::Photo),
+    (4, Kind::WatchList),
+    (5, Kind::DrawKey),
+    (17, Kind::Party(PartyRole::Importer)),
+    (18, Kind::Party(PartyRole::Exporter)),
+    (19, Kind::Party(PartyRole::Declarant)),
+    (20, Kind::Party(PartyRole::Agent)),
+    (21, Kind::Party(PartyRole::Carrier)),
+];
+
+impl Kind {
+    /// Its number on disk and between nodes. Those of parties are above 16.
+    pub fn code(self) -> u8 {
+        CODES
+            .iter()
+            .find(|(_, kind)| *kind == self)
+            .map_or(0, |(code, _)| *code)
+    }
+
+    /// The kind with this number.
+    pub fn of_code(code: u8) -> Option<Self> {
+        CODES.iter().find(|(known, _)| *known == code).map(|(_, kind)| *kind)
+    }
+}
+
+/// The result of looking for a record.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Lookup<T = Vec<u8>> {
+    /// It exists.
+    Found(T),
+    /// It was erased, on request or by a retention period.
+    Erased,
+    /// It is not available.
+    Missing,
+}
+
+impl<T> Lookup<T> {
+    /// Converts what was found.
+    pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> Lookup<U> {
+        match self {
+            Self::Found(found) => Lookup::Found(convert(found)),
+            Self::Erased => Lookup::Erased,
+            Self::Missing => Lookup::Missing,
+        }
+    }
+
+    /// What was found, if anything.
+    pub fn found(self) -> Option<T> {
+        match self {
+            Self::Found(found) => Some(found),
+            Self::Erased | Self::Missing => None,
+        }
+    }
+}
+
+/// A record whose bytes match its commitment.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Record {
+    id: Digest,
+    kind: Kind,
+    /// The salt, then the payload.
+    bytes: Vec<u8>,
+}
+
+/// Leaves the content out, so that it cannot reach a log.
+impl fmt::Debug for Record {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Record({:?}, {})", self.kind, self.id)
+    }
+}
+
+impl Record {
+    /// A new record. A hit needs [`Self::hit`].
+    pub fn new(kind: Kind, salt: [u8; SALT_BYTES], content: &[u8]) -> Self {
+        let bytes = [&salt, content].concat();
+        let id = Digest::of(&bytes);
+        Self { id, kind, bytes }
+    }
+
+    /// A hit of the party or container `name` on the list entry `entry`. The commitment covers all three values.
+    pub fn hit(salt: [u8; SALT_BYTES], name: &str, entry: &str, content: &[u8]) -> Self {
+        let mut payload = Vec::new();
+        name.to_owned().put(&mut payload);
+        entry.to_owned().put(&mut payload);
+        payload.extend_from_slice(content);
+        Self::new(Kind::Hit, salt, &payload)
+    }
+
+    /// A record from a disk or from another node.
+    ///
+    /// # Errors
+    /// [`Error::Mismatch`] unless `id` is the commitment to `bytes`.
+    pub fn verified(id: Digest, kind: u8, bytes: Vec<u8>) -> Result<Self, Error> {
+        let kind = Kind::of_code(kind).filter(|_| bytes.len() >= SALT_BYTES && Digest::of(&bytes) == id);
+        kind.map(|kind| Self { id, kind, bytes }).ok_or(Error::Mismatch(id))
+    }
+
+    /// The commitment: SHA-256 of [`Self::bytes`].
+    pub fn id(&self) -> Digest {
+        self.id
+    }
+
+    /// What it holds.
+    pub fn kind(&self) -> Kind {
+        self.kind
+    }
+
+    /// The salt, then the payload.
+    pub fn bytes(&self) -> &[u8] {
+        &self.bytes
+    }
+
+    /// The content that it was made with.
+    pub fn content(&self) -> &[u8] {
+        self.hit_parts()
+            .map_or(&self.bytes[SALT_BYTES..], |(_, _, content)| content)
+    }
+
+    /// [`Self::content`], without a copy.
+    pub fn into_content(mut self) -> Vec<u8> {
+        let header = self.bytes.len() - self.content().len();
+        self.bytes.drain(..header);
+        self.bytes
+    }
+
+    /// The party or container that a party record or a hit is about.
+    pub fn subject(&self) -> Option<String> {
+        match self.kind {
+            Kind::Party(_) => Some(String::from_utf8_lossy(self.content()).into_owned()),
+            _ => self.hit_parts().map(|(name, _, _)| name),
+        }
+    }
+
+    /// The list entry of a hit.
+    pub fn list_entry(&self) -> Option<String> {
+        self.hit_parts().map(|(_, entry, _)| entry)
+    }
+
+    fn hit_parts(&self) -> Option<(String, String, &[u8])> {
+        if self.kind != Kind::Hit {
+            return None;
+        }
+        let mut from = codec::Reader::new(&self.bytes[SALT_BYTES..]);
+        let (name, entry) = (String::take(&mut from).ok()?, String::take(&mut from).ok()?);
+        Some((name, entry, &self.bytes[self.bytes.len() - from.remaining()..]))
+    }
+}

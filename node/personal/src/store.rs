@@ -1,0 +1,211 @@
+//! The database: storing, reading and deleting records.
+
+use std::path::{Path, PathBuf};
+
+use portcullis_domain::id::Digest;
+use rusqlite::{Connection, params};
+
+use crate::cells::{self, Cell};
+use crate::error::Error;
+use crate::record::{Lookup, Record};
+use crate::statements::Statements;
+use crate::{files, links, traders};
+
+const FORMAT: i32 = 1;
+/// A larger WAL is moved into the database file.
+const WAL_MAX: u64 = 8 << 20;
+
+/// A record is stored if it has a cell. Otherwise it is a tombstone if `erased`, and else wanted: the log refers to it.
+const SCHEMA: &str = "
+    CREATE TABLE state (key BLOB NOT NULL, next_entry INTEGER NOT NULL, linking INTEGER NOT NULL);
+    CREATE TABLE record (
+        no INTEGER PRIMARY KEY, id BLOB NOT NULL UNIQUE, kind INTEGER, cell INTEGER, size INTEGER, trader INTEGER,
+        referenced INTEGER NOT NULL DEFAULT 0, erased INTEGER NOT NULL DEFAULT 0, dismissed INTEGER NOT NULL DEFAULT 0
+    );
+    CREATE INDEX record_by_trader ON record (trader, kind) WHERE trader IS NOT NULL;
+    CREATE INDEX record_by_kind ON record (kind) WHERE trader IS NULL AND cell IS NOT NULL;
+    CREATE INDEX unreferenced ON record (no) WHERE referenced = 0 AND erased = 0;
+    CREATE INDEX wanted ON record (no) WHERE cell IS NULL AND erased = 0;";
+
+/// One node's replica of the personal data store. Every method blocks, and takes effect wholly or not at all.
+#[derive(Debug)]
+pub struct Store {
+    pub(crate) db: Connection,
+    /// None in memory.
+    directory: Option<PathBuf>,
+}
+
+impl Store {
+    /// Opens the store in `directory`, or creates it there with `key`, which must be random, as the key of its pseudonyms.
+    pub fn open(directory: &Path, key: [u8; 32]) -> Result<Self, Error> {
+        Self::initialize(files::connect(directory)?, Some(directory.to_owned()), key)
+    }
+
+    /// An empty store without files.
+    pub fn in_memory(key: [u8; 32]) -> Result<Self, Error> {
+        Self::initialize(Connection::open_in_memory()?, None, key)
+    }
+
+    fn initialize(mut db: Connection, directory: Option<PathBuf>, key: [u8; 32]) -> Result<Self, Error> {
+        db.execute_batch("PRAGMA secure_delete = ON; PRAGMA temp_store = MEMORY; PRAGMA synchronous = FULL;")?;
+        match db.pragma_query_value(None, "user_version", |row| row.get(0))? {
+            FORMAT => {}
+            0 => {
+                let created = db.transaction()?;
+                for schema in [SCHEMA, cells::SCHEMA, traders::SCHEMA, links::SCHEMA] {
+                    created.execute_batch(schema)?;
+                }
+                created.execute("INSERT INTO state VALUES (?, 0, 0)", [&key[..]])?;
+                created.pragma_update(None, "user_version", FORMAT)?;
+                created.commit()?;
+            }
+            other => return Err(Error::Damaged(format!("it has format {other}, not {FORMAT}"))),
+        }
+        Ok(Self { db, directory })
+    }
+
+    pub(crate) fn statements(&self) -> Statements<'_> {
+        Statements::new(&self.db)
+    }
+
+    /// Runs one transaction. Unless it is `synced`, a power loss may undo it, together with every later one.
+    pub(crate) fn write(
+        &mut self,
+        synced: bool,
+        change: impl FnOnce(&mut Statements<'_>) -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        self.db
+            .pragma_update(None, "synchronous", if synced { "FULL" } else { "NORMAL" })?;
+        let transaction = self.db.transaction()?;
+        change(&mut Statements::new(&transaction))?;
+        transaction.commit()?;
+        if self
+            .directory
+            .as_deref()
+            .is_some_and(|directory| files::wal_bytes(directory) > WAL_MAX)
+        {
+            self.checkpoint()?;
+        }
+        Ok(())
+    }
+
+    /// Stores records durably, with one sync. Those that are stored or erased already are skipped.
+    pub fn put<'a>(&mut self, records: impl IntoIterator<Item = &'a Record>) -> Result<(), Error> {
+        self.write(true, |sql| {
+            for record in records {
+                let id = record.id().0;
+                let known = "SELECT cell IS NOT NULL OR erased FROM record WHERE id = ?";
+                let known: Option<bool> = sql.first(known, [&id[..]], |row| row.get(0))?;
+                if known == Some(true) {
+                    continue;
+                }
+                let trader = record
+                    .subject()
+                    .map(|name| traders::find_or_add(sql, &name))
+                    .transpose()?;
+                let cell = cells::write(sql, record.bytes())?;
+                sql.run(
+                    "INSERT INTO record (id, kind, cell, size, trader) VALUES (?1, ?2, ?3, ?4, ?5)
+                     ON CONFLICT (id) DO UPDATE SET kind = ?2, cell = ?3, size = ?4, trader = ?5",
+                    params![&id[..], record.kind().code(), cell.no, cell.size, trader],
+                )?;
+                if known.is_some() {
+                    sql.run(links::APPEAR, [&id[..]])?;
+                }
+            }
+            Ok(())
+        })
+    }
+
+    /// Reads a record. One that no longer matches its commitment is dropped, so that it is fetched from another node.
+    pub fn get(&mut self, id: Digest) -> Result<Lookup<Record>, Error> {
+        let found = read(&mut self.statements(), id);
+        match found {
+            Err(Error::Mismatch(_)) => self.write(true, |sql| clear(sql, id)).map(|()| Lookup::Missing),
+            found => found,
+        }
+    }
+
+    /// Up to `max` records that the log refers to and this store lacks, each with the position to continue `after`.
+    pub fn wanted(&self, after: i64, max: u32) -> Result<Vec<(i64, Digest)>, Error> {
+        self.statements().all(
+            "SELECT no, id FROM record WHERE cell IS NULL AND erased = 0 AND no > ? ORDER BY no LIMIT ?",
+            params![after, max],
+            |row| Ok((row.get(0)?, Digest(row.get(1)?))),
+        )
+    }
+
+    /// How many records are [wanted](Self::wanted).
+    pub fn wanted_count(&self) -> Result<u64, Error> {
+        let count = "SELECT count(*) FROM record WHERE cell IS NULL AND erased = 0";
+        Ok(self.db.query_row(count, [], |row| row.get::<_, i64>(0))? as u64)
+    }
+
+    /// The records that no applied log entry refers to.
+    pub fn unreferenced(&self) -> Result<Vec<Digest>, Error> {
+        let query = "SELECT id FROM record WHERE referenced = 0 AND erased = 0 ORDER BY no";
+        self.statements().all(query, [], |row| row.get(0).map(Digest))
+    }
+
+    /// Deletes those of `ids` that are still unreferenced. They get no tombstone, so they can be stored again.
+    pub fn delete_unreferenced(&mut self, ids: &[Digest]) -> Result<(), Error> {
+        self.write(true, |sql| {
+            for id in ids {
+                let unreferenced = "SELECT 1 FROM record WHERE id = ? AND referenced = 0 AND erased = 0";
+                if sql.first(unreferenced, [&id.0[..]], |_| Ok(()))?.is_some() {
+                    clear(sql, *id)?;
+                    sql.run("DELETE FROM record WHERE id = ?", [&id.0[..]])?;
+                }
+            }
+            Ok(())
+        })
+    }
+
+    /// Removes from the files every trace of what was erased or deleted. False if a backup is reading them: retry later.
+    pub fn checkpoint(&mut self) -> Result<bool, Error> {
+        self.directory
+            .as_deref()
+            .map_or(Ok(true), |directory| files::checkpoint(&self.db, directory))
+    }
+}
+
+pub(crate) fn read(sql: &mut Statements<'_>, id: Digest) -> Result<Lookup<Record>, Error> {
+    let row = sql.first(
+        "SELECT erased, kind, cell, size FROM record WHERE id = ?",
+        [&id.0[..]],
+        |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?)),
+    )?;
+    Ok(match row {
+        Some((true, ..)) => Lookup::Erased,
+        Some((_, Some(kind), Some(no), Some(size))) => {
+            Lookup::Found(Record::verified(id, kind, cells::read(sql, Cell { no, size })?)?)
+        }
+        _ => Lookup::Missing,
+    })
+}
+
+/// Erases a record's content, and its trader if this was the last record of that name. Keeps its row.
+pub(crate) fn clear(sql: &mut Statements<'_>, id: Digest) -> Result<(), Error> {
+    let query = "SELECT no, cell, size, trader FROM record WHERE id = ? AND cell IS NOT NULL";
+    let stored: Option<(i64, _, _, Option<i64>)> = sql.first(query, [&id.0[..]], |row| {
+        Ok((row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?))
+    })?;
+    let Some((record, no, size, trader)) = stored else {
+        return Ok(());
+    };
+    cells::erase(sql, Cell { no, size })?;
+    sql.run(
+        "UPDATE record SET cell = NULL, size = NULL, trader = NULL WHERE no = ?",
+        [record],
+    )?;
+    let Some(trader) = trader else { return Ok(()) };
+    sql.run(
+        "DELETE FROM appearance WHERE trader = ?1 AND inspection IN (SELECT inspection FROM link WHERE record = ?2)
+         AND NOT EXISTS (
+             SELECT 1 FROM link CROSS JOIN record ON record.no = link.record
+             WHERE link.inspection = appearance.inspection AND record.trader = ?1 AND kind > 16
+         )",
+        [trader, record],
+    )?;
+    traders::release(sql, trader)
+}

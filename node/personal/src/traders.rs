@@ -1,0 +1,79 @@
+//! Traders: one row for each normalised name, which links that name's records.
+//!
+//! The index holds a pseudonym, 16 bits of a keyed hash of the name. It is that short so that a stale copy in an index page
+//! cannot confirm a guess at an erased name. Names that share a pseudonym are told apart by their cells.
+
+use portcullis_domain::id::Digest;
+use rusqlite::params;
+
+use crate::cells::{self, Cell, SMALL_MAX};
+use crate::error::Error;
+use crate::name::normalize;
+use crate::statements::Statements;
+
+pub(crate) const SCHEMA: &str = "
+    CREATE TABLE trader (
+        no INTEGER PRIMARY KEY, pseudonym INTEGER NOT NULL, cell INTEGER NOT NULL, size INTEGER NOT NULL,
+        visits INTEGER NOT NULL DEFAULT 0, examinations INTEGER NOT NULL DEFAULT 0, finds INTEGER NOT NULL DEFAULT 0
+    );
+    CREATE INDEX trader_by_pseudonym ON trader (pseudonym);";
+
+/// The normalised name, cut to fit a small cell, its pseudonym, and its trader if there is one.
+fn identify(sql: &mut Statements<'_>, name: &str) -> Result<(Vec<u8>, u16, Option<i64>), Error> {
+    let mut name = normalize(name).into_bytes();
+    name.truncate(SMALL_MAX);
+    let key: Option<Vec<u8>> = sql.first("SELECT key FROM state", [], |row| row.get(0))?;
+    let key = key.ok_or_else(|| Error::Damaged("it has no key".to_owned()))?;
+    let Digest([high, low, ..]) = Digest::of(&[&key[..], &name].concat());
+    let pseudonym = u16::from_be_bytes([high, low]);
+    let trader = sql.first(
+        "SELECT trader.no FROM trader JOIN cell ON cell.no = trader.cell WHERE pseudonym = ? AND substr(data, 1, size) = ?",
+        params![pseudonym, name],
+        |row| row.get(0),
+    )?;
+    Ok((name, pseudonym, trader))
+}
+
+pub(crate) fn find(sql: &mut Statements<'_>, name: &str) -> Result<Option<i64>, Error> {
+    identify(sql, name).map(|(_, _, trader)| trader)
+}
+
+pub(crate) fn find_or_add(sql: &mut Statements<'_>, name: &str) -> Result<i64, Error> {
+    let (name, pseudonym, known) = identify(sql, name)?;
+    if let Some(known) = known {
+        return Ok(known);
+    }
+    let cell = cells::write(sql, &name)?;
+    sql.insert(
+        "INSERT INTO trader (pseudonym, cell, size) VALUES (?, ?, ?)",
+        params![pseudonym, cell.no, cell.size],
+    )
+}
+
+/// Erases a trader that has no record left.
+pub(crate) fn release(sql: &mut Statements<'_>, trader: i64) -> Result<(), Error> {
+    let unused = sql.first(
+        "SELECT cell, size FROM trader WHERE no = ?1 AND NOT EXISTS (SELECT 1 FROM record WHERE trader = ?1)",
+        [trader],
+        |row| {
+            Ok(Cell {
+                no: row.get(0)?,
+                size: row.get(1)?,
+            })
+        },
+    )?;
+    let Some(cell) = unused else { return Ok(()) };
+    cells::erase(sql, cell)?;
+    sql.run("DELETE FROM trader WHERE no = ?", [trader])
+}
+
+/// Traders with an inspection whose normalised name contains `text`: an exact match first, then those with the most visits.
+pub(crate) fn search(sql: &mut Statements<'_>, text: &str, max: u32) -> Result<Vec<i64>, Error> {
+    sql.all(
+        "SELECT trader.no FROM trader JOIN cell ON cell.no = trader.cell
+         WHERE instr(substr(data, 1, size), ?1) AND EXISTS (SELECT 1 FROM appearance WHERE appearance.trader = trader.no)
+         ORDER BY size = length(?1) DESC, visits DESC, data LIMIT ?2",
+        params![normalize(text).into_bytes(), max],
+        |row| row.get(0),
+    )
+}

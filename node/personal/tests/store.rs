@@ -1,0 +1,325 @@
+//! The store on real files: erasure down to the bytes, histories, hits, expiry and copies.
+#![allow(clippy::unwrap_used)]
+
+use std::path::Path;
+
+use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
+use portcullis_domain::manifest::{PartyRole, Personal};
+use portcullis_domain::selection::History;
+use portcullis_personal::{Change, Cursor, Cutoffs, Error, Kind, KnownHit, Lookup, Parts, Record, Store};
+
+const KEY: [u8; 32] = [7; 32];
+const IMPORTER: Kind = Kind::Party(PartyRole::Importer);
+
+fn record(kind: Kind, seed: u64, content: &str) -> Record {
+    Record::new(kind, u128::from(seed).to_le_bytes(), content.as_bytes())
+}
+
+fn apply(store: &mut Store, at: u64, changes: impl IntoIterator<Item = Change>) {
+    let changes: Vec<_> = changes.into_iter().map(|change| (Timestamp(at), change)).collect();
+    store
+        .apply(
+            &changes,
+            Cursor {
+                next: at,
+                linking: true,
+            },
+        )
+        .unwrap();
+}
+
+fn link(no: u64, record: &Record) -> [Change; 2] {
+    let no = InspectionNo(no);
+    let (container, exercise) = ("MSKU1234565".to_owned(), false);
+    [
+        Change::Visit {
+            no,
+            container,
+            exercise,
+        },
+        Change::Linked(no, record.id()),
+    ]
+}
+
+/// Stores a record and links it to inspection `no`, at that time.
+fn add(store: &mut Store, no: u64, kind: Kind, content: &str) -> Digest {
+    let record = record(kind, no, content);
+    store.put([&record]).unwrap();
+    apply(store, no, link(no, &record));
+    record.id()
+}
+
+fn occurrences(directory: &Path, text: &str) -> usize {
+    let files = std::fs::read_dir(directory).unwrap();
+    let contents = files.map(|file| std::fs::read(file.unwrap().path()).unwrap());
+    contents
+        .map(|bytes| String::from_utf8_lossy(&bytes).to_lowercase().matches(text).count())
+        .sum()
+}
+
+#[test]
+fn a_record_is_named_by_the_commitment_of_the_log_and_a_forged_one_is_refused() {
+    let party = Record::new(IMPORTER, [3; 16], b"Nordlicht");
+    let open = Personal::Open {
+        salt: [3; 16],
+        value: "Nordlicht".to_owned(),
+    };
+    assert_eq!(open.sealed(), Personal::Sealed(party.id()));
+    let verified = |kind, bytes: &[u8]| Record::verified(party.id(), kind, bytes.to_vec());
+    assert_eq!(verified(IMPORTER.code(), party.bytes()).unwrap(), party);
+    assert!(matches!(
+        verified(IMPORTER.code(), &party.bytes()[1..]),
+        Err(Error::Mismatch(_))
+    ));
+    assert!(matches!(verified(99, party.bytes()), Err(Error::Mismatch(_))));
+}
+
+#[test]
+fn no_byte_of_an_erased_record_stays_in_any_file_and_it_never_comes_back() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut store = Store::open(directory.path(), KEY).unwrap();
+    // Many sizes, in rounds: pages split, and cells are reused.
+    let mut kept = Vec::new();
+    for round in 0..4 {
+        let make = |no: u64| {
+            let word = if no.is_multiple_of(3) { "Staying" } else { "Vanishing" };
+            match no % 4 {
+                0 => record(
+                    Kind::Note,
+                    no,
+                    &format!("{word} ").repeat((no * no % 1500) as usize + 1),
+                ),
+                1 => Record::hit(
+                    u128::from(no).to_le_bytes(),
+                    &format!("{word} {no}"),
+                    "list/1",
+                    word.as_bytes(),
+                ),
+                _ => record(
+                    IMPORTER,
+                    no,
+                    &format!("{word} {no} {}", "x".repeat((no % 200) as usize)),
+                ),
+            }
+        };
+        let numbered: Vec<(u64, Record)> = (round * 500..(round + 1) * 500).map(|no| (no, make(no))).collect();
+        store.put(numbered.iter().map(|(_, record)| record)).unwrap();
+        let (stay, go): (Vec<_>, Vec<_>) = numbered.into_iter().partition(|(no, _)| no.is_multiple_of(3));
+        let (orphans, erased) = go.split_at(50);
+        apply(
+            &mut store,
+            1,
+            stay.iter().chain(erased).flat_map(|(no, record)| link(*no, record)),
+        );
+        assert!(store.checkpoint().unwrap());
+        assert!(occurrences(directory.path(), "vanishing") > 0);
+
+        apply(
+            &mut store,
+            2,
+            erased.iter().map(|(_, record)| Change::Erased(record.id())),
+        );
+        let unreferenced = store.unreferenced().unwrap();
+        assert_eq!(unreferenced.len(), orphans.len());
+        store
+            .delete_unreferenced(&[&unreferenced[..], &[stay[0].1.id()]].concat())
+            .unwrap();
+        store.put(erased.iter().map(|(_, record)| record)).unwrap();
+        assert!(store.checkpoint().unwrap());
+        assert_eq!(occurrences(directory.path(), "vanishing"), 0);
+        assert_eq!(store.get(erased[0].1.id()).unwrap(), Lookup::Erased);
+        assert_eq!(store.get(orphans[0].1.id()).unwrap(), Lookup::Missing);
+        kept.extend(stay);
+    }
+    drop(store);
+    let mut store = Store::open(directory.path(), KEY).unwrap();
+    for (_, record) in kept {
+        assert_eq!(store.get(record.id()).unwrap(), Lookup::Found(record));
+    }
+}
+
+#[test]
+fn a_history_counts_earlier_real_visits_in_any_spelling_and_follows_corrections() {
+    let mut store = Store::in_memory(KEY).unwrap();
+    let no = InspectionNo;
+    let first = add(&mut store, 1, IMPORTER, "Müller GmbH");
+    add(&mut store, 1, Kind::Party(PartyRole::Declarant), "Müller GmbH");
+    add(&mut store, 2, IMPORTER, "Müller AG");
+    add(&mut store, 3, IMPORTER, "Müller GmbH");
+    let container = String::new();
+    apply(
+        &mut store,
+        4,
+        [
+            Change::Withdrawn(no(3)),
+            Change::Visit {
+                no: no(4),
+                container,
+                exercise: true,
+            },
+        ],
+    );
+    add(&mut store, 4, IMPORTER, "Müller GmbH");
+    // This node learns of the visit and its outcome before it has the record.
+    let late = record(IMPORTER, 5, "muller gmbh");
+    apply(
+        &mut store,
+        5,
+        link(5, &late)
+            .into_iter()
+            .chain([Change::Examined(no(5), true), Change::Examined(no(1), true)]),
+    );
+    assert_eq!(store.wanted(0, 9).unwrap()[0].1, late.id());
+    store.put([&late]).unwrap();
+    let own = add(&mut store, 6, IMPORTER, "MÜLLER G.m.b.H.");
+    add(&mut store, 7, IMPORTER, "Müller GmbH");
+
+    let history = |visits, examined, found| History {
+        visits,
+        examined,
+        found,
+    };
+    assert_eq!(store.history(own).unwrap(), history(2, 2, 2));
+    assert_eq!(store.history(first).unwrap(), History::default());
+    apply(&mut store, 8, [Change::Examined(no(1), false), Change::Erased(first)]);
+    assert_eq!(
+        store.history(own).unwrap(),
+        history(2, 2, 1),
+        "it is still the declarant there"
+    );
+    apply(&mut store, 9, [Change::Erased(late.id())]);
+    assert_eq!(store.history(own).unwrap(), history(1, 1, 0));
+
+    let found = store.search("LLER", 9, 2).unwrap();
+    assert_eq!(
+        Vec::from_iter(found.iter().map(|one| one.name.as_str())),
+        ["Müller GmbH", "Müller AG"]
+    );
+    assert_eq!(found[0].history, history(3, 1, 0));
+    assert_eq!(
+        Vec::from_iter(found[0].visits.iter().map(|visit| visit.inspection.0)),
+        [7, 6]
+    );
+}
+
+#[test]
+fn a_hit_is_known_for_its_inspection_and_once_dismissed_for_all() {
+    let mut store = Store::in_memory(KEY).unwrap();
+    let hit = Record::hit([1; 16], "Zarvenko LLC", "ofac/12", b"{}");
+    store.put([&hit]).unwrap();
+    assert_eq!(
+        store.get(hit.id()).unwrap().map(Record::into_content),
+        Lookup::Found(b"{}".to_vec())
+    );
+    let known = |store: &Store, entry, no| store.known_hit("ZARVENKO llc", entry, InspectionNo(no)).unwrap();
+    assert_eq!(known(&store, "ofac/12", 1), KnownHit::New);
+    apply(&mut store, 1, link(1, &hit));
+    assert_eq!(
+        (known(&store, "ofac/12", 1), known(&store, "ofac/12", 2)),
+        (KnownHit::Logged, KnownHit::New)
+    );
+    apply(&mut store, 2, [Change::Dismissed(hit.id())]);
+    assert_eq!(
+        (known(&store, "ofac/12", 2), known(&store, "ofac/13", 2)),
+        (KnownHit::Dismissed, KnownHit::New)
+    );
+}
+
+#[test]
+fn the_records_about_a_name_leave_out_other_parties_and_watch_lists() {
+    let mut store = Store::in_memory(KEY).unwrap();
+    let mut expected = vec![
+        add(&mut store, 1, IMPORTER, "Ana Roe"),
+        add(&mut store, 1, Kind::Note, "doors welded"),
+        add(&mut store, 1, Kind::Photo, "jpeg"),
+        add(&mut store, 2, Kind::Note, "same driver as for ANA ROE."),
+    ];
+    let number = record(IMPORTER, 9, "DE4711");
+    store.put([&number]).unwrap();
+    apply(
+        &mut store,
+        1,
+        link(1, &number)
+            .into_iter()
+            .chain([Change::Paired(number.id(), expected[0])]),
+    );
+    expected.extend([number.id(), add(&mut store, 5, Kind::Note, "see de 4711")]);
+    assert_eq!(store.about("DE4711").unwrap(), store.about("Ana Roe").unwrap());
+    add(&mut store, 1, Kind::Party(PartyRole::Carrier), "Blue Line");
+    add(&mut store, 2, IMPORTER, "Ana Roeder");
+    add(&mut store, 3, Kind::Note, "called Ana Roeder");
+    add(&mut store, 4, Kind::WatchList, "name\nAna Roe");
+    expected.sort();
+    assert_eq!(
+        Vec::from_iter(store.about("ana roe").unwrap().iter().map(|record| record.id)),
+        expected
+    );
+}
+
+#[test]
+fn records_expire_by_the_period_of_their_inspection_or_owner() {
+    let mut store = Store::in_memory(KEY).unwrap();
+    let [ordinary, found, seized, late] = [1, 2, 3, 4].map(|no| add(&mut store, no, IMPORTER, "Ana Roe"));
+    let lists = [1, 2].map(|seed| record(Kind::WatchList, seed, "list"));
+    store.put(&lists).unwrap();
+    let import = |list: &Record| Change::Standing {
+        id: list.id(),
+        owner: "list/un".to_owned(),
+        until: None,
+    };
+    let no = InspectionNo;
+    apply(
+        &mut store,
+        5,
+        [
+            Change::Examined(no(2), true),
+            Change::Seized(no(3), true),
+            import(&lists[0]),
+        ],
+    );
+    apply(&mut store, 50, [Change::Departed(no(4)), import(&lists[1])]);
+    let expired = |store: &Store, ordinary, found, lists_before| {
+        let [ordinary, found, before] = [ordinary, found, lists_before].map(Timestamp);
+        let due = store.expired(
+            Cutoffs {
+                ordinary,
+                found,
+                lists: before,
+            },
+            9,
+            |record| record.id != lists[1].id(),
+        );
+        Vec::from_iter(due.unwrap().iter().map(|record| record.id))
+    };
+    assert_eq!(expired(&store, 50, 0, 50), [ordinary]);
+    apply(&mut store, 60, [Change::Erased(ordinary)]);
+    assert_eq!(expired(&store, 51, 51, 51), [found, seized, late, lists[0].id()]);
+}
+
+#[test]
+fn a_copy_of_a_store_in_use_restores_and_holds_up_checkpoints_meanwhile() {
+    let (directory, restored) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let mut store = Store::open(directory.path(), KEY).unwrap();
+    let photo = add(&mut store, 1, Kind::Photo, &"x".repeat(9 << 20));
+    let name = add(&mut store, 2, IMPORTER, "Ana Roe");
+    let parts = Parts::read(directory.path()).unwrap();
+    let later = add(&mut store, 3, IMPORTER, "Blue Line");
+    assert!(!store.checkpoint().unwrap());
+    for part in parts {
+        let (name, part) = part.unwrap();
+        Parts::restore(restored.path(), &name, &part).unwrap();
+    }
+    assert!(store.checkpoint().unwrap());
+    assert!(Parts::restore(restored.path(), "../records.sqlite.1", b"").is_err());
+
+    let mut copy = Store::open(restored.path(), [0; 32]).unwrap();
+    copy.forget_log().unwrap();
+    assert_eq!(
+        (copy.cursor().unwrap(), copy.unreferenced().unwrap()),
+        (Cursor::default(), vec![photo, name])
+    );
+    assert_eq!(
+        (copy.get(photo).unwrap(), copy.get(later).unwrap()),
+        (store.get(photo).unwrap(), Lookup::Missing)
+    );
+}

@@ -1,0 +1,275 @@
+//! The replicated, erasable personal data store. Commands and the log hold only commitments to its records.
+//!
+//! A record is durable on a quorum before a command refers to it. Each node follows the log to link records to inspections and
+//! to erase them (`follow`), and fetches those that it lacks (`upkeep`). `docs/adr/personal-data.md` explains the design.
+
+mod expiry;
+mod follow;
+mod parties;
+mod peers;
+mod pieces;
+mod replica;
+mod sealing;
+mod serve;
+mod upkeep;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use portcullis_config::NodeConfig;
+use portcullis_consensus::{Connector, Consensus, Disk};
+use portcullis_domain::id::{ClusterId, Digest};
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::outcome::{Refusal, RefusalReason};
+use portcullis_domain::version::Rule;
+use portcullis_personal::{CONTENT_MAX, Error, Record, Store};
+pub(crate) use portcullis_personal::{Kind, KnownHit, Lookup};
+use portcullis_wire::{InvalidField, status};
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, timeout};
+use tokio_util::sync::CancellationToken;
+use tonic::Status;
+
+pub(crate) use self::expiry::erasures;
+pub(crate) use self::parties::NamedParty;
+use self::peers::Peers;
+use self::replica::Replica;
+pub(crate) use self::serve::ReplicaService;
+use crate::heartbeat::Heartbeats;
+use crate::tasks::supervise;
+
+/// The reason of an error after which the call can be retried.
+const UNAVAILABLE: &str = "PERSONAL_DATA_UNAVAILABLE";
+const RETRY_AFTER: Duration = Duration::from_millis(200);
+/// How long a query waits for the replica to catch up with the log.
+const CATCH_UP_WITHIN: Duration = Duration::from_secs(2);
+
+/// The store, as one node uses it. Clones share it.
+#[derive(Clone)]
+pub(crate) struct PersonalData(Arc<Shared>);
+
+struct Shared {
+    consensus: Consensus,
+    replica: Replica,
+    peers: Peers,
+    /// The timeout of a call.
+    call: Duration,
+    /// Records that this node stored for a command that may still be in flight, each until a time.
+    pins: Mutex<BTreeMap<Digest, Instant>>,
+    /// When the leader last confirmed a cluster version below 3.
+    version_checked: Mutex<Option<Instant>>,
+    /// When a history last waited for the replica.
+    history_synced: Mutex<Option<Instant>>,
+    /// How many log entries the replica has applied, and the most that a query has waited for.
+    consumed: watch::Sender<u64>,
+    awaited: watch::Sender<u64>,
+    /// How many batches with erasures this process has applied, and that count when the last completed purge began.
+    erasures: watch::Sender<u64>,
+    purged: watch::Sender<Option<u64>>,
+    /// The log has referred to a record that is not here.
+    lacking: Notify,
+}
+
+impl fmt::Debug for PersonalData {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PersonalData").finish_non_exhaustive()
+    }
+}
+
+impl PersonalData {
+    /// Starts the store's background tasks, which run until `stop`.
+    pub(crate) fn start(
+        cluster: ClusterId,
+        config: &NodeConfig,
+        disk: Arc<dyn Disk>,
+        consensus: &Consensus,
+        connector: &Connector,
+        heartbeats: &Heartbeats,
+        stop: &CancellationToken,
+    ) -> Self {
+        let personal = Self(Arc::new(Shared {
+            consensus: consensus.clone(),
+            replica: Replica::new(disk, &config.node.data_dir),
+            peers: Peers::new(cluster, consensus.clone(), Arc::clone(connector), heartbeats.clone()),
+            call: config.limits.call,
+            pins: Mutex::default(),
+            version_checked: Mutex::default(),
+            history_synced: Mutex::default(),
+            consumed: watch::Sender::new(0),
+            awaited: watch::Sender::new(0),
+            erasures: watch::Sender::new(0),
+            purged: watch::Sender::new(None),
+            lacking: Notify::new(),
+        }));
+        let tasks = heartbeats.tasks();
+        supervise!(tasks, "personal-data", stop, [personal], personal.follow(stop));
+        supervise!(tasks, "personal-data-expiry", stop, [personal], personal.expire(stop));
+        supervise!(tasks, "personal-data-refill", stop, [personal], async move {
+            stop.run_until_cancelled(personal.keep_filled()).await;
+        });
+        supervise!(tasks, "personal-data-purge", stop, [personal], async move {
+            stop.run_until_cancelled(personal.keep_purged()).await;
+        });
+        personal
+    }
+
+    /// Stores a record on a quorum and returns its commitment. It is deleted unless a log entry refers to it within a minute.
+    pub(crate) async fn put(&self, kind: Kind, content: Vec<u8>) -> Result<Digest, Status> {
+        self.put_record(Record::new(kind, rand::random(), &content)).await
+    }
+
+    /// Like [`Self::put`], for a hit of the party or container `name` on the list entry `entry`. It is erased with that name.
+    pub(crate) async fn put_hit(&self, name: &str, entry: &str, content: Vec<u8>) -> Result<Digest, Status> {
+        self.put_record(Record::hit(rand::random(), name, entry, &content))
+            .await
+    }
+
+    async fn put_record(&self, record: Record) -> Result<Digest, Status> {
+        if record.bytes().len() > CONTENT_MAX + portcullis_personal::SALT_BYTES {
+            let why = format!("it has more than {} MiB", CONTENT_MAX >> 20);
+            return Err(status::invalid(&InvalidField::new("content", why)));
+        }
+        self.learn_version().await?;
+        if !self.0.consensus.peek(is_enabled) {
+            let why = "this needs cluster version 3; upgrade every node, then run `portcullis cluster upgrade finish`";
+            return Err(status::refused(&Refusal::new(RefusalReason::VersionNotActive, "", why)));
+        }
+        let id = record.id();
+        self.store(vec![Arc::new(record)]).await.map(|()| id)
+    }
+
+    /// Makes records durable on this node and on a quorum.
+    async fn store(&self, records: Vec<Arc<Record>>) -> Result<(), Status> {
+        let shared = &*self.0;
+        let pin = || {
+            let (mut pins, until) = (
+                shared.pins.lock().unwrap_or_else(PoisonError::into_inner),
+                Instant::now() + shared.call,
+            );
+            pins.extend(records.iter().map(|record| (record.id(), until)));
+        };
+        pin();
+        let (here, there) = futures::join!(
+            shared.replica.put(records.clone()),
+            shared.peers.replicate(&records, shared.call)
+        );
+        here.map_err(not_stored)?;
+        there.map_err(|why| no_quorum(&why))?;
+        // The time for the command starts now.
+        pin();
+        Ok(())
+    }
+
+    /// The content of a record, from another node if this one lacks it. `Missing` means that no member has it.
+    pub(crate) async fn get(&self, id: Digest) -> Result<Lookup, Status> {
+        let (mut found, responded) = self.records(vec![id]).await?;
+        match found.pop().unwrap_or(Lookup::Missing) {
+            Lookup::Missing if !responded => Err(unavailable(format!(
+                "record {id} is on no node that responds; start the nodes that are down, and retry"
+            ))),
+            found => Ok(found.map(Record::into_content)),
+        }
+    }
+
+    /// A note, for display.
+    pub(crate) async fn text(&self, id: Option<Digest>) -> Result<String, Status> {
+        let (mut found, _) = self.records(Vec::from_iter(id)).await?;
+        Ok(match found.pop() {
+            None => String::new(),
+            Some(Lookup::Found(note)) => String::from_utf8_lossy(note.content()).into_owned(),
+            Some(Lookup::Erased) => "(erased)".to_owned(),
+            Some(Lookup::Missing) => "(unavailable)".to_owned(),
+        })
+    }
+
+    /// One result for each id, and whether every node that was asked has responded.
+    async fn records(&self, ids: Vec<Digest>) -> Result<(Vec<Lookup<Record>>, bool), Status> {
+        if ids.is_empty() {
+            return Ok((Vec::new(), true));
+        }
+        let here = move |store: &mut Store| ids.into_iter().map(|id| Ok((id, store.get(id)?))).collect();
+        let mut found: Vec<(Digest, Lookup<Record>)> = self.read(here).await?;
+        let missing = found.iter().filter(|(_, record)| *record == Lookup::Missing);
+        let missing: Vec<Digest> = missing.map(|(id, _)| *id).collect();
+        let mut responded = true;
+        if !missing.is_empty() {
+            self.0.lacking.notify_one();
+            let fetched;
+            (fetched, responded) = Box::pin(self.0.peers.fetch(&missing, usize::MAX)).await;
+            for (id, record) in &mut found {
+                if let Some(fetched) = fetched.get(id) {
+                    *record = fetched.clone();
+                }
+            }
+        }
+        Ok((found.into_iter().map(|(_, record)| record).collect(), responded))
+    }
+
+    /// Runs a query on this node's replica as it is.
+    pub(crate) async fn read<T: Send + 'static>(
+        &self,
+        query: impl FnOnce(&mut Store) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, Status> {
+        self.0.replica.with(query).await.map_err(unavailable)
+    }
+
+    /// Waits briefly until the replica has applied `log_size` entries.
+    pub(crate) async fn caught_up(&self, log_size: u64) -> Result<(), Status> {
+        timeout(CATCH_UP_WITHIN, self.consumed(log_size)).await.map_err(|_| {
+            let consumed = *self.0.consumed.borrow();
+            unavailable(format!(
+                "the personal data store of this node is catching up with the decision log ({consumed} of {log_size} entries); \
+                 retry, or use another node"
+            ))
+        })
+    }
+
+    /// Like [`Self::caught_up`], and fetches the records that the replica lacks. Returns how many no node has returned.
+    pub(crate) async fn completed(&self, log_size: u64) -> Result<u64, Status> {
+        self.caught_up(log_size).await?;
+        let refilled = timeout(2 * CATCH_UP_WITHIN, Box::pin(self.refill())).await;
+        let why = "this node is still fetching personal data from the others; retry, or use another node";
+        refilled.map_err(|_| unavailable(why))?.map_err(unavailable)
+    }
+
+    async fn consumed(&self, log_size: u64) {
+        if *self.0.consumed.borrow() < log_size {
+            self.0.awaited.send_modify(|awaited| *awaited = log_size.max(*awaited));
+            let _ = self
+                .0
+                .consumed
+                .subscribe()
+                .wait_for(|consumed| *consumed >= log_size)
+                .await;
+        }
+    }
+}
+
+fn is_enabled(ledger: &Ledger) -> bool {
+    ledger.holds(Rule::PersonalDataIsErasable)
+}
+
+/// A read that failed.
+fn unavailable(why: impl fmt::Display) -> Status {
+    status::unavailable(UNAVAILABLE, &why.to_string(), RETRY_AFTER)
+}
+
+/// A write that failed before its command was proposed.
+fn not_stored(why: impl fmt::Display) -> Status {
+    status::not_applied(UNAVAILABLE, &why.to_string(), RETRY_AFTER)
+}
+
+fn no_quorum(why: &str) -> Status {
+    status::not_applied("NO_QUORUM", why, RETRY_AFTER)
+}
+
+/// The error of a write whose read from the store failed before anything was proposed.
+pub(crate) fn not_applied(read: Status) -> Status {
+    not_stored(
+        read.message()
+            .trim_start_matches(UNAVAILABLE)
+            .trim_start_matches([':', ' ']),
+    )
+}

@@ -1,0 +1,127 @@
+//! Retention: the leader has records erased once their retention period has passed.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::outcome::Outcome;
+use portcullis_domain::privacy::{ERASED_MAX, Record};
+use portcullis_personal::{Cutoffs, Linked};
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+
+use super::{PersonalData, is_enabled};
+use crate::actor_ports::unstamped;
+use crate::tasks::{self, while_leader};
+
+/// Between two searches, unless the retention periods change.
+const EVERY: Duration = Duration::from_secs(60);
+const POLL: Duration = Duration::from_secs(1);
+/// A superseded watch list is kept for this many days at most. Lists are large, and may be imported daily.
+const LIST_DAYS_MAX: u32 = 7;
+const DAY_MS: u64 = 24 * 3600 * 1000;
+
+/// The record lists of the commands that erase `records`. A record is named with each of its inspections, so that the ledger
+/// checks every legal hold.
+pub(crate) fn erasures(records: &[Linked]) -> Vec<Vec<Record>> {
+    let mut commands: Vec<Vec<Record>> = Vec::new();
+    for record in records {
+        let mut named: Vec<Record> = record
+            .inspections
+            .iter()
+            .take(ERASED_MAX)
+            .map(|no| (Some(*no), record.id))
+            .collect();
+        if named.is_empty() {
+            named.push((None, record.id));
+        }
+        match commands
+            .last_mut()
+            .filter(|last| last.len() + named.len() <= ERASED_MAX)
+        {
+            Some(last) => last.extend(named),
+            None => commands.push(named),
+        }
+    }
+    commands
+}
+
+/// The records of lists, rules and holds that are in force, and the key of the draw.
+fn in_force(ledger: &Ledger) -> BTreeSet<Digest> {
+    let rules = ledger
+        .rules()
+        .filter(|(_, rule)| !rule.has_ended(ledger.now()))
+        .map(|(_, rule)| rule.spec.note);
+    let lists = ledger.watch_lists().map(|one| one.list.record);
+    let holds = ledger.container_holds().map(|(_, hold)| hold.note);
+    rules
+        .chain(lists)
+        .chain(holds)
+        .chain(ledger.draw_key().map(|key| key.secret))
+        .collect()
+}
+
+impl PersonalData {
+    /// Works whenever this node leads, until `stop`.
+    pub(super) async fn expire(self, stop: CancellationToken) {
+        let (consensus, personal) = (&self.0.consensus, &self);
+        let work = |ended: CancellationToken| async move {
+            let mut last = None;
+            while timeout(POLL, ended.cancelled()).await.is_err() {
+                let retention = consensus.peek(|ledger| is_enabled(ledger).then(|| ledger.privacy_retention()));
+                let Some(retention) = retention else { continue };
+                let recent = |(seen, at): (_, tokio::time::Instant)| seen == retention && at.elapsed() < EVERY;
+                if last.is_some_and(recent) {
+                    continue;
+                }
+                let Some(more) = ended.run_until_cancelled(personal.expire_some()).await else {
+                    return;
+                };
+                tasks::attempted(more.is_ok());
+                last = matches!(more, Ok(false)).then(|| (retention, tokio::time::Instant::now()));
+            }
+        };
+        while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
+    }
+
+    /// Returns whether more records may be due.
+    async fn expire_some(&self) -> Result<bool, portcullis_personal::Error> {
+        let consensus = &self.0.consensus;
+        let view = consensus.view();
+        self.consumed(view.log_size).await;
+        let due = self.0.replica.with(move |store| {
+            let (ledger, retention) = (&view.ledger, view.ledger.privacy_retention());
+            // One millisecond more, so that a period of 0 days includes the newest entry.
+            let before = |days: u32| Timestamp((ledger.now().0 + 1).saturating_sub(u64::from(days) * DAY_MS));
+            let cutoffs = Cutoffs {
+                ordinary: before(retention.days),
+                found: before(retention.found_days),
+                lists: before(retention.days.min(LIST_DAYS_MAX)),
+            };
+            let in_force = in_force(ledger);
+            store.expired(cutoffs, 10 * ERASED_MAX, |record| {
+                let needed = |no: &InspectionNo| {
+                    ledger.inspection(*no).is_some() || ledger.is_under_legal_hold(*no) || no.0 > ledger.number().0
+                };
+                !in_force.contains(&record.id) && !record.inspections.iter().any(needed)
+            })
+        });
+        let due = due.await?;
+        for records in erasures(&due) {
+            let command = unstamped(
+                CommandBody::Cluster(ClusterCommand::ExpirePersonalData { records }),
+                String::new(),
+            );
+            // A legal hold may have come in between, or the term may have ended.
+            if !matches!(
+                consensus.propose(vec![command]).await.pop(),
+                Some(Ok(Outcome::Applied(_)))
+            ) {
+                break;
+            }
+        }
+        Ok(!due.is_empty())
+    }
+}

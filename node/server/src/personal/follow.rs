@@ -1,0 +1,201 @@
+//! Applies the decision log to this node's replica.
+
+use std::time::Duration;
+
+use anyhow::Context as _;
+use portcullis_domain::codec;
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::finding::is_exercise;
+use portcullis_domain::id::InspectionNo;
+use portcullis_domain::inspection::Ruling;
+use portcullis_domain::manifest::{Party, Personal};
+use portcullis_domain::targeting::Action;
+use portcullis_domain::version::Rule;
+use portcullis_personal::{Change, Cursor, Store};
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+
+use super::PersonalData;
+use crate::projection::{self, Batch, Consumer};
+use crate::tasks;
+
+/// The pause between batches while nothing waits, which lets changes be written together.
+const PAUSE: Duration = Duration::from_millis(50);
+/// A replica that is this many entries behind does not pause.
+const FAR_BEHIND: u64 = 256;
+/// Without changes, the cursor is written only once in this many entries.
+const UNSAVED_MAX: u64 = 50_000;
+
+impl PersonalData {
+    pub(super) async fn follow(self, stop: CancellationToken) {
+        let consensus = self.0.consensus.clone();
+        let linker = Linker {
+            personal: self,
+            saved: Cursor::default(),
+        };
+        projection::follow(linker, &consensus, 0, &stop).await;
+    }
+}
+
+struct Linker {
+    personal: PersonalData,
+    saved: Cursor,
+}
+
+impl Consumer for Linker {
+    async fn resume(&mut self, _: u64) -> anyhow::Result<u64> {
+        let shared = &self.personal.0;
+        self.saved = shared.replica.with(|store| store.cursor()).await?;
+        shared
+            .consumed
+            .send_modify(|consumed| *consumed = self.saved.next.max(*consumed));
+        Ok(self.saved.next)
+    }
+
+    async fn consume(&mut self, batch: Batch) -> anyhow::Result<()> {
+        let (shared, mut cursor, mut changes) = (&self.personal.0, self.saved, Vec::new());
+        let Some(next) = batch.last().map(|(entry, _)| entry + 1) else {
+            return Ok(());
+        };
+        cursor.next = next;
+        for (entry, bytes) in batch {
+            // Never skipped: it could be an erasure.
+            let leaf: Leaf = codec::from_bytes(&bytes).with_context(|| format!("decoding entry {entry}"))?;
+            match &leaf.event {
+                Event::VersionActivated { version } => {
+                    cursor.linking = *version >= Rule::PersonalDataIsErasable.since().number();
+                }
+                event if cursor.linking => {
+                    changes.extend(changes_of(event).into_iter().map(|change| (leaf.at, change)))
+                }
+                _ => {}
+            }
+            tokio::task::coop::consume_budget().await;
+        }
+        if !changes.is_empty() || cursor.linking != self.saved.linking || next > self.saved.next + UNSAVED_MAX {
+            let erases = changes.iter().any(|(_, change)| matches!(change, Change::Erased(_)));
+            let apply = move |store: &mut Store| store.apply(&changes, cursor).and_then(|()| store.wanted(0, 1));
+            let wanted = shared.replica.with(apply).await;
+            // Also after an error, which may have come after the commit.
+            if erases {
+                shared.erasures.send_modify(|count| *count += 1);
+            }
+            if !wanted?.is_empty() {
+                shared.lacking.notify_one();
+            }
+            self.saved = cursor;
+        }
+        shared.consumed.send_modify(|consumed| *consumed = next.max(*consumed));
+        tasks::set_cursor(next);
+        let log_size = *shared.consensus.changes().borrow();
+        if log_size < next + FAR_BEHIND {
+            let _ = timeout(PAUSE, shared.awaited.subscribe().wait_for(|awaited| *awaited > next)).await;
+        }
+        Ok(())
+    }
+}
+
+fn changes_of(event: &Event) -> Vec<Change> {
+    let visit = |no: &InspectionNo, container: &EquipmentId, exercise| Change::Visit {
+        no: *no,
+        container: container.to_string(),
+        exercise,
+    };
+    let standing = |id, owner, until| Change::Standing { id, owner, until };
+    let records = event.personal_records();
+    let declaration = match event {
+        Event::Announced { announcement, .. } => Some(&announcement.manifest),
+        Event::Amended { declaration, .. } => declaration.as_ref(),
+        _ => None,
+    };
+    let pairs = declaration.filter(|_| records.len() > 1).map(|one| pairs(&one.parties));
+    let mut changes = match event {
+        Event::Announced {
+            inspection,
+            announcement,
+            findings,
+        } if !records.is_empty() || is_exercise(findings) => {
+            vec![visit(inspection, &announcement.equipment, is_exercise(findings))]
+        }
+        Event::Amended {
+            inspection, equipment, ..
+        }
+        | Event::Selected {
+            inspection, equipment, ..
+        }
+        | Event::PhotoAdded {
+            inspection, equipment, ..
+        } if !records.is_empty() => {
+            vec![visit(inspection, equipment, false)]
+        }
+        Event::ExaminationRecorded {
+            inspection,
+            equipment,
+            examination,
+            ..
+        } => {
+            vec![
+                visit(inspection, equipment, false),
+                Change::Examined(*inspection, !examination.finds.is_empty()),
+            ]
+        }
+        Event::Adjudicated {
+            inspection,
+            equipment,
+            ruling,
+            ..
+        }
+        | Event::Ruled {
+            inspection,
+            equipment,
+            ruling,
+            ..
+        } => {
+            let seized = *ruling == Ruling::Seize;
+            let visit = seized.then(|| visit(inspection, equipment, false));
+            visit.into_iter().chain([Change::Seized(*inspection, seized)]).collect()
+        }
+        Event::Departed { inspection, .. } => vec![Change::Departed(*inspection)],
+        Event::Withdrawn { inspection, .. } => vec![Change::Withdrawn(*inspection)],
+        Event::HoldPlaced {
+            inspection,
+            equipment,
+            note,
+        } => {
+            let visit = inspection.iter().map(|no| visit(no, equipment, false));
+            visit
+                .chain([standing(*note, format!("hold/{equipment}"), None)])
+                .collect()
+        }
+        Event::Approved { action, .. } => match action {
+            Action::LiftHold { equipment } => vec![Change::Ended(format!("hold/{equipment}"))],
+            Action::ReverseSeizure { inspection } => vec![Change::Seized(*inspection, false)],
+            Action::DismissHit { hit, .. } => vec![Change::Dismissed(*hit)],
+            Action::Waive { .. } => Vec::new(),
+        },
+        Event::RuleAdded { rule, spec } => vec![standing(spec.note, format!("rule/{}", rule.0), spec.until)],
+        Event::RuleRetired { rule, .. } => vec![Change::Ended(format!("rule/{}", rule.0))],
+        Event::ListImported { list } => vec![standing(list.record, format!("list/{}", list.name), None)],
+        Event::ListRemoved { name, .. } => vec![Change::Ended(format!("list/{name}"))],
+        Event::DrawKeySet { secret, .. } => vec![standing(*secret, "draw".to_owned(), None)],
+        Event::PersonalDataErased { records, .. } => records.iter().map(|(_, id)| Change::Erased(*id)).collect(),
+        _ => Vec::new(),
+    };
+    changes.extend(records.into_iter().filter_map(|(no, id)| Some(Change::Linked(no?, id))));
+    changes.extend(pairs.into_iter().flatten());
+    changes
+}
+
+/// A declaration gives a party's number and name as exactly two adjacent entries of one role.
+fn pairs(parties: &[Party]) -> Vec<Change> {
+    let runs = parties.chunk_by(|one, next| one.role == next.role);
+    let pair = |run: &[Party]| match run {
+        [one, other] => match (one.identity.sealed(), other.identity.sealed()) {
+            (Personal::Sealed(one), Personal::Sealed(other)) => Some(Change::Paired(one, other)),
+            _ => None,
+        },
+        _ => None,
+    };
+    runs.filter_map(pair).collect()
+}

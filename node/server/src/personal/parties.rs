@@ -1,0 +1,110 @@
+//! The parties of an inspection, and what is known about them.
+
+use std::sync::PoisonError;
+use std::time::Duration;
+
+use portcullis_domain::id::{Digest, InspectionNo};
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::manifest::{PartyRole, Personal};
+use portcullis_domain::selection::History;
+use portcullis_personal::Record;
+use tokio::time::Instant;
+use tonic::Status;
+
+use super::{KnownHit, Lookup, PersonalData};
+
+/// A history may miss what was logged this recently, so that a run of selections does not wait for the replica each time.
+const HISTORY_LAG: Duration = Duration::from_millis(50);
+/// Selections do not wait for a replica that is this many entries behind: it is being rebuilt.
+const FAR_BEHIND: u64 = 100_000;
+
+/// A party of a manifest.
+#[derive(Clone)]
+pub(crate) struct NamedParty {
+    pub(crate) role: PartyRole,
+    /// The commitment in the manifest.
+    pub(crate) id: Digest,
+    /// UTF-8.
+    pub(crate) name: Lookup,
+}
+
+impl PersonalData {
+    /// The parties of an inspection, in the order of its declarations.
+    pub(crate) async fn parties(&self, case: &Inspection) -> Result<Vec<NamedParty>, Status> {
+        // Names from before cluster version 3 are in the ledger while their inspection is open.
+        let old = self.0.consensus.peek(|ledger| ledger.personal(case.no).to_vec());
+        let mut parties = Vec::new();
+        for party in case.each_declaration().iter().flat_map(|one| &one.parties) {
+            let sealed = party.identity.sealed();
+            let Personal::Sealed(id) = sealed else { continue };
+            let name = old.iter().find_map(|old| match &old.identity {
+                Personal::Open { value, .. } if old.identity.sealed() == sealed => Some(value.clone().into_bytes()),
+                _ => None,
+            });
+            let (role, name) = (party.role, name.map_or(Lookup::Missing, Lookup::Found));
+            parties.push(NamedParty { role, id, name });
+        }
+        if self.0.consensus.peek(super::is_enabled) {
+            let unnamed: Vec<_> = parties
+                .iter_mut()
+                .filter(|party| party.name == Lookup::Missing)
+                .collect();
+            let (records, _) = self.records(unnamed.iter().map(|party| party.id).collect()).await?;
+            for (party, record) in unnamed.into_iter().zip(records) {
+                party.name = record.map(Record::into_content);
+            }
+        }
+        Ok(parties)
+    }
+
+    /// Replaces the names of an inspection's parties by their roles, such as `[importer]`.
+    pub(crate) async fn redact(&self, case: &Inspection, text: &str) -> Result<String, Status> {
+        Ok(redacted(&self.parties(case).await.map_err(super::not_applied)?, text))
+    }
+
+    /// The earlier visits of the trader that a party names, as far as this node knows them.
+    pub(crate) async fn history(&self, party: Digest) -> Result<History, Status> {
+        let synced = &self.0.history_synced;
+        let last = *synced.lock().unwrap_or_else(PoisonError::into_inner);
+        if last.is_none_or(|at| at.elapsed() > HISTORY_LAG) {
+            self.try_to_catch_up().await;
+            *synced.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+        }
+        self.read(move |store| store.history(party)).await
+    }
+
+    /// What is known about a hit of the party or container `name` on the list entry `entry`. In doubt it is new.
+    pub(crate) async fn known_hits(
+        &self,
+        name: &str,
+        entry: &str,
+        inspection: InspectionNo,
+    ) -> Result<KnownHit, Status> {
+        self.try_to_catch_up().await;
+        let (name, entry) = (name.to_owned(), entry.to_owned());
+        self.read(move |store| store.known_hit(&name, &entry, inspection)).await
+    }
+
+    async fn try_to_catch_up(&self) {
+        let log_size = *self.0.consensus.changes().borrow();
+        let consumed = *self.0.consumed.borrow();
+        if log_size < consumed + FAR_BEHIND {
+            let _ = self.caught_up(log_size).await;
+        }
+    }
+}
+
+pub(super) fn redacted(parties: &[NamedParty], text: &str) -> String {
+    let named = parties.iter().filter_map(|party| {
+        let Lookup::Found(name) = &party.name else { return None };
+        let placeholder = match party.role {
+            PartyRole::Importer => "[importer]",
+            PartyRole::Exporter => "[exporter]",
+            PartyRole::Declarant => "[declarant]",
+            PartyRole::Agent => "[agent]",
+            PartyRole::Carrier => "[carrier]",
+        };
+        Some((std::str::from_utf8(name).ok()?, placeholder))
+    });
+    portcullis_personal::redact(text, &named.collect::<Vec<_>>())
+}

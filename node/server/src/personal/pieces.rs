@@ -1,0 +1,71 @@
+//! Records as a stream of pieces that each fit into a gRPC message.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use portcullis_domain::id::Digest;
+use portcullis_personal::{CONTENT_MAX, Lookup, Record, SALT_BYTES};
+use portcullis_proto::internal::v1::PersonalPiece;
+use tonic::{Status, Streaming};
+
+const PIECE_BYTES: usize = 1 << 20;
+
+pub(super) fn split(record: Arc<Record>) -> impl Iterator<Item = PersonalPiece> + Send + 'static {
+    (0..record.bytes().len()).step_by(PIECE_BYTES).map(move |start| {
+        let bytes = record.bytes();
+        let data = Bytes::copy_from_slice(&bytes[start..bytes.len().min(start + PIECE_BYTES)]);
+        match start {
+            0 => PersonalPiece {
+                kind: record.kind().code().into(),
+                length: bytes.len() as u32,
+                data,
+                ..erased(record.id())
+            },
+            _ => PersonalPiece {
+                data,
+                ..PersonalPiece::default()
+            },
+        }
+    })
+}
+
+pub(super) fn erased(id: Digest) -> PersonalPiece {
+    PersonalPiece {
+        id: Bytes::copy_from_slice(&id.0),
+        ..PersonalPiece::default()
+    }
+}
+
+pub(super) fn decode_id(id: &[u8]) -> Result<Digest, Status> {
+    id.try_into()
+        .map(Digest)
+        .map_err(|_| Status::invalid_argument("a record's id has 32 bytes"))
+}
+
+/// The next record of a stream, verified against its commitment.
+pub(super) async fn next(pieces: &mut Streaming<PersonalPiece>) -> Result<Option<(Digest, Lookup<Record>)>, Status> {
+    let Some(first) = pieces.message().await? else {
+        return Ok(None);
+    };
+    let (id, length) = (decode_id(&first.id)?, first.length as usize);
+    if first.kind == 0 {
+        return Ok(Some((id, Lookup::Erased)));
+    }
+    if length > SALT_BYTES + CONTENT_MAX {
+        return Err(Status::invalid_argument(format!(
+            "record {id} has more than {CONTENT_MAX} bytes"
+        )));
+    }
+    let mut bytes = first.data.to_vec();
+    while bytes.len() < length {
+        let piece = pieces.message().await?;
+        bytes.extend_from_slice(
+            &piece
+                .ok_or_else(|| Status::data_loss(format!("record {id} is truncated")))?
+                .data,
+        );
+    }
+    let record = Record::verified(id, u8::try_from(first.kind).unwrap_or(0), bytes);
+    let record = record.map_err(|error| Status::data_loss(error.to_string()))?;
+    Ok(Some((id, Lookup::Found(record))))
+}

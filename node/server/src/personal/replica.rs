@@ -1,0 +1,145 @@
+//! This node's replica of the store: one connection, used off the async threads, with group commit.
+
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use portcullis_consensus::{Blocking, Disk};
+use portcullis_domain::codec::{self, Canonical as _, Reader};
+use portcullis_domain::id::Digest;
+use portcullis_personal::{DIRECTORY, Error, Record, Store};
+use tokio::sync::{OwnedMutexGuard, oneshot};
+
+type Pending = (Vec<Arc<Record>>, oneshot::Sender<Result<(), Error>>);
+
+pub(super) struct Replica {
+    medium: Arc<Medium>,
+    /// Opened on first use, and again after a failure to open.
+    store: Arc<tokio::sync::Mutex<Option<Store>>>,
+    /// Writes that wait for the next commit.
+    pending: Arc<Mutex<Vec<Pending>>>,
+}
+
+/// SQLite cannot use a simulated disk. There the database is in memory, and a file for each commit lets records survive a restart.
+struct Medium {
+    disk: Arc<dyn Disk>,
+    directory: PathBuf,
+}
+
+impl Replica {
+    pub(super) fn new(disk: Arc<dyn Disk>, data_dir: &Path) -> Self {
+        let directory = data_dir.join(DIRECTORY);
+        Self {
+            medium: Arc::new(Medium { disk, directory }),
+            store: Arc::default(),
+            pending: Arc::default(),
+        }
+    }
+
+    pub(super) async fn with<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut Store) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, Error> {
+        self.run(Arc::clone(&self.store).lock_owned().await, work).await
+    }
+
+    async fn run<T: Send + 'static>(
+        &self,
+        mut store: OwnedMutexGuard<Option<Store>>,
+        work: impl FnOnce(&mut Store) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, Error> {
+        let medium = Arc::clone(&self.medium);
+        let blocking = if medium.disk.is_real() {
+            Blocking::Threads
+        } else {
+            Blocking::Inline
+        };
+        let open_and_work = move || match &mut *store {
+            Some(store) => work(store),
+            closed => work(closed.insert(medium.open()?)),
+        };
+        blocking.run(move || Ok(open_and_work())).await?
+    }
+
+    /// Stores records durably. Concurrent calls share one commit.
+    pub(super) async fn put(&self, records: Vec<Arc<Record>>) -> Result<(), Error> {
+        let (done, mut result) = oneshot::channel();
+        self.pending
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .push((records, done));
+        let interrupted = || Err(Error::Storage("the write was interrupted".to_owned()));
+        let store = tokio::select! {
+            biased;
+            result = &mut result => return result.unwrap_or_else(|_| interrupted()),
+            store = Arc::clone(&self.store).lock_owned() => store,
+        };
+        // Dropping these, as when the store cannot be opened, tells the other callers.
+        let batch = std::mem::take(&mut *self.pending.lock().unwrap_or_else(PoisonError::into_inner));
+        if !batch.is_empty() {
+            let medium = Arc::clone(&self.medium);
+            let commit = move |store: &mut Store| {
+                let records: Vec<&Record> = batch
+                    .iter()
+                    .flat_map(|(records, _)| records)
+                    .map(AsRef::as_ref)
+                    .collect();
+                let stored = medium.journal(&records).and_then(|()| store.put(records));
+                for (_, done) in batch {
+                    let _ = done.send(stored.clone());
+                }
+                Ok(())
+            };
+            self.run(store, commit).await?;
+        }
+        result.await.unwrap_or_else(|_| interrupted())
+    }
+}
+
+impl Medium {
+    fn open(&self) -> Result<Store, Error> {
+        if self.disk.is_real() {
+            return Store::open(&self.directory, rand::random());
+        }
+        let mut store = Store::in_memory(rand::random())?;
+        let mut names = match self.disk.exists(&self.directory) {
+            true => self.disk.list(&self.directory)?,
+            false => Vec::new(),
+        };
+        names.sort();
+        for name in names {
+            let file = self.disk.read(&self.directory.join(name))?;
+            let mut from = Reader::new(&file);
+            // What a crash has torn is fetched from other nodes.
+            let records: Vec<Record> = std::iter::from_fn(|| take_record(&mut from)).collect();
+            store.put(&records)?;
+        }
+        Ok(store)
+    }
+
+    fn journal(&self, records: &[&Record]) -> Result<(), Error> {
+        if self.disk.is_real() {
+            return Ok(());
+        }
+        let mut file = Vec::new();
+        for record in records {
+            file.extend(codec::to_bytes(&record.id()));
+            record.kind().code().put(&mut file);
+            (record.bytes().len() as u32).put(&mut file);
+            file.extend_from_slice(record.bytes());
+        }
+        if !self.disk.exists(&self.directory) {
+            self.disk.create_dir_all(&self.directory)?;
+            self.directory
+                .parent()
+                .map_or(Ok(()), |parent| self.disk.sync_dir(parent))?;
+        }
+        Ok(self
+            .disk
+            .publish(&self.directory.join(Digest::of(&file).to_string()), &file)?)
+    }
+}
+
+fn take_record(from: &mut Reader<'_>) -> Option<Record> {
+    let (id, kind, length) = (Digest::take(from).ok()?, u8::take(from).ok()?, u32::take(from).ok()?);
+    Record::verified(id, kind, from.take(length as usize, "record").ok()?.to_vec()).ok()
+}

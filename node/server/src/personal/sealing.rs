@@ -1,0 +1,238 @@
+//! Takes the names of parties out of commands before they are proposed, from cluster version 3 on.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, PoisonError};
+use std::time::Duration;
+
+use portcullis_consensus::Consistency;
+use portcullis_domain::command::{ExternalBody, ExternalCommand};
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::id::{Digest, InspectionNo};
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::manifest::{Manifest, Personal};
+use portcullis_domain::outcome::{Refusal, RefusalReason};
+use portcullis_domain::packed::PackedManifest;
+use portcullis_personal::{Kind, Lookup, Record};
+use portcullis_wire::status;
+use tokio::time::{Instant, timeout};
+use tonic::Status;
+
+use super::parties::redacted;
+use super::{NamedParty, PersonalData, is_enabled, no_quorum, not_applied, not_stored};
+use crate::closed;
+
+/// How long a node relies on the leader's word that the cluster is still below version 3.
+const OLD_VERSION_FOR: Duration = Duration::from_secs(1);
+
+/// The result of sealing some commands.
+#[must_use]
+pub(crate) struct Sealed<'a> {
+    personal: &'a PersonalData,
+    /// The records that were stored for them.
+    pinned: Vec<Digest>,
+    /// Why they could not be sealed, and the positions of those that needed it.
+    failure: Option<(Status, Vec<usize>)>,
+}
+
+impl Sealed<'_> {
+    /// The error for the command at this position, if it must not be proposed.
+    pub(crate) fn refusal(&self, at: usize) -> Option<Status> {
+        let (status, affected) = self.failure.as_ref()?;
+        affected.binary_search(&at).is_ok().then(|| status.clone())
+    }
+
+    /// Reports that every command was applied or refused, so that records which the log does not refer to can be deleted.
+    pub(crate) fn decided(self) {
+        for id in &self.pinned {
+            self.personal
+                .0
+                .pins
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .remove(id);
+        }
+    }
+}
+
+/// How a command names its inspection.
+enum Target<'a> {
+    Number(InspectionNo),
+    Container(&'a EquipmentId),
+}
+
+/// The part of a command that can hold a name.
+enum Sensitive<'a> {
+    Parties(&'a EquipmentId, &'a mut PackedManifest),
+    Reason(Target<'a>, &'a mut String),
+}
+
+fn sensitive(body: &mut ExternalBody) -> Option<Sensitive<'_>> {
+    let (equipment, manifest) = match body {
+        ExternalBody::Announce(announcement) => (&announcement.equipment, &mut announcement.manifest),
+        ExternalBody::Amend {
+            equipment, declaration, ..
+        } => (&*equipment, declaration.as_mut()?),
+        ExternalBody::Withdraw { equipment, reason } => {
+            return Some(Sensitive::Reason(Target::Container(equipment), reason));
+        }
+        ExternalBody::Adjudicate { inspection, reason, .. }
+        | ExternalBody::Decide { inspection, reason, .. }
+        | ExternalBody::AuthorizeRemoval { inspection, reason } => {
+            return Some(Sensitive::Reason(Target::Number(*inspection), reason));
+        }
+        _ => return None,
+    };
+    (!manifest.parties.is_empty()).then_some(Sensitive::Parties(equipment, manifest))
+}
+
+impl PersonalData {
+    /// Replaces parties by commitments whose records are durable on a quorum, in one round, and redacts reasons.
+    pub(crate) async fn seal(&self, commands: &mut [&mut ExternalCommand], within: Duration) -> Sealed<'_> {
+        let found = commands.iter_mut().enumerate();
+        let found = found.filter_map(|(at, command)| Some((at, sensitive(&mut command.body)?)));
+        let (affected, parts): (Vec<usize>, Vec<Sensitive<'_>>) = found.unzip();
+        let mut sealed = Sealed {
+            personal: self,
+            pinned: Vec::new(),
+            failure: None,
+        };
+        if !parts.is_empty() {
+            let result = timeout(within, Box::pin(self.seal_parts(parts, &mut sealed.pinned))).await;
+            let result = result.unwrap_or_else(|_| Err(no_quorum("the personal data was not stored in time")));
+            sealed.failure = result.err().map(|status| (status, affected));
+        }
+        sealed
+    }
+
+    async fn seal_parts(&self, parts: Vec<Sensitive<'_>>, pinned: &mut Vec<Digest>) -> Result<(), Status> {
+        let has_parties = parts.iter().any(|part| matches!(part, Sensitive::Parties(..)));
+        if has_parties {
+            self.learn_version().await?;
+        }
+        if !self.0.consensus.peek(is_enabled) {
+            return Ok(());
+        }
+        let mut records = Vec::new();
+        // The parties of each container, including those of earlier commands among these.
+        let mut known: BTreeMap<&EquipmentId, Vec<NamedParty>> = BTreeMap::new();
+        for part in parts {
+            match part {
+                Sensitive::Parties(equipment, manifest) => {
+                    if !known.contains_key(equipment) {
+                        known.insert(equipment, self.reusable(equipment, &mut records).await?);
+                    }
+                    seal_manifest(manifest, known.entry(equipment).or_default(), &mut records);
+                }
+                Sensitive::Reason(target, reason) => {
+                    let mut parties = match &target {
+                        Target::Container(equipment) => known.get(*equipment).cloned().unwrap_or_default(),
+                        Target::Number(_) => Vec::new(),
+                    };
+                    if let Some(case) = self.inspection(&target).await? {
+                        parties.extend(self.parties(&case).await.map_err(not_applied)?);
+                    }
+                    *reason = redacted(&parties, reason);
+                }
+            }
+        }
+        if !records.is_empty() {
+            pinned.extend(records.iter().map(|record| record.id()));
+            self.store(records).await?;
+        }
+        Ok(())
+    }
+
+    /// A node that is behind must not take the cluster for an older one: it would put names into the Raft log.
+    pub(super) async fn learn_version(&self) -> Result<(), Status> {
+        let (consensus, checked) = (&self.0.consensus, &self.0.version_checked);
+        let last = *checked.lock().unwrap_or_else(PoisonError::into_inner);
+        if consensus.peek(is_enabled) || last.is_some_and(|at| at.elapsed() < OLD_VERSION_FOR) {
+            return Ok(());
+        }
+        if !consensus.members().is_empty() {
+            consensus
+                .read(Consistency::Lease)
+                .await
+                .map_err(|error| no_quorum(&error.to_string()))?;
+        }
+        if consensus.peek(|ledger| ledger.cluster().is_none()) {
+            let why = "the cluster is still starting; try again in a moment";
+            return Err(status::refused(&Refusal::new(RefusalReason::NotFounded, "", why)));
+        }
+        *checked.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+        Ok(())
+    }
+
+    /// The parties of a container's open inspection. Those from before cluster version 3 get records now.
+    async fn reusable(
+        &self,
+        equipment: &EquipmentId,
+        records: &mut Vec<Arc<Record>>,
+    ) -> Result<Vec<NamedParty>, Status> {
+        let consensus = &self.0.consensus;
+        let Some(open) = consensus.peek(|ledger| ledger.open_inspection(equipment).cloned()) else {
+            return Ok(Vec::new());
+        };
+        for party in consensus.peek(|ledger| ledger.personal(open.no).to_vec()) {
+            if let Personal::Open { salt, value } = party.identity {
+                records.push(Arc::new(Record::new(Kind::Party(party.role), salt, value.as_bytes())));
+            }
+        }
+        self.parties(&open).await.map_err(not_applied)
+    }
+
+    /// Finds closed inspections too: a refused command is in the Raft log all the same, and a retry must be redacted as before.
+    async fn inspection(&self, target: &Target<'_>) -> Result<Option<Arc<Inspection>>, Status> {
+        let consensus = &self.0.consensus;
+        let open = || {
+            consensus.peek(|ledger| match target {
+                Target::Number(no) => ledger.inspection(*no).cloned(),
+                Target::Container(equipment) => ledger.open_inspection(equipment).cloned(),
+            })
+        };
+        if let Some(open) = open() {
+            return Ok(Some(open));
+        }
+        let view = consensus
+            .read(Consistency::Lease)
+            .await
+            .map_err(|error| no_quorum(&error.to_string()))?;
+        if let Some(open) = open() {
+            return Ok(Some(open));
+        }
+        let newest = view.ledger.number().0;
+        let no = match target {
+            Target::Number(no) => Some(no.0).filter(|no| *no <= newest),
+            Target::Container(equipment) => consensus
+                .last_inspection_of_container(equipment, newest)
+                .await
+                .map_err(not_stored)?,
+        };
+        let Some(no) = no else { return Ok(None) };
+        let closed = closed::read(consensus, InspectionNo(no)).await.map_err(not_stored)?;
+        Ok(closed.map(|(case, _)| Arc::new(case)))
+    }
+}
+
+/// An unchanged party keeps its commitment, because the ledger compares commitments.
+fn seal_manifest(packed: &mut PackedManifest, known: &mut Vec<NamedParty>, records: &mut Vec<Arc<Record>>) {
+    let mut manifest = Manifest::clone(packed);
+    for party in &mut manifest.parties {
+        let Personal::Open { salt, value } = &party.identity else {
+            continue;
+        };
+        let name = Lookup::Found(value.clone().into_bytes());
+        let same = known
+            .iter()
+            .find(|known| known.role == party.role && known.name == name);
+        let id = same.map(|same| same.id).unwrap_or_else(|| {
+            let record = Record::new(Kind::Party(party.role), *salt, value.as_bytes());
+            let (role, id) = (party.role, record.id());
+            records.push(Arc::new(record));
+            known.push(NamedParty { role, id, name });
+            id
+        });
+        party.identity = Personal::Sealed(id);
+    }
+    *packed = manifest.into();
+}

@@ -1,0 +1,98 @@
+//! The internal service through which other nodes reach this replica. The guard admits only nodes to it.
+
+use std::sync::Arc;
+
+use futures::stream::{self, BoxStream};
+use futures::{StreamExt as _, TryStreamExt as _};
+use portcullis_personal::{CONTENT_MAX, Lookup};
+use portcullis_proto::internal::v1 as pb;
+use portcullis_proto::internal::v1::personal_records_server::PersonalRecords;
+use tonic::{Request, Response, Status, Streaming};
+
+use super::peers::{CLUSTER, IDS_MAX};
+use super::{PersonalData, pieces, unavailable};
+
+/// Not `PersonalData` itself, whose methods have the same names.
+pub(crate) struct ReplicaService(pub(crate) PersonalData);
+
+impl ReplicaService {
+    /// An address that now belongs to another cluster must neither receive names nor count towards a quorum.
+    fn check_cluster<T>(&self, request: &Request<T>) -> Result<(), Status> {
+        let own = self.0.0.peers.cluster.to_string();
+        match request
+            .metadata()
+            .get(CLUSTER)
+            .is_some_and(|cluster| cluster == own.as_str())
+        {
+            true => Ok(()),
+            false => Err(Status::failed_precondition(format!(
+                "{CLUSTER}: this node belongs to cluster {own}"
+            ))),
+        }
+    }
+}
+
+#[tonic::async_trait]
+impl PersonalRecords for ReplicaService {
+    type GetStream = BoxStream<'static, Result<pb::PersonalPiece, Status>>;
+
+    async fn put(
+        &self,
+        request: Request<Streaming<pb::PersonalPiece>>,
+    ) -> Result<Response<pb::PutPersonalResponse>, Status> {
+        self.check_cluster(&request)?;
+        let (mut incoming, replica) = (request.into_inner(), &self.0.0.replica);
+        let (mut records, mut bytes) = (Vec::new(), 0);
+        while let Some((_, record)) = pieces::next(&mut incoming).await? {
+            let record = record
+                .found()
+                .ok_or_else(|| Status::invalid_argument("kind: only the log erases records"))?;
+            if bytes > CONTENT_MAX {
+                bytes = 0;
+                replica.put(std::mem::take(&mut records)).await.map_err(unavailable)?;
+            }
+            bytes += record.bytes().len();
+            records.push(Arc::new(record));
+        }
+        replica.put(records).await.map_err(unavailable)?;
+        Ok(Response::new(pb::PutPersonalResponse {}))
+    }
+
+    async fn get(&self, request: Request<pb::GetPersonalRequest>) -> Result<Response<Self::GetStream>, Status> {
+        self.check_cluster(&request)?;
+        let ids = request.into_inner().ids;
+        if ids.len() > IDS_MAX {
+            return Err(Status::invalid_argument(format!("ids: at most {IDS_MAX} are allowed")));
+        }
+        let personal = self.0.clone();
+        let read = move |id: bytes::Bytes| {
+            let personal = personal.clone();
+            async move {
+                let id = pieces::decode_id(&id)?;
+                let found: Box<dyn Iterator<Item = pb::PersonalPiece> + Send> =
+                    match personal.read(move |store| store.get(id)).await? {
+                        Lookup::Found(record) => Box::new(pieces::split(Arc::new(record))),
+                        Lookup::Erased => Box::new(std::iter::once(pieces::erased(id))),
+                        Lookup::Missing => Box::new(std::iter::empty()),
+                    };
+                Ok::<_, Status>(stream::iter(found).map(Ok).boxed())
+            }
+        };
+        Ok(Response::new(stream::iter(ids).then(read).try_flatten().boxed()))
+    }
+
+    async fn confirm_erasure(
+        &self,
+        request: Request<pb::ConfirmErasureRequest>,
+    ) -> Result<Response<pb::ConfirmErasureResponse>, Status> {
+        self.check_cluster(&request)?;
+        self.0.purged(request.into_inner().log_size).await;
+        Ok(Response::new(pb::ConfirmErasureResponse {}))
+    }
+
+    async fn refill(&self, request: Request<pb::RefillRequest>) -> Result<Response<pb::RefillResponse>, Status> {
+        self.check_cluster(&request)?;
+        let missing = self.0.completed(request.into_inner().log_size).await?;
+        Ok(Response::new(pb::RefillResponse { missing }))
+    }
+}

@@ -1,0 +1,192 @@
+//! Background work on this node's replica: fetching the records that it lacks, and purging what must not stay in its files.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, PoisonError};
+use std::time::Duration;
+
+use portcullis_consensus::Consistency;
+use portcullis_domain::id::{Digest, NodeId};
+use portcullis_personal::{Error, Lookup};
+use tokio::time::{Instant, sleep, timeout};
+use tonic::Status;
+
+use super::peers::IDS_MAX;
+use super::{PersonalData, is_enabled, not_stored};
+use crate::tasks;
+
+/// The delay before fetching again doubles between these, while some record is on no node that responds.
+const REFILL_MIN: Duration = Duration::from_millis(200);
+const REFILL_MAX: Duration = Duration::from_secs(20);
+/// Fetched records are stored once they have this size.
+const REFILL_BYTES: usize = 16 << 20;
+/// Between two searches for unreferenced records.
+const SWEEP_EVERY: Duration = Duration::from_secs(60);
+/// How long a record stays unreferenced before it is deleted: normally, and after a start or an erasure.
+const GRACE: Duration = Duration::from_secs(60);
+const URGENT_GRACE: Duration = Duration::from_secs(2);
+const RETRY: Duration = Duration::from_millis(500);
+
+impl PersonalData {
+    /// Fetches wanted records for as long as the node runs.
+    pub(super) async fn keep_filled(&self) {
+        let mut delay = REFILL_MIN;
+        loop {
+            let left = self.refill().await;
+            tasks::attempted(left.is_ok());
+            if matches!(left, Ok(0)) {
+                delay = REFILL_MIN;
+                self.0.lacking.notified().await;
+                // The record may be on its way here.
+                sleep(REFILL_MIN).await;
+            } else {
+                sleep(delay).await;
+                delay = REFILL_MAX.min(2 * delay);
+            }
+        }
+    }
+
+    /// Asks the other nodes for every wanted record. Returns how many are still missing.
+    pub(super) async fn refill(&self) -> Result<u64, Error> {
+        let (replica, mut after) = (&self.0.replica, 0);
+        loop {
+            let page = replica.with(move |store| store.wanted(after, IDS_MAX as u32)).await?;
+            let Some((last, _)) = page.last() else {
+                return replica.with(|store| store.wanted_count()).await;
+            };
+            let ids: Vec<Digest> = page.iter().map(|(_, id)| *id).collect();
+            let (fetched, _) = self.0.peers.fetch(&ids, REFILL_BYTES).await;
+            let records: Vec<_> = fetched.into_values().filter_map(Lookup::found).map(Arc::new).collect();
+            if records.iter().map(|record| record.bytes().len()).sum::<usize>() < REFILL_BYTES {
+                after = *last;
+            }
+            if !records.is_empty() {
+                replica.put(records).await?;
+            }
+        }
+    }
+
+    /// Refuses to let a node go while it may have records that a remaining voter lacks, as just after that voter has joined.
+    pub(crate) async fn check_removal(&self, leaving: NodeId, within: Duration) -> Result<(), Status> {
+        let consensus = &self.0.consensus;
+        if !consensus.peek(is_enabled) {
+            return Ok(());
+        }
+        let log_size = *consensus.changes().borrow();
+        let (own, mut lacking) = futures::join!(
+            timeout(within, self.completed(log_size)),
+            self.0.peers.refill(log_size, within)
+        );
+        lacking.push((NodeId(consensus.node()), own.ok().and_then(Result::ok)));
+        // A node that does not respond has nothing to give, and the records that it lacks itself are lost anyway.
+        let Some(lost) = lacking
+            .iter()
+            .find_map(|(node, missing)| missing.filter(|_| *node == leaving))
+        else {
+            return Ok(());
+        };
+        let voters = consensus.membership().borrow().voters.clone();
+        let behind = |(node, missing): &&(NodeId, Option<u64>)| {
+            voters.contains_key(&node.0) && missing.is_none_or(|missing| missing > lost)
+        };
+        match lacking.iter().find(behind) {
+            Some((node, _)) => Err(not_stored(format!(
+                "{node} is still fetching personal data, which may be on {leaving} alone; retry, or use --force"
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// Purges the files at the start, after each erasure and at intervals, for as long as the node runs.
+    pub(super) async fn keep_purged(&self) {
+        let mut erasures = self.0.erasures.subscribe();
+        loop {
+            let erased = *erasures.borrow_and_update();
+            let urgent = *self.0.purged.borrow() != Some(erased);
+            let purge = self.purge(urgent);
+            let result = match urgent {
+                true => purge.await,
+                false => tokio::select! {
+                    biased;
+                    _ = erasures.changed() => continue,
+                    result = purge => result,
+                },
+            };
+            tasks::attempted(result.is_ok());
+            match result {
+                Ok(()) => {
+                    self.0.purged.send_replace(Some(erased));
+                    let _ = timeout(SWEEP_EVERY, erasures.changed()).await;
+                }
+                Err(error) => {
+                    tracing::warn!(%error, "erased personal data could not be purged from the files; retrying");
+                    sleep(10 * RETRY).await;
+                }
+            }
+        }
+    }
+
+    /// Deletes the records of commands that were refused, retried or lost. One of them may be a copy of an erased name.
+    async fn purge(&self, urgent: bool) -> Result<(), Error> {
+        if urgent {
+            self.checkpoint().await?;
+        }
+        let replica = &self.0.replica;
+        let mut orphans = replica.with(|store| store.unreferenced()).await?;
+        if !orphans.is_empty() {
+            sleep(if urgent { URGENT_GRACE } else { GRACE }).await;
+        }
+        // The node that proposes a command keeps its records, so others can fetch one that they deleted too early.
+        while self.any_pinned(&orphans) {
+            sleep(RETRY).await;
+        }
+        let still = BTreeSet::from_iter(replica.with(|store| store.unreferenced()).await?);
+        orphans.retain(|id| still.contains(id));
+        if orphans.is_empty() {
+            return Ok(());
+        }
+        let log_size = loop {
+            match self.0.consensus.read(Consistency::Quorum).await {
+                Ok(view) => break view.log_size,
+                Err(_) => sleep(RETRY).await,
+            }
+        };
+        self.consumed(log_size).await;
+        replica.with(move |store| store.delete_unreferenced(&orphans)).await?;
+        self.checkpoint().await
+    }
+
+    /// Waits for a backup that is reading the files.
+    async fn checkpoint(&self) -> Result<(), Error> {
+        while !self.0.replica.with(|store| store.checkpoint()).await? {
+            sleep(RETRY).await;
+        }
+        Ok(())
+    }
+
+    fn any_pinned(&self, ids: &[Digest]) -> bool {
+        let (mut pins, now) = (
+            self.0.pins.lock().unwrap_or_else(PoisonError::into_inner),
+            Instant::now(),
+        );
+        pins.retain(|_, until| *until > now);
+        ids.iter().any(|id| pins.contains_key(id))
+    }
+
+    /// Resolves when this node's files hold nothing that the first `log_size` entries have erased.
+    pub(super) async fn purged(&self, log_size: u64) {
+        self.consumed(log_size).await;
+        let erased = Some(*self.0.erasures.borrow());
+        let _ = self.0.purged.subscribe().wait_for(|purged| *purged >= erased).await;
+    }
+
+    /// The members that do not confirm in time that their files hold nothing that the first `log_size` entries have erased.
+    pub(crate) async fn unconfirmed(&self, log_size: u64, within: Duration) -> Vec<NodeId> {
+        let (own, mut nodes) = futures::join!(
+            timeout(within, self.purged(log_size)),
+            self.0.peers.unconfirmed(log_size, within)
+        );
+        nodes.extend(own.is_err().then(|| NodeId(self.0.consensus.node())));
+        nodes.sort();
+        nodes
+    }
+}

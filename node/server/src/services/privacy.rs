@@ -1,0 +1,262 @@
+//! Personal data for those who may see it, legal holds and retention periods. Export and erasure are in `privacy/requests.rs`.
+
+mod requests;
+
+use std::sync::Arc;
+
+use portcullis_consensus::View;
+use portcullis_domain::command::{ExternalBody, TargetingCommand};
+use portcullis_domain::id::InspectionNo;
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::manifest::{PartyRole, TEXT_MAX};
+use portcullis_domain::privacy::PrivacyRetention;
+use portcullis_domain::version::Rule;
+use portcullis_personal::Trader;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::privacy_service_server::PrivacyService;
+use portcullis_wire::context::{Context, decode_context};
+use portcullis_wire::write::encode_applied;
+use portcullis_wire::{InvalidField, status};
+use tonic::{Request, Response, Status};
+
+use super::{Asked, Core, Gateway, Viewed};
+use crate::personal::{Lookup, NamedParty, not_applied};
+
+/// The default and the largest number of traders in a search, and of visits for each.
+const TRADERS: (u32, u32) = (20, 100);
+const VISITS: (u32, u32) = (10, 200);
+
+#[tonic::async_trait]
+impl PrivacyService for Gateway {
+    async fn get_parties(
+        &self,
+        request: Request<pb::GetPartiesRequest>,
+    ) -> Result<Response<pb::GetPartiesResponse>, Status> {
+        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
+        let request = request.into_inner();
+        let Viewed { view, read_point } = core.view(request.consistency, &asked).await?;
+        let case = open_or_closed(core, &view, InspectionNo(request.inspection)).await?;
+        core.personal.caught_up(view.log_size).await?;
+        let parties = core.personal.parties(&case).await?;
+        let equipment_id = case.equipment.to_string();
+        self.access_log
+            .record_look(&asked.caller, "parties", case.no.0, equipment_id.clone())
+            .await?;
+        Ok(Response::new(pb::GetPartiesResponse {
+            parties: parties.into_iter().map(encode_party).collect(),
+            inspection: case.no.0,
+            equipment_id,
+            legal_hold: view.ledger.is_under_legal_hold(case.no),
+            read_point: Some(read_point),
+        }))
+    }
+
+    async fn search_parties(
+        &self,
+        request: Request<pb::SearchPartiesRequest>,
+    ) -> Result<Response<pb::SearchPartiesResponse>, Status> {
+        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
+        let request = request.into_inner();
+        check_text("text", &request.text)?;
+        let (max, visits) = (
+            limit("limit", request.limit, TRADERS)?,
+            limit("visit_limit", request.visit_limit, VISITS)?,
+        );
+        let Viewed { view, read_point } = core.view(request.consistency, &asked).await?;
+        core.personal.caught_up(view.log_size).await?;
+        let mut traders = core
+            .personal
+            .read(move |store| store.search(&request.text, max + 1, visits))
+            .await?;
+        let truncated = traders.len() > max as usize;
+        traders.truncate(max as usize);
+        let newest = traders
+            .iter()
+            .filter_map(|trader| Some(trader.visits.first()?.inspection));
+        self.access_log
+            .record_look(&asked.caller, "party-search", 0, traders_of(newest))
+            .await?;
+        Ok(Response::new(pb::SearchPartiesResponse {
+            traders: traders.into_iter().map(encode_trader).collect(),
+            truncated,
+            read_point: Some(read_point),
+        }))
+    }
+
+    async fn export_personal_data(
+        &self,
+        request: Request<pb::ExportPersonalDataRequest>,
+    ) -> Result<Response<pb::ExportPersonalDataResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let page = requests::export(&self.core, &asked, request.into_inner()).await?;
+        let parties = page.records.iter().filter(|record| record.role.is_some());
+        let newest = parties
+            .flat_map(|party| &party.inspections)
+            .max()
+            .copied()
+            .map(InspectionNo);
+        self.access_log
+            .record_look(&asked.caller, "export", 0, traders_of(newest))
+            .await?;
+        Ok(Response::new(page))
+    }
+
+    async fn erase_personal_data(
+        &self,
+        request: Request<pb::ErasePersonalDataRequest>,
+    ) -> Result<Response<pb::ErasePersonalDataResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        requests::erase(&self.core, &asked, request.into_inner())
+            .await
+            .map(Response::new)
+    }
+
+    async fn set_legal_hold(
+        &self,
+        request: Request<pb::SetLegalHoldRequest>,
+    ) -> Result<Response<pb::SetLegalHoldResponse>, Status> {
+        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
+        let request = request.into_inner();
+        let context = context(request.context)?;
+        let view = newest_view(core, &asked).await.map_err(not_applied)?;
+        let case = open_or_closed(core, &view, InspectionNo(request.inspection)).await?;
+        let command = TargetingCommand::SetLegalHold {
+            inspection: case.no,
+            held: request.held,
+            reason: core.personal.redact(&case, &request.reason).await?,
+        };
+        let applied = core
+            .write(context.command(ExternalBody::Targeting(command)), &asked)
+            .await?;
+        Ok(Response::new(pb::SetLegalHoldResponse {
+            applied: Some(encode_applied(&applied)),
+        }))
+    }
+
+    async fn get_privacy_settings(
+        &self,
+        request: Request<pb::GetPrivacySettingsRequest>,
+    ) -> Result<Response<pb::GetPrivacySettingsResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let Viewed { view, read_point } = self.core.view(request.into_inner().consistency, &asked).await?;
+        let PrivacyRetention { days, found_days } = view.ledger.privacy_retention();
+        let holds = view.ledger.legal_holds().map(|(no, entry)| pb::LegalHold {
+            inspection: no.0,
+            entry: entry.0,
+        });
+        Ok(Response::new(pb::GetPrivacySettingsResponse {
+            retention: Some(pb::PrivacyRetention { days, found_days }),
+            legal_holds: holds.collect(),
+            erasable: view.ledger.holds(Rule::PersonalDataIsErasable),
+            read_point: Some(read_point),
+        }))
+    }
+
+    async fn set_privacy_retention(
+        &self,
+        request: Request<pb::SetPrivacyRetentionRequest>,
+    ) -> Result<Response<pb::SetPrivacyRetentionResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let request = request.into_inner();
+        let context = context(request.context)?;
+        let pb::PrivacyRetention { days, found_days } = request
+            .retention
+            .ok_or_else(|| status::invalid(&InvalidField::missing("retention")))?;
+        let command = TargetingCommand::SetPrivacyRetention {
+            retention: PrivacyRetention { days, found_days },
+            reason: request.reason,
+        };
+        let applied = self
+            .core
+            .write(context.command(ExternalBody::Targeting(command)), &asked)
+            .await?;
+        Ok(Response::new(pb::SetPrivacyRetentionResponse {
+            applied: Some(encode_applied(&applied)),
+        }))
+    }
+}
+
+fn context(context: Option<pb::RequestContext>) -> Result<Context, Status> {
+    decode_context(context).map_err(|invalid| status::invalid(&invalid))
+}
+
+async fn newest_view(core: &Core, asked: &Asked) -> Result<Arc<View>, Status> {
+    Ok(core.view(pb::Consistency::Quorum.into(), asked).await?.view)
+}
+
+async fn open_or_closed(core: &Core, view: &View, no: InspectionNo) -> Result<Arc<Inspection>, Status> {
+    if let Some(open) = view.ledger.inspection(no) {
+        return Ok(Arc::clone(open));
+    }
+    let closed = core.closed(view, no).await?.map(|(case, _)| Arc::new(case));
+    closed.ok_or_else(|| super::inspections::unknown(no))
+}
+
+/// The error does not quote the text, which may be a name.
+fn check_text(field: &str, text: &str) -> Result<(), Status> {
+    match text.trim().is_empty() || text.len() > TEXT_MAX {
+        true => Err(status::invalid(&InvalidField::new(
+            field,
+            format!("give 1 to {TEXT_MAX} bytes of text"),
+        ))),
+        false => Ok(()),
+    }
+}
+
+fn limit(field: &str, value: u32, (default, max): (u32, u32)) -> Result<u32, Status> {
+    match value {
+        0 => Ok(default),
+        _ if value <= max => Ok(value),
+        _ => Err(status::invalid(&InvalidField::new(
+            field,
+            format!("at most {max} is allowed"),
+        ))),
+    }
+}
+
+/// Identifies traders in the access log by one inspection each. A name could not be erased from there.
+fn traders_of(inspections: impl IntoIterator<Item = InspectionNo>) -> String {
+    let inspections: Vec<String> = inspections.into_iter().map(|no| no.to_string()).collect();
+    match inspections.is_empty() {
+        true => "no trader".to_owned(),
+        false => format!("traders of {}", inspections.join(", ")),
+    }
+}
+
+fn encode_role(role: PartyRole) -> i32 {
+    portcullis_wire::announcement::encode_role(role).into()
+}
+
+fn encode_party(party: NamedParty) -> pb::NamedParty {
+    let (state, name) = match party.name {
+        Lookup::Found(name) => (
+            pb::PersonalDataState::Stored,
+            String::from_utf8_lossy(&name).into_owned(),
+        ),
+        Lookup::Erased => (pb::PersonalDataState::Erased, String::new()),
+        Lookup::Missing => (pb::PersonalDataState::Unavailable, String::new()),
+    };
+    pb::NamedParty {
+        role: encode_role(party.role),
+        name,
+        state: state.into(),
+        commitment: party.id.0.to_vec().into(),
+    }
+}
+
+fn encode_trader(trader: Trader) -> pb::Trader {
+    let visits = trader.visits.into_iter().map(|visit| pb::TraderVisit {
+        inspection: visit.inspection.0,
+        equipment_id: visit.container,
+        declared_at_ms: visit.at.0,
+        roles: visit.roles.into_iter().map(encode_role).collect(),
+        found: visit.found,
+    });
+    pb::Trader {
+        name: trader.name,
+        visit_count: trader.history.visits,
+        examined_count: trader.history.examined,
+        found_count: trader.history.found,
+        visits: visits.collect(),
+    }
+}

@@ -1,0 +1,183 @@
+//! The requests of a data subject: export and erasure of the records about one name.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use portcullis_consensus::View;
+use portcullis_domain::command::{ExternalBody, TargetingCommand};
+use portcullis_domain::id::{Digest, RequestId};
+use portcullis_personal::{Linked, Record, Store, redact};
+use portcullis_proto::v1 as pb;
+use portcullis_wire::context::Context;
+use portcullis_wire::write::encode_applied;
+use portcullis_wire::{InvalidField, status};
+use prost::Message as _;
+use tokio::time::Instant;
+use tonic::Status;
+
+use super::{Asked, Core, check_text, context, encode_role, newest_view};
+use crate::personal::{Kind, erasures, not_applied};
+
+/// A page of an export ends once it has this many records, or this many bytes.
+const PAGE_RECORDS: usize = 5_000;
+const PAGE_BYTES: usize = 2 << 20;
+/// The longest wait for the nodes to confirm an erasure.
+const CONFIRM_WITHIN: Duration = Duration::from_secs(5);
+
+/// The records about a name as of `view`, and the number of records that this node could not examine.
+async fn about(core: &Core, view: &View, name: &str) -> Result<(Vec<Linked>, u64), Status> {
+    let unavailable = core.personal.completed(view.log_size).await?;
+    let name = name.to_owned();
+    Ok((core.personal.read(move |store| store.about(&name)).await?, unavailable))
+}
+
+fn is_held(view: &View, record: &Linked) -> bool {
+    record.inspections.iter().any(|no| view.ledger.is_under_legal_hold(*no))
+}
+
+pub(super) async fn export(
+    core: &Core,
+    asked: &Asked,
+    request: pb::ExportPersonalDataRequest,
+) -> Result<pb::ExportPersonalDataResponse, Status> {
+    check_text("name", &request.name)?;
+    let after = Some(&request.page_token)
+        .filter(|token| !token.is_empty())
+        .map(|token| token.parse::<Digest>());
+    let after = after.transpose().map_err(|_| {
+        status::invalid(&InvalidField::new(
+            "page_token",
+            "use the next_page_token of the previous response",
+        ))
+    })?;
+    let view = newest_view(core, asked).await?;
+    let (records, unavailable_records) = about(core, &view, &request.name).await?;
+    let read = move |store: &mut Store| {
+        let (mut page, mut bytes, mut last) = (pb::ExportPersonalDataResponse::default(), 0, None);
+        for linked in records.iter().filter(|record| Some(record.id) > after) {
+            if page.records.len() == PAGE_RECORDS || bytes > PAGE_BYTES {
+                page.next_page_token = last.as_ref().map(Digest::to_string).unwrap_or_default();
+                break;
+            }
+            last = Some(linked.id);
+            if let Some(record) = store.get(linked.id)?.found() {
+                let record = encode_record(&record, linked, is_held(&view, linked));
+                bytes += record.encoded_len();
+                page.records.push(record);
+            }
+        }
+        Ok(pb::ExportPersonalDataResponse {
+            unavailable_records,
+            ..page
+        })
+    };
+    core.personal.read(read).await
+}
+
+fn encode_record(record: &Record, linked: &Linked, legal_hold: bool) -> pb::PersonalRecord {
+    use pb::PersonalRecordKind as Encoded;
+    let text = || String::from_utf8_lossy(record.content()).into_owned();
+    let (kind, role, text) = match record.kind() {
+        Kind::Party(role) => (Encoded::Party, Some(encode_role(role)), text()),
+        Kind::Hit => (Encoded::Hit, None, record.list_entry().unwrap_or_default()),
+        Kind::Note => (Encoded::Note, None, text()),
+        Kind::Photo => (Encoded::Photo, None, String::new()),
+        Kind::WatchList | Kind::DrawKey => (Encoded::Unspecified, None, String::new()),
+    };
+    pb::PersonalRecord {
+        kind: kind.into(),
+        commitment: linked.id.0.to_vec().into(),
+        inspections: linked.inspections.iter().map(|no| no.0).collect(),
+        role,
+        text,
+        size_bytes: record.content().len() as u64,
+        legal_hold,
+    }
+}
+
+pub(super) async fn erase(
+    core: &Core,
+    asked: &Asked,
+    request: pb::ErasePersonalDataRequest,
+) -> Result<pb::ErasePersonalDataResponse, Status> {
+    let deadline = Instant::now() + asked.within;
+    let context = context(request.context)?;
+    check_text("name", &request.name)?;
+    let view = newest_view(core, asked).await.map_err(not_applied)?;
+    let (records, unavailable_records) = about(core, &view, &request.name).await.map_err(not_applied)?;
+    let name = request.name.clone();
+    let aliases = core
+        .personal
+        .read(move |store| store.aliases(&name))
+        .await
+        .map_err(not_applied)?;
+    let names = aliases
+        .iter()
+        .chain([&request.name])
+        .map(|name| (name.as_str(), "[name]"));
+    let reason = redact(&request.reason, &names.collect::<Vec<_>>());
+    let (kept, mut erased): (Vec<Linked>, Vec<Linked>) = records.into_iter().partition(|record| is_held(&view, record));
+    // Parties go last: if this call is interrupted, the next one finds the remaining notes through them.
+    erased.sort_by_key(|record| matches!(record.kind, Some(Kind::Party(_))));
+
+    let write = async |context: Context, records| {
+        let command = TargetingCommand::Erase {
+            records,
+            reason: reason.clone(),
+        };
+        let asked = Asked {
+            within: deadline.saturating_duration_since(Instant::now()),
+            ..asked.clone()
+        };
+        core.write(context.command(ExternalBody::Targeting(command)), &asked)
+            .await
+    };
+    let commands = erasures(&erased);
+    let mut applied = write(context.clone(), commands.first().cloned().unwrap_or_default()).await?;
+    // A retry gets the first response and erases nothing, so its first records need a request id of their own, too.
+    let is_retry = applied.number <= view.ledger.number();
+    for records in commands.into_iter().skip(usize::from(!is_retry)) {
+        let request = RequestId::new(format!("erase-{:032x}", rand::random::<u128>()));
+        let request = request.map_err(|error| status::internal(&error.to_string()))?;
+        applied = write(
+            Context {
+                request,
+                ..context.clone()
+            },
+            records,
+        )
+        .await
+        .map_err(|error| status::unknown(&format!("the erasure is incomplete ({})", error.message())))?;
+    }
+
+    let log_size = view.log_size.max(applied.entry.map_or(0, |entry| entry.0 + 1));
+    let within = CONFIRM_WITHIN.min(deadline.saturating_duration_since(Instant::now()));
+    let unconfirmed = core.personal.unconfirmed(log_size, within).await;
+    let holds = kept
+        .iter()
+        .flat_map(|record| &record.inspections)
+        .filter(|no| view.ledger.is_under_legal_hold(**no));
+    Ok(pb::ErasePersonalDataResponse {
+        applied: Some(encode_applied(&applied)),
+        erased: Some(count(&erased)),
+        kept: Some(count(&kept)),
+        legal_holds: holds.map(|no| no.0).collect::<BTreeSet<_>>().into_iter().collect(),
+        watch_lists: view.ledger.watch_lists().map(|one| one.list.name.to_string()).collect(),
+        unconfirmed_nodes: unconfirmed.into_iter().map(|node| node.0).collect(),
+        unavailable_records,
+    })
+}
+
+fn count(records: &[Linked]) -> pb::PersonalRecordCounts {
+    let mut counts = pb::PersonalRecordCounts::default();
+    for record in records {
+        match record.kind {
+            Some(Kind::Party(_)) => counts.parties += 1,
+            Some(Kind::Hit) => counts.hits += 1,
+            Some(Kind::Note) => counts.notes += 1,
+            Some(Kind::Photo) => counts.photos += 1,
+            Some(Kind::WatchList | Kind::DrawKey) | None => {}
+        }
+    }
+    counts
+}

@@ -1,0 +1,226 @@
+//! The table output of `portcullis privacy`.
+
+use portcullis_proto::v1;
+
+use crate::cli::request::entry_text;
+use crate::failure::plain;
+use crate::screen::{Column, Screen};
+
+fn role(role: v1::PartyRole) -> String {
+    role.as_str_name().trim_start_matches("PARTY_ROLE_").to_lowercase()
+}
+
+fn list<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
+    items
+        .into_iter()
+        .map(|item| item.to_string())
+        .collect::<Vec<_>>()
+        .join(", ")
+}
+
+pub(super) fn parties(found: &v1::GetPartiesResponse, screen: Screen) -> String {
+    let hold = if found.legal_hold { ", under a legal hold" } else { "" };
+    let title = format!("Inspection {} ({}){hold}", found.inspection, found.equipment_id);
+    if found.parties.is_empty() {
+        return format!("{title}: no parties are declared.");
+    }
+    let rows = found.parties.iter().map(|party| {
+        let name = match party.state() {
+            v1::PersonalDataState::Stored => plain(&party.name),
+            v1::PersonalDataState::Erased => "(erased)".to_owned(),
+            _ => "(unavailable)".to_owned(),
+        };
+        vec![role(party.role()), name]
+    });
+    let table = screen.table(&[Column::key("ROLE"), Column::key("NAME").prose()], rows.collect());
+    format!("{title}\n\n{table}")
+}
+
+pub(super) fn traders(found: &v1::SearchPartiesResponse, screen: Screen) -> String {
+    const COLUMNS: [Column<'_>; 5] = [
+        Column::key("INSPECTION").number(),
+        Column::key("CONTAINER"),
+        Column::main("DECLARED"),
+        Column::main("ROLE"),
+        Column::key("EXAMINATION"),
+    ];
+    let mut parts = Vec::new();
+    for trader in &found.traders {
+        let rows = trader.visits.iter().map(|visit| {
+            let examination = visit
+                .found
+                .map_or("-", |found| if found { "find" } else { "nothing found" });
+            vec![
+                visit.inspection.to_string(),
+                visit.equipment_id.clone(),
+                screen.time(visit.declared_at_ms),
+                list(visit.roles().map(role)),
+                examination.to_owned(),
+            ]
+        });
+        let (visits, examined, finds) = (trader.visit_count, trader.examined_count, trader.found_count);
+        let title = format!(
+            "{} (visits: {visits}, examined: {examined}, with a find: {finds})",
+            plain(&trader.name)
+        );
+        parts.push(format!(
+            "{}\n{}",
+            screen.paragraph(&title),
+            screen.table(&COLUMNS, rows.collect())
+        ));
+    }
+    if parts.is_empty() {
+        parts.push("No trader matches.".to_owned());
+    }
+    if found.truncated {
+        parts.push("More traders match: give more of the name, or raise --limit.".to_owned());
+    }
+    parts.join("\n\n")
+}
+
+const NO_RECORD: &str = "No record has this name. `portcullis privacy search` finds other spellings.";
+
+fn unavailable(count: u64) -> Option<String> {
+    (count > 0).then(|| {
+        format!("Records that no responding node has, and that may have this name: {count}. Run this again when all nodes are up.")
+    })
+}
+
+pub(super) fn records(all: &v1::ExportPersonalDataResponse, screen: Screen) -> String {
+    const COLUMNS: [Column<'_>; 4] = [
+        Column::key("INSPECTION"),
+        Column::key("KIND"),
+        Column::main("LEGAL HOLD"),
+        Column::key("CONTENT").prose(),
+    ];
+    let rows = all.records.iter().map(|record| {
+        let (kind, content) = match record.kind() {
+            v1::PersonalRecordKind::Party => (role(record.role()), plain(&record.text)),
+            v1::PersonalRecordKind::Hit => ("watch-list hit".to_owned(), plain(&record.text)),
+            v1::PersonalRecordKind::Photo => ("photo".to_owned(), format!("{} bytes", record.size_bytes)),
+            _ => ("note".to_owned(), plain(&record.text)),
+        };
+        let held = if record.legal_hold { "yes" } else { "no" };
+        vec![list(&record.inspections), kind, held.to_owned(), content]
+    });
+    let table = match all.records.is_empty() {
+        true => NO_RECORD.to_owned(),
+        false => screen.table(&COLUMNS, rows.collect()),
+    };
+    match unavailable(all.unavailable_records) {
+        Some(warning) => format!("{table}\n\n{}", screen.paragraph(&warning)),
+        None => table,
+    }
+}
+
+/// None if there is nothing.
+fn counts(counts: Option<v1::PersonalRecordCounts>) -> Option<String> {
+    let v1::PersonalRecordCounts {
+        parties,
+        hits,
+        notes,
+        photos,
+    } = counts?;
+    let kinds = [
+        (parties, "party record"),
+        (hits, "watch-list hit"),
+        (notes, "note"),
+        (photos, "photo"),
+    ];
+    let some = kinds.into_iter().filter(|(count, _)| *count > 0);
+    let text = list(some.map(|(count, kind)| format!("{count} {kind}{}", if count == 1 { "" } else { "s" })));
+    (!text.is_empty()).then_some(text)
+}
+
+pub(super) fn erasure(done: &v1::ErasePersonalDataResponse, screen: Screen) -> String {
+    let kept = counts(done.kept);
+    let mut lines = vec![match counts(done.erased) {
+        Some(erased) => format!("Erased {erased} ({}).", entry_text(done.applied)),
+        None if kept.is_some() => "Nothing was erased.".to_owned(),
+        None => NO_RECORD.to_owned(),
+    }];
+    lines.extend(kept.map(|kept| format!("Legal holds keep {kept}. Inspections: {}.", list(&done.legal_holds))));
+    lines.extend(unavailable(done.unavailable_records));
+    lines.push(match &done.unconfirmed_nodes[..] {
+        [] => "Every node has confirmed that its files hold no erased data.".to_owned(),
+        nodes => format!(
+            "Not confirmed yet: {}. A node that is down erases when it returns; run this command again to check.",
+            list(nodes.iter().map(|node| format!("node {node}")))
+        ),
+    });
+    if !done.watch_lists.is_empty() {
+        lines.push(format!(
+            "Watch lists stay as they are, even if they have the name: {}.",
+            list(&done.watch_lists)
+        ));
+    }
+    lines.push("Existing backups keep the data until they are deleted; see docs/privacy.md.".to_owned());
+    lines
+        .iter()
+        .map(|line| screen.paragraph(line))
+        .collect::<Vec<_>>()
+        .join("\n")
+}
+
+pub(super) fn periods(retention: v1::PrivacyRetention) -> String {
+    let v1::PrivacyRetention { days, found_days } = retention;
+    format!(
+        "Personal data is kept for {days} days after an inspection is closed, and for {found_days} days after a find or a seizure"
+    )
+}
+
+pub(super) fn settings(settings: &v1::GetPrivacySettingsResponse, screen: Screen) -> String {
+    if !settings.erasable {
+        return screen
+            .paragraph("Personal data is erasable from cluster version 3 on: `portcullis cluster upgrade finish`.");
+    }
+    let rows = settings
+        .legal_holds
+        .iter()
+        .map(|hold| vec![hold.inspection.to_string(), hold.entry.to_string()]);
+    let holds = match settings.legal_holds.is_empty() {
+        true => "There is no legal hold.".to_owned(),
+        false => screen.table(
+            &[Column::key("LEGAL HOLD ON").number(), Column::key("LOG ENTRY").number()],
+            rows.collect(),
+        ),
+    };
+    format!(
+        "{}.\n\n{holds}",
+        screen.paragraph(&periods(settings.retention.unwrap_or_default()))
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_erasure_says_what_went_and_what_remains() {
+        let count = |parties, notes| {
+            Some(v1::PersonalRecordCounts {
+                parties,
+                notes,
+                ..Default::default()
+            })
+        };
+        let done = v1::ErasePersonalDataResponse {
+            erased: count(2, 1),
+            kept: count(1, 0),
+            legal_holds: vec![17],
+            watch_lists: vec!["ofac".to_owned()],
+            unconfirmed_nodes: vec![3],
+            ..Default::default()
+        };
+        let text = erasure(&done, Screen::endless());
+        for part in [
+            "Erased 2 party records, 1 note",
+            "keep 1 party record. Inspections: 17",
+            "yet: node 3",
+            "ofac",
+        ] {
+            assert!(text.contains(part), "{text}");
+        }
+        assert!(erasure(&v1::ErasePersonalDataResponse::default(), Screen::endless()).starts_with(NO_RECORD));
+    }
+}

@@ -1,0 +1,294 @@
+//! Personal data on a cluster with certificates: roles, legal holds, a backup, and an erasure while one node is down.
+
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+
+use crate::certified::{Port, refused, run};
+use crate::support::{eventually, free_port, program};
+
+const DECLARATION: &str = include_str!("../../../docs/samples/declaration.xml");
+const NAME: &str = "Quillfeather Trading GmbH";
+const NUMBER: &str = "DE99887766";
+const OTHER: &str = "Bluebell Foods";
+const SYSTEM: &str = "system-tos-1";
+/// An officer and privacy officer.
+const BEN: &str = "person-ben";
+
+/// The file of a declaration with this importer.
+fn declaration(port: &Port, container: &str, importer: &str) -> String {
+    let party = format!("<Importer>{importer}</Importer><ExportCountry>");
+    let text = DECLARATION
+        .replace("MSKU1234565", container)
+        .replace("<ExportCountry>", &party);
+    let file = port.path(&format!("{container}.xml"));
+    std::fs::write(&file, text).unwrap();
+    file
+}
+
+async fn announce(port: &Port, file: &str) -> Value {
+    port.by(SYSTEM, &["announce", "--declaration", file]).await.good()["announced"][0].clone()
+}
+
+/// The importer's entries of an inspection: each name, or else its state.
+fn importer(parties: &Value) -> Vec<&str> {
+    let importers = parties["parties"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|party| party["role"] == "importer");
+    importers
+        .map(|party| {
+            party[if party["state"] == "stored" { "name" } else { "state" }]
+                .as_str()
+                .unwrap()
+        })
+        .collect()
+}
+
+/// The files that hold a text in any case. Archives are decompressed.
+fn files_with(path: &Path, text: &str) -> Vec<PathBuf> {
+    if let Ok(entries) = std::fs::read_dir(path) {
+        return entries
+            .flat_map(|entry| files_with(&entry.unwrap().path(), text))
+            .collect();
+    }
+    // A running node may have just replaced it.
+    let mut bytes = std::fs::read(path).unwrap_or_default();
+    if bytes.starts_with(&[0x1f, 0x8b, 8]) {
+        let mut unpacked = Vec::new();
+        flate2::read::GzDecoder::new(&bytes[..])
+            .read_to_end(&mut unpacked)
+            .unwrap();
+        bytes = unpacked;
+    }
+    let content = String::from_utf8_lossy(&bytes);
+    assert!(
+        !content.contains("PBLS"),
+        "a node compresses only images, and there is no lane: {path:?}"
+    );
+    let spellings = [
+        text.to_owned(),
+        text.to_lowercase(),
+        text.to_uppercase(),
+        hex::encode(text),
+    ];
+    Vec::from_iter(
+        spellings
+            .iter()
+            .any(|text| content.contains(text))
+            .then(|| path.to_owned()),
+    )
+}
+
+async fn erase(port: &Port) -> Value {
+    let reason = format!("request by {NAME}, {NUMBER}");
+    port.by(
+        BEN,
+        &["privacy", "erase", "quillfeather trading gmbh", "--reason", &reason],
+    )
+    .await
+    .good()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_erased_name_is_in_no_file_of_any_node_also_one_that_was_down_and_proofs_still_verify() {
+    let mut port = Port::found().await;
+    port.grant("system/tos-1", "system", &[]).await;
+    port.grant("person/ben", "officer", &[]).await;
+    refused(
+        &port
+            .by("person-ana", &["privacy", "erase", NAME, "--reason", "x"])
+            .await,
+        "privacy-officer",
+    );
+    port.grant("person/ben", "privacy-officer", &[]).await;
+
+    let trader = format!("<ID>{NUMBER}</ID><Name>{NAME}</Name>");
+    let file = declaration(&port, "MSKU1234565", &trader);
+    let first = announce(&port, &file).await;
+    // A retry stores a copy of the names that the log never refers to.
+    assert_eq!(announce(&port, &file).await["entry"], first["entry"]);
+    let unchanged = port
+        .by(SYSTEM, &["inspection", "amend", "MSKU1234565", "--declaration", &file])
+        .await
+        .good();
+    assert_eq!(
+        unchanged["entry"],
+        Value::Null,
+        "the same parties keep their commitments: {unchanged}"
+    );
+    announce(&port, &declaration(&port, "TEMU3412100", &trader)).await;
+    announce(
+        &port,
+        &declaration(&port, "CSQU3054383", &format!("<Name>{OTHER}</Name>")),
+    )
+    .await;
+    let because = format!("{} cancelled", NAME.to_uppercase());
+    port.by(SYSTEM, &["inspection", "withdraw", "TEMU3412100", "--reason", &because])
+        .await
+        .good();
+    let tip = format!("same driver as {NAME}");
+    port.by(BEN, &["hold", "place", "CSQU3054383", "--reason", &tip])
+        .await
+        .good();
+    port.by(BEN, &["privacy", "hold", "TEMU3412100", "--reason", &because])
+        .await
+        .good();
+
+    refused(
+        &port.by(SYSTEM, &["privacy", "parties", "MSKU1234565"]).await,
+        "NOT_PERMITTED",
+    );
+    let parties = async |port: &Port, container| port.by(BEN, &["privacy", "parties", container]).await.good();
+    assert_eq!(importer(&parties(&port, "MSKU1234565").await), [NUMBER, NAME]);
+    let found = port.by(BEN, &["privacy", "search", "QUILL"]).await.good();
+    let trader = &found["traders"][0];
+    assert_eq!(
+        (&trader["name"], trader["visits"].as_array().unwrap().len()),
+        (&json!(NAME), 2),
+        "{found}"
+    );
+    let export = port.by(BEN, &["privacy", "export", NAME]).await.good();
+    let texts = Vec::from_iter(
+        export["records"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|one| one["text"].as_str().unwrap()),
+    );
+    assert!(
+        texts.len() == 5 && texts.contains(&&*tip) && texts.contains(&NUMBER),
+        "{export}"
+    );
+    let looks = port.by("person-ana", &["access", "looks"]).await.stdout;
+    assert!(
+        ["parties", "party-search", "export"]
+            .iter()
+            .all(|what| looks.contains(what)),
+        "{looks}"
+    );
+
+    let data = [1, 2, 3].map(|node| PathBuf::from(port.path(&format!("data-{node}"))));
+    let backup = format!("file://{}", port.path("backups"));
+    std::fs::create_dir(port.path("backups")).unwrap();
+    port.by(
+        "node-1",
+        &["cluster", "backup", "--data-dir", &port.path("data-1"), "--to", &backup],
+    )
+    .await
+    .good();
+    for data in &data {
+        let files = files_with(data, "Quillfeather");
+        assert!(
+            !files.is_empty() && files.iter().all(|file| file.starts_with(data.join("personal"))),
+            "{files:?}"
+        );
+    }
+
+    port.nodes[2].kill().await.unwrap();
+    let partly = erase(&port).await;
+    let counts = |parties, notes| json!({ "parties": parties, "hits": 0, "notes": notes, "photos": 0 });
+    assert_eq!(
+        (&partly["erased"], &partly["kept"]),
+        (&counts(2, 1), &counts(2, 0)),
+        "{partly}"
+    );
+    assert_eq!(importer(&parties(&port, "TEMU3412100").await), [NUMBER, NAME]);
+    port.by(
+        BEN,
+        &["privacy", "hold", "TEMU3412100", "--lift", "--reason", "case closed"],
+    )
+    .await
+    .good();
+    let rest = erase(&port).await;
+    assert_eq!(rest["erased"], counts(2, 0), "{rest}");
+    assert!(
+        rest["unconfirmed_nodes"].as_array().unwrap().contains(&json!(3)),
+        "{rest}"
+    );
+    // Node 3 has to fetch this one.
+    announce(&port, &declaration(&port, "MSCU6639870", "<Name>Latecomer Ltd</Name>")).await;
+
+    port.nodes[2] = port.node(3, true);
+    eventually(
+        "every node confirms the erasure, and node 3 refills itself",
+        async || {
+            let again = erase(&port).await;
+            let done = again["unconfirmed_nodes"] == json!([])
+                && !files_with(&data[2].join("personal"), "Latecomer").is_empty();
+            done.then_some(()).ok_or(again.to_string())
+        },
+    )
+    .await;
+    let bundle = port.path("debug.tar.gz");
+    port.by("person-ana", &["debug", "bundle", "--to", &bundle])
+        .await
+        .good();
+    let others = [bundle, port.path("log-1"), port.path("log-2"), port.path("log-3")].map(PathBuf::from);
+    for path in data.iter().chain(&others) {
+        for text in ["Quillfeather", NUMBER] {
+            assert_eq!(files_with(path, text), Vec::<PathBuf>::new(), "{text}");
+        }
+    }
+    assert_eq!(importer(&parties(&port, "MSKU1234565").await), ["erased", "erased"]);
+    assert_eq!(importer(&parties(&port, "CSQU3054383").await), [OTHER]);
+    let proof = port.by(BEN, &["log", "proof", &first["entry"].to_string()]).await;
+    std::fs::write(port.path("proof"), proof.stdout).unwrap();
+    run(&["log", "verify", &port.path("proof")]).await.good();
+
+    a_restored_cluster_has_the_names_and_they_expire(&port, &backup).await;
+}
+
+async fn a_restored_cluster_has_the_names_and_they_expire(port: &Port, backup: &str) {
+    let (address, data, config) = (
+        free_port().unwrap().to_string(),
+        port.path("restored"),
+        port.path("restored.toml"),
+    );
+    let restore = [
+        "cluster",
+        "restore",
+        "--from",
+        backup,
+        "--data-dir",
+        &data,
+        "--node-id",
+        "9",
+        "--address",
+        &address,
+    ];
+    run(&restore).await.good();
+    std::fs::write(
+        &config,
+        format!("[node]\nid = 9\ndata_dir = {data:?}\nlisten = {address:?}\n"),
+    )
+    .unwrap();
+    let log = std::fs::File::create(port.path("log-9")).unwrap();
+    let _node = program()
+        .args(["node", "run", "--config", &config])
+        .stderr(log)
+        .spawn()
+        .unwrap();
+    let ask = async |words: &[&str]| run(&[words, &["--endpoint", &address]].concat()).await;
+    let shows = async |container, expected: [&str; 2]| {
+        eventually("the parties are as expected", async || {
+            let shown = ask(&["privacy", "parties", container]).await;
+            (shown.code == Some(0) && importer(&shown.json()) == expected)
+                .then_some(())
+                .ok_or(format!("{shown:?}"))
+        })
+        .await;
+    };
+    shows("TEMU3412100", [NUMBER, NAME]).await;
+    ask(&["privacy", "hold", "TEMU3412100", "--lift", "--reason", "case closed"])
+        .await
+        .good();
+    ask(&["privacy", "retention", "--days", "0", "--reason", "keep nothing"])
+        .await
+        .good();
+    shows("TEMU3412100", ["erased", "erased"]).await;
+    // Its inspection is still open.
+    shows("MSKU1234565", [NUMBER, NAME]).await;
+}
