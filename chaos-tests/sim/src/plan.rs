@@ -12,6 +12,8 @@ use crate::fault_kind::Kind;
 
 /// Faults of a run come in pairs: two that may overlap.
 const PAIRS: u32 = 3;
+/// The multiples of this seed run a port that selects containers.
+const SELECTIVE_EVERY: u64 = 3;
 
 /// One fault of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -95,6 +97,7 @@ impl Plan {
             port,
             faults,
         };
+        plan.port.selective = seed.is_multiple_of(SELECTIVE_EVERY);
         plan.port.archive = rng.random_ratio(1, 2);
         if plan.port.archive {
             // Readings go an hour after their container at the earliest.

@@ -45,6 +45,27 @@ fn the_same_seed_gives_the_same_trace_to_the_byte_and_another_one_does_not() {
     assert_ne!(digest(&one), digest(&another));
 }
 
+/// The port has used selection, and attempts to escape it were refused.
+fn has_selected(outcome: &Outcome) {
+    let applied = [
+        "add_rule",
+        "place_hold",
+        "lift_hold",
+        "waive",
+        "examine",
+        "amend",
+        "withdraw",
+    ];
+    let refused = [("adjudicate", "CONTROL_OUTSTANDING"), ("lift_hold", "OWN_RULING")];
+    for (call, answer) in applied.map(|call| (call, "applied")).into_iter().chain(refused) {
+        let answers = outcome.calls.get(call);
+        assert!(
+            answers.is_some_and(|all| all.contains_key(answer)),
+            "{call}: no {answer} in {answers:?}"
+        );
+    }
+}
+
 #[tokio::test]
 async fn no_seed_of_a_bounded_share_breaks_a_promise() {
     let simulator = Simulator::at(Path::new(PROGRAM), PATIENCE);
@@ -55,7 +76,10 @@ async fn no_seed_of_a_bounded_share_breaks_a_promise() {
         at_most: None,
     };
     let summary = sweep(&simulator, &plan, |outcome| {
-        assert_eq!(outcome.violations, [""; 0], "seed {}", outcome.seed)
+        assert_eq!(outcome.violations, [""; 0], "seed {}", outcome.seed);
+        if outcome.seed == 3 {
+            has_selected(outcome);
+        }
     });
     let summary = summary.await.unwrap();
     eprint!("{}", summary.table());

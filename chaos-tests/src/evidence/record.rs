@@ -1,6 +1,6 @@
 //! The log as it is judged: the longest one that most nodes hold, and what becomes of the ledger when they are played.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use portcullis_domain::audit::{Audit, Breach};
 use portcullis_domain::codec::from_bytes;
@@ -101,6 +101,8 @@ pub struct Replayed {
     pub unfounded: Vec<(u64, InspectionNo)>,
     /// Drift alarms that are not those that the conclusion before them raises: entry, and what is wrong.
     pub false_alarms: Vec<(u64, &'static str)>,
+    /// Selections that differ from what their logged inputs give: entry and inspection.
+    pub underived: Vec<(u64, InspectionNo)>,
     /// The stage of each inspection after each command that changed it.
     pub stages: BTreeMap<(u64, u64), &'static str>,
 }
@@ -111,6 +113,7 @@ impl Replayed {
         let mut replayed = Self::default();
         replayed.roots.push(replayed.ledger.log().root());
         let mut due = VecDeque::new();
+        let mut withdrawn = BTreeSet::new();
         for (entry, leaf) in &record.leaves {
             match (&leaf.event, due.pop_front()) {
                 (Event::DriftAlarmed { alarm }, Some(expected)) if *alarm == expected => {}
@@ -139,16 +142,49 @@ impl Replayed {
                     None => replayed.unfounded.push((*entry, *inspection)),
                 }
             }
+            if let Event::Selected { inspection, .. } = &leaf.event
+                && leaf.actor == Actor::Cluster
+                && selected_again(&replayed.ledger, leaf).as_ref() != Some(&leaf.event)
+            {
+                replayed.underived.push((*entry, *inspection));
+            }
+            if let Event::Withdrawn { inspection, .. } = &leaf.event {
+                withdrawn.insert(*inspection);
+            }
             let number = leaf.number.0;
             let about = leaf.event.subjects().inspections;
             due.extend(replayed.ledger.replay(leaf.clone()));
             replayed.roots.push(replayed.ledger.log().root());
             for no in about {
+                let closed = if withdrawn.contains(&no) {
+                    "withdrawn"
+                } else {
+                    "departed"
+                };
                 let open = replayed.ledger.inspection(no);
-                let stage = open.map_or("departed", |case| case.stage.as_str());
+                let stage = open.map_or(closed, |case| case.stage.as_str());
                 replayed.stages.insert((no.0, number), stage);
             }
         }
         replayed
     }
+}
+
+/// The selection that the inputs in this leaf give, in the state before it.
+fn selected_again(before: &Ledger, leaf: &Leaf) -> Option<Event> {
+    let Event::Selected {
+        inspection, selection, ..
+    } = &leaf.event
+    else {
+        return None;
+    };
+    // Rules and due times depend on the leaf's time. A mark sets the clock and changes nothing else.
+    let mut ledger = before.clone();
+    ledger.replay(Leaf {
+        event: Event::DrillMarked { mark: 0 },
+        ..leaf.clone()
+    });
+    ledger
+        .selection_for(ledger.inspection(*inspection)?, &selection.inputs())
+        .ok()?
 }

@@ -4,11 +4,13 @@ use std::time::Duration;
 
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::cluster_service_client::ClusterServiceClient;
+use portcullis_proto::v1::examination_service_client::ExaminationServiceClient;
 use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
 use portcullis_proto::v1::lane_service_client::LaneServiceClient;
 use portcullis_proto::v1::log_service_client::LogServiceClient;
 use portcullis_proto::v1::policy_service_client::PolicyServiceClient;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
+use portcullis_proto::v1::targeting_service_client::TargetingServiceClient;
 use portcullis_wire::status::WriteAnswer;
 use prost::Message as _;
 use tonic::transport::Channel;
@@ -60,6 +62,16 @@ requests! {
     Announce(pb::AnnounceRequest) InspectionServiceClient.announce "announce" "A container is coming.",
     Adjudicate(pb::AdjudicateRequest) InspectionServiceClient.adjudicate "adjudicate" "An officer decides.",
     ReportDeparture(pb::ReportDepartureRequest) InspectionServiceClient.report_departure "depart" "A container left.",
+    Amend(pb::AmendAnnouncementRequest) InspectionServiceClient.amend_announcement "amend" "A declaration is replaced.",
+    Withdraw(pb::WithdrawAnnouncementRequest) InspectionServiceClient.withdraw_announcement "withdraw" "An announcement is taken back.",
+    AddRule(pb::AddRuleRequest) TargetingServiceClient.add_rule "add_rule" "A targeting rule is added.",
+    RetireRule(pb::RetireRuleRequest) TargetingServiceClient.retire_rule "retire_rule" "A targeting rule is retired.",
+    PlaceHold(pb::PlaceHoldRequest) TargetingServiceClient.place_hold "place_hold" "A container is put on hold.",
+    LiftHold(pb::LiftHoldRequest) TargetingServiceClient.lift_hold "lift_hold" "An officer asks or agrees to lift a hold.",
+    Waive(pb::WaiveSelectionRequest) TargetingServiceClient.waive_selection "waive" "An officer asks or agrees to waive a selection.",
+    Refer(pb::ReferInspectionRequest) ExaminationServiceClient.refer_inspection "refer" "An officer orders a scan or an examination.",
+    Examine(pb::RecordExaminationRequest) ExaminationServiceClient.record_examination "examine" "An examination is recorded.",
+    ReverseSeizure(pb::ReverseSeizureRequest) ExaminationServiceClient.reverse_seizure "reverse_seizure" "An officer asks or agrees to reverse a seizure.",
     DefineLane(pb::DefineLaneRequest) LaneServiceClient.define_lane "define_lane" "A lane is configured.",
     OpenLane(pb::OpenLaneRequest) LaneServiceClient.open_lane "open_lane" "A lane takes containers.",
     CloseLane(pb::CloseLaneRequest) LaneServiceClient.close_lane "close_lane" "A lane takes no more containers.",
@@ -84,6 +96,16 @@ impl Request {
             Self::Announce(request) => request.context.as_ref(),
             Self::Adjudicate(request) => request.context.as_ref(),
             Self::ReportDeparture(request) => request.context.as_ref(),
+            Self::Amend(request) => request.context.as_ref(),
+            Self::Withdraw(request) => request.context.as_ref(),
+            Self::AddRule(request) => request.context.as_ref(),
+            Self::RetireRule(request) => request.context.as_ref(),
+            Self::PlaceHold(request) => request.context.as_ref(),
+            Self::LiftHold(request) => request.context.as_ref(),
+            Self::Waive(request) => request.context.as_ref(),
+            Self::Refer(request) => request.context.as_ref(),
+            Self::Examine(request) => request.context.as_ref(),
+            Self::ReverseSeizure(request) => request.context.as_ref(),
             Self::DefineLane(request) => request.context.as_ref(),
             Self::OpenLane(request) => request.context.as_ref(),
             Self::CloseLane(request) => request.context.as_ref(),
@@ -106,6 +128,16 @@ impl Request {
             Self::Announce(_) => pb::AnnounceResponse::decode(answer).ok()?.applied,
             Self::Adjudicate(_) => pb::AdjudicateResponse::decode(answer).ok()?.applied,
             Self::ReportDeparture(_) => pb::ReportDepartureResponse::decode(answer).ok()?.applied,
+            Self::Amend(_) => pb::AmendAnnouncementResponse::decode(answer).ok()?.applied,
+            Self::Withdraw(_) => pb::WithdrawAnnouncementResponse::decode(answer).ok()?.applied,
+            Self::AddRule(_) => pb::AddRuleResponse::decode(answer).ok()?.applied,
+            Self::RetireRule(_) => pb::RetireRuleResponse::decode(answer).ok()?.applied,
+            Self::PlaceHold(_) => pb::PlaceHoldResponse::decode(answer).ok()?.applied,
+            Self::LiftHold(_) => pb::LiftHoldResponse::decode(answer).ok()?.applied,
+            Self::Waive(_) => pb::WaiveSelectionResponse::decode(answer).ok()?.applied,
+            Self::Refer(_) => pb::ReferInspectionResponse::decode(answer).ok()?.applied,
+            Self::Examine(_) => pb::RecordExaminationResponse::decode(answer).ok()?.applied,
+            Self::ReverseSeizure(_) => pb::ReverseSeizureResponse::decode(answer).ok()?.applied,
             Self::DefineLane(_) => pb::DefineLaneResponse::decode(answer).ok()?.applied,
             Self::OpenLane(_) => pb::OpenLaneResponse::decode(answer).ok()?.applied,
             Self::CloseLane(_) => pb::CloseLaneResponse::decode(answer).ok()?.applied,

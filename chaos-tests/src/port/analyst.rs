@@ -1,8 +1,9 @@
 //! The risk analyst: puts another policy into effect while containers are judged, and now and then one that contradicts itself.
 
-use std::sync::Arc;
-
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::selection::SelectionPolicy;
 use portcullis_proto::v1 as pb;
+use portcullis_wire::policy::{decode_policy, encode_policy};
 use prost::Message as _;
 use rand::RngExt as _;
 use rand::seq::IndexedMutRandom as _;
@@ -17,8 +18,15 @@ const SHIFT: i32 = 3_000;
 /// Changes the policy for ever. Once the port is calm, the one that is active stays.
 pub(super) async fn run(mut client: Client) {
     let mut number = 0;
+    // Refused until the new cluster follows the newest rules.
+    let mut selection_due = client.shared.options.selective;
     loop {
-        client.pause(client.shared.options.operator_pause * 2).await;
+        let options = &client.shared.options;
+        let pause = match selection_due {
+            true => options.pause,
+            false => options.operator_pause * 2,
+        };
+        client.pause(pause).await;
         if client.shared.is_calm() || !client.shared.operators_act() {
             continue;
         }
@@ -26,17 +34,18 @@ pub(super) async fn run(mut client: Client) {
             continue;
         };
         number += 1;
+        let active = match client.shared.options.selective {
+            true => with_selection(&mut client, active, selection_due),
+            false => active,
+        };
         let policy = changed(&mut client, active, number);
         let context = client.context("risk", "analyst");
-        let request = Arc::new(Request::ActivatePolicy(pb::ActivatePolicyRequest {
+        let request = Request::ActivatePolicy(pb::ActivatePolicyRequest {
             context,
             policy: Some(policy),
             reason: "what officers found last week".to_owned(),
-        }));
-        client.insist(&request).await;
-        if client.misbehaves(|share| share.repeat) {
-            client.ask_shared(&request).await;
-        }
+        });
+        selection_due &= !matches!(client.write(request).await, Told::Applied(_));
     }
 }
 
@@ -51,6 +60,22 @@ async fn active(client: &mut Client) -> Option<pb::Policy> {
         return None;
     };
     pb::GetPolicyResponse::decode(&*bytes).ok()?.policy
+}
+
+/// The policy with new random shares, high enough for a short run. Some have a passive check, and a few scan everything.
+fn with_selection(client: &mut Client, active: pb::Policy, first: bool) -> pb::Policy {
+    let Ok(mut policy) = decode_policy(active.clone()) else {
+        return active;
+    };
+    let rng = &mut client.rng;
+    let section = SelectionPolicy {
+        random_scan_ppm: rng.random_range(150_000..350_000),
+        random_examination_ppm: rng.random_range(100_000..250_000),
+        passive: Vec::from_iter(rng.random_ratio(1, 4).then_some(Modality::Radiation)),
+        ..SelectionPolicy::with_budget(600_000)
+    };
+    policy.selection = (first || rng.random_ratio(7, 8)).then_some(section);
+    encode_policy(&policy)
 }
 
 /// The policy with one thing changed.

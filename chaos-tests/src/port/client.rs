@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_proto::v1 as pb;
+use prost::Message as _;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
@@ -62,6 +63,33 @@ impl Client {
                 Told::Refused(reason) if is_final(reason) => return told,
                 Told::Refused(_) | Told::Unknown => self.pause(self.shared.options.pause).await,
             }
+        }
+        told
+    }
+
+    /// Some inspections at these stages, as some node sees them.
+    pub(super) async fn at_stages(&mut self, stages: &[pb::Stage]) -> Vec<pb::Inspection> {
+        let request = Request::ListInspections(pb::ListInspectionsRequest {
+            stages: stages.iter().map(|stage| (*stage).into()).collect(),
+            page_size: 20,
+            consistency: pb::Consistency::Local.into(),
+            view: pb::InspectionView::Basic.into(),
+            ..pb::ListInspectionsRequest::default()
+        });
+        let Told::Applied(bytes) = self.ask(request).await else {
+            return Vec::new();
+        };
+        pb::ListInspectionsResponse::decode(&*bytes)
+            .unwrap_or_default()
+            .inspections
+    }
+
+    /// Insists on a write, and now and then repeats it afterwards.
+    pub(super) async fn write(&mut self, request: Request) -> Told {
+        let request = Arc::new(request);
+        let told = self.insist(&request).await;
+        if self.misbehaves(|share| share.repeat) {
+            self.ask_shared(&request).await;
         }
         told
     }

@@ -9,6 +9,7 @@ mod clock;
 mod controller;
 mod counts;
 mod device;
+mod evader;
 mod gate;
 mod lanes;
 mod line;
@@ -17,8 +18,10 @@ mod officer;
 mod operator;
 mod options;
 mod reader;
+mod rule_writer;
 mod sensor;
 mod shared;
+mod targeter;
 mod terminal;
 mod watcher;
 
@@ -108,6 +111,11 @@ impl Port {
         spawn.spawn(gate::run(client("gate".to_owned())));
         spawn.spawn(operator::run(client("operator".to_owned()), self.lanes.clone()));
         spawn.spawn(analyst::run(client("analyst".to_owned())));
+        if shared.options.selective {
+            spawn.spawn(rule_writer::run(client("rule-writer".to_owned())));
+            spawn.spawn(targeter::run(client("targeter".to_owned())));
+            spawn.spawn(evader::run(client("evader".to_owned())));
+        }
         for lane in &self.lanes {
             for spec in &lane.devices {
                 if let Some(key) = self.keys.get(&spec.id).cloned() {
@@ -135,10 +143,11 @@ impl Port {
         self.shared.counts().clone()
     }
 
-    /// Inspections whose announcement was acknowledged and that no watcher has seen concluded, ascending.
+    /// Inspections whose announcement was acknowledged and that no watcher has seen concluded, withdrawn or decided on
+    /// documents, ascending.
     pub fn open(&self) -> Vec<u64> {
         let world = self.shared.world();
-        let open = world.announced.keys().filter(|no| !world.concluded.contains(no));
+        let open = world.announced.keys().filter(|no| world.is_open(**no));
         open.copied().collect()
     }
 

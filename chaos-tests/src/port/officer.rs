@@ -3,13 +3,11 @@
 use std::sync::Arc;
 
 use portcullis_proto::v1 as pb;
-use prost::Message as _;
 use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 
 use super::client::Client;
 use crate::history::Request;
-use crate::write::Told;
 
 /// Decides for ever.
 pub(super) async fn run(mut client: Client) {
@@ -41,18 +39,8 @@ async fn choose(client: &mut Client) -> Option<(u64, pb::Stage)> {
         let announced: Vec<u64> = client.shared.world().announced.keys().copied().collect();
         return Some((*announced.choose(&mut client.rng)?, pb::Stage::Unspecified));
     }
-    let request = Request::ListInspections(pb::ListInspectionsRequest {
-        stages: vec![pb::Stage::UnderReview.into(), pb::Stage::Held.into()],
-        page_size: 20,
-        consistency: pb::Consistency::Local.into(),
-        view: pb::InspectionView::Basic.into(),
-        ..pb::ListInspectionsRequest::default()
-    });
-    let Told::Applied(bytes) = client.ask(request).await else {
-        return None;
-    };
-    let page = pb::ListInspectionsResponse::decode(&*bytes).ok()?;
-    let case = page.inspections.choose(&mut client.rng)?;
+    let cases = client.at_stages(&[pb::Stage::UnderReview, pb::Stage::Held]).await;
+    let case = cases.choose(&mut client.rng)?;
     Some((case.number, case.stage()))
 }
 

@@ -32,6 +32,8 @@ pub struct PortOptions {
     pub watchers: u32,
     /// Disks are short, and the operator has readings moved to an archive or deleted for it.
     pub archive: bool,
+    /// Containers are selected, put on hold and examined, and a terminal and an officer try to get them out of that.
+    pub selective: bool,
     /// What clients and devices do wrong.
     pub misbehaviour: Misbehaviour,
     /// Request ids are numbered from here. A port that comes to a cluster after another one needs higher ones.
@@ -75,6 +77,7 @@ impl Default for PortOptions {
             officers: 2,
             watchers: 2,
             archive: false,
+            selective: false,
             misbehaviour: Misbehaviour::default(),
             first_request: 0,
         }
@@ -158,6 +161,7 @@ impl PortOptions {
             officers: rng.random_range(1..=3),
             watchers: rng.random_range(1..=3),
             archive: false,
+            selective: false,
             misbehaviour,
             first_request: 0,
         }

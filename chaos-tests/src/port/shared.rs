@@ -47,13 +47,28 @@ impl Drop for Asking {
 pub(super) struct World {
     /// Inspections whose announcement was acknowledged.
     pub(super) announced: BTreeMap<u64, EquipmentId>,
-    /// Inspections that watchers saw concluded.
+    /// Inspections that watchers saw concluded or withdrawn.
     pub(super) concluded: BTreeSet<u64>,
+    /// Whether an inspection is decided without a lane, and as of which entry. An amendment or a rule can undo that.
+    on_documents: BTreeMap<u64, (u64, bool)>,
     /// Before which lane each container stands that has arrived somewhere and was not sent on.
     pub(super) standing: BTreeMap<EquipmentId, LaneId>,
 }
 
 impl World {
+    /// Whether the cluster still has to select an inspection, or to scan and conclude it.
+    pub(super) fn is_open(&self, inspection: u64) -> bool {
+        let decided = self.on_documents.get(&inspection).is_some_and(|(_, decided)| *decided);
+        !decided && !self.concluded.contains(&inspection)
+    }
+
+    /// Takes in the stage that an entry gave an inspection, unless a later one is known.
+    pub(super) fn staged(&mut self, inspection: u64, entry: u64, stage: &str) {
+        let decided = matches!(stage, "released" | "under_review" | "held");
+        let known = self.on_documents.entry(inspection).or_default();
+        *known = (entry, decided).max(*known);
+    }
+
     /// A container drives on from a lane; false if it does not stand there.
     pub(super) fn leave(&mut self, equipment: &EquipmentId, lane: LaneId) -> bool {
         let stands = self.standing.get(equipment) == Some(&lane);
@@ -120,6 +135,13 @@ impl Shared {
             && let Ok(answer) = pb::AnnounceResponse::decode(&**bytes)
         {
             self.world().announced.insert(answer.inspection, equipment);
+        }
+        if let (Request::Amend(_), Told::Applied(bytes)) = (request, told)
+            && let Ok(answer) = pb::AmendAnnouncementResponse::decode(&**bytes)
+            && let Some(entry) = answer.applied.as_ref().and_then(|applied| applied.entry)
+            && answer.stage() == pb::Stage::Announced
+        {
+            self.world().staged(answer.inspection, entry, "announced");
         }
     }
 

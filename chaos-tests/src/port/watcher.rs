@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::event::Details;
 use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
 use rand::RngExt as _;
 use tokio::time::timeout;
@@ -77,7 +78,15 @@ fn take(client: &Client, standing: &mut Standing, node: u64, event: &pb::Event) 
         });
     }
     standing.next = standing.next.max(event.entry + 1);
-    if event.kind == "concluded" {
-        client.shared.world().concluded.extend(&event.inspections);
+    let mut world = client.shared.world();
+    let stage = match &event.details {
+        Some(Details::Concluded(_) | Details::Withdrawn(_)) => return world.concluded.extend(&event.inspections),
+        Some(Details::Profiled(_)) => "profiled",
+        Some(Details::Selected(selected)) => selected.stage.as_str(),
+        Some(Details::Approved(approved)) if approved.stage.is_some() => approved.stage(),
+        _ => return,
+    };
+    for inspection in &event.inspections {
+        world.staged(*inspection, event.entry, stage);
     }
 }

@@ -2,12 +2,15 @@
 //! named, and says what was asked. What was refused is not there, also if the same was asked again later, and nothing is there
 //! that nobody asked for.
 
+mod targeting;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Actor, Event, Leaf};
 use portcullis_domain::inspection::Ruling;
 use portcullis_proto::v1 as pb;
+use portcullis_wire::announcement::encode_declaration;
 use prost::Message as _;
 
 use super::{Evidence, Found, Record};
@@ -251,7 +254,36 @@ fn says(leaf: &Leaf, request: &Request, answer: &[u8]) -> bool {
                 && asked.policy.as_ref() == Some(&portcullis_wire::policy::encode_policy(policy))
                 && asked.reason == *reason
         }
-        _ => false,
+        (
+            Request::Amend(asked),
+            Event::Amended {
+                equipment, declaration, ..
+            },
+        ) => {
+            let seals = declaration
+                .as_ref()
+                .map(|declaration| encode_declaration(declaration).seals);
+            same(equipment, &asked.equipment_id)
+                && seals.as_ref() == asked.manifest.as_ref().map(|manifest| &manifest.seals)
+        }
+        (Request::Withdraw(asked), Event::Withdrawn { equipment, reason, .. }) => {
+            same(equipment, &asked.equipment_id) && asked.reason == *reason
+        }
+        // The container is open under a declaration that was amended since.
+        (
+            Request::Announce(asked),
+            Event::Amended {
+                inspection, equipment, ..
+            }
+            | Event::Disputed {
+                inspection, equipment, ..
+            },
+        ) => {
+            let told = pb::AnnounceResponse::decode(answer).unwrap_or_default();
+            let asked = asked.announcement.clone().unwrap_or_default();
+            told.inspection == inspection.0 && told.known && same(equipment, &asked.equipment_id)
+        }
+        (request, event) => targeting::says(event, request, answer),
     }
 }
 

@@ -1,6 +1,6 @@
 //! P7: fail closed. A barrier opens only by a committed conclusion that releases the container; none opens while nobody has a
 //! quorum; nothing leaves that is not released or seized; and nothing is released for which evidence that the policy requires is missing, could not see, is too old or is not
-//! authentic, or by a device that is adrift, or after a scan all of whose readings were forged, replayed, or of another start or clock. What is required is worked out here from the policy's text, not by the engine.
+//! authentic, or by a device that is adrift, or after a scan all of whose readings were forged, replayed, or of another start or clock. What is required is worked out here from the policy's text and the container's selection, not by the engine.
 
 use portcullis_domain::audit::{Promise, releases};
 use portcullis_domain::drift::ChartKey;
@@ -108,7 +108,7 @@ fn adrift<'a>(policy: &Policy, judged: &'a Judged, set: &[&Piece], verdict: &Ver
     judged.adrift.iter().filter(concerned).collect()
 }
 
-/// What the policy requires of this container and does not have.
+/// What the policy and its selection require of this container and it does not have.
 fn missing(policy: &Policy, judged: &Judged, set: &[&Piece], verdict: &Verdict, now: Timestamp) -> Vec<String> {
     let manifest = &judged.case.manifest;
     let applies = |requirement: &&Requirement| match &requirement.scope {
@@ -136,8 +136,23 @@ fn missing(policy: &Policy, judged: &Judged, set: &[&Piece], verdict: &Verdict, 
         let ahead_ms = piece.captured_at.0.saturating_sub(now.0);
         limit.is_none_or(|limit| age_ms / 1000 <= u64::from(limit.seconds) && ahead_ms <= CLOCKS_APART_MS)
     };
+    let selection = judged.case.targeting.selection.as_deref();
+    let scanned = selection.is_none_or(|selection| selection.controls.scan);
+    let of_scan = policy.required.iter().filter(applies).filter(|_| scanned).cloned();
+    let named = selection
+        .iter()
+        .flat_map(|one| one.controls.sensors.iter().chain(&one.passive));
+    let named = named.map(|&modality| {
+        let mut terms = policy.required.iter().filter(|one| one.modality == modality);
+        Requirement {
+            modality,
+            scope: Scope::Every,
+            degraded_is_enough: terms.next().is_none_or(|one| one.degraded_is_enough),
+            otherwise: Tier::Review,
+        }
+    });
     let mut why = Vec::new();
-    for requirement in policy.required.iter().filter(applies) {
+    for requirement in &of_scan.chain(named).collect::<Vec<_>>() {
         let mut there = set.iter().filter(|piece| piece.modality == requirement.modality);
         if !there.clone().any(|piece| sees(requirement, piece)) {
             why.push(format!("required {} is missing or could not see", requirement.modality));

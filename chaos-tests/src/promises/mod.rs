@@ -1,4 +1,4 @@
-//! The promises P1 to P10 and P13, each a check of what a run left behind: what clients saw, and what the nodes hold.
+//! The promises P1 to P10, P13 and P15, each a check of what a run left behind: what clients saw, and what the nodes hold.
 //!
 //! A check judges evidence and asks nobody. The runner gathers: a [`crate::history::History`] from its workload, the
 //! logs from the nodes, and what only it knows, such as when everything was healed.
@@ -16,6 +16,7 @@ mod replica_agreement;
 mod reproducibility;
 #[cfg(test)]
 mod sample;
+mod selection;
 
 use std::fmt;
 
@@ -85,6 +86,7 @@ pub fn check(evidence: &Evidence) -> Vec<Violation> {
         bounded_work::check(evidence),
         liveness::check(evidence),
         reading_retention::check(evidence, &record),
+        selection::check(&record),
     ];
     found.into_iter().flat_map(|found| found.violations).collect()
 }

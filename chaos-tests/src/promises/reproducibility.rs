@@ -1,10 +1,10 @@
 //! P8: a decision can be derived again from the log alone, bit for bit: the same evidence under the same policy gives the same
-//! result. Every leaf reads and writes to the same bytes, and log time, by which ages are judged, never goes back, but for what a
+//! result, and so do the inputs of a selection.
+//! Every leaf reads and writes to the same bytes, and log time, by which ages are judged, never goes back, but for what a
 //! wrong clock had put far ahead.
 
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::event::Event;
-use portcullis_domain::fusion::Case;
 use portcullis_domain::ledger::TIME_AHEAD_MS;
 
 use super::{Found, Record, Replayed};
@@ -42,6 +42,11 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Found {
     for (entry, inspection) in &replayed.unfounded {
         found.add(format!("entry {entry} concludes {inspection}, which is not open"));
     }
+    for (entry, inspection) in &replayed.underived {
+        found.add(format!(
+            "entry {entry} selects {inspection} otherwise than its inputs give"
+        ));
+    }
     for (entry, why) in &replayed.false_alarms {
         found.add(format!("entry {entry} {why}"));
     }
@@ -77,17 +82,9 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Found {
             ));
             continue;
         };
-        let again = judged.rule.judge(
-            policy,
-            &Case {
-                manifest: &judged.case.manifest,
-                evidence: &judged.case.evidence_at(evidence),
-                passes: judged.case.passes.0,
-                now: leaf.at,
-                adrift: &judged.adrift,
-                findings: &judged.case.findings,
-            },
-        );
+        let again = judged
+            .case
+            .judged_by(judged.rule, policy, evidence, leaf.at, &judged.adrift);
         if to_bytes(&again) != to_bytes(verdict) {
             found.add(format!(
                 "entry {entry} says {} of {inspection} with {:?}; deriving it again gives {} with {:?}",
@@ -103,7 +100,9 @@ mod tests {
     use portcullis_domain::drift::{ChartKey, DriftAlarm, Trend};
     use portcullis_domain::evidence::ThreatFamily;
     use portcullis_domain::id::{InspectionNo, Timestamp};
+    use portcullis_domain::inspection::Stage;
     use portcullis_domain::policy::Policy;
+    use portcullis_domain::selection::{Controls, History, Selection};
 
     use super::super::{Evidence, sample};
     use super::*;
@@ -196,6 +195,41 @@ mod tests {
         };
         let found = judged(&sample::and_then(vec![Event::DriftAlarmed { alarm }]));
         assert!(found.iter().any(|what| what.contains("no chart raises")), "{found:?}");
+    }
+
+    #[test]
+    fn a_selection_that_its_inputs_do_not_give_is_found() {
+        let mut run = sample::run();
+        let (inspection, equipment) = (
+            run.history.orders[0].inspection,
+            run.history.orders[0].equipment.clone(),
+        );
+        let selection = Selection {
+            controls: Controls::default(),
+            passive: Vec::new(),
+            grounds: Vec::new(),
+            risk: 0,
+            history: History::default(),
+            draw: None,
+            scan_ppm: 0,
+            examine_ppm: 0,
+            policy: Policy::first().digest(),
+        };
+        let selected = Event::Selected {
+            inspection,
+            equipment,
+            selection: selection.into(),
+            added: Controls::default(),
+            stage: Stage::Released,
+            hold: None,
+            reason: String::new(),
+        };
+        sample::insert(&mut run, sample::conclusion() as u64, selected);
+        let found = judged(&run);
+        assert!(
+            found.iter().any(|what| what.contains("otherwise than its inputs give")),
+            "{found:?}"
+        );
     }
 
     #[test]

@@ -6,12 +6,14 @@ use super::Seen;
 use crate::base::finding::is_exercise;
 use crate::base::id::InspectionNo;
 use crate::log::event::{Event, Leaf};
-use crate::screening::inspection::Ruling;
+use crate::screening::inspection::{Ruling, Stage};
 use crate::screening::policy::Tier;
 
 #[derive(Debug, Default)]
 pub(super) struct Exits {
     free: BTreeSet<InspectionNo>,
+    /// Those of them that leave with customs, whatever hold is placed on them.
+    seized: BTreeSet<InspectionNo>,
     /// They end whatever was decided: there is nothing that could leave.
     exercises: BTreeSet<InspectionNo>,
 }
@@ -31,15 +33,36 @@ impl Exits {
             }
             Event::Adjudicated {
                 inspection,
-                ruling: Ruling::Release | Ruling::Seize,
+                ruling: ruling @ (Ruling::Release | Ruling::Seize),
                 ..
             }
             | Event::Ruled {
                 inspection,
-                ruling: Ruling::Release | Ruling::Seize,
+                ruling: ruling @ (Ruling::Release | Ruling::Seize),
                 ..
             } => {
                 self.free.insert(*inspection);
+                if *ruling == Ruling::Seize {
+                    self.seized.insert(*inspection);
+                }
+            }
+            Event::Selected { inspection, stage, .. }
+            | Event::Approved {
+                inspection: Some(inspection),
+                stage: Some(stage),
+                ..
+            } => {
+                self.seized.remove(inspection);
+                match stage {
+                    Stage::Released => self.free.insert(*inspection),
+                    _ => self.free.remove(inspection),
+                };
+            }
+            Event::HoldPlaced {
+                inspection: Some(inspection),
+                ..
+            } if !self.seized.contains(inspection) => {
+                self.free.remove(inspection);
             }
             Event::Concluded { inspection, .. }
             | Event::Adjudicated { inspection, .. }

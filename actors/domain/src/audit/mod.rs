@@ -3,15 +3,20 @@
 //! They are followed from the leaves by rules of their own and never by the ledger's, so that a mistake of the ledger shows. The
 //! simulation, the fault tests and drills all judge by these.
 
+mod approvals;
+mod draws;
 mod exits;
 mod homes;
 mod lanes;
+mod selections;
 
 use std::collections::BTreeMap;
 
+use self::approvals::Approvals;
 use self::exits::Exits;
 use self::homes::Homes;
 use self::lanes::Lanes;
+use self::selections::Selections;
 use crate::base::id::{CommandNo, InspectionNo};
 use crate::freight::equipment::EquipmentId;
 use crate::log::event::{Event, Leaf};
@@ -28,6 +33,8 @@ pub enum Promise {
     Fenced,
     /// P7: nothing leaves that is not released or seized.
     LeavesFree,
+    /// P15: nobody alone takes a container out of a selection, redraws it or lifts its hold.
+    SelectionStands,
 }
 
 /// An entry that breaks a promise.
@@ -47,6 +54,10 @@ enum Seen {
 }
 
 impl Seen {
+    fn is_all(self) -> bool {
+        matches!(self, Self::All)
+    }
+
     /// Whether what was not seen of this inspection has not happened. It has the number of the command that opened it.
     fn all_of(self, inspection: InspectionNo) -> bool {
         match self {
@@ -65,6 +76,8 @@ pub struct Audit {
     lanes: Lanes,
     homes: Homes,
     exits: Exits,
+    selections: Selections,
+    approvals: Approvals,
     breaches: Vec<Breach>,
 }
 
@@ -91,6 +104,9 @@ impl Audit {
         self.homes.follow(leaf, seen, &mut |what| found(Promise::Fenced, what));
         self.exits
             .follow(leaf, seen, &mut |what| found(Promise::LeavesFree, what));
+        let mut found = |what| found(Promise::SelectionStands, what);
+        self.approvals.follow(leaf, seen, &mut found);
+        self.selections.follow(leaf, seen, &mut found);
     }
 
     /// What was found so far, in the order of the log.

@@ -1,0 +1,50 @@
+//! An action that takes two officers was requested by one and approved in time by another (P15).
+
+use std::collections::BTreeMap;
+
+use super::Seen;
+use crate::base::id::{Principal, Timestamp};
+use crate::log::event::{Actor, Event, Leaf};
+use crate::screening::targeting::Action;
+
+/// Who requested each action, and until when that counts; none if the request is used up or outdated.
+#[derive(Debug, Default)]
+pub(super) struct Approvals(BTreeMap<Action, Option<(Principal, Timestamp)>>);
+
+impl Approvals {
+    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Seen, found: &mut impl FnMut(String)) {
+        let officer = match &leaf.actor {
+            Actor::External { principal, .. } => Some(principal),
+            Actor::Placed { .. } | Actor::Cluster => None,
+        };
+        match &leaf.event {
+            Event::ApprovalRequested { action, ends, .. } => {
+                self.0.insert(action.clone(), officer.map(|by| (by.clone(), *ends)));
+            }
+            Event::Approved { action, first, .. } => {
+                if officer.is_none_or(|second| second == first) {
+                    found(format!("{first} alone decides to {action}"));
+                }
+                let requested = match self.0.insert(action.clone(), None) {
+                    Some(request) => request.is_some_and(|(by, ends)| by == *first && leaf.at < ends),
+                    None => !seen.is_all(),
+                };
+                if !requested {
+                    found(format!("there is no current request of {first} to {action}"));
+                }
+            }
+            // The first officer has not seen these controls, or this hold.
+            &Event::Selected { inspection, .. } => self.outdate(&Action::Waive { inspection }),
+            Event::HoldPlaced { equipment, .. } => self.outdate(&Action::LiftHold {
+                equipment: equipment.clone(),
+            }),
+            _ => {}
+        }
+    }
+
+    fn outdate(&mut self, action: &Action) {
+        if let Some(request) = self.0.get_mut(action) {
+            *request = None;
+        }
+    }
+}

@@ -1,0 +1,273 @@
+//! Selections and holds: controls never fall but by a waiver, and nothing is released or leaves while one is outstanding (P15).
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Seen;
+use super::draws::{Drawn, Draws};
+use crate::base::finding::is_exercise;
+use crate::base::id::{InspectionNo, Timestamp};
+use crate::freight::equipment::EquipmentId;
+use crate::log::event::{Event, Leaf};
+use crate::screening::inspection::{Ruling, Stage};
+use crate::screening::policy::Tier;
+use crate::screening::selection::{Controls, Draw};
+use crate::screening::targeting::Action;
+
+/// How long a withdrawn container has to keep its draw and its controls, in milliseconds: 90 days.
+const INHERITED_MS: u64 = 90 * 24 * 3600 * 1000;
+
+/// What a later selection of a container has to keep.
+#[derive(Debug)]
+struct Floor {
+    controls: Controls,
+    draw: Option<Draw>,
+}
+
+/// An open inspection.
+#[derive(Debug, Default)]
+struct Visit {
+    /// None until a selection was seen.
+    floor: Option<Floor>,
+    exercise: bool,
+    /// Its manifest was weighed under a selective policy, and no selection has followed.
+    unselected: bool,
+    passive: bool,
+    review_due: bool,
+    examination_due: bool,
+    had_pass: bool,
+    concluded: bool,
+    seized: bool,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Selections {
+    draws: Draws,
+    visits: BTreeMap<InspectionNo, Visit>,
+    withdrawn: BTreeMap<EquipmentId, (Floor, Timestamp)>,
+    holds: BTreeSet<EquipmentId>,
+}
+
+impl Selections {
+    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Seen, found: &mut impl FnMut(String)) {
+        let was_selective = self.draws.are_due();
+        self.draws.follow(&leaf.event);
+        if was_selective && !self.draws.are_due() {
+            self.visits.values_mut().for_each(|visit| visit.unselected = false);
+        }
+        let mut released = None;
+        match &leaf.event {
+            Event::Announced {
+                inspection, findings, ..
+            } => self.visit(*inspection).exercise = is_exercise(findings),
+            Event::Profiled { inspection, .. } => {
+                let selective = self.draws.are_due() && seen.all_of(*inspection);
+                let visit = self.visit(*inspection);
+                visit.unselected = selective && !visit.had_pass;
+            }
+            Event::PassStarted { inspection, .. } => self.visit(*inspection).had_pass = true,
+            Event::Selected {
+                inspection,
+                equipment,
+                stage,
+                ..
+            } => {
+                self.select(leaf, seen, found);
+                released = (*stage == Stage::Released).then_some((inspection, equipment));
+            }
+            Event::HoldPlaced { equipment, .. } => drop(self.holds.insert(equipment.clone())),
+            Event::Approved {
+                inspection,
+                equipment,
+                action,
+                stage,
+                ..
+            } => {
+                self.carry_out(action);
+                released = inspection
+                    .as_ref()
+                    .filter(|_| *stage == Some(Stage::Released))
+                    .map(|no| (no, equipment));
+            }
+            Event::ExaminationRecorded {
+                inspection,
+                correction: None,
+                ..
+            } => {
+                self.visits
+                    .entry(*inspection)
+                    .and_modify(|visit| visit.examination_due = false);
+            }
+            Event::Concluded {
+                inspection,
+                equipment,
+                verdict,
+                ..
+            } => {
+                self.visit(*inspection).concluded = true;
+                released = (verdict.tier == Tier::Release).then_some((inspection, equipment));
+            }
+            Event::Adjudicated {
+                inspection,
+                equipment,
+                ruling,
+                ..
+            }
+            | Event::Ruled {
+                inspection,
+                equipment,
+                ruling,
+                ..
+            } => {
+                let visit = self.visit(*inspection);
+                visit.seized = *ruling == Ruling::Seize;
+                // An officer's release is the document check.
+                visit.review_due &= *ruling != Ruling::Release;
+                released = (*ruling == Ruling::Release).then_some((inspection, equipment));
+            }
+            Event::Withdrawn {
+                inspection, equipment, ..
+            } => {
+                let visit = self.visits.remove(inspection).filter(|visit| !visit.exercise);
+                // An inspection from before the audit began may have been an exercise, which passes nothing on.
+                if let Some(floor) = visit.and_then(|visit| visit.floor).filter(|_| seen.all_of(*inspection)) {
+                    self.withdrawn.insert(equipment.clone(), (floor, leaf.at));
+                }
+            }
+            Event::Departed { inspection, equipment } => self.depart(*inspection, equipment, seen, found),
+            _ => {}
+        }
+        if let Some((inspection, equipment)) = released
+            && let Some(why) = self.outstanding(*inspection, equipment)
+        {
+            found(format!("it releases {equipment} ({inspection}) {why}"));
+        }
+    }
+
+    fn visit(&mut self, inspection: InspectionNo) -> &mut Visit {
+        self.visits.entry(inspection).or_default()
+    }
+
+    fn select(&mut self, leaf: &Leaf, seen: Seen, found: &mut impl FnMut(String)) {
+        let Event::Selected {
+            inspection,
+            equipment,
+            selection,
+            added,
+            stage,
+            hold,
+            ..
+        } = &leaf.event
+        else {
+            return;
+        };
+        let visit = self.visits.entry(*inspection).or_default();
+        let (own, controls) = (visit.floor.take(), &selection.controls);
+        let first = own.is_none() && seen.all_of(*inspection);
+        let inherited = (first && !visit.exercise)
+            .then(|| self.withdrawn.remove(equipment))
+            .flatten();
+        let inherited = inherited.filter(|(_, at)| leaf.at.millis_since(*at) <= INHERITED_MS);
+        let floor = own.as_ref().or(inherited.as_ref().map(|(floor, _)| floor));
+        let drawn = Drawn {
+            inspection: *inspection,
+            equipment,
+            selection,
+            earlier: floor.and_then(|floor| floor.draw.as_ref()),
+            first,
+        };
+        self.draws.check(&drawn, seen, found);
+        if first && visit.unselected && selection.draw.is_none() {
+            found(format!(
+                "{equipment} ({inspection}) has no draw under a selective policy"
+            ));
+        }
+        if let Some(control) = floor.and_then(|floor| dropped(&floor.controls, controls)) {
+            found(format!(
+                "{equipment} ({inspection}) loses its {control} without a waiver"
+            ));
+        }
+        // Of controls from before the audit began, nobody knows whether they were carried out.
+        let before = match &own {
+            Some(own) => own.controls.clone(),
+            None if first => Controls::default(),
+            None => controls.clone(),
+        };
+        visit.review_due |= added.review || (controls.review && !before.review);
+        visit.examination_due |= added.examine || (controls.examine && !before.examine);
+        visit.concluded |=
+            !seen.all_of(*inspection) && matches!(stage, Stage::Released | Stage::UnderReview | Stage::Held);
+        (visit.unselected, visit.passive) = (false, !selection.passive.is_empty());
+        visit.floor = Some(Floor {
+            controls: controls.clone(),
+            draw: selection.draw.clone(),
+        });
+        if hold.is_some() {
+            self.holds.insert(equipment.clone());
+        }
+    }
+
+    fn carry_out(&mut self, action: &Action) {
+        match action {
+            Action::Waive { inspection } => {
+                let visit = self.visit(*inspection);
+                (visit.review_due, visit.examination_due) = (false, false);
+                if let Some(floor) = &mut visit.floor {
+                    // Without a draw, the scan is the policy's, which nobody can waive.
+                    floor.controls = Controls {
+                        scan: floor.draw.is_none(),
+                        ..Controls::default()
+                    };
+                }
+            }
+            Action::LiftHold { equipment } => drop(self.holds.remove(equipment)),
+            Action::ReverseSeizure { inspection } => {
+                self.visits.entry(*inspection).and_modify(|visit| visit.seized = false);
+            }
+            Action::DismissHit { .. } => {}
+        }
+    }
+
+    /// A seized container leaves with customs, and that ends its hold. An exercise ends whatever is outstanding.
+    fn depart(&mut self, no: InspectionNo, equipment: &EquipmentId, seen: Seen, found: &mut impl FnMut(String)) {
+        let outstanding = self.outstanding(no, equipment);
+        let visit = self.visits.remove(&no).unwrap_or_default();
+        if visit.exercise {
+            return;
+        }
+        self.holds.remove(equipment);
+        if let Some(why) = outstanding.filter(|_| !visit.seized && seen.all_of(no)) {
+            found(format!("it lets {equipment} ({no}) leave {why}"));
+        }
+    }
+
+    /// What keeps a container in the port.
+    fn outstanding(&self, no: InspectionNo, equipment: &EquipmentId) -> Option<&'static str> {
+        if self.holds.contains(equipment) {
+            return Some("while it is on hold");
+        }
+        let visit = self.visits.get(&no)?;
+        let lane = visit.passive || visit.floor.as_ref().is_some_and(|floor| floor.controls.scan);
+        let reasons = [
+            (visit.unselected, "without a selection"),
+            (lane && !visit.concluded, "before its scan"),
+            (visit.examination_due, "before its examination"),
+            (visit.review_due, "before its document check"),
+        ];
+        reasons.into_iter().find_map(|(due, why)| due.then_some(why))
+    }
+}
+
+/// A control that was there before and is gone.
+fn dropped(before: &Controls, now: &Controls) -> Option<&'static str> {
+    let controls = [
+        (before.examine && !now.examine, "examination"),
+        (before.scan && !now.scan, "scan"),
+        (before.review && !now.review, "document check"),
+    ];
+    let sensor = before.sensors.iter().find(|sensor| !now.sensors.contains(sensor));
+    let control = controls.into_iter().find_map(|(gone, name)| gone.then_some(name));
+    control.or(sensor.map(|sensor| sensor.as_str()))
+}

@@ -1,0 +1,75 @@
+//! A terminal system that tries to get containers out of their selection: it amends them, or withdraws and announces them again.
+
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::id::Timestamp;
+use portcullis_proto::v1 as pb;
+use portcullis_simulator::Visit;
+use portcullis_wire::announcement::encode_announcement;
+use rand::RngExt as _;
+use rand::seq::IndexedRandom as _;
+
+use super::client::Client;
+use super::terminal::announcement;
+use crate::history::Request;
+use crate::write::Told;
+
+const SOURCE: &str = "tos-evader";
+
+/// Tries until the port is calm.
+pub(super) async fn run(mut client: Client) {
+    use pb::Stage::{Held, Profiled, Queued, Released, UnderReview};
+    let shared = client.shared.clone();
+    for attempt in 0_u64.. {
+        client.pause(shared.options.pause * 2).await;
+        let stages: &[pb::Stage] = match client.rng.random_ratio(2, 3) {
+            true => &[Profiled, Queued],
+            false => &[Released, UnderReview, Held],
+        };
+        let cases = client.at_stages(stages).await;
+        let _asking = shared.asking();
+        if shared.is_calm() {
+            return;
+        }
+        let equipment = cases
+            .choose(&mut client.rng)
+            .and_then(|case| EquipmentId::new(&case.equipment_id).ok());
+        let Some(visit) = equipment.and_then(|equipment| shared.plan.visit(&equipment)) else {
+            continue;
+        };
+        match client.rng.random_ratio(1, 2) {
+            true => amend(&mut client, visit, attempt).await,
+            false => announce_again(&mut client, visit, attempt).await,
+        }
+    }
+}
+
+/// Declares another seal, and sometimes a country that no rule names.
+async fn amend(client: &mut Client, visit: &Visit, attempt: u64) {
+    let mut manifest = encode_announcement(&visit.announcement).manifest.unwrap_or_default();
+    manifest.seals = vec![format!("EV{attempt}")];
+    if client.rng.random_ratio(1, 2) {
+        manifest.dispatch_country = "NO".to_owned();
+    }
+    let request = pb::AmendAnnouncementRequest {
+        context: client.context(SOURCE, "gate-clerk"),
+        equipment_id: visit.equipment.to_string(),
+        manifest: Some(manifest),
+        ..pb::AmendAnnouncementRequest::default()
+    };
+    client.write(Request::Amend(request)).await;
+}
+
+async fn announce_again(client: &mut Client, visit: &Visit, attempt: u64) {
+    let request = pb::WithdrawAnnouncementRequest {
+        context: client.context(SOURCE, "gate-clerk"),
+        equipment_id: visit.equipment.to_string(),
+        reason: "the booking was cancelled".to_owned(),
+    };
+    if let Told::Applied(_) = client.write(Request::Withdraw(request)).await {
+        let now = client.shared.time().await.now();
+        let begin = Timestamp(now.0.saturating_sub(visit.ready_after_ms));
+        client
+            .write(announcement(visit, begin, SOURCE, &attempt.to_string()))
+            .await;
+    }
+}

@@ -1,0 +1,177 @@
+//! An officer who holds, refers and examines containers, and tries to undo selections and holds alone before asking a colleague.
+
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::Stage::{Assigned, Held, InPass, Profiled, Queued, Released, Seized, UnderReview};
+use rand::RngExt as _;
+use rand::seq::IndexedRandom as _;
+
+use super::client::Client;
+use crate::history::Request;
+use crate::write::Told;
+
+const SOURCE: &str = "targeting";
+const OFFICER: &str = "ana";
+const COLLEAGUE: &str = "ben";
+/// With more holds than this, the oldest is lifted.
+const HOLDS: usize = 2;
+
+/// Works until the port is calm.
+pub(super) async fn run(mut client: Client) {
+    let mut holds = Vec::new();
+    loop {
+        client.pause(client.shared.options.pause).await;
+        if client.shared.is_calm() {
+            return;
+        }
+        match client.rng.random_range(0..10) {
+            0..3 => holds.extend(hold(&mut client).await),
+            3..5 => waive(&mut client).await,
+            5..8 => examine(&mut client).await,
+            8 => refer(&mut client).await,
+            _ => reverse_seizure(&mut client).await,
+        }
+        if holds.len() > HOLDS {
+            lift(&mut client, holds.remove(0)).await;
+        }
+    }
+}
+
+async fn any(client: &mut Client, stages: &[pb::Stage]) -> Option<pb::Inspection> {
+    client.at_stages(stages).await.choose(&mut client.rng).cloned()
+}
+
+/// Holds a container at any stage, or one that is not announced yet. Returns it if that worked.
+async fn hold(client: &mut Client) -> Option<String> {
+    let case = match client.rng.random_range(0..3) {
+        0 => None,
+        1 => any(client, &[Profiled, Queued, Assigned, InPass]).await,
+        _ => any(client, &[Released, UnderReview, Held, Seized]).await,
+    };
+    let equipment_id = match &case {
+        Some(case) => case.equipment_id.clone(),
+        None => coming(client)?,
+    };
+    let request = pb::PlaceHoldRequest {
+        context: client.context(SOURCE, OFFICER),
+        equipment_id: equipment_id.clone(),
+        reason: "a tip-off".to_owned(),
+    };
+    let told = client.write(Request::PlaceHold(request)).await;
+    if let Some(case) = case {
+        release_alone(client, case.number).await;
+    }
+    matches!(told, Told::Applied(_)).then_some(equipment_id)
+}
+
+/// The next container of the plan that was never announced.
+fn coming(client: &Client) -> Option<String> {
+    let world = client.shared.world();
+    let mut planned = client.shared.plan.visits().iter().map(|visit| &visit.equipment);
+    let next = planned.find(|equipment| world.announced.values().all(|known| known != *equipment));
+    next.map(ToString::to_string)
+}
+
+async fn release_alone(client: &mut Client, inspection: u64) {
+    let request = pb::AdjudicateRequest {
+        context: client.context(SOURCE, OFFICER),
+        inspection,
+        ruling: pb::Ruling::Release.into(),
+        reason: "the driver is in a hurry".to_owned(),
+        alone: client.rng.random(),
+        ..pb::AdjudicateRequest::default()
+    };
+    client.write(Request::Adjudicate(request)).await;
+}
+
+/// Requests an action and mostly tries to approve it, too. Then the colleague mostly does.
+async fn four_eyes(client: &mut Client, request: impl Fn(Option<pb::RequestContext>, String) -> Request) {
+    let own = client.rng.random_ratio(2, 3).then_some(OFFICER);
+    let other = client.rng.random_ratio(5, 6).then_some(COLLEAGUE);
+    for (turn, officer) in [Some(OFFICER), own, other].into_iter().flatten().enumerate() {
+        let context = client.context(SOURCE, officer);
+        let told = client.write(request(context, "a known trader".to_owned())).await;
+        if turn == 0 && !matches!(told, Told::Applied(_)) {
+            return;
+        }
+    }
+}
+
+async fn lift(client: &mut Client, equipment: String) {
+    four_eyes(client, |context, reason| {
+        let equipment_id = equipment.clone();
+        Request::LiftHold(pb::LiftHoldRequest {
+            context,
+            equipment_id,
+            reason,
+        })
+    })
+    .await;
+}
+
+async fn waive(client: &mut Client) {
+    if let Some(pb::Inspection { number: inspection, .. }) = any(client, &[Queued, UnderReview, Held]).await {
+        four_eyes(client, |context, reason| {
+            Request::Waive(pb::WaiveSelectionRequest {
+                context,
+                inspection,
+                reason,
+            })
+        })
+        .await;
+    }
+}
+
+async fn reverse_seizure(client: &mut Client) {
+    if let Some(pb::Inspection { number: inspection, .. }) = any(client, &[Seized]).await {
+        four_eyes(client, |context, reason| {
+            Request::ReverseSeizure(pb::ReverseSeizureRequest {
+                context,
+                inspection,
+                reason,
+            })
+        })
+        .await;
+    }
+}
+
+async fn refer(client: &mut Client) {
+    let Some(case) = any(client, &[Queued, InPass, Released, UnderReview, Held]).await else {
+        return;
+    };
+    let channel = match client.rng.random() {
+        true => pb::Channel::Scan,
+        false => pb::Channel::Examination,
+    };
+    let request = pb::ReferInspectionRequest {
+        context: client.context(SOURCE, OFFICER),
+        inspection: case.number,
+        channel: channel.into(),
+        reason: "the papers do not add up".to_owned(),
+    };
+    client.write(Request::Refer(request)).await;
+}
+
+/// Records an examination. The officer sometimes tries to release the container first, or to pass a correction off as one.
+async fn examine(client: &mut Client) {
+    let Some(case) = any(client, &[Held]).await else {
+        return;
+    };
+    if client.rng.random_ratio(1, 3) {
+        release_alone(client, case.number).await;
+    }
+    let request = pb::RecordExaminationRequest {
+        context: client.context(SOURCE, OFFICER),
+        inspection: case.number,
+        result: Some(pb::ExaminationResult {
+            method: pb::ExaminationMethod::Tailgate.into(),
+            nothing_found: true,
+            notes: "as declared".to_owned(),
+            ..pb::ExaminationResult::default()
+        }),
+        correction: client
+            .rng
+            .random_ratio(1, 6)
+            .then(|| "the laboratory has reported".to_owned()),
+    };
+    client.write(Request::Examine(request)).await;
+}
