@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Announces a container and follows its events until it has a conclusion.
+"""Announces a container and follows its events until it has a conclusion or is released.
 
 Needs no generated code: the messages come from the server's own descriptors (gRPC reflection).
 
@@ -7,7 +7,7 @@ Needs no generated code: the messages come from the server's own descriptors (gR
 
 A cluster with certificates wants to see one: --identity FILE, as `portcullis pki issue` makes it.
 
-Prints one JSON object a line. Exits with 0 once it is concluded, 1 if refused, 3 if time is up or nobody answers.
+Prints one JSON object a line. Exits with 0 then, 1 if refused, 3 if time is up or nobody answers.
 """
 from __future__ import annotations
 
@@ -115,7 +115,8 @@ def main() -> int:
             event = {"entry": item.event.entry, "kind": item.event.kind, "resume_token": item.resume_token,
                      "detail": json.loads(item.event.detail_json)}
             print(json.dumps(event), flush=True)
-            if item.event.kind == "concluded":
+            # A container that is released on documents gets no conclusion.
+            if item.event.kind == "concluded" or item.event.may_leave:
                 return 0
         return 3
 

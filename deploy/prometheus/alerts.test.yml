@@ -100,6 +100,24 @@ tests:
   - interval: 1m
     input_series:
       - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_alarms{about="list",instance="a:7401",job="portcullis"}', values: '1x400' }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="PortcullisWatchListStale",alertstate="firing",severity="warning"}', value: 1 }
+  - interval: 1m
+    input_series:
+      - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_alarms{about="draw",instance="a:7401",job="portcullis"}', values: '1x400' }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="PortcullisDrawChanged",alertstate="firing",severity="warning"}', value: 1 }
+  - interval: 1m
+    input_series:
+      - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
       - { series: 'portcullis_oldest_queued_seconds{instance="a:7401",job="portcullis"}', values: '9000x400' }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}

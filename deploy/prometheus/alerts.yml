@@ -101,6 +101,24 @@ groups:
           summary: "Waiting times for a lane are long"
           description: "The oldest queued container has waited {{ $value | humanizeDuration }}."
           runbook_url: docs/runbook.md#portcullisqueueold
+      - alert: PortcullisWatchListStale
+        expr: max(portcullis_alarms{about="list"}) > 0
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A watch list is stale or unreadable"
+          description: "Watch lists in alarm: {{ $value }}."
+          runbook_url: docs/runbook.md#portculliswatchliststale
+      - alert: PortcullisDrawChanged
+        expr: max(portcullis_alarms{about="draw"}) > 0
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The random draw has a new key, or a policy selects fewer containers"
+          description: "A second person has to confirm the change."
+          runbook_url: docs/runbook.md#portcullisdrawchanged
       - alert: PortcullisDrift
         expr: max(portcullis_alarms{about="drift"}) > 0
         for: 30m

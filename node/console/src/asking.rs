@@ -14,6 +14,7 @@ use portcullis_proto::v1::lane_service_client::LaneServiceClient;
 use portcullis_proto::v1::log_service_client::LogServiceClient;
 use portcullis_proto::v1::login_service_client::LoginServiceClient;
 use portcullis_proto::v1::policy_service_client::PolicyServiceClient;
+use portcullis_proto::v1::privacy_service_client::PrivacyServiceClient;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
 use tokio::time::{Instant, sleep};
 use tonic::body::Body;
@@ -77,6 +78,10 @@ impl Asking {
 
     pub(crate) fn policies(&self) -> PolicyServiceClient<Self> {
         PolicyServiceClient::new(self.clone())
+    }
+
+    pub(crate) fn privacy(&self) -> PrivacyServiceClient<Self> {
+        PrivacyServiceClient::new(self.clone())
     }
 
     pub(crate) fn log(&self) -> LogServiceClient<Self> {

@@ -11,7 +11,7 @@ use crate::asking::Asking;
 use crate::frame::{Frame, View, failed, refused};
 use crate::language::say;
 use crate::words::{container, event, family, moment, number, seconds, source, span, stage, tier, time};
-use crate::{decision, evidence, sums, verdict};
+use crate::{decision, evidence, selection, sums, verdict};
 
 pub(crate) async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Response {
     let request = |consistency: pb::Consistency| pb::GetInspectionRequest {
@@ -52,6 +52,7 @@ pub(crate) async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u6
         div.case {
             div {
                 (file(&asking, &frame, &case).await)
+                (selection::parties(&asking, &frame, &case).await)
                 (earlier(&asking, &frame, &case).await)
                 @if case.conclusion.is_some() { (others(case.number)) }
                 (course(&found.timeline, &found.trace_id))
@@ -95,6 +96,7 @@ fn head(frame: &Frame, case: &pb::Inspection) -> Markup {
             dl.facts {
                 @if let Some(concluded) = concluded { div { dt { (say!("proposal")) } dd { (tier(concluded.tier())) } } }
                 div { dt { (say!("now")) } dd { (stage(case.stage())) } }
+                (selection::facts(case))
                 @if let Some(declared) = declared { div { dt { (say!("declared")) } dd { (declared) } } }
                 @if let Some(concluded) = concluded { div { dt { (say!("scanned")) } dd { (time(concluded.concluded_at_ms, now)) } } }
                 @if let Some(due) = case.due_at_ms { div { dt { (say!("due-to-leave")) } dd { (time(due, now)) @if due > now { ", " (say!("in-so-long", time = span(due - now))) } } } }
@@ -176,10 +178,6 @@ async fn earlier(asking: &Asking, frame: &Frame, case: &pb::Inspection) -> Marku
     };
     let visits = asking.inspections().list_inspections(request).await;
     let visits = visits.map(|listed| listed.into_inner().inspections).unwrap_or_default();
-    let concluded = |visit: &pb::Inspection| {
-        let concluded = visit.conclusion.as_ref();
-        tier(concluded.map_or(pb::Tier::Unspecified, pb::Conclusion::tier))
-    };
     html! {
         @if !visits.is_empty() {
             section.rule {
@@ -189,7 +187,7 @@ async fn earlier(asking: &Asking, frame: &Frame, case: &pb::Inspection) -> Marku
                         @for visit in &visits {
                             tr {
                                 td { a href=(format!("/case/{}", visit.number)) { (time(visit.announced_at_ms, frame.now())) } }
-                                td { (concluded(visit)) }
+                                td { (selection::proposal(visit)) }
                                 td { @for one in &visit.adjudications { (decision::decided(one)) " " } }
                             }
                         }

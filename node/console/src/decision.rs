@@ -9,6 +9,7 @@ use crate::asking::Asking;
 use crate::form::Fields;
 use crate::frame::{Frame, View, refused, request_field};
 use crate::language::{phrase, say};
+use crate::selection::counts_as;
 use crate::words::{capital, person, ruling, span, stage};
 
 /// The longest reason in words, as the contract has it with the chosen one.
@@ -59,10 +60,10 @@ pub(crate) fn panel(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy) -
         _ => &[],
     };
     // What needs a second officer, unless one has decided already.
-    let concluded = case.conclusion.as_ref().map(pb::Conclusion::tier);
     let mut two = policy.two_officers.clone();
-    two.retain(|one| Some(one.concluded()) == concluded && choices.iter().any(|(ruling, _)| *ruling == one.ruling()));
-    let two: Vec<_> = two.iter().map(|one| ruling(one.ruling())).collect();
+    two.retain(|one| counts_as(case, one.concluded()) && choices.iter().any(|(ruling, _)| *ruling == one.ruling()));
+    let mut two: Vec<_> = two.iter().map(|one| ruling(one.ruling())).collect();
+    two.dedup();
     let has_decided = awaited.is_some_and(|awaited| awaited.by.iter().any(|by| mine(by)));
     let may = frame.may("InspectionService/Adjudicate");
     let taken = reserved.filter(|reserved| !frame.name.is_empty() && !mine(&reserved.by));

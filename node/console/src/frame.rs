@@ -266,6 +266,8 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         Some("lost") => say!("remedy-lost"),
         Some("archive") => say!("remedy-archive"),
         Some("security") => say!("remedy-security"),
+        Some("list") => say!("remedy-list"),
+        Some("draw") => say!("remedy-draw"),
         _ => String::new(),
     }
 }

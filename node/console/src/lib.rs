@@ -13,6 +13,7 @@
 //! | `me` | who I am, and what I may do |
 //! | `practice` | cases that are over, to practise on |
 //! | `verdict`, `sums` | why a case is what it is: in words, and as the sum |
+//! | `selection` | a case's channel, hold, examination result and parties |
 //! | `evidence`, `charts`, `readings` | what was measured, and the X-ray image |
 //! | `report` | a case as one file, for `portcullis screen` |
 //! | `decision` | what an officer may decide, and signs |
@@ -41,6 +42,7 @@ mod practice;
 mod queue;
 mod readings;
 mod report;
+mod selection;
 mod sums;
 mod verdict;
 mod words;

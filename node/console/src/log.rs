@@ -108,7 +108,8 @@ fn whole(found: &pb::GetEntryResponse) -> Markup {
             @for inspection in &said.inspections { div { dt { (say!("inspection")) } dd { a href=(format!("/case/{inspection}")) { (inspection) } } } }
         }
         section.rule {
-            header { h2 { (say!("what-it-says")) } span.s.m { (say!("so-many-bytes", count = found.leaf.len())) ", SHA-256 " code { (hex(&found.leaf_hash)) } } }
+            header { h2 { (say!("what-it-says")) } span.s.m { @if !said.redacted() { (say!("so-many-bytes", count = found.leaf.len())) ", " } "SHA-256 " code { (hex(&found.leaf_hash)) } } }
+            @if said.redacted() { p.m { (say!("entry-redacted")) } }
             pre tabindex="0" { (said.detail_json) }
         }
     }

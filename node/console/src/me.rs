@@ -58,6 +58,7 @@ fn role(role: pb::Role) -> String {
         pb::Role::Administrator => say!("role-administrator"),
         pb::Role::Monitor => say!("role-monitor"),
         pb::Role::Observer => say!("role-observer"),
+        pb::Role::PrivacyOfficer => say!("role-privacy-officer"),
         pb::Role::Unspecified => String::new(),
     }
 }

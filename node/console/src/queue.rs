@@ -11,8 +11,8 @@ use crate::case::mark;
 use crate::form::Fields;
 use crate::frame::{Frame, View, failed, refused};
 use crate::language::say;
-use crate::verdict;
 use crate::words::{container, decibels, family, person, source, span, tier, time};
+use crate::{selection, verdict};
 
 /// An officer has a case for so long.
 const RESERVED_MS: u64 = 15 * 60_000;
@@ -95,7 +95,9 @@ fn list(frame: &Frame, listed: &pb::ListCasesResponse) -> Markup {
             h1 { (say!("cases-wait", count = all)) }
             div.facts {
                 @if listed.late > 0 { b.late { (say!("so-many-late", count = listed.late)) } }
-                @for one in listed.counts.iter().filter(|one| one.count > 0) { span { (tier(one.tier())) " " (one.count) } }
+                @for one in listed.counts.iter().filter(|one| one.count > 0) {
+                    span { @if one.tier() == pb::Tier::Unspecified { (say!("without-scan")) } @else { (tier(one.tier())) } " " (one.count) }
+                }
                 span.m { (say!("decide-by-means")) }
             }
             @if !listed.cases.is_empty() {
@@ -118,10 +120,6 @@ fn list(frame: &Frame, listed: &pb::ListCasesResponse) -> Markup {
 
 fn row(frame: &Frame, now: u64, case: &pb::WaitingCase) -> Markup {
     let inspection = case.inspection.clone().unwrap_or_default();
-    let concluded = inspection
-        .conclusion
-        .as_ref()
-        .map_or(pb::Tier::Unspecified, pb::Conclusion::tier);
     let address = format!("/case/{}", inspection.number);
     html! {
         tr id=(format!("case-{}", inspection.number)) data-row="" {
@@ -134,7 +132,7 @@ fn row(frame: &Frame, now: u64, case: &pb::WaitingCase) -> Markup {
                 }
             }
             td { a href=(address) { (container(&inspection.equipment_id)) } @if inspection.exercise.is_some() { " " (mark()) } }
-            td { (tier(concluded)) }
+            td { (selection::proposal(&inspection)) }
             td.why { (verdict::because(case)) template { (preview(now, case)) } }
             td.opt.m { (case.goods) }
             td.s.m { (officer(frame, now, &inspection)) }

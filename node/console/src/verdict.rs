@@ -5,12 +5,16 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::reason::Reason;
 
 use crate::language::{Language, language, of_code, phrase, say};
+use crate::selection::waits_for;
 use crate::words::{chance, chart_name, decibels, family, source, span, stage};
 
 /// The verdict in a sentence or two, and what a detector said about it smaller.
 pub(crate) fn sentence(case: &pb::Inspection) -> Markup {
-    let Some(concluded) = &case.conclusion else {
-        return html! { (say!("stands", stage = stage(case.stage()))) };
+    let waits = waits_for(case);
+    // A release that a hold or a selection has overtaken is no longer the verdict.
+    let stands = |concluded: &&pb::Conclusion| waits.is_none() || concluded.tier() != pb::Tier::Release;
+    let Some(concluded) = case.conclusion.as_ref().filter(stands) else {
+        return html! { (waits.unwrap_or_else(|| say!("stands", stage = stage(case.stage())))) };
     };
     let outcome = match concluded.tier() {
         pb::Tier::Release => say!("verdict-release"),
@@ -89,6 +93,9 @@ fn decisive<'a>(concluded: &'a pb::Conclusion, families: &[pb::FamilyExplanation
 
 /// The first reason in few words, for a list.
 pub(crate) fn because(case: &pb::WaitingCase) -> String {
+    if let Some(waits) = case.inspection.as_ref().and_then(waits_for) {
+        return waits;
+    }
     let families = case.worst.as_slice();
     let concluded = case
         .inspection

@@ -60,6 +60,7 @@ role-monitor = Überwachung
 role-observer = Beobachtung
 role-analyst = Analyse
 role-administrator = Verwaltung
+role-privacy-officer = Datenschutz
 
 event-founded = Verbund gegründet
 event-node_up = Knoten ist da
@@ -120,6 +121,52 @@ event-login_link_made = Anmeldelink ausgestellt
 event-session_began = Jemand hat sich angemeldet
 event-session_used = Sitzung benutzt
 event-sessions_ended = Sitzung beendet
+event-selected = Kontrollen festgelegt
+event-rule_added = Auswahlregel angelegt
+event-rule_retired = Auswahlregel beendet
+event-list_imported = Beobachtungsliste eingelesen
+event-list_removed = Beobachtungsliste entfernt
+event-hold_placed = Gesperrt
+event-approval_requested = Zustimmung einer zweiten Person beantragt
+event-approved = Zweite Person hat zugestimmt
+event-examination_recorded = Beschau erfasst
+event-photo_added = Foto hinzugefügt
+event-draw_key_set = Schlüssel der Zufallsauswahl veröffentlicht
+event-personal_data_erased = Personenbezogene Daten gelöscht
+event-legal_hold_set = Löschsperre geändert
+event-privacy_retention_set = Löschfristen geändert
+event-clearance_changed = Freigabestatus geändert
+event-withheld = Vertraulicher Eintrag
+
+## Auswahl, Sperren und Beteiligte
+
+channel = Kontrollweg
+channel-release = Freigabe nach Papieren
+channel-document-check = Dokumentenprüfung
+channel-scan = Durchleuchtung
+channel-examination = Beschau
+required-sensors = Nötige Sensoren
+without-scan = Ohne Durchleuchtung
+hold = Sperre
+on-hold = Gesperrt
+examination = Beschau
+examination-found = Mit Befund
+examination-nothing-found = Ohne Befund
+waits-on-hold = Gesperrt: Vor einer Freigabe müssen zwei Personen die Sperre aufheben.
+waits-found = Die Beschau hat einen Befund ergeben.
+waits-nothing-found = Die Beschau war ohne Befund.
+waits-examination = Zur Beschau ausgewählt.
+waits-document-check = Zur Dokumentenprüfung ausgewählt.
+waits-stopped = Ohne auffällige Messwerte angehalten; eine Entscheidung steht aus.
+parties = Beteiligte
+party-importer = Einführer
+party-exporter = Ausführer
+party-declarant = Anmelder
+party-agent = Vertreter
+party-carrier = Beförderer
+name-erased = gelöscht
+name-unavailable = nicht verfügbar
+entry-redacted = Teile dieses Eintrags und sein Nachweis sind Zollrollen vorbehalten.
 
 ## Zeiten, Dauern und Wahrscheinlichkeiten
 
@@ -213,6 +260,8 @@ remedy-lost = Den Betrieb bitten, sie aus einer Sicherung oder von der Platte ei
 remedy-archive = Den Betrieb bitten, das Archiv zu prüfen, bevor die Platten voll sind.
 remedy-security = Die IT-Sicherheit verständigen. Die einzelnen Ereignisse stehen im Protokoll der Knoten.
 remedy-alone = Sehen Sie sich die Entscheidung noch einmal an.
+remedy-list = Lesen Sie eine aktuelle Fassung der Beobachtungsliste ein.
+remedy-draw = Lassen Sie eine zweite Person prüfen, warum sich die Auswahl geändert hat.
 alarm-exit = { $about } hat den Hafen ohne Freigabe verlassen.
 alarm-drift = { $about } weicht von dem ab, woraus die Richtlinie gelernt wurde.
 alarm-node = Knoten { $about } antwortet nicht und wurde nicht abgemeldet.
@@ -220,6 +269,8 @@ alarm-clock = Die Uhr von Knoten { $about } geht falsch.
 alarm-disk = Der Datenträger von Knoten { $about } ist fast voll.
 alarm-lane = Die offene Spur { $about } betreibt kein Knoten.
 alarm-alone = Über { $about } hat eine Person allein entschieden; nötig sind zwei.
+alarm-list = Die Beobachtungsliste { $about } ist veraltet oder nicht lesbar.
+alarm-draw = Der Schlüssel der Zufallsauswahl wurde ersetzt, oder es wird weniger kontrolliert.
 
 ## Spuren
 
@@ -666,6 +717,10 @@ refusal-CASE_CHANGED = Der Fall hat sich geändert, seit Sie ihn gesehen haben.
 refusal-DRILL_NOT_NOW = Die Übung kann jetzt nicht beginnen oder weitergehen.
 refusal-READINGS_AT_RISK = Dabei gingen Messdaten verloren, von denen es keine andere Kopie gibt.
 refusal-UNKNOWN_ACCOUNT = Dieses Konto ist keiner Person zugeordnet.
+refusal-CONTROL_OUTSTANDING = Eine Sperre oder eine ausstehende Kontrolle verhindert die Freigabe.
+refusal-UNKNOWN_RULE = Diese Auswahlregel gibt es nicht.
+refusal-UNKNOWN_LIST = Diese Beobachtungsliste gibt es nicht.
+refusal-LEGAL_HOLD = Eine Löschsperre verhindert das Löschen.
 refusal-NO_LEADER = Gerade führt niemand den Verbund.
 refusal-NO_QUORUM = Zu wenige Knoten antworten.
 refusal-PERMISSION_DENIED = Das darf Ihre Rolle nicht.
@@ -798,3 +853,6 @@ finding-SPECTRUM_SATURATED = Ionenströme erreichten die Grenze des Geräts.
 finding-SUBSTANCE_FOUND = Die Driftzeit einer Spitze ist die eines bekannten Stoffs.
 finding-TRACE_UNUSABLE = Die Untersuchung eines Wischtuchs war nicht brauchbar.
 finding-TRACE_ALARM = Der Spurendetektor hat selbst Alarm gegeben.
+finding-SELECTED_FOR_CHECK = Der Container ist zur Dokumentenprüfung ausgewählt.
+finding-SELECTED_FOR_EXAMINATION = Der Container ist zur Beschau ausgewählt.
+finding-ON_HOLD = Der Container ist gesperrt.

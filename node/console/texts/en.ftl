@@ -60,6 +60,7 @@ role-monitor = monitor
 role-observer = observer
 role-analyst = analyst
 role-administrator = administrator
+role-privacy-officer = privacy officer
 
 # By the kind of an entry of the log; `{ $about }` is the lane. Others are named after their kind.
 event-announced = Announced
@@ -88,6 +89,52 @@ event-departed = Left the port
 event-left_unreleased = Left without a release
 event-lane_opened = Lane { $about } opened
 event-lane_closed = Lane { $about } closed
+event-selected = Controls selected
+event-rule_added = Targeting rule added
+event-rule_retired = Targeting rule retired
+event-list_imported = Watch list imported
+event-list_removed = Watch list removed
+event-hold_placed = Put on hold
+event-approval_requested = Four-eyes approval requested
+event-approved = Second officer approved
+event-examination_recorded = Examination recorded
+event-photo_added = Photo added
+event-draw_key_set = Key of the random draw published
+event-personal_data_erased = Personal data erased
+event-legal_hold_set = Legal hold changed
+event-privacy_retention_set = Retention of personal data changed
+event-clearance_changed = Clearance changed
+event-withheld = Confidential entry
+
+## Selection, holds and parties
+
+channel = Channel
+channel-release = Release on documents
+channel-document-check = Document check
+channel-scan = Scan
+channel-examination = Physical examination
+required-sensors = Required sensors
+without-scan = Without a scan
+hold = Hold
+on-hold = On hold
+examination = Examination
+examination-found = Something found
+examination-nothing-found = Nothing found
+waits-on-hold = On hold: two officers have to lift the hold before a release.
+waits-found = The examination found something.
+waits-nothing-found = The examination found nothing.
+waits-examination = Selected for a physical examination.
+waits-document-check = Selected for a document check.
+waits-stopped = Stopped without suspicious scan results; an officer has to decide.
+parties = Parties
+party-importer = Importer
+party-exporter = Exporter
+party-declarant = Declarant
+party-agent = Agent
+party-carrier = Carrier
+name-erased = erased
+name-unavailable = unavailable
+entry-redacted = Parts of this entry, and its proof, need a customs role.
 
 ## Times, spans and chances
 
@@ -182,6 +229,8 @@ remedy-lost = Have an operator import them from a backup or from the disk of a r
 remedy-archive = Have an operator check the archive before the disks fill up.
 remedy-security = Tell the security team. The log of the nodes has the single events.
 remedy-alone = Look at the decision once more.
+remedy-list = Import a current copy of the watch list.
+remedy-draw = Have a second person check why the selection changed.
 
 ## Lanes
 

@@ -8,6 +8,7 @@ use portcullis_consensus::Consensus;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::finding::is_exercise;
 use portcullis_domain::id::{EntryNo, InspectionNo, LaneId, Timestamp};
+use portcullis_domain::inspection::Stage;
 use tokio_util::sync::CancellationToken;
 
 use crate::projection::{self, Projection};
@@ -114,6 +115,20 @@ impl Counted {
             | Event::Enqueued { inspection } => {
                 self.queued.insert(*inspection, leaf.at);
             }
+            Event::Selected { inspection, stage, .. }
+            | Event::Approved {
+                inspection: Some(inspection),
+                stage: Some(stage),
+                ..
+            } => match stage {
+                // Selecting a queued container again does not restart its wait.
+                Stage::Queued => {
+                    self.queued.entry(*inspection).or_insert(leaf.at);
+                }
+                _ => {
+                    self.queued.remove(inspection);
+                }
+            },
             Event::Assigned { inspection, lane, .. } => {
                 self.called_up.insert(*inspection, *lane);
                 if let Some(since) = self.queued.remove(inspection)

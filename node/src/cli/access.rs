@@ -116,7 +116,7 @@ Example:
 pub struct GrantArgs {
     /// Name, such as person/ana or system/tos-1.
     name: Name,
-    /// Role: viewer, officer, senior-officer, operator, system, device, auditor, analyst, administrator, observer or monitor.
+    /// Role: viewer, officer, senior-officer, operator, system, device, auditor, analyst, administrator, observer, monitor or privacy-officer.
     role: Role,
     /// Only at this terminal.
     #[arg(long)]

@@ -12,7 +12,7 @@ use super::json::to_json;
 use super::request::{context, encode, report};
 use super::words;
 use crate::client::Cluster;
-use crate::failure::{Exit, Failure};
+use crate::failure::{Exit, Failure, plain};
 use crate::output::{Output, remark};
 use crate::screen::{Column, Screen, or_dash};
 
@@ -84,10 +84,12 @@ pub(super) async fn ls(cluster: &Cluster, output: &mut Output, filter: ListFilte
     Ok(Exit::Ok)
 }
 
-const COLUMNS: [Column<'_>; 10] = [
+const CHANNEL_COLUMN: usize = 3;
+const COLUMNS: [Column<'_>; 11] = [
     Column::key("INSPECTION"),
     Column::key("CONTAINER"),
     Column::key("STAGE"),
+    Column::main("CHANNEL"),
     Column::main("TIER"),
     Column::main("LANE"),
     Column::main("ANNOUNCED"),
@@ -107,6 +109,7 @@ fn list_text(inspections: &[v1::Inspection], screen: Screen) -> String {
             format!("insp-{}", inspection.number),
             inspection.equipment_id.clone(),
             words::standing(inspection),
+            words::channel(inspection.channel),
             or_dash(conclusion.map(|conclusion| words::tier(conclusion.tier))),
             or_dash(inspection.lane.map(|lane| format!("lane-{lane}"))),
             screen.time(inspection.announced_at_ms),
@@ -116,11 +119,21 @@ fn list_text(inspections: &[v1::Inspection], screen: Screen) -> String {
             or_dash(inspection.due_at_ms.map(|due| screen.time(due))),
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    let (mut columns, mut rows) = (COLUMNS.to_vec(), rows.collect::<Vec<_>>());
+    // A port that scans every container has no channels.
+    if inspections.iter().all(|one| one.channel() == v1::Channel::Unspecified) {
+        columns.remove(CHANNEL_COLUMN);
+        rows.iter_mut().for_each(|row| drop(row.remove(CHANNEL_COLUMN)));
+    }
+    screen.table(&columns, rows)
 }
 
 pub(super) async fn show(cluster: &Cluster, output: &mut Output, target: Target) -> Result<Exit, Failure> {
     let answer = get(cluster, target, v1::InspectionView::Full).await?;
+    let parties = parties(cluster, &answer).await.unwrap_or_else(|failure| {
+        remark(format!("The parties cannot be shown: {}", plain(&failure.what)));
+        Vec::new()
+    });
     let sums = answer
         .inspection
         .as_ref()
@@ -130,9 +143,12 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, target: Target)
         || {
             let mut json = to_json("GetInspectionResponse", &answer);
             json["sums_add_up"] = json!(sums.is_empty());
+            if !parties.is_empty() {
+                json["parties"] = parties.iter().map(|party| to_json("NamedParty", party)).collect();
+            }
             json
         },
-        |screen| case_file::text(&answer, screen),
+        |screen| case_file::text(&answer, &parties, screen),
     )?;
     if sums.is_empty() {
         return Ok(Exit::Ok);
@@ -140,6 +156,24 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, target: Target)
     Err(Failure::new(Exit::VerificationFailed, sums.join("; "))
         .field("explanation")
         .next("compare with another node: --endpoint HOST:PORT"))
+}
+
+/// The parties of an inspection; none for a caller who may not read them.
+async fn parties(cluster: &Cluster, answer: &v1::GetInspectionResponse) -> Result<Vec<v1::NamedParty>, Failure> {
+    let declares = |case: &&v1::Inspection| case.manifest.as_ref().is_some_and(|one| !one.parties.is_empty());
+    let Some(case) = answer.inspection.as_ref().filter(declares) else {
+        return Ok(Vec::new());
+    };
+    // Trying it without the role would count as a security event.
+    let login = cluster.ask(&v1::GetLoginRequest::default()).await?;
+    if !login.methods.iter().any(|method| method == "PrivacyService/GetParties") {
+        return Ok(Vec::new());
+    }
+    let request = v1::GetPartiesRequest {
+        inspection: case.number,
+        consistency: v1::Consistency::Local.into(),
+    };
+    Ok(cluster.ask(&request).await?.parties)
 }
 
 /// An inspection, from whichever node answers first.
@@ -271,5 +305,14 @@ INSPECTION  CONTAINER    STAGE    TIER  LANE    ANNOUNCED             FINDINGS  
 insp-41     MSKU1234565  in_pass  -     lane-3  2026-03-01 12:00:00Z         0  T1               0  -
 insp-7      DM1234       held     exam  -       2026-03-01 12:00:00Z         1  T1               9  2026-03-01 13:00:00Z";
         assert_eq!(list_text(&inspections, Screen::endless()), expected);
+
+        let [mut selected, _] = inspections;
+        selected.set_channel(v1::Channel::Scan);
+        selected.on_hold = true;
+        let text = list_text(&[selected], Screen::endless());
+        assert!(
+            text.contains("CHANNEL") && text.contains("in_pass, on hold  scan "),
+            "{text}"
+        );
     }
 }

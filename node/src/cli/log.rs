@@ -5,7 +5,8 @@ use portcullis_domain::event::Leaf;
 use portcullis_domain::id::{Digest, EntryNo};
 use portcullis_domain::merkle::leaf_hash;
 use portcullis_proto::v1;
-use portcullis_wire::event::encode_event;
+use portcullis_wire::audience::Audience;
+use portcullis_wire::event::encode_event_for;
 use serde_json::{Value, json};
 
 use super::json::to_json;
@@ -45,6 +46,11 @@ pub(super) async fn get_head(cluster: &Cluster) -> Result<v1::GetHeadResponse, F
 
 pub(super) async fn entry(cluster: &Cluster, output: &mut Output, entry: u64) -> Result<Exit, Failure> {
     let answer = cluster.ask(&v1::GetEntryRequest { entry }).await?;
+    if answer.event.as_ref().is_some_and(v1::Event::redacted) {
+        let what = format!("entry {entry} is confidential: verifying it needs a customs role, such as auditor");
+        let next = format!("see its public part: portcullis events tail --from {entry} --max 1");
+        return Err(Failure::new(Exit::Denied, what).next(next));
+    }
     let checked = CheckedEntry::of(&answer, entry);
     output.document(|| checked.json(&answer), |screen| checked.text(&answer, screen))?;
     if checked.troubles.is_empty() {
@@ -93,7 +99,10 @@ impl CheckedEntry {
 
     /// What the leaf says, decoded here; without a leaf that can be decoded, what the node says about it.
     fn event(&self, answer: &v1::GetEntryResponse) -> Value {
-        let decoded = self.leaf.as_ref().map(|leaf| encode_event(EntryNo(answer.entry), leaf));
+        let decoded = self
+            .leaf
+            .as_ref()
+            .map(|leaf| encode_event_for(Audience::Customs, EntryNo(answer.entry), leaf));
         decoded
             .or_else(|| answer.event.clone())
             .map(|event| to_json("Event", &event))

@@ -9,7 +9,8 @@ use portcullis_domain::event::Leaf;
 use portcullis_domain::id::{Digest, EntryNo};
 use portcullis_domain::merkle::follow;
 use portcullis_proto::v1;
-use portcullis_wire::event::encode_event;
+use portcullis_wire::audience::Audience;
+use portcullis_wire::event::encode_event_for;
 use serde_json::json;
 
 use super::files;
@@ -77,7 +78,7 @@ pub(super) fn verify(output: &mut Output, file: &Path, root: Option<&str>) -> Re
     }
     let leaf: Leaf = from_bytes(&proof.leaf).map_err(|error| failure(Exit::VerificationFailed, error.to_string()))?;
     // Its number is not in its bytes.
-    let event = encode_event(EntryNo(0), &leaf);
+    let event = encode_event_for(Audience::Customs, EntryNo(0), &leaf);
     let mut said = to_json("Event", &event);
     if let Some(said) = said.as_object_mut() {
         said.remove("entry");

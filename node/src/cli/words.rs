@@ -30,16 +30,19 @@ words! {
     ruling Ruling "RULING_",
     role NodeRole "NODE_ROLE_",
     trend DriftTrend "DRIFT_TREND_",
+    channel Channel "CHANNEL_",
+    party_role PartyRole "PARTY_ROLE_",
 }
 
-/// Where an inspection stands, and that it is an exercise.
+/// Where an inspection stands, and whether it is on hold or an exercise.
 pub(super) fn standing(inspection: &v1::Inspection) -> String {
     let mark = if inspection.exercise.is_some() {
         ", exercise"
     } else {
         ""
     };
-    format!("{}{mark}", stage(inspection.stage))
+    let hold = if inspection.on_hold { ", on hold" } else { "" };
+    format!("{}{hold}{mark}", stage(inspection.stage))
 }
 
 /// Reads a stage as people write it.

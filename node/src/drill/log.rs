@@ -8,8 +8,10 @@ use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::audit::{Audit, Promise};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::event::{Event, Leaf};
-use portcullis_domain::id::{Digest, Timestamp};
+use portcullis_domain::event::{Actor, Event, Leaf};
+use portcullis_domain::id::{CommandNo, Digest, InspectionNo, Timestamp};
+use portcullis_domain::inspection::Ruling;
+use portcullis_domain::merkle::leaf_hash;
 use portcullis_proto::v1;
 use tokio::time::sleep;
 use tonic::{Code, Status};
@@ -28,7 +30,7 @@ const ENTRIES_MAX: u64 = 100_000;
 const TRIES: u32 = 5;
 const AGAIN: Duration = Duration::from_millis(200);
 
-const AUDITED: [(Promise, &str); 4] = [
+const AUDITED: [(Promise, &str); 5] = [
     (Promise::OneConclusion, "No container was concluded twice"),
     (Promise::OneLane, "No lane or container was taken twice"),
     (
@@ -36,6 +38,10 @@ const AUDITED: [(Promise, &str); 4] = [
         "Nothing was changed by a lane or engine that had moved",
     ),
     (Promise::LeavesFree, "No container departed that was not free to"),
+    (
+        Promise::SelectionStands,
+        "No selection or hold was undone by one person",
+    ),
 ];
 
 /// What a drill keeps of the entries that it has read.
@@ -47,6 +53,8 @@ pub(super) struct Log {
     /// The node says that there are no more, although there should be.
     falls_short: bool,
     audit: Audit,
+    /// Some entries were confidential, so selections cannot be audited.
+    redacted: bool,
     conclusions: usize,
     began_at: Option<Timestamp>,
     /// Nodes with which the cluster has found something wrong, and when: milliseconds of the port's clock since the beginning.
@@ -77,7 +85,11 @@ impl Log {
             let some = self.end()..size.min(self.end() + AT_ONCE);
             let asked = join_all(some.map(async |entry| member.ask(&v1::GetEntryRequest { entry }).await));
             for answer in tokio::join!(asked, sleep(EVERY)).0 {
-                self.take_in(&answer?.leaf)?;
+                let answer = answer?;
+                match answer.event.filter(v1::Event::redacted) {
+                    Some(event) => self.take_in_redacted(&event, &answer.leaf_hash)?,
+                    None => self.take_in(&answer.leaf)?,
+                }
             }
         }
         Ok(())
@@ -101,7 +113,40 @@ impl Log {
             Event::Concluded { .. } => self.conclusions += 1,
             _ => {}
         }
-        self.entries.push((Digest::of(bytes), sign));
+        self.entries.push((leaf_hash(bytes), sign));
+        Ok(())
+    }
+
+    /// An operator gets only the hash of a confidential entry, and its effect on clearance. The audit follows an event with
+    /// the same effect, which is enough for every promise but the one about selections.
+    fn take_in_redacted(&mut self, event: &v1::Event, hash: &[u8]) -> Result<(), Status> {
+        let invalid = |what: &str| Status::data_loss(format!("its {what} is invalid"));
+        let hash = Digest(hash.try_into().map_err(|_| invalid("hash"))?);
+        if let (Some(may_leave), [inspection]) = (event.may_leave, &event.inspections[..]) {
+            let inspection = InspectionNo(*inspection);
+            let equipment = event.equipment_id.parse().map_err(|_| invalid("container"))?;
+            let leaf = Leaf {
+                number: CommandNo(event.command_number),
+                at: Timestamp(event.at_ms),
+                actor: Actor::Cluster,
+                event: match may_leave {
+                    true => Event::Adjudicated {
+                        inspection,
+                        equipment,
+                        ruling: Ruling::Release,
+                        reason: String::new(),
+                    },
+                    false => Event::HoldPlaced {
+                        inspection: Some(inspection),
+                        equipment,
+                        note: hash,
+                    },
+                },
+            };
+            self.audit.follow(self.end(), &leaf);
+        }
+        self.redacted = true;
+        self.entries.push((hash, None));
         Ok(())
     }
 
@@ -197,7 +242,11 @@ pub(super) fn promises(logs: &[Log], marks: &Marks, barrier_orders: Option<&[Equ
         ),
     ];
     let concluded = longest.conclusions;
-    checks.extend(AUDITED.map(|(promise, what)| {
+    let redacted = logs.iter().any(|log| log.redacted);
+    let audited = AUDITED
+        .into_iter()
+        .filter(|(promise, _)| !(redacted && *promise == Promise::SelectionStands));
+    checks.extend(audited.map(|(promise, what)| {
         let mut breaches = logs.iter().flat_map(|log| log.audit.breaches());
         let breach = breaches
             .find(|breach| breach.promise == promise)
@@ -223,9 +272,6 @@ pub(super) fn promises(logs: &[Log], marks: &Marks, barrier_orders: Option<&[Equ
 
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::event::Actor;
-    use portcullis_domain::id::CommandNo;
-
     use super::super::marks::Acknowledged;
     use super::*;
 
@@ -272,6 +318,33 @@ mod tests {
             broken(&[log(&[1, 2]), log(&[1, 2, 1])], &[]),
             ["No write took effect twice"]
         );
+    }
+
+    #[test]
+    fn a_departure_is_judged_by_the_clearance_of_a_redacted_selection() {
+        let may_depart_after = |may_leave| {
+            let mut log = log(&[1, 2]);
+            let selected = v1::Event {
+                inspections: vec![50],
+                equipment_id: "MSKU1234565".to_owned(),
+                may_leave: Some(may_leave),
+                ..v1::Event::default()
+            };
+            log.take_in_redacted(&selected, &[7; 32]).unwrap();
+            let departed = Leaf {
+                number: CommandNo(60),
+                at: Timestamp(0),
+                actor: Actor::Cluster,
+                event: Event::Departed {
+                    inspection: InspectionNo(50),
+                    equipment: selected.equipment_id.parse().unwrap(),
+                },
+            };
+            log.take_in(&departed.bytes()).unwrap();
+            let mut breaches = log.audit.breaches().iter();
+            breaches.all(|breach| breach.promise != Promise::LeavesFree)
+        };
+        assert!(may_depart_after(true) && !may_depart_after(false));
     }
 
     #[test]

@@ -160,7 +160,7 @@ async fn a_leader_whose_certificate_expires_is_not_ready_gives_way_and_recovers_
 }
 
 /// Status, headers and body of an answer, through curl with a jar of cookies.
-async fn curl(port: &Port, words: &[&str]) -> String {
+pub(crate) async fn curl(port: &Port, words: &[&str]) -> String {
     let jar = port.path("cookies");
     let options = [
         "--silent",
@@ -184,7 +184,7 @@ async fn curl(port: &Port, words: &[&str]) -> String {
     String::from_utf8_lossy(&answer.stdout).into_owned()
 }
 
-async fn has(program: &str) -> bool {
+pub(crate) async fn has(program: &str) -> bool {
     let found = Command::new("sh")
         .args(["-c", &format!("command -v {program}")])
         .output()

@@ -115,6 +115,7 @@ pub fn encode_role(role: Role) -> pb::Role {
         Role::Administrator => pb::Role::Administrator,
         Role::Monitor => pb::Role::Monitor,
         Role::Observer => pb::Role::Observer,
+        Role::PrivacyOfficer => pb::Role::PrivacyOfficer,
     }
 }
 

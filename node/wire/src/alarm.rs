@@ -6,6 +6,7 @@ use portcullis_domain::id::Timestamp;
 use portcullis_domain::ledger::Ledger;
 use portcullis_proto::v1 as pb;
 
+use crate::audience::{Audience, WITHHELD_TEXT, is_confidential_alarm};
 use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
 
@@ -35,25 +36,29 @@ pub fn decode_shelve_alarm(request: pb::ShelveAlarmRequest) -> Result<ExternalCo
 }
 
 /// Writes the alarms of a ledger, by name.
-pub fn encode_alarms(ledger: &Ledger, with_shelved: bool) -> Vec<pb::Alarm> {
+pub fn encode_alarms(ledger: &Ledger, with_shelved: bool, audience: Audience) -> Vec<pb::Alarm> {
     let now = ledger.now();
     let wanted = ledger
         .alarms()
         .iter()
         .filter(|(_, alarm)| with_shelved || !alarm.is_shelved(now));
-    wanted.map(|(key, alarm)| encode_alarm(key, alarm, now)).collect()
+    wanted
+        .map(|(key, alarm)| encode_alarm(key, alarm, now, audience))
+        .collect()
 }
 
-fn encode_alarm(key: &AlarmKey, alarm: &Alarm, now: Timestamp) -> pb::Alarm {
+fn encode_alarm(key: &AlarmKey, alarm: &Alarm, now: Timestamp, audience: Audience) -> pb::Alarm {
+    let withheld = audience != Audience::Customs && is_confidential_alarm(key);
+    let text = |text: &str| if withheld { WITHHELD_TEXT } else { text }.to_owned();
     let response = |said: &Response| pb::AlarmResponse {
         by: said.by.to_string(),
         at_ms: said.at.0,
-        reason: said.reason.clone(),
+        reason: text(&said.reason),
     };
     let shelved = alarm.shelved.as_ref().filter(|_| alarm.is_shelved(now));
     pb::Alarm {
         name: key.to_string(),
-        detail: alarm.detail.clone(),
+        detail: text(&alarm.detail),
         entry: alarm.entry.0,
         raised_at_ms: alarm.raised_at.0,
         times: alarm.times,
@@ -102,9 +107,25 @@ mod tests {
             shelved: Some((Timestamp(20), said(12))),
         };
         let key: AlarmKey = "node:3".parse().unwrap();
-        let shown = encode_alarm(&key, &alarm, Timestamp(15));
+        let shown = encode_alarm(&key, &alarm, Timestamp(15), Audience::default());
         assert_eq!((shown.name.as_str(), shown.shelved_until_ms), ("node:3", Some(20)));
         assert_eq!(shown.acknowledged.unwrap().reason, "a cable");
-        assert_eq!(encode_alarm(&key, &alarm, Timestamp(20)).shelved, None);
+        assert_eq!(
+            encode_alarm(&key, &alarm, Timestamp(20), Audience::default()).shelved,
+            None
+        );
+
+        for name in ["list:ofac", "draw:changed"] {
+            let texts = |audience| {
+                let shown = encode_alarm(&name.parse().unwrap(), &alarm, Timestamp(15), audience);
+                [
+                    shown.detail,
+                    shown.acknowledged.unwrap().reason,
+                    shown.shelved.unwrap().reason,
+                ]
+            };
+            assert_eq!(texts(Audience::Customs), ["gone", "a cable", "a cable"]);
+            assert_eq!(texts(Audience::default()), [WITHHELD_TEXT; 3]);
+        }
     }
 }

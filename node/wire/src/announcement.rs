@@ -232,7 +232,8 @@ fn decode_role(value: i32) -> Result<PartyRole, InvalidField> {
     })
 }
 
-pub(crate) fn encode_role(role: PartyRole) -> pb::PartyRole {
+/// Writes the role of a party.
+pub fn encode_role(role: PartyRole) -> pb::PartyRole {
     match role {
         PartyRole::Importer => pb::PartyRole::Importer,
         PartyRole::Exporter => pb::PartyRole::Exporter,

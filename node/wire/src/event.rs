@@ -1,5 +1,8 @@
 //! Events of the decision log as clients see them.
 
+mod targeting;
+
+use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::AbortCause;
 use portcullis_domain::event::{Actor, Event, Leaf};
 use portcullis_domain::evidence::Evidence;
@@ -12,33 +15,54 @@ use portcullis_proto::v1 as pb;
 
 use crate::access::encode_grant;
 use crate::announcement::{encode_digest, encode_manifest, encode_sealed_announcement};
+use crate::audience::{Audience, Disclosure, Outline, WITHHELD_TEXT, is_confidential_alarm};
 use crate::drift::encode_trend;
 use crate::drill::encode_verdict;
 use crate::inspection::{encode_adjudication, encode_conclusion, encode_evidence, encode_reason};
 use crate::json::event_json;
 use crate::lane::encode_lane_spec;
-use crate::policy::encode_policy;
+use crate::policy::encode_policy_for;
 use crate::retention::encode_retention;
 use crate::vocabulary::{encode_actor_key, encode_finding, encode_modality, encode_ruling, encode_tier};
 
-/// Writes one leaf of the log as an event.
+/// Writes what every reader of the log may know of a leaf.
 pub fn encode_event(entry: EntryNo, leaf: &Leaf) -> pb::Event {
-    let subjects = leaf.event.subjects();
-    pb::Event {
+    encode_event_for(Audience::default(), entry, leaf)
+}
+
+/// Writes as much of a leaf as an audience may know.
+pub fn encode_event_for(audience: Audience, entry: EntryNo, leaf: &Leaf) -> pb::Event {
+    let Outline { kind, subjects } = Outline::of(&leaf.event, audience);
+    let outline = pb::Event {
         entry: entry.0,
         command_number: leaf.number.0,
         at_ms: leaf.at.0,
-        kind: leaf.event.kind().to_owned(),
-        actor: Some(encode_actor(&leaf.actor)),
+        kind: kind.to_owned(),
+        actor: None,
         inspections: subjects.inspections.iter().map(|inspection| inspection.0).collect(),
         equipment_id: subjects
             .equipment
             .map(|equipment| equipment.to_string())
             .unwrap_or_default(),
         lane: subjects.lane.map(|lane| lane.0),
-        detail_json: event_json(&leaf.event).to_string(),
+        detail_json: "{}".to_owned(),
         may_leave: leaf.event.clearance(),
-        details: Some(encode_details(entry, leaf)),
+        redacted: Some(true),
+        details: None,
+    };
+    match audience.disclosure(&leaf.event) {
+        Disclosure::Withheld | Disclosure::Clearance => outline,
+        Disclosure::PublicFields => pb::Event {
+            details: targeting::encode_public_details(&leaf.event),
+            ..outline
+        },
+        disclosure @ (Disclosure::Whole | Disclosure::Redacted) => pb::Event {
+            actor: Some(encode_actor(&leaf.actor)),
+            detail_json: event_json(&leaf.event).to_string(),
+            redacted: (disclosure == Disclosure::Redacted).then_some(true),
+            details: encode_details(entry, leaf, audience),
+            ..outline
+        },
     }
 }
 
@@ -49,16 +73,20 @@ fn encode_first_ruling(first: &FirstRuling) -> pb::event::FirstRuling {
     }
 }
 
-/// Everything about an event, in the message of its kind.
-fn encode_details(entry: EntryNo, leaf: &Leaf) -> pb::event::Details {
+/// An event in the message of its kind.
+fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<pb::event::Details> {
     use pb::event::{self as of, Details};
     let numbers = |inspections: &[InspectionNo]| inspections.iter().map(|inspection| inspection.0).collect();
     let findings = |findings: &[Finding]| findings.iter().map(encode_finding).collect();
     let recorded = |evidence: &Evidence, pass: PassNo| encode_evidence(evidence, entry, pass, leaf.at);
-    match &leaf.event {
+    let alarm_text = |alarm: &AlarmKey, text: &str| {
+        let withheld = audience != Audience::Customs && is_confidential_alarm(alarm);
+        if withheld { WITHHELD_TEXT } else { text }.to_owned()
+    };
+    Some(match &leaf.event {
         Event::Founded { cluster, policy } => Details::Founded(of::Founded {
             cluster_id: cluster.to_string(),
-            policy: Some(encode_policy(policy)),
+            policy: Some(encode_policy_for(audience, policy)),
             policy_sha256: encode_digest(&policy.digest()),
         }),
         Event::NodeUp {
@@ -99,14 +127,14 @@ fn encode_details(entry: EntryNo, leaf: &Leaf) -> pb::event::Details {
         Event::LaneOpened { lane } => Details::LaneOpened(of::LaneOpened { lane: lane.0 }),
         Event::LaneClosed { lane } => Details::LaneClosed(of::LaneClosed { lane: lane.0 }),
         Event::PolicyAdded { policy } => Details::PolicyAdded(of::PolicyAdded {
-            policy: Some(encode_policy(policy)),
+            policy: Some(encode_policy_for(audience, policy)),
             policy_sha256: encode_digest(&policy.digest()),
         }),
         Event::PolicyActivated { policy } => Details::PolicyActivated(of::PolicyActivated {
             policy_sha256: encode_digest(policy),
         }),
         Event::PolicyAdopted { policy, reason } => Details::PolicyAdopted(of::PolicyAdopted {
-            policy: Some(encode_policy(policy)),
+            policy: Some(encode_policy_for(audience, policy)),
             policy_sha256: encode_digest(&policy.digest()),
             reason: reason.clone(),
         }),
@@ -372,19 +400,19 @@ fn encode_details(entry: EntryNo, leaf: &Leaf) -> pb::event::Details {
         }),
         Event::AlarmRaised { alarm, detail } => Details::AlarmRaised(of::AlarmRaised {
             alarm: alarm.to_string(),
-            detail: detail.clone(),
+            detail: alarm_text(alarm, detail),
         }),
         Event::AlarmCleared { alarm } => Details::AlarmCleared(of::AlarmCleared {
             alarm: alarm.to_string(),
         }),
         Event::AlarmAcknowledged { alarm, reason } => Details::AlarmAcknowledged(of::AlarmAcknowledged {
             alarm: alarm.to_string(),
-            reason: reason.clone(),
+            reason: alarm_text(alarm, reason),
         }),
         Event::AlarmShelved { alarm, until, reason } => Details::AlarmShelved(of::AlarmShelved {
             alarm: alarm.to_string(),
             until_ms: until.0,
-            reason: reason.clone(),
+            reason: alarm_text(alarm, reason),
         }),
         Event::RetentionSet { rules, reason } => Details::RetentionSet(of::RetentionSet {
             retention: Some(encode_retention(rules)),
@@ -479,7 +507,21 @@ fn encode_details(entry: EntryNo, leaf: &Leaf) -> pb::event::Details {
             lane: lane.map(|lane| lane.0),
             reason: reason.clone(),
         }),
-    }
+        Event::Selected { .. }
+        | Event::RuleAdded { .. }
+        | Event::RuleRetired { .. }
+        | Event::ListImported { .. }
+        | Event::ListRemoved { .. }
+        | Event::HoldPlaced { .. }
+        | Event::ApprovalRequested { .. }
+        | Event::Approved { .. }
+        | Event::ExaminationRecorded { .. }
+        | Event::PhotoAdded { .. }
+        | Event::DrawKeySet { .. }
+        | Event::PersonalDataErased { .. }
+        | Event::LegalHoldSet { .. }
+        | Event::PrivacyRetentionSet { .. } => return targeting::encode_details(&leaf.event),
+    })
 }
 
 fn encode_cause(cause: AbortCause) -> pb::AbortCause {
@@ -492,13 +534,14 @@ fn encode_cause(cause: AbortCause) -> pb::AbortCause {
     }
 }
 
-/// Writes one entry of the log: its exact bytes, their hash and what they say.
-pub fn encode_entry(entry: EntryNo, bytes: &[u8], leaf: &Leaf) -> pb::GetEntryResponse {
+/// Writes one entry of the log: its hash, what it says, and its exact bytes if the audience may read all of them.
+pub fn encode_entry(audience: Audience, entry: EntryNo, bytes: &[u8], leaf: &Leaf) -> pb::GetEntryResponse {
+    let whole = audience.disclosure(&leaf.event) == Disclosure::Whole;
     pb::GetEntryResponse {
         entry: entry.0,
-        leaf: bytes.to_vec().into(),
+        leaf: if whole { bytes.to_vec() } else { Vec::new() }.into(),
         leaf_hash: encode_digest(&leaf_hash(bytes)),
-        event: Some(encode_event(entry, leaf)),
+        event: Some(encode_event_for(audience, entry, leaf)),
     }
 }
 
@@ -551,7 +594,7 @@ mod tests {
         let mut kinds = Vec::new();
         for event in samples::events() {
             let tag = to_bytes(&event)[0];
-            let shown = encode_event(EntryNo(3), &leaf(event));
+            let shown = encode_event_for(Audience::Customs, EntryNo(3), &leaf(event));
             let only_details = pb::Event {
                 details: shown.details,
                 ..pb::Event::default()
@@ -609,7 +652,7 @@ mod tests {
                 ..leaf(samples::events().remove(0))
             };
             let bytes = leaf.bytes();
-            let shown = encode_entry(EntryNo(0), &bytes, &leaf);
+            let shown = encode_entry(Audience::default(), EntryNo(0), &bytes, &leaf);
             assert_eq!(shown.leaf, bytes);
             assert_eq!(shown.leaf_hash, leaf_hash(&bytes).0.as_slice());
             assert_eq!(shown.event.unwrap().actor.unwrap().text, text);

@@ -3,7 +3,7 @@
 use portcullis_domain::evidence::Evidence;
 use portcullis_domain::explanation::{Explanation, Sum, Term, explain, explain_verdict, why_again};
 use portcullis_domain::finding::{Exercise, Finding, FindingCode};
-use portcullis_domain::fusion::{Reason, Verdict};
+use portcullis_domain::fusion::{Reason, Verdict, required_of};
 use portcullis_domain::id::{Digest, EntryNo, PassNo, Timestamp};
 use portcullis_domain::inspection::{Adjudication, Conclusion, Inspection};
 use portcullis_domain::manifest::Manifest;
@@ -13,6 +13,8 @@ use portcullis_domain::second_look::SecondLook;
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::{encode_digest, encode_exercise, encode_manifest};
+use crate::audience::Audience;
+use crate::selection::{encode_channel, encode_examination_result, encode_sensors};
 use crate::vocabulary::{
     encode_ability, encode_family, encode_finding, encode_modality, encode_ruling, encode_stage, encode_tier,
     encode_weights,
@@ -36,8 +38,20 @@ pub fn decode_view(view: i32, otherwise: InspectionView) -> InspectionView {
     }
 }
 
-/// Writes an inspection as it is `now`. `policy` is the one that its conclusion was judged by; without it there is no explanation.
+/// Writes what every reader may know of an inspection: see [`encode_inspection_for`].
 pub fn encode_inspection(
+    inspection: &Inspection,
+    policy: Option<&Policy>,
+    view: InspectionView,
+    now: Timestamp,
+) -> pb::Inspection {
+    encode_inspection_for(Audience::default(), inspection, policy, view, now)
+}
+
+/// Writes an inspection as it is `now`. `policy` is the one that its conclusion was judged by, or else the active one; without it
+/// there is no explanation and no list of required sensors.
+pub fn encode_inspection_for(
+    audience: Audience,
     inspection: &Inspection,
     policy: Option<&Policy>,
     view: InspectionView,
@@ -76,7 +90,11 @@ pub fn encode_inspection(
             Vec::new()
         },
         conclusion: inspection.conclusion.as_deref().map(encode_conclusion),
-        adjudications: inspection.adjudications.iter().map(encode_adjudication).collect(),
+        adjudications: inspection
+            .adjudications
+            .iter()
+            .map(|one| shown_adjudication(one, audience))
+            .collect(),
         departed_at_ms: inspection.departed_at.map(|at| at.0),
         explanation: policy
             .filter(|_| full)
@@ -96,7 +114,35 @@ pub fn encode_inspection(
         awaited: inspection.awaited(now).map(encode_awaited),
         exercise,
         second_look: inspection.second_look.as_ref().map(encode_second_look),
+        channel: inspection
+            .targeting
+            .channel()
+            .map_or(0, |channel| encode_channel(channel).into()),
+        required_sensors: policy
+            .map(|policy| required_sensors(inspection, policy))
+            .unwrap_or_default(),
+        on_hold: inspection.targeting.hold.is_some(),
+        examination: encode_examination_result(inspection, audience).into(),
     }
+}
+
+fn required_sensors(inspection: &Inspection, policy: &Policy) -> Vec<i32> {
+    if inspection.targeting.selection.is_none() {
+        return Vec::new();
+    }
+    let policy = inspection.policy_for(policy);
+    let required = required_of(&policy, &inspection.manifest).map(|one| one.modality);
+    encode_sensors(required.filter(|modality| modality.is_measured()))
+}
+
+/// The reversal of a seizure stands among the rulings, but its reason belongs to an approval.
+fn shown_adjudication(adjudication: &Adjudication, audience: Audience) -> pb::Adjudication {
+    const REVERSED: &str = "seizure reversed";
+    let mut shown = encode_adjudication(adjudication);
+    if audience != Audience::Customs && shown.reason.starts_with(REVERSED) {
+        shown.reason.truncate(REVERSED.len());
+    }
+    shown
 }
 
 /// Writes a verdict that was reached without a cluster as an inspection, which then has no number, stage, times or log entries.
@@ -365,6 +411,32 @@ mod tests {
             Timestamp(0),
         );
         assert_eq!(shown.explanation, None);
+    }
+
+    #[test]
+    fn every_reader_sees_channel_sensors_and_hold_and_only_customs_the_examination() {
+        use pb::inspection::ExaminationResult;
+        let policy = samples::selective_policy();
+        let mut case = samples::examined();
+        let shown = |case: &Inspection, audience| {
+            encode_inspection_for(audience, case, Some(&policy), InspectionView::Full, Timestamp(0))
+        };
+        let (all, public) = (shown(&case, Audience::Customs), shown(&case, Audience::default()));
+        assert_eq!((all.channel(), all.on_hold), (pb::Channel::Examination, true));
+        let sensors: Vec<_> = all.required_sensors().collect();
+        assert!(sensors.contains(&pb::Modality::Nqr) && sensors.contains(&pb::Modality::Weighbridge));
+        assert_eq!(all.examination(), ExaminationResult::Found);
+        let mut expected = all.clone();
+        expected.set_examination(ExaminationResult::Unspecified);
+        expected.adjudications[0].reason = "seizure reversed".to_owned();
+        assert_ne!(expected.adjudications, all.adjudications);
+        assert_eq!(public, expected);
+
+        let selection = case.targeting.selection.as_mut().map(std::sync::Arc::make_mut).unwrap();
+        selection.controls = Default::default();
+        let released = shown(&case, Audience::default());
+        assert_eq!(released.channel(), pb::Channel::Release);
+        assert_eq!(released.required_sensors, [pb::Modality::Radiation as i32]);
     }
 
     #[test]

@@ -2,12 +2,14 @@
 //!
 //! `decode_*` checks: whatever a peer may send becomes a domain value or an [`InvalidField`] that names the field by its
 //! dotted path within the request; nothing panics. `encode_*` cannot fail. [`status`] is the one place where refusals and
-//! failures become gRPC statuses, and where a client of ours reads them back.
+//! failures become gRPC statuses, and where a client of ours reads them back. Events, inspections and alarms are
+//! redacted unless the call site names an [`audience::Audience`].
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
 pub mod access;
 pub mod alarm;
 pub mod announcement;
+pub mod audience;
 pub mod cluster;
 pub mod context;
 pub mod device;
@@ -23,10 +25,12 @@ pub mod lane;
 pub mod link;
 pub mod login;
 pub mod model;
+pub mod photo;
 pub mod policy;
 pub mod reading;
 pub mod retention;
 pub mod search;
+pub mod selection;
 pub mod status;
 pub mod token;
 pub mod upgrade;

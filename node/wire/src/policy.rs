@@ -16,9 +16,11 @@ use portcullis_domain::second_look::LookAgain;
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::encode_digest;
+use crate::audience::Audience;
 use crate::context::decode_context;
 use crate::drift::{decode_watch, encode_watch};
 use crate::invalid::{self, InvalidField, Within};
+use crate::selection::{decode_selection_policy, encode_selection_policy};
 use crate::vocabulary::{
     decode_family, decode_modality, decode_ruling, decode_tier, encode_family, encode_modality, encode_ruling,
     encode_tier,
@@ -138,6 +140,11 @@ pub fn decode_policy(policy: pb::Policy) -> Result<Policy, InvalidField> {
             .map(decode_look_again)
             .transpose()
             .within("look_again")?,
+        selection: policy
+            .selection
+            .map(decode_selection_policy)
+            .transpose()
+            .within("selection")?,
     };
     Ok(policy.in_order())
 }
@@ -169,8 +176,13 @@ fn decode_requirement(one: pb::PolicyRequirement) -> Result<Requirement, Invalid
     })
 }
 
-/// Writes a policy.
+/// Writes a whole policy, for a request. A response uses [`encode_policy_for`].
 pub fn encode_policy(policy: &Policy) -> pb::Policy {
+    encode_policy_for(Audience::Customs, policy)
+}
+
+/// Writes as much of a policy as an audience may read.
+pub fn encode_policy_for(audience: Audience, policy: &Policy) -> pb::Policy {
     let coefficient = |one: &Coefficient| pb::PolicyCoefficient {
         modality: encode_modality(one.modality).into(),
         permille: one.permille,
@@ -234,6 +246,10 @@ pub fn encode_policy(policy: &Policy) -> pb::Policy {
             makes_up_for: encode_modality(again.makes_up_for).into(),
             wait_s: again.wait_s,
         }),
+        selection: policy
+            .selection
+            .as_ref()
+            .map(|section| encode_selection_policy(section, audience)),
     }
 }
 
@@ -333,6 +349,7 @@ mod tests {
             makes_up_for: Modality::Radiography,
             wait_s: 900,
         });
+        policy.selection = samples::selective_policy().selection;
         policy
     }
 
@@ -352,6 +369,18 @@ mod tests {
         sent.families.reverse();
         sent.maximum_ages.reverse();
         assert_eq!(decode_policy(sent).map(|read| read.digest()), Ok(policy().digest()));
+    }
+
+    #[test]
+    fn a_redacted_policy_has_only_its_passive_sensors_and_is_refused_as_input() {
+        let shown = encode_policy_for(Audience::default(), &policy());
+        let expected = pb::PolicySelection {
+            passive: vec![pb::Modality::Radiation.into()],
+            redacted: true,
+            ..pb::PolicySelection::default()
+        };
+        assert_eq!(shown.selection, Some(expected));
+        assert_eq!(decode_policy(shown).unwrap_err().field, "selection.redacted");
     }
 
     #[test]

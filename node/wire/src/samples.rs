@@ -1,5 +1,7 @@
 //! Values that the tests of this crate share.
 
+mod targeting;
+
 use std::time::Duration;
 
 use portcullis_domain::access::{Grant, Role};
@@ -34,6 +36,7 @@ use portcullis_domain::reading::{
 use portcullis_domain::retention::{DeletionRule, Fate, Retention};
 use portcullis_domain::ruling::FirstRuling;
 
+pub(crate) use self::targeting::{SECRET, examined, selective_policy, targeting_events};
 use crate::context::Context;
 use crate::device::Hello;
 use crate::heartbeat::{Heartbeat, LogPoint, NodeLoad};
@@ -736,6 +739,7 @@ pub(crate) fn concluded(policy: &Policy) -> Inspection {
         declarations: Vec::new(),
         attention: portcullis_domain::ruling::Attention::default(),
         second_look: None,
+        targeting: portcullis_domain::selection::Targeting::default(),
     }
 }
 
@@ -753,7 +757,7 @@ pub(crate) fn events() -> Vec<Event> {
     };
     let mut announcement = announcement();
     announcement.manifest = announcement.manifest.sealed();
-    vec![
+    let mut events = vec![
         Event::Founded {
             cluster: ClusterId([5; 16]),
             policy: policy.clone().into(),
@@ -1062,7 +1066,9 @@ pub(crate) fn events() -> Vec<Event> {
             node: NodeId(2),
             zone: "east".to_owned(),
         },
-    ]
+    ];
+    events.extend(targeting_events());
+    events
 }
 
 fn grant() -> Grant {

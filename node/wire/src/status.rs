@@ -67,6 +67,8 @@ fn kind(reason: RefusalReason) -> Kind {
         R::UnknownModel => Kind::Absent("model"),
         R::UnknownAlarm => Kind::Absent("alarm"),
         R::UnknownLink => Kind::Absent("link"),
+        R::UnknownRule => Kind::Absent("rule"),
+        R::UnknownList => Kind::Absent("list"),
         R::TooMany => Kind::Limit,
         R::NotFounded
         | R::AlreadyFounded
@@ -100,6 +102,8 @@ fn kind(reason: RefusalReason) -> Kind {
         | R::DrillNotNow
         | R::OwnRuling
         | R::CaseChanged
+        | R::ControlOutstanding
+        | R::LegalHold
         | R::LastAdministrator => Kind::Precondition,
     }
 }

@@ -9,6 +9,7 @@ use portcullis_domain::inspection::Inspection;
 use portcullis_proto::{EVENT_KINDS, v1 as pb};
 
 use crate::announcement::decode_equipment;
+use crate::audience::{Audience, CLEARANCE_CHANGED, Outline};
 use crate::inspection::{InspectionView, decode_view};
 use crate::invalid::{self, InvalidField};
 use crate::token::{Conditions, TokenError, decode_page_token, decode_resume_token};
@@ -20,9 +21,6 @@ const VALUES_MAX: usize = 1000;
 pub const PAGE_SIZE: usize = 50;
 /// The most inspections on a page.
 pub const PAGE_SIZE_MAX: usize = 500;
-
-/// Stands for every kind of event that decides whether a container may leave.
-const CLEARANCE_CHANGED: &str = "clearance_changed";
 
 /// A request that cannot be: a field, or the token.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -63,11 +61,17 @@ impl WatchFilter {
         self.equipment.iter()
     }
 
-    /// Whether an event is wanted. `equipment_of` knows the container of an inspection, where the event does not name it.
-    pub fn matches(&self, event: &Event, equipment_of: impl Fn(InspectionNo) -> Option<EquipmentId>) -> bool {
-        let subjects = event.subjects();
+    /// Whether an event is wanted, judged by what the audience may know of it. `equipment_of` knows the container of an inspection,
+    /// where the event does not name it.
+    pub fn matches(
+        &self,
+        event: &Event,
+        audience: Audience,
+        equipment_of: impl Fn(InspectionNo) -> Option<EquipmentId>,
+    ) -> bool {
+        let Outline { kind, subjects } = Outline::of(event, audience);
         let clears = || event.clearance().is_some() && self.kinds.contains(CLEARANCE_CHANGED);
-        let kind = self.kinds.is_empty() || self.kinds.contains(event.kind()) || clears();
+        let kind = self.kinds.is_empty() || self.kinds.contains(kind) || clears();
         let lane = self.lanes.is_empty() || subjects.lane.is_some_and(|lane| self.lanes.contains(&lane));
         let inspection = self.inspections.is_empty()
             || subjects
@@ -283,7 +287,40 @@ mod tests {
     #[test]
     fn an_empty_filter_wants_everything() {
         for event in samples::events() {
-            assert!(WatchFilter::default().matches(&event, no_one));
+            assert!(WatchFilter::default().matches(&event, Audience::default(), no_one));
+        }
+    }
+
+    #[test]
+    fn no_filter_reveals_a_withheld_event_and_every_change_of_clearance_arrives() {
+        let nothing = pb::WatchRequest::default;
+        let of_kind = |kind: &str| {
+            filter(pb::WatchRequest {
+                kinds: vec![kind.to_owned()],
+                ..nothing()
+            })
+        };
+        let of_container = filter(pb::WatchRequest {
+            equipment_ids: vec![samples::equipment().to_string()],
+            ..nothing()
+        });
+        let of_inspection = filter(pb::WatchRequest {
+            inspections: vec![9],
+            ..nothing()
+        });
+        for event in samples::targeting_events() {
+            let (kind, clears) = (event.kind(), event.clearance().is_some());
+            let public =
+                |filter: &WatchFilter| filter.matches(&event, Audience::default(), |_| Some(samples::equipment()));
+            assert!(of_kind(kind).matches(&event, Audience::Customs, no_one), "{kind}");
+            assert_eq!(
+                public(&of_kind(kind)),
+                clears && matches!(kind, "selected" | "hold_placed"),
+                "{kind}"
+            );
+            for filter in [&of_kind(CLEARANCE_CHANGED), &of_container, &of_inspection] {
+                assert_eq!(public(filter), clears, "{kind}");
+            }
         }
     }
 
@@ -294,7 +331,7 @@ mod tests {
             lane: LaneId(3),
             claimed: false,
         };
-        let matches = |request| filter(request).matches(&event, |_| Some(samples::equipment()));
+        let matches = |request| filter(request).matches(&event, Audience::default(), |_| Some(samples::equipment()));
         let nothing = pb::WatchRequest::default;
         assert!(matches(pb::WatchRequest {
             inspections: vec![4, 5],

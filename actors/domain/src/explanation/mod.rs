@@ -2,6 +2,7 @@
 //! changed the tier.
 
 mod chances;
+mod waiting;
 mod words;
 
 use crate::drift::ChartKey;
@@ -13,6 +14,7 @@ use crate::manifest::Manifest;
 use crate::policy::{Policy, Tier};
 use crate::second_look::SecondLook;
 
+pub use waiting::{why_waiting, why_waiting_in_public};
 pub use words::{chance, threat};
 
 /// Why a conclusion is what it is.
@@ -84,7 +86,7 @@ pub fn explain(policy: &Policy, inspection: &Inspection) -> Option<Explanation> 
     let conclusion = inspection.conclusion.as_ref()?;
     let evidence = inspection.evidence_at(&conclusion.evidence);
     Some(explain_verdict(
-        policy,
+        &inspection.policy_for(policy),
         &inspection.manifest,
         &evidence,
         &conclusion.verdict,
@@ -268,9 +270,10 @@ fn would_take_away(policy: &Policy, verdict: &Verdict, reason: &Reason, sums: &[
                 modality.instrument()
             )
         }
-        Reason::Found { code, .. } => {
-            format!("without the finding {code} this reason falls away")
-        }
+        Reason::Found { code, .. } => match waiting::of_finding(*code) {
+            Some((_, remedy)) => remedy.to_owned(),
+            None => format!("without the finding {code} this reason falls away"),
+        },
         Reason::PassesExhausted { .. } => "a complete pass would take this reason away".to_owned(),
         Reason::NothingAgainst => String::new(),
         Reason::Drifting { chart, .. } => {

@@ -233,6 +233,9 @@ fn plain(reason: &Reason, sums: &[Sum], views: &[View]) -> String {
             age_s
         ),
         Reason::Found { code, .. } => {
+            if let Some((why, _)) = super::waiting::of_finding(*code) {
+                return why.to_owned();
+            }
             let meaning = code.meaning().trim_end_matches('.');
             let found = |view: &&View| view.findings.iter().any(|finding| finding.code == *code);
             let by = views.iter().find(found);

@@ -18,7 +18,7 @@ impl AlarmService for Gateway {
         let request = request.into_inner();
         let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
         Ok(Response::new(pb::ListAlarmsResponse {
-            alarms: encode_alarms(&view.ledger, request.with_shelved),
+            alarms: encode_alarms(&view.ledger, request.with_shelved, self.core.audience(&asked.caller)),
             read_point: Some(read_point),
         }))
     }

@@ -1,13 +1,14 @@
 //! What waits for officers, in the order in which it has to be decided.
 
 use portcullis_actors::block_in_place;
-use portcullis_domain::explanation::explain;
+use portcullis_domain::explanation::{explain, why_waiting, why_waiting_in_public};
 use portcullis_domain::id::{InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Tier;
 use portcullis_proto::v1 as pb;
-use portcullis_wire::inspection::{InspectionView, encode_inspection, encode_sum};
+use portcullis_wire::audience::Audience;
+use portcullis_wire::inspection::{InspectionView, encode_inspection_for, encode_sum};
 use portcullis_wire::vocabulary::encode_tier;
 use tonic::Status;
 
@@ -32,6 +33,7 @@ impl Core {
     ) -> Result<pb::ListCasesResponse, Status> {
         let Viewed { view, read_point } = self.view(request.consistency, asked).await?;
         let now = self.now(&view.ledger);
+        let audience = self.audience(&asked.caller);
         let limit = match request.limit {
             0 => USUAL,
             limit => limit.min(MOST),
@@ -47,18 +49,23 @@ impl Core {
             // Those without a time come last.
             waiting.sort_by_key(|(by, case)| (by.unwrap_or(Timestamp(u64::MAX)), case.no));
             let late = waiting.iter().filter(|(by, _)| by.is_some_and(|by| by < now)).count();
-            let counts = [Tier::Exam, Tier::Review, Tier::Release].map(|tier| {
-                let of_tier = waiting.iter().filter(|(_, case)| concluded(case) == Some(tier));
+            let counts = [Some(Tier::Exam), Some(Tier::Review), Some(Tier::Release), None].map(|tier| {
+                let of_tier = waiting.iter().filter(|(_, case)| concluded(case) == tier);
                 pb::CaseCount {
-                    tier: encode_tier(tier).into(),
+                    tier: tier.map_or(pb::Tier::Unspecified, encode_tier).into(),
                     count: u32::try_from(of_tier.count()).unwrap_or(u32::MAX),
                 }
             });
+            let counts = counts
+                .into_iter()
+                .filter(|one| one.count > 0 || one.tier() != pb::Tier::Unspecified);
             waiting.truncate(limit as usize);
-            let cases = waiting.iter().map(|(by, case)| encode(ledger, now, *by, case));
+            let cases = waiting
+                .iter()
+                .map(|(by, case)| encode(ledger, now, *by, case, audience));
             pb::ListCasesResponse {
                 cases: cases.collect(),
-                counts: counts.to_vec(),
+                counts: counts.collect(),
                 late: u32::try_from(late).unwrap_or(u32::MAX),
                 read_point: Some(read_point),
                 port_time_ms: now.0,
@@ -71,19 +78,53 @@ fn concluded(case: &Inspection) -> Option<Tier> {
     case.conclusion.as_ref().map(|conclusion| conclusion.verdict.tier)
 }
 
-fn encode(ledger: &Ledger, now: Timestamp, by: Option<Timestamp>, case: &Inspection) -> pb::WaitingCase {
+/// An inspection as much as an audience may know of it.
+pub(super) fn shown(
+    ledger: &Ledger,
+    now: Timestamp,
+    case: &Inspection,
+    view: InspectionView,
+    audience: Audience,
+) -> pb::Inspection {
+    let policy = match &case.conclusion {
+        Some(conclusion) => ledger.policy_of(&conclusion.policy),
+        None => ledger.policy().map(|(_, active)| active),
+    };
+    encode_inspection_for(audience, case, policy.map(AsRef::as_ref), view, now)
+}
+
+fn encode(
+    ledger: &Ledger,
+    now: Timestamp,
+    by: Option<Timestamp>,
+    case: &Inspection,
+    audience: Audience,
+) -> pb::WaitingCase {
     let policy = case
         .conclusion
         .as_ref()
         .and_then(|conclusion| ledger.policy_of(&conclusion.policy));
     let explained = policy.and_then(|policy| explain(policy, case));
+    let waits = match audience {
+        Audience::Customs => why_waiting(case),
+        Audience::Logistics => why_waiting_in_public(case),
+    };
+    // Next to a hold or a selection, the conclusion is mentioned only if the evidence itself speaks against a release.
+    let by_evidence = case
+        .conclusion
+        .as_ref()
+        .map(|one| one.verdict.without_outstanding().tier);
+    let judged = explained
+        .as_ref()
+        .filter(|_| waits.is_none() || by_evidence > Some(Tier::Release));
+    let because: Vec<String> = waits
+        .into_iter()
+        .chain(judged.map(|one| one.sentence.clone()))
+        .collect();
     pb::WaitingCase {
-        inspection: Some(encode_inspection(case, None, InspectionView::Basic, now)),
+        inspection: Some(shown(ledger, now, case, InspectionView::Basic, audience)),
         decide_by_ms: by.map_or(0, |by| by.0),
-        because: explained
-            .as_ref()
-            .map(|explained| explained.sentence.clone())
-            .unwrap_or_default(),
+        because: because.join(" "),
         worst: explained
             .as_ref()
             .and_then(|explained| Some(encode_sum(explained.sums.first()?))),

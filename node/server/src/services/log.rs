@@ -5,9 +5,16 @@ use portcullis_domain::event::Leaf;
 use portcullis_domain::id::{Digest, EntryNo};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::log_service_server::LogService;
-use tonic::{Request, Response, Status};
+use portcullis_wire::audience::{Audience, Disclosure};
+use portcullis_wire::event::{encode_entry, encode_event_for};
+use tonic::{Code, Request, Response, Status};
 
 use super::{Asked, Core, Gateway, Viewed};
+use crate::access::{Caller, Proof};
+use crate::closed::Course;
+
+/// The most events that the timeline of one answer has.
+const TIMELINE_MAX: usize = 500;
 
 #[tonic::async_trait]
 impl LogService for Gateway {
@@ -24,6 +31,7 @@ impl LogService for Gateway {
     }
 
     async fn get_entry(&self, request: Request<pb::GetEntryRequest>) -> Result<Response<pb::GetEntryResponse>, Status> {
+        let audience = self.core.audience(&Caller::of(&request));
         let entry = request.into_inner().entry;
         let size = self.core.consensus.view().log_size;
         if entry >= size {
@@ -41,14 +49,11 @@ impl LogService for Gateway {
             )));
         };
         let leaf = leaf_of(entry, &bytes)?;
-        Ok(Response::new(portcullis_wire::event::encode_entry(
-            EntryNo(entry),
-            &bytes,
-            &leaf,
-        )))
+        Ok(Response::new(encode_entry(audience, EntryNo(entry), &bytes, &leaf)))
     }
 
     async fn get_proof(&self, request: Request<pb::GetProofRequest>) -> Result<Response<pb::GetProofResponse>, Status> {
+        let audience = self.core.audience(&Caller::of(&request));
         let entry = request.into_inner().entry;
         let proof = self.core.consensus.proof(entry).await;
         let proof = proof.map_err(|error| super::failed_read(&error))?;
@@ -56,6 +61,18 @@ impl LogService for Gateway {
             let size = self.core.consensus.view().log_size;
             return Err(portcullis_wire::status::beyond_head(entry, size));
         };
+        if audience != Audience::Customs
+            && audience.disclosure(&leaf_of(entry, &proof.leaf)?.event) != Disclosure::Whole
+        {
+            let why = format!(
+                "entry {entry} is confidential, and its proof contains it; this needs a customs role, such as auditor"
+            );
+            return Err(portcullis_wire::status::denied(
+                Code::PermissionDenied,
+                "NOT_PERMITTED",
+                &why,
+            ));
+        }
         let step = |(left, hash): (bool, Digest)| pb::ProofStep {
             left,
             hash: hash.0.to_vec().into(),
@@ -71,6 +88,15 @@ impl LogService for Gateway {
 }
 
 impl Core {
+    /// How much of targeting a caller may know. Nodes read what auditors read, unless they pass on somebody's call.
+    pub(super) fn audience(&self, caller: &Caller) -> Audience {
+        let node = matches!(&caller.proof, Proof::Proved(name) if name.node().is_some()) && !caller.passed_on;
+        match node || self.access.has_role(caller, Audience::CUSTOMS_ROLES) {
+            true => Audience::Customs,
+            false => Audience::Logistics,
+        }
+    }
+
     /// When an entry was written, on the port's clock.
     pub(super) async fn leaf(&self, entry: u64) -> Result<Option<Leaf>, Status> {
         let read = self.consensus.entries(entry, 1).await;
@@ -85,8 +111,18 @@ fn leaf_of(entry: u64, bytes: &[u8]) -> Result<Leaf, Status> {
         .map_err(|error| portcullis_wire::status::internal(&format!("entry {entry} cannot be read: {error}")))
 }
 
-/// A leaf as an event of the contract.
-pub(super) fn event_of(entry: u64, bytes: &[u8]) -> Result<pb::Event, Status> {
-    let leaf = leaf_of(entry, bytes)?;
-    Ok(portcullis_wire::event::encode_event(EntryNo(entry), &leaf))
+/// The events of an inspection that an audience may know of, and whether there are more than fit into a response.
+pub(super) fn timeline(course: &Course, audience: Audience) -> Result<(Vec<pb::Event>, bool), Status> {
+    let mut events = Vec::new();
+    for (entry, bytes) in course {
+        let leaf = leaf_of(*entry, bytes)?;
+        if audience.disclosure(&leaf.event) == Disclosure::Withheld {
+            continue;
+        }
+        if events.len() == TIMELINE_MAX {
+            return Ok((events, true));
+        }
+        events.push(encode_event_for(audience, EntryNo(*entry), &leaf));
+    }
+    Ok((events, false))
 }

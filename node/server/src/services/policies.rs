@@ -14,7 +14,7 @@ use portcullis_wire::drift::{decode_reset_chart, encode_charts};
 use portcullis_wire::invalid::InvalidField;
 use portcullis_wire::model::{decode_add_model, decode_model_digest, encode_model_record};
 use portcullis_wire::policy::{
-    decode_activate_policy, decode_policy_digest, decode_tried_policy, encode_policy, encode_policy_record,
+    decode_activate_policy, decode_policy_digest, decode_tried_policy, encode_policy_for, encode_policy_record,
 };
 use portcullis_wire::write::encode_applied;
 use tonic::{Request, Response, Status};
@@ -68,7 +68,7 @@ impl PolicyService for Gateway {
             super::absent(RefusalReason::UnknownPolicy, "sha256", detail)
         })?;
         Ok(Response::new(pb::GetPolicyResponse {
-            policy: Some(encode_policy(policy)),
+            policy: Some(encode_policy_for(self.core.audience(&asked.caller), policy)),
             record: Some(encode_policy_record(ledger, &digest, policy)),
             read_point: Some(read_point),
         }))

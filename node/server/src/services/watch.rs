@@ -18,6 +18,7 @@ use tonic::Status;
 
 use super::Core;
 use super::forward::forward;
+use crate::access::Caller;
 
 /// A watcher hears at least this often: it then knows that it misses nothing and where to resume.
 const BOOKMARK_EVERY: Duration = Duration::from_secs(1);
@@ -36,6 +37,7 @@ impl Watchers {
     pub(super) async fn follow_events(
         &self,
         request: pb::WatchRequest,
+        caller: Caller,
     ) -> Result<impl Stream<Item = Result<pb::WatchResponse, Status>> + Send + use<>, Status> {
         let cluster = self.core.cluster;
         let (filter, from) = portcullis_wire::watch::decode_watch(request, cluster)
@@ -60,7 +62,7 @@ impl Watchers {
 
         let conditions = filter.conditions();
         let mut visits = self.visits(&view, &filter, from).await?;
-        let port_time = self.core.port_time.clone();
+        let core = Arc::clone(&self.core);
         let leaves = self.core.consensus.follow(start).map(Item::Leaf);
         let ticks = IntervalStream::new(tokio::time::interval(BOOKMARK_EVERY)).map(|_| Item::Tick);
         let mut next = start;
@@ -83,9 +85,11 @@ impl Watchers {
                             {
                                 visits.insert(*inspection, announcement.equipment.clone());
                             }
-                            let wanted = filter.matches(&leaf.event, |no| visits.get(&no).cloned());
+                            // For each event, so that a revoked role ends at once.
+                            let audience = core.audience(&caller);
+                            let wanted = filter.matches(&leaf.event, audience, |no| visits.get(&no).cloned());
                             wanted.then(|| {
-                                let event = portcullis_wire::event::encode_event(EntryNo(entry), &leaf);
+                                let event = portcullis_wire::event::encode_event_for(audience, EntryNo(entry), &leaf);
                                 Ok(pb::watch_response::Item::Event(event))
                             })
                         }
@@ -98,7 +102,7 @@ impl Watchers {
                 Item::Tick => Some(Ok(pb::watch_response::Item::Bookmark(pb::Bookmark {
                     // What this stream has looked at, which is what the watcher may rely on.
                     log_size: next,
-                    port_time_ms: port_time.now().0,
+                    port_time_ms: core.port_time.now().0,
                 }))),
             };
             let token = portcullis_wire::token::encode_resume_token(cluster, EntryNo(next), conditions);

@@ -1,14 +1,15 @@
 //! What happens in the port, counted from the decision log since the process started. Every node counts the same: take the largest.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use portcullis_consensus::Consensus;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::finding::is_exercise;
 use portcullis_domain::id::{EntryNo, InspectionNo, Timestamp};
-use portcullis_domain::inspection::Ruling;
+use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::policy::Tier;
+use portcullis_domain::selection::Channel;
 use tokio_util::sync::CancellationToken;
 
 use super::figure::{Figure, Kind, Spread};
@@ -30,6 +31,18 @@ struct Times {
     queued: Option<Timestamp>,
     in_pass: Option<Timestamp>,
     tier: Option<&'static str>,
+    channel: Option<Channel>,
+}
+
+impl Times {
+    /// Selecting a queued container again does not restart its wait.
+    fn moves_to(&mut self, stage: Stage, at: Timestamp) {
+        self.queued = (stage == Stage::Queued).then(|| self.queued.unwrap_or(at));
+    }
+}
+
+fn result(found: bool) -> &'static str {
+    if found { "found" } else { "nothing_found" }
 }
 
 /// What was counted. Clones are the same.
@@ -45,7 +58,11 @@ struct Counted {
     /// By what the engine had concluded, and what a person ruled.
     rulings: BTreeMap<(&'static str, &'static str), u64>,
     findings: BTreeMap<&'static str, u64>,
+    selections: BTreeMap<&'static str, u64>,
+    examinations: BTreeMap<&'static str, u64>,
     open: HashMap<InspectionNo, Times>,
+    /// The open ones. An examination can be recorded after the departure, so `open` cannot tell.
+    exercises: HashSet<InspectionNo>,
     wait: Spread,
     screening: Spread,
     turn: Spread,
@@ -70,7 +87,10 @@ impl Port {
                 .flat_map(|tier| RULINGS.map(|ruling| ((tier.as_str(), ruling.as_str()), 0)))
                 .collect(),
             findings: BTreeMap::new(),
+            selections: Channel::ALL.map(|channel| (channel.as_str(), 0)).into(),
+            examinations: [true, false].map(|found| (result(found), 0)).into(),
             open: HashMap::new(),
+            exercises: HashSet::new(),
             wait: Spread::over(BOUNDS),
             screening: Spread::over(BOUNDS),
             turn: Spread::over(BOUNDS),
@@ -90,10 +110,15 @@ impl Port {
                         .conclusion
                         .as_ref()
                         .map(|conclusion| conclusion.verdict.tier.as_str()),
+                    channel: inspection.targeting.channel(),
                 };
                 (inspection.no, times)
             });
-            self.0.lock().unwrap_or_else(PoisonError::into_inner).open = open.collect();
+            let exercises = ledger
+                .inspections_from(InspectionNo(0))
+                .filter(|one| one.is_simulated());
+            let mut counted = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            (counted.open, counted.exercises) = (open.collect(), exercises.map(|one| one.no).collect());
             ledger.log().size()
         });
         projection::follow(self, &consensus, from, &stop).await;
@@ -129,6 +154,16 @@ impl Port {
             .with(rulings),
             Figure::counter("portcullis_findings", "Findings about readings and documents, by code.")
                 .with(by("code", &counted.findings)),
+            Figure::counter(
+                "portcullis_selections",
+                "Selections, by channel. A container counts again when its channel changes.",
+            )
+            .with(by("channel", &counted.selections)),
+            Figure::counter(
+                "portcullis_examinations",
+                "Recorded examinations, by result, without corrections.",
+            )
+            .with(by("result", &counted.examinations)),
             seconds(
                 "portcullis_wait_seconds",
                 "Time from a container being ready until a lane called it up, on the port's clock.",
@@ -154,13 +189,18 @@ impl Counted {
         *self.events.entry(leaf.event.kind()).or_default() += 1;
         match &leaf.event {
             // No statistic counts exercises.
-            Event::Announced { findings, .. } if is_exercise(findings) => {}
+            Event::Announced {
+                inspection, findings, ..
+            } if is_exercise(findings) => {
+                self.exercises.insert(*inspection);
+            }
             Event::Announced { inspection, .. } => {
                 let times = Times {
                     announced: leaf.at,
                     queued: None,
                     in_pass: None,
                     tier: None,
+                    channel: None,
                 };
                 self.open.insert(*inspection, times);
             }
@@ -171,6 +211,37 @@ impl Counted {
             }
             | Event::Enqueued { inspection } => {
                 self.change(*inspection, |times| times.queued = Some(leaf.at));
+            }
+            Event::Selected {
+                inspection,
+                selection,
+                stage,
+                ..
+            } => {
+                let channel = selection.channel();
+                let times = self.open.get_mut(inspection);
+                if times.is_some_and(|times| times.channel.replace(channel) != Some(channel)) {
+                    *self.selections.entry(channel.as_str()).or_default() += 1;
+                }
+                self.change(*inspection, |times| times.moves_to(*stage, leaf.at));
+            }
+            Event::Approved {
+                inspection: Some(inspection),
+                stage: Some(stage),
+                ..
+            } => {
+                self.change(*inspection, |times| times.moves_to(*stage, leaf.at));
+            }
+            Event::ExaminationRecorded {
+                inspection,
+                examination,
+                correction: None,
+                ..
+            } if !self.exercises.contains(inspection) => {
+                *self
+                    .examinations
+                    .entry(result(!examination.finds.is_empty()))
+                    .or_default() += 1;
             }
             Event::Assigned { inspection, .. } => {
                 let queued = self.open.get_mut(inspection).and_then(|times| times.queued.take());
@@ -208,12 +279,14 @@ impl Counted {
                 }
             }
             Event::Departed { inspection, .. } => {
+                self.exercises.remove(inspection);
                 if let Some(times) = self.open.remove(inspection) {
                     let trace = times.tier.and_then(|tier| self.trace(*inspection, tier));
                     self.turn.add(since(times.announced), trace);
                 }
             }
             Event::Withdrawn { inspection, .. } => {
+                self.exercises.remove(inspection);
                 self.open.remove(inspection);
             }
             _ => {}

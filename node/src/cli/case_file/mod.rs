@@ -1,5 +1,6 @@
 //! `portcullis inspection show`: everything about one inspection, and the sum behind its conclusion.
 
+mod selection;
 mod why;
 
 use portcullis_domain::explanation::decibans;
@@ -13,7 +14,7 @@ use crate::screen::{Column, Screen, or_dash, short};
 const DETAIL_MAX: usize = 90;
 
 /// The whole case as text.
-pub(super) fn text(answer: &v1::GetInspectionResponse, screen: Screen) -> String {
+pub(super) fn text(answer: &v1::GetInspectionResponse, parties: &[v1::NamedParty], screen: Screen) -> String {
     let inspection = answer.inspection.clone().unwrap_or_default();
     let announced = inspection.announced_at_ms;
     let header = header(&inspection, &answer.trace_id, screen);
@@ -22,9 +23,11 @@ pub(super) fn text(answer: &v1::GetInspectionResponse, screen: Screen) -> String
     let of_evidence = "Findings about the evidence";
     [
         header,
+        screen.section("Selection", |screen| selection::text(&inspection, screen)),
         screen.section("Why", |screen| why::text(&inspection, screen)),
         screen.section("Second look", |screen| second_look(&inspection, screen)),
         screen.section("Goods", |screen| goods(&inspection, screen)),
+        screen.section("Parties", |screen| selection::parties(parties, screen)),
         screen.section("Findings about container, document and handling", |screen| {
             findings(&inspection.findings, screen)
         }),
@@ -222,9 +225,14 @@ pub(super) fn detail(event: &v1::Event) -> String {
     let mut words: Vec<String> = event.lane.map(|lane| format!("lane-{lane}")).into_iter().collect();
     for (name, value) in &fields {
         let value = match value {
+            serde_json::Value::String(text) if text.is_empty() && event.kind == "selected" => continue,
             serde_json::Value::String(text) => text.clone(),
             serde_json::Value::Number(number) => number.to_string(),
             serde_json::Value::Bool(value) => value.to_string(),
+            serde_json::Value::Array(items) if name == "sensors" && !items.is_empty() => {
+                let sensors: Vec<&str> = items.iter().filter_map(serde_json::Value::as_str).collect();
+                sensors.join(",")
+            }
             serde_json::Value::Array(items) if !items.is_empty() => items.len().to_string(),
             serde_json::Value::Null | serde_json::Value::Array(_) | serde_json::Value::Object(_) => continue,
         };
@@ -412,7 +420,12 @@ fn score_of(scores: &v1::MilliDecibans, family: i32) -> i32 {
 /// The conclusion in a few lines; where the inspection stands if there is none yet.
 pub(super) fn conclusion(inspection: &v1::Inspection, screen: Screen) -> String {
     let Some(conclusion) = &inspection.conclusion else {
-        return format!("none yet ({})", words::stage(inspection.stage));
+        use v1::Stage::{Departed, Held, Released, Seized, UnderReview};
+        let stage = words::stage(inspection.stage);
+        return match inspection.stage() {
+            Released | UnderReview | Held | Seized | Departed => format!("none: it was not scanned ({stage})"),
+            _ => format!("none yet ({stage})"),
+        };
     };
     let basis = match (conclusion.at_sample, conclusion.stopped) {
         (0, _) => "no sample".to_owned(),

@@ -221,7 +221,7 @@ Conclusion
   time      12:00:34Z, log entry 13
   policy    cccc
 ";
-    assert_eq!(text(&answer(), Screen::endless()), expected);
+    assert_eq!(text(&answer(), &[], Screen::endless()), expected);
     assert_eq!(check_sums(&answer().inspection.unwrap()), Vec::<String>::new());
 }
 
@@ -265,6 +265,6 @@ fn a_case_without_conclusion_says_where_it_stands() {
         ..Default::default()
     };
     assert_eq!(conclusion(&inspection, Screen::endless()), "none yet (queued)");
-    let text = text(&v1::GetInspectionResponse::default(), Screen::terminal(80));
+    let text = text(&v1::GetInspectionResponse::default(), &[], Screen::terminal(80));
     assert!(text.contains("none yet"), "{text}");
 }

@@ -30,6 +30,8 @@ pub(super) enum PolicyName {
 pub(super) struct KnownPolicy {
     pub(super) policy: Policy,
     pub(super) record: Option<v1::PolicyRecord>,
+    /// The caller may not read its selection section, so `policy` lacks it.
+    pub(super) redacted: bool,
 }
 
 impl PolicyName {
@@ -46,12 +48,23 @@ impl PolicyName {
         DigestPrefix::parse(text, LIST).map(Self::Digest)
     }
 
-    /// Reads the file, or asks the cluster.
+    /// The whole policy, from its file or from the cluster.
     pub(super) async fn find(&self, global: &GlobalOptions) -> Result<KnownPolicy, Failure> {
+        let known = self.find_readable(global).await?;
+        if known.redacted {
+            let what = "the selection section of this policy needs a customs role, such as analyst";
+            return Err(Failure::new(Exit::Denied, what).next("`portcullis policy show` shows the rest"));
+        }
+        Ok(known)
+    }
+
+    /// As much of the policy as the caller may read.
+    pub(super) async fn find_readable(&self, global: &GlobalOptions) -> Result<KnownPolicy, Failure> {
         match self {
             Self::File(file) => Ok(KnownPolicy {
                 policy: read_policy(file)?,
                 record: None,
+                redacted: false,
             }),
             Self::Digest(digest) => of_cluster(&global.cluster()?, digest).await,
         }
@@ -72,17 +85,20 @@ async fn of_cluster(cluster: &Cluster, digest: &DigestPrefix) -> Result<KnownPol
         consistency: v1::Consistency::Quorum.into(),
     };
     let answer = cluster.ask(&request).await?;
-    let policy = decode_policy(answer.policy.unwrap_or_default()).map_err(|invalid| {
+    let mut policy = answer.policy.unwrap_or_default();
+    let redacted = policy.selection.take_if(|section| section.redacted).is_some();
+    let policy = decode_policy(policy).map_err(|invalid| {
         let what = format!("this version of portcullis cannot read the policy: {}", invalid.reason);
         Failure::new(Exit::Error, what).field(invalid.field)
     })?;
-    if policy.digest().0 != *sha256 {
+    if !redacted && policy.digest().0 != *sha256 {
         let what = format!("the node sent another policy, with digest {}", policy.digest());
         return Err(Failure::new(Exit::VerificationFailed, what).field(digest.as_str()));
     }
     Ok(KnownPolicy {
         policy,
         record: answer.record,
+        redacted,
     })
 }
 

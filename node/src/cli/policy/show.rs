@@ -21,17 +21,31 @@ pub(in crate::cli) fn value(policy: &Policy) -> Value {
 
 /// Shows one.
 pub(super) fn show(output: &mut Output, known: &KnownPolicy) -> Result<Exit, Failure> {
-    let KnownPolicy { policy, record } = known;
-    let digest = policy.digest().to_string();
+    let KnownPolicy {
+        policy,
+        record,
+        redacted,
+    } = known;
+    let digest = match record {
+        Some(record) => hex::encode(&record.sha256),
+        None => policy.digest().to_string(),
+    };
     output.document(
         || {
             let mut json = json!({ "digest": digest, "policy": value(policy) });
             if let Some(record) = record {
                 json["record"] = to_json("PolicyRecord", record);
             }
+            if *redacted {
+                json["selection_redacted"] = json!(true);
+            }
             json
         },
-        |screen| text_of(policy, &digest, &in_cluster(record.as_ref(), screen), screen),
+        |screen| {
+            let mut facts = in_cluster(record.as_ref(), screen);
+            facts.extend(redacted.then(|| ("selection", "withheld: reading it needs a customs role".to_owned())));
+            text_of(policy, &digest, &facts, screen)
+        },
     )?;
     Ok(Exit::Ok)
 }
@@ -113,6 +127,7 @@ pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, Str
     let images = policy.image_model.map(|model| model.to_string()).unwrap_or_default();
     [
         format!("{}\n", screen.facts(&facts)),
+        screen.section("Selection", |screen| selection(policy, screen)),
         screen.section("Thresholds in dB of posterior odds", |screen| {
             thresholds(policy, screen)
         }),
@@ -128,6 +143,37 @@ pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, Str
         screen.section("Drift monitoring", |screen| watched(policy, screen)),
     ]
     .concat()
+}
+
+/// Empty for a policy that scans every container.
+fn selection(policy: &Policy, screen: Screen) -> String {
+    let Some(section) = &policy.selection else {
+        return String::new();
+    };
+    let percent = |ppm: u32| format!("{} %", f64::from(ppm) / 10_000.0);
+    let from = |risk: Option<i32>| {
+        let risk = risk.map(|risk| format!("from {} dB above the base rate", thousandths(risk)));
+        risk.unwrap_or_default()
+    };
+    let passive: Vec<String> = section.passive.iter().map(ToString::to_string).collect();
+    let history = format!(
+        "{} of its weight, against a find rate of {}",
+        percent(section.history_permille.saturating_mul(1000)),
+        percent(section.find_rate_ppm)
+    );
+    screen.facts(&[
+        (
+            "scan budget",
+            format!("{}, including both random samples", percent(section.budget_ppm)),
+        ),
+        ("random scans", percent(section.random_scan_ppm)),
+        ("random examinations", percent(section.random_examination_ppm)),
+        ("every container passes", passive.join(", ")),
+        ("mandatory document check", from(section.check_from)),
+        ("mandatory scan", from(section.scan_from)),
+        ("mandatory examination", from(section.examine_from)),
+        ("trader history", history),
+    ])
 }
 
 fn thresholds(policy: &Policy, screen: Screen) -> String {
@@ -254,6 +300,18 @@ mod tests {
         let flat = flat(&value(&Policy::first()));
         assert_eq!(flat["families.nuclear.prior"], json!(-37_000));
         assert_eq!(flat["required[0].modality"], json!("radiation"));
+    }
+
+    #[test]
+    fn a_selective_policy_shows_its_budget_and_samples() {
+        let mut policy = Policy::first();
+        assert_eq!(selection(&policy, Screen::endless()), "");
+        policy.selection = Some(portcullis_domain::policy::SelectionPolicy::with_budget(25_000));
+        let text = text_of(&policy, "d", &[], Screen::endless());
+        assert!(
+            text.contains(" 2.5 %, including") && text.contains(" 0.25 %\n"),
+            "{text}"
+        );
     }
 
     #[test]

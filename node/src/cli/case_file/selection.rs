@@ -1,0 +1,98 @@
+//! The channel, hold, examination result and parties of a case.
+
+use portcullis_proto::v1;
+use portcullis_proto::v1::inspection::ExaminationResult;
+
+use super::super::words;
+use super::some_table;
+use crate::screen::{Column, Screen};
+
+/// Empty for an inspection that targeting has not touched.
+pub(super) fn text(inspection: &v1::Inspection, screen: Screen) -> String {
+    let examination = match inspection.examination() {
+        ExaminationResult::Found => "something was found",
+        ExaminationResult::NothingFound => "nothing was found",
+        ExaminationResult::None | ExaminationResult::Unspecified => "",
+    };
+    let selected = inspection.channel() != v1::Channel::Unspecified;
+    if !selected && !inspection.on_hold && examination.is_empty() {
+        return String::new();
+    }
+    let only_if = |condition: bool, text: String| if condition { text } else { String::new() };
+    let sensors: Vec<String> = inspection
+        .required_sensors
+        .iter()
+        .copied()
+        .map(words::modality)
+        .collect();
+    // Only callers with a customs role are told about examinations.
+    let customs = inspection.examination() != ExaminationResult::Unspecified;
+    screen.facts(&[
+        ("channel", only_if(selected, words::channel(inspection.channel))),
+        ("required sensors", sensors.join(", ")),
+        (
+            "on hold",
+            only_if(inspection.on_hold, "yes, until two officers lift the hold".to_owned()),
+        ),
+        ("examination", examination.to_owned()),
+        (
+            "details",
+            only_if(customs, format!("portcullis selection show {}", inspection.number)),
+        ),
+    ])
+}
+
+pub(super) fn parties(parties: &[v1::NamedParty], screen: Screen) -> String {
+    const COLUMNS: [Column<'_>; 2] = [Column::key("ROLE"), Column::key("NAME").prose()];
+    let rows = parties.iter().map(|party| {
+        let name = match party.state() {
+            v1::PersonalDataState::Stored => &party.name,
+            v1::PersonalDataState::Erased => "(erased)",
+            _ => "(unavailable)",
+        };
+        vec![words::party_role(party.role), name.to_owned()]
+    });
+    some_table(&COLUMNS, rows.collect(), screen)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_case_on_documents_shows_its_selection_and_promises_no_conclusion() {
+        let mut inspection = v1::Inspection {
+            number: 41,
+            stage: v1::Stage::Held.into(),
+            channel: v1::Channel::Examination.into(),
+            on_hold: true,
+            ..Default::default()
+        };
+        let public = text(&inspection, Screen::endless());
+        assert!(public.contains("examination") && public.contains("on hold"), "{public}");
+        assert!(!public.contains("selection show"), "{public}");
+        inspection.set_examination(ExaminationResult::Found);
+        let customs = text(&inspection, Screen::endless());
+        assert!(
+            customs.contains("something was found") && customs.contains("selection show 41"),
+            "{customs}"
+        );
+        assert_eq!(
+            super::super::conclusion(&inspection, Screen::endless()),
+            "none: it was not scanned (held)"
+        );
+        assert_eq!(text(&v1::Inspection::default(), Screen::endless()), "");
+    }
+
+    #[test]
+    fn a_name_cannot_control_the_terminal() {
+        let party = v1::NamedParty {
+            role: v1::PartyRole::Importer.into(),
+            name: "Acme\u{1b}[2J".to_owned(),
+            state: v1::PersonalDataState::Stored.into(),
+            ..Default::default()
+        };
+        let shown = parties(&[party], Screen::endless());
+        assert!(shown.contains("importer  Acme") && !shown.contains('\u{1b}'), "{shown}");
+    }
+}

@@ -1,0 +1,143 @@
+//! A case without a conclusion, as an officer and a terminal system see it on the command line and in the web console.
+
+use portcullis_config::policy_to_toml;
+use portcullis_domain::policy::{Policy, SelectionPolicy};
+use serde_json::{Value, json};
+
+use crate::certified::{Port, refused};
+use crate::security::{curl, has};
+use crate::support::eventually;
+
+const OFFICER: &str = "person-ben";
+const TERMINAL: &str = "system-tos-1";
+const CONTAINER: &str = "MSKU1234565";
+/// The only party of the sample declaration.
+const DECLARANT: &str = "XX000000001";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_officer_decides_a_case_on_documents_and_the_terminal_sees_only_channel_and_clearance() {
+    let port = Port::found().await;
+    port.grant("person/ben", "officer", &[]).await;
+    port.grant("system/tos-1", "system", &[]).await;
+    activate_document_checks(&port).await;
+
+    let declaration = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/samples/declaration.xml");
+    port.by(TERMINAL, &["announce", "--declaration", declaration])
+        .await
+        .good();
+    let queue = eventually("the container waits for an officer", async || {
+        let queue = port.by(OFFICER, &["inspection", "queue"]).await.good();
+        match queue["cases"][0].is_object() {
+            true => Ok(queue),
+            false => Err(queue.to_string()),
+        }
+    })
+    .await;
+    let case = &queue["cases"][0];
+    assert_eq!(
+        case["because"],
+        "Selected for a document check (risk of the declaration)."
+    );
+    assert_eq!(queue["counts"][3], json!({ "tier": "unspecified", "count": 1 }));
+    let public = port.by(TERMINAL, &["inspection", "queue"]).await.good();
+    assert_eq!(public["cases"][0]["because"], "Selected for a document check.");
+
+    let show = ["inspection", "show", CONTAINER];
+    let (all, public) = (
+        port.by(OFFICER, &show).await.good(),
+        port.by(TERMINAL, &show).await.good(),
+    );
+    assert_eq!(all["parties"][0]["name"], DECLARANT);
+    assert_eq!(public["inspection"]["channel"], "document_check");
+    assert!(
+        !public.to_string().contains(DECLARANT) && !public.to_string().contains("risk_milli"),
+        "{public}"
+    );
+    let selected = public["timeline"].as_array().unwrap().last().unwrap();
+    assert_eq!(
+        (&selected["kind"], &selected["may_leave"]),
+        (&json!("selected"), &json!(false))
+    );
+    for command in ["entry", "proof"] {
+        refused(
+            &port
+                .by(TERMINAL, &["log", command, &selected["entry"].to_string()])
+                .await,
+            "customs role",
+        );
+    }
+
+    // The terminal's stream has no gap where the key of the draw was published.
+    let events = port.by(TERMINAL, &["events", "tail", "--no-follow"]).await.stdout;
+    let events: Vec<Value> = events.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    assert!((0..).zip(&events).all(|(entry, event)| event["entry"] == entry));
+    assert!(events.iter().any(|event| event["kind"] == "withheld"));
+    assert!(events.iter().all(|event| event["kind"] != "draw_key_set"));
+
+    if has("curl").await {
+        decide_in_the_console(&port, &case["inspection"]["number"]).await;
+    }
+}
+
+/// Activates a policy that scans nothing and checks the documents of every container.
+async fn activate_document_checks(port: &Port) {
+    let policy = Policy {
+        selection: Some(SelectionPolicy {
+            check_from: Some(-987_654),
+            ..SelectionPolicy::with_budget(0)
+        }),
+        ..Policy::first()
+    };
+    let (file, digest) = (port.path("checks.toml"), policy.digest().to_string());
+    std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
+    port.by("person-ana", &["policy", "activate", &file, "--reason", "test"])
+        .await
+        .good();
+    let show = ["policy", "show", &digest];
+    assert!(port.by(OFFICER, &show).await.stdout.contains("987654"));
+    let public = port.by(TERMINAL, &show).await.good();
+    assert_eq!(
+        (&public["digest"], &public["selection_redacted"]),
+        (&json!(digest), &json!(true))
+    );
+    assert!(!public.to_string().contains("987654"), "{public}");
+    refused(&port.by(TERMINAL, &["policy", "export", &digest]).await, "customs role");
+}
+
+async fn decide_in_the_console(port: &Port, number: &Value) {
+    let base = format!("https://{}", port.addresses[0]);
+    let get = async |who: &str, path: &str, more: &[&str]| {
+        let (identity, address) = (port.path(&format!("{who}.pem")), format!("{base}{path}"));
+        curl(port, &[&["--cert", &identity, &address], more].concat()).await
+    };
+    let case = format!("/case/{number}");
+    let queue = get(OFFICER, "/queue", &[]).await;
+    assert!(
+        queue.contains("Selected for a document check.") && queue.contains("Without a scan 1"),
+        "{queue}"
+    );
+    let page = get(OFFICER, &case, &["--header", "Accept-Language: de"]).await;
+    for part in ["Zur Dokumentenprüfung ausgewählt.", DECLARANT, "name=\"ruling\""] {
+        assert!(page.contains(part), "{part}: {page}");
+    }
+    let page = get(TERMINAL, &case, &[]).await;
+    assert!(page.contains("Document check") && !page.contains(DECLARANT), "{page}");
+
+    let form = "request=decide-1&ruling=1&reason=invoice+seen&signed=1";
+    let origin = format!("Origin: {base}");
+    let answer = get(
+        OFFICER,
+        &format!("{case}/decision"),
+        &["--header", &origin, "--data", form],
+    )
+    .await;
+    assert!(answer.contains(" 303"), "{answer}");
+    let page = get(OFFICER, &case, &[]).await;
+    assert!(page.contains("This container is free to leave."), "{page}");
+    eventually("the selection is counted", async || {
+        let metrics = get(OFFICER, "/metrics", &[]).await;
+        let counted = "portcullis_selections_total{channel=\"document_check\"} 1";
+        metrics.contains(counted).then_some(()).ok_or(metrics)
+    })
+    .await;
+}

@@ -1,0 +1,312 @@
+//! Confidentiality of targeting: how much of each event a caller may know.
+
+use portcullis_domain::access::Role;
+use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::event::{Event, Subjects};
+
+/// The filter for every event that decides whether a container may leave, and the kind of such an event if nothing else about it
+/// is disclosed.
+pub const CLEARANCE_CHANGED: &str = "clearance_changed";
+/// The kind of an event of which only the position and time are disclosed.
+pub const WITHHELD: &str = "withheld";
+/// Replaces a confidential text.
+pub(crate) const WITHHELD_TEXT: &str = "withheld: reading this needs a customs role";
+
+/// The reader of a response.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Audience {
+    /// Moves containers or runs the cluster: learns where a container has to go and whether it may leave, but not why.
+    #[default]
+    Logistics,
+    /// Has one of [`Audience::CUSTOMS_ROLES`].
+    Customs,
+}
+
+/// How much of an event an audience may know. Only [`Disclosure::Whole`] includes the bytes of the leaf.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Disclosure {
+    /// Everything.
+    Whole,
+    /// Everything but a policy's selection rates and thresholds, or an alarm's text.
+    Redacted,
+    /// Kind, container, clearance, channel and sensors.
+    PublicFields,
+    /// Container and clearance.
+    Clearance,
+    /// Only that there is an entry.
+    Withheld,
+}
+
+impl Audience {
+    /// The roles that may know why containers are selected.
+    pub const CUSTOMS_ROLES: &'static [Role] = &[
+        Role::Viewer,
+        Role::Officer,
+        Role::SeniorOfficer,
+        Role::Auditor,
+        Role::Analyst,
+        Role::Administrator,
+        Role::PrivacyOfficer,
+    ];
+
+    /// How much of an event it may know. The match names every kind, so that a new one does not compile until it is classified.
+    pub fn disclosure(self, event: &Event) -> Disclosure {
+        use Event as E;
+        let redacted_if = |confidential| {
+            if confidential {
+                Disclosure::Redacted
+            } else {
+                Disclosure::Whole
+            }
+        };
+        match event {
+            _ if self == Self::Customs => Disclosure::Whole,
+            E::Selected { .. }
+            | E::HoldPlaced {
+                inspection: Some(_), ..
+            } => Disclosure::PublicFields,
+            E::Approved { .. } | E::ExaminationRecorded { .. } if event.clearance().is_some() => Disclosure::Clearance,
+            E::RuleAdded { .. }
+            | E::RuleRetired { .. }
+            | E::ListImported { .. }
+            | E::ListRemoved { .. }
+            | E::HoldPlaced { .. }
+            | E::ApprovalRequested { .. }
+            | E::Approved { .. }
+            | E::ExaminationRecorded { .. }
+            | E::PhotoAdded { .. }
+            | E::DrawKeySet { .. }
+            | E::PersonalDataErased { .. }
+            | E::LegalHoldSet { .. }
+            | E::PrivacyRetentionSet { .. } => Disclosure::Withheld,
+            E::Founded { policy, .. } | E::PolicyAdded { policy } | E::PolicyAdopted { policy, .. } => {
+                redacted_if(policy.selection.is_some())
+            }
+            E::AlarmRaised { alarm, .. } | E::AlarmAcknowledged { alarm, .. } | E::AlarmShelved { alarm, .. } => {
+                redacted_if(is_confidential_alarm(alarm))
+            }
+            E::NodeUp { .. }
+            | E::NodeDown { .. }
+            | E::Placed { .. }
+            | E::VersionActivated { .. }
+            | E::LaneDefined { .. }
+            | E::LaneOpened { .. }
+            | E::LaneClosed { .. }
+            | E::PolicyActivated { .. }
+            | E::ModelAdded { .. }
+            | E::Announced { .. }
+            | E::AnnouncedAgain { .. }
+            | E::Profiled { .. }
+            | E::Enqueued { .. }
+            | E::Assigned { .. }
+            | E::PassStarted { .. }
+            | E::EvidenceRecorded { .. }
+            | E::Aborted { .. }
+            | E::Concluded { .. }
+            | E::EvidenceAfterConclusion { .. }
+            | E::Adjudicated { .. }
+            | E::Departed { .. }
+            | E::Amended { .. }
+            | E::Withdrawn { .. }
+            | E::Disputed { .. }
+            | E::LeftUnreleased { .. }
+            | E::Reserved { .. }
+            | E::RulingSealed { .. }
+            | E::RulingsDiffer { .. }
+            | E::Ruled { .. }
+            | E::NodeEnrolled { .. }
+            | E::NodeDrained { .. }
+            | E::NodeUndrained { .. }
+            | E::NodeRemoved { .. }
+            | E::Restored { .. }
+            | E::DriftAlarmed { .. }
+            | E::ChartReset { .. }
+            | E::AlarmCleared { .. }
+            | E::RetentionSet { .. }
+            | E::ReadingsDeleted { .. }
+            | E::LaneRemoved { .. }
+            | E::RoleGranted { .. }
+            | E::RoleRevoked { .. }
+            | E::LoginLinkMade { .. }
+            | E::SessionBegan { .. }
+            | E::SessionUsed { .. }
+            | E::SessionsEnded { .. }
+            | E::LaneSwitched { .. }
+            | E::SecondLookGranted { .. }
+            | E::DrillBegan { .. }
+            | E::DrillEnded { .. }
+            | E::DrillMarked { .. }
+            | E::DrillApproved { .. }
+            | E::DrillRulesSet { .. }
+            | E::AccountBound { .. }
+            | E::RemovalAuthorized { .. }
+            | E::CopiesSet { .. }
+            | E::NodeZoneSet { .. } => Disclosure::Whole,
+        }
+    }
+}
+
+/// Whether the texts of an alarm are for customs alone. Its name is not: operators have to pass it on.
+pub(crate) fn is_confidential_alarm(alarm: &AlarmKey) -> bool {
+    matches!(alarm, AlarmKey::List(_) | AlarmKey::Draw)
+}
+
+/// The kind and subjects of an event as an audience knows them. Responses and filters both use these, so that no filter reveals more.
+pub(crate) struct Outline {
+    pub(crate) kind: &'static str,
+    pub(crate) subjects: Subjects,
+}
+
+impl Outline {
+    pub(crate) fn of(event: &Event, audience: Audience) -> Self {
+        let (kind, subjects) = match audience.disclosure(event) {
+            Disclosure::Withheld => (WITHHELD, Subjects::default()),
+            Disclosure::Clearance => (CLEARANCE_CHANGED, event.subjects()),
+            Disclosure::Whole | Disclosure::Redacted | Disclosure::PublicFields => (event.kind(), event.subjects()),
+        };
+        Self { kind, subjects }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::event::Leaf;
+    use portcullis_domain::id::{CommandNo, EntryNo, Timestamp};
+    use portcullis_proto::v1 as pb;
+    use portcullis_proto::v1::event::Details;
+    use prost::Message as _;
+
+    use super::*;
+    use crate::event::{encode_entry, encode_event};
+    use crate::samples::{self, SECRET};
+
+    fn entry(audience: Audience, event: Event) -> pb::GetEntryResponse {
+        let leaf = Leaf {
+            number: CommandNo(9),
+            at: Timestamp(1_000),
+            actor: samples::actors().remove(0),
+            event,
+        };
+        let shown = encode_entry(audience, EntryNo(3), &leaf.bytes(), &leaf);
+        if audience == Audience::Logistics {
+            assert_eq!(shown.event, Some(encode_event(EntryNo(3), &leaf)), "the default");
+        }
+        shown
+    }
+
+    #[test]
+    fn logistics_learns_only_container_channel_sensors_and_clearance_from_targeting() {
+        let opaque = pb::Event {
+            entry: 3,
+            command_number: 9,
+            at_ms: 1_000,
+            kind: WITHHELD.to_owned(),
+            detail_json: "{}".to_owned(),
+            redacted: Some(true),
+            ..pb::Event::default()
+        };
+        let equipment_id = samples::equipment().to_string();
+        let about = |kind: &str, may_leave, details| pb::Event {
+            kind: kind.to_owned(),
+            inspections: vec![9],
+            equipment_id: equipment_id.clone(),
+            may_leave: Some(may_leave),
+            details,
+            ..opaque.clone()
+        };
+        for event in samples::targeting_events() {
+            let expected = match &event {
+                Event::Selected { .. } => {
+                    let public = pb::event::Selected {
+                        inspection: 9,
+                        equipment_id: equipment_id.clone(),
+                        channel: pb::Channel::Examination.into(),
+                        sensors: vec![pb::Modality::Radiation.into(), pb::Modality::Nqr.into()],
+                        ..Default::default()
+                    };
+                    about("selected", false, Some(Details::Selected(public)))
+                }
+                Event::HoldPlaced {
+                    inspection: Some(_), ..
+                } => {
+                    let public = pb::event::HoldPlaced {
+                        inspection: Some(9),
+                        equipment_id: equipment_id.clone(),
+                        ..Default::default()
+                    };
+                    about("hold_placed", false, Some(Details::HoldPlaced(public)))
+                }
+                Event::Approved { stage: Some(_), .. } => about(CLEARANCE_CHANGED, true, None),
+                Event::ExaminationRecorded {
+                    correction: Some(_), ..
+                } => about(CLEARANCE_CHANGED, false, None),
+                _ => opaque.clone(),
+            };
+            let (public, all) = (
+                entry(Audience::Logistics, event.clone()),
+                entry(Audience::Customs, event),
+            );
+            assert_eq!((public.event, public.leaf.len()), (Some(expected), 0));
+            assert_eq!(public.leaf_hash, all.leaf_hash);
+            let event = all.event.unwrap();
+            assert!(!all.leaf.is_empty() && event.details.is_some() && event.redacted.is_none());
+        }
+    }
+
+    #[test]
+    fn selection_rates_and_the_texts_of_list_and_draw_alarms_are_redacted() {
+        let policy = samples::selective_policy();
+        let alarm: AlarmKey = "list:ofac".parse().unwrap();
+        let (detail, reason) = (SECRET.to_owned(), SECRET.to_owned());
+        let events = [
+            Event::PolicyAdded {
+                policy: policy.clone().into(),
+            },
+            Event::PolicyAdopted {
+                policy: policy.into(),
+                reason: String::new(),
+            },
+            Event::AlarmRaised {
+                alarm: alarm.clone(),
+                detail,
+            },
+            Event::AlarmAcknowledged {
+                alarm,
+                reason: reason.clone(),
+            },
+            Event::AlarmShelved {
+                alarm: AlarmKey::Draw,
+                until: Timestamp(5),
+                reason,
+            },
+        ];
+        for event in events {
+            let tells = |audience| {
+                let shown = entry(audience, event.clone());
+                assert_eq!(shown.event.as_ref().unwrap().kind, event.kind());
+                let text = format!("{:?} {}", shown.event, String::from_utf8_lossy(&shown.encode_to_vec()));
+                (text.contains(SECRET) || text.contains("54321"), !shown.leaf.is_empty())
+            };
+            assert_eq!(tells(Audience::Customs), (true, true), "{}", event.kind());
+            assert_eq!(tells(Audience::Logistics), (false, false), "{}", event.kind());
+        }
+    }
+
+    #[test]
+    fn other_events_are_the_same_for_everybody() {
+        let targeting = samples::targeting_events();
+        for event in samples::events().into_iter().filter(|event| !targeting.contains(event)) {
+            assert_eq!(
+                entry(Audience::Logistics, event.clone()),
+                entry(Audience::Customs, event)
+            );
+        }
+    }
+
+    #[test]
+    fn only_these_roles_are_kept_from_targeting() {
+        let others = Role::ALL.iter().filter(|role| !Audience::CUSTOMS_ROLES.contains(role));
+        let others: Vec<_> = others.map(|role| role.as_str()).collect();
+        assert_eq!(others, ["operator", "system", "device", "monitor", "observer"]);
+    }
+}

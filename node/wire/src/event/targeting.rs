@@ -1,0 +1,249 @@
+//! The details of events about selection, holds, examinations and personal data.
+
+use portcullis_domain::event::Event;
+use portcullis_domain::examination::Find;
+use portcullis_domain::privacy::Record;
+use portcullis_domain::selection::{Ground, Selection};
+use portcullis_domain::targeting::Action;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::event::{self as of, Details};
+
+use crate::announcement::encode_digest;
+use crate::selection::{encode_channel, encode_sensors};
+use crate::vocabulary::encode_family;
+
+/// The fields that every reader of the log may know; none for an event without such fields.
+pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
+    Some(match encode_details(event)? {
+        Details::Selected(all) => Details::Selected(of::Selected {
+            inspection: all.inspection,
+            equipment_id: all.equipment_id,
+            channel: all.channel,
+            sensors: all.sensors,
+            ..of::Selected::default()
+        }),
+        Details::HoldPlaced(all) => Details::HoldPlaced(of::HoldPlaced {
+            inspection: all.inspection,
+            equipment_id: all.equipment_id,
+            ..of::HoldPlaced::default()
+        }),
+        _ => return None,
+    })
+}
+
+/// All fields; none for an event about something else.
+pub(super) fn encode_details(event: &Event) -> Option<Details> {
+    let hit = |action: &Action| match action {
+        Action::DismissHit { hit, .. } => encode_digest(hit),
+        _ => Default::default(),
+    };
+    Some(match event {
+        Event::Selected {
+            inspection,
+            equipment,
+            selection,
+            stage,
+            hold,
+            reason,
+            ..
+        } => Details::Selected(of::Selected {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            channel: encode_channel(selection.channel()).into(),
+            sensors: encode_sensors(selection.passive.iter().chain(&selection.controls.sensors).copied()),
+            selection: Some(encode_selection(selection)),
+            stage: stage.as_str().to_owned(),
+            hold_entry: hold.as_ref().map(|hold| hold.entry.0),
+            reason: reason.clone(),
+        }),
+        Event::RuleAdded { rule, spec } => Details::RuleAdded(of::RuleAdded {
+            rule: rule.0,
+            name: spec.name.to_string(),
+            condition: spec.source.clone(),
+            action: encode_channel(spec.action).into(),
+            sensors: encode_sensors(spec.sensors.iter().copied()),
+            review_unknown: spec.review_unknown,
+            owner: spec.owner.to_string(),
+            from_ms: spec.from.map(|at| at.0),
+            until_ms: spec.until.map(|at| at.0),
+            note_sha256: encode_digest(&spec.note),
+        }),
+        Event::RuleRetired { rule, reason } => Details::RuleRetired(of::RuleRetired {
+            rule: rule.0,
+            reason: reason.clone(),
+        }),
+        Event::ListImported { list } => Details::ListImported(of::ListImported {
+            name: list.name.to_string(),
+            version_sha256: encode_digest(&list.version),
+            record_sha256: encode_digest(&list.record),
+            entries: list.entries,
+            max_age_days: list.max_age_days,
+        }),
+        Event::ListRemoved { name, reason } => Details::ListRemoved(of::ListRemoved {
+            name: name.to_string(),
+            reason: reason.clone(),
+        }),
+        Event::HoldPlaced {
+            inspection,
+            equipment,
+            note,
+        } => Details::HoldPlaced(of::HoldPlaced {
+            inspection: inspection.map(|no| no.0),
+            equipment_id: equipment.to_string(),
+            note_sha256: encode_digest(note),
+        }),
+        Event::ApprovalRequested {
+            inspection,
+            equipment,
+            action,
+            reason,
+            ends,
+        } => Details::ApprovalRequested(of::ApprovalRequested {
+            inspection: inspection.map(|no| no.0),
+            equipment_id: equipment.to_string(),
+            action: action.kind().to_owned(),
+            hit_sha256: hit(action),
+            reason: reason.clone(),
+            ends_at_ms: ends.0,
+        }),
+        Event::Approved {
+            inspection,
+            equipment,
+            action,
+            first,
+            reason,
+            stage,
+        } => Details::Approved(of::Approved {
+            inspection: inspection.map(|no| no.0),
+            equipment_id: equipment.to_string(),
+            action: action.kind().to_owned(),
+            hit_sha256: hit(action),
+            requested_by: first.to_string(),
+            reason: reason.clone(),
+            stage: stage.map(|stage| stage.as_str().to_owned()),
+        }),
+        Event::ExaminationRecorded {
+            inspection,
+            equipment,
+            examination,
+            correction,
+            found_before,
+            rules,
+        } => Details::ExaminationRecorded(of::ExaminationRecorded {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            method: examination.method.as_str().to_owned(),
+            examined_at_ms: examination.examined_at.map(|at| at.0),
+            minutes: examination.minutes,
+            found: !examination.finds.is_empty(),
+            finds: examination.finds.iter().map(encode_find).collect(),
+            new_seal: examination.new_seal.clone(),
+            notes_sha256: examination.notes.as_ref().map(encode_digest).unwrap_or_default(),
+            correction: correction.clone(),
+            found_before: *found_before,
+            rules: rules.iter().map(|rule| rule.0).collect(),
+        }),
+        Event::PhotoAdded {
+            inspection,
+            equipment,
+            photo,
+        } => Details::PhotoAdded(of::PhotoAdded {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            photo_sha256: encode_digest(photo),
+        }),
+        Event::DrawKeySet { public, secret } => Details::DrawKeySet(of::DrawKeySet {
+            public_key: public.to_vec().into(),
+            secret_sha256: encode_digest(secret),
+        }),
+        Event::PersonalDataErased { records, reason } => Details::PersonalDataErased(of::PersonalDataErased {
+            records: records.iter().map(encode_record).collect(),
+            reason: reason.clone(),
+        }),
+        Event::LegalHoldSet {
+            inspection,
+            held,
+            reason,
+        } => Details::LegalHoldSet(of::LegalHoldSet {
+            inspection: inspection.0,
+            held: *held,
+            reason: reason.clone(),
+        }),
+        Event::PrivacyRetentionSet { retention, reason } => Details::PrivacyRetentionSet(of::PrivacyRetentionSet {
+            days: retention.days,
+            found_days: retention.found_days,
+            reason: reason.clone(),
+        }),
+        _ => return None,
+    })
+}
+
+fn encode_selection(selection: &Selection) -> of::Selection {
+    let proof = selection.draw.as_ref().map(|draw| draw.proof.to_vec());
+    of::Selection {
+        document_check: selection.controls.review,
+        scan: selection.controls.scan,
+        examination: selection.controls.examine,
+        grounds: selection.grounds.iter().map(encode_ground).collect(),
+        risk_milli_decibans: selection.risk,
+        scan_ppm: selection.scan_ppm,
+        examination_ppm: selection.examine_ppm,
+        draw_proof: proof.unwrap_or_default().into(),
+        policy_sha256: encode_digest(&selection.policy),
+    }
+}
+
+fn encode_ground(ground: &Ground) -> of::Ground {
+    let kind = match ground {
+        Ground::Everything => "everything",
+        Ground::Rule(_) => "rule",
+        Ground::RuleUnknown(_) => "rule_unknown",
+        Ground::List(_) => "list",
+        Ground::Unscreened => "unscreened",
+        Ground::Hold => "hold",
+        Ground::Random(_) => "random",
+        Ground::Risk(_) => "risk",
+        Ground::Budget => "budget",
+        Ground::Manifest => "manifest",
+        Ground::Referral(_) => "referral",
+        Ground::Carried(_) => "carried",
+    };
+    let mut shown = of::Ground {
+        kind: kind.to_owned(),
+        ..of::Ground::default()
+    };
+    match ground {
+        Ground::Rule(rule) | Ground::RuleUnknown(rule) => shown.rule = Some(rule.0),
+        Ground::List(hit) => {
+            shown.list = Some(hit.list.to_string());
+            shown.hit_sha256 = Some(encode_digest(&hit.record));
+        }
+        Ground::Random(channel) | Ground::Risk(channel) | Ground::Referral(channel) => {
+            shown.set_channel(encode_channel(*channel));
+        }
+        Ground::Carried(inspection) => shown.carried_from = Some(inspection.0),
+        Ground::Everything | Ground::Unscreened | Ground::Hold | Ground::Budget | Ground::Manifest => {}
+    }
+    shown
+}
+
+fn encode_find(find: &Find) -> of::Find {
+    of::Find {
+        family: encode_family(find.family).into(),
+        goods: find.goods.clone(),
+        quantity_thousandths: find.quantity.as_ref().map(|quantity| quantity.thousandths),
+        unit: find.quantity.as_ref().map(|one| one.unit.clone()).unwrap_or_default(),
+        value: find.value.as_ref().map(|amount| pb::Amount {
+            hundredths: amount.hundredths,
+            currency: amount.currency.to_string(),
+        }),
+        hiding_place: find.hiding_place.clone(),
+    }
+}
+
+fn encode_record((inspection, commitment): &Record) -> of::ErasedRecord {
+    of::ErasedRecord {
+        inspection: inspection.map(|no| no.0),
+        sha256: encode_digest(commitment),
+    }
+}

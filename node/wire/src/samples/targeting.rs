@@ -1,0 +1,223 @@
+//! Samples of selections, holds and examinations.
+
+use std::sync::Arc;
+
+use portcullis_domain::event::Event;
+use portcullis_domain::evidence::{Modality, ThreatFamily};
+use portcullis_domain::examination::{Examination, ExaminationRecord, Find, Method, Quantity};
+use portcullis_domain::id::{Digest, EntryNo, InspectionNo, RuleNo, Timestamp};
+use portcullis_domain::inspection::{Inspection, Stage};
+use portcullis_domain::policy::Policy;
+use portcullis_domain::privacy::PrivacyRetention;
+use portcullis_domain::selection::{Channel, Controls, Ground, History, Hold, ListHit, Selection, SelectionPolicy};
+use portcullis_domain::targeting::{Action, Condition, Expr, ListVersion, RuleSpec};
+
+use super::{concluded, equipment};
+
+/// Stands in every confidential text.
+pub(crate) const SECRET: &str = "tip-off";
+const COMMITMENT: Digest = Digest([0xc0; 32]);
+
+pub(crate) fn selective_policy() -> Policy {
+    Policy {
+        selection: Some(SelectionPolicy {
+            passive: vec![Modality::Radiation],
+            check_from: Some(3_000),
+            scan_from: Some(6_000),
+            examine_from: Some(12_000),
+            ..SelectionPolicy::with_budget(54_321)
+        }),
+        ..Policy::first()
+    }
+}
+
+fn selection() -> Arc<Selection> {
+    let hit = ListHit {
+        list: "ofac".parse().unwrap(),
+        version: Digest([0x11; 32]),
+        record: COMMITMENT,
+        score: 930,
+        matcher: 1,
+        exact: false,
+    };
+    Arc::new(Selection {
+        controls: Controls {
+            review: true,
+            scan: true,
+            examine: true,
+            sensors: vec![Modality::Nqr],
+        },
+        passive: vec![Modality::Radiation],
+        grounds: vec![
+            Ground::Rule(RuleNo(4)),
+            Ground::List(hit),
+            Ground::Referral(Channel::Examination),
+        ],
+        risk: 7_000,
+        history: History::default(),
+        draw: None,
+        scan_ppm: 1_000_000,
+        examine_ppm: 5_000,
+        policy: selective_policy().digest(),
+    })
+}
+
+fn hold() -> Arc<Hold> {
+    Arc::new(Hold {
+        by: "person/ana".parse().unwrap(),
+        at: Timestamp(500),
+        entry: EntryNo(2),
+        note: COMMITMENT,
+    })
+}
+
+fn examination() -> Examination {
+    Examination {
+        method: Method::Full,
+        examined_at: Some(Timestamp(8_000)),
+        minutes: Some(90),
+        finds: vec![Find {
+            family: ThreatFamily::Narcotics,
+            goods: "cocaine".to_owned(),
+            quantity: Some(Quantity {
+                thousandths: 12_500,
+                unit: "kg".to_owned(),
+            }),
+            value: None,
+            hiding_place: "floor".to_owned(),
+        }],
+        new_seal: "C-17".to_owned(),
+        notes: Some(COMMITMENT),
+    }
+}
+
+/// An inspection without a conclusion that is on hold and was examined, and whose seizure was reversed.
+pub(crate) fn examined() -> Inspection {
+    let mut case = concluded(&selective_policy());
+    (case.conclusion, case.stage) = (None, Stage::Held);
+    case.adjudications[0].reason = format!("seizure reversed: {SECRET}");
+    case.targeting.selection = Some(selection());
+    case.targeting.hold = Some(hold());
+    case.targeting.examinations.push(Arc::new(ExaminationRecord {
+        examination: examination(),
+        correction: None,
+        by: "person/ben".parse().unwrap(),
+        at: Timestamp(9_000),
+        entry: EntryNo(40),
+    }));
+    case
+}
+
+/// Every kind from `selected` on; twice where a field decides how much of it is disclosed.
+pub(crate) fn targeting_events() -> Vec<Event> {
+    let (inspection, rule) = (InspectionNo(9), RuleNo(4));
+    let reason = || SECRET.to_owned();
+    let hold_placed = |inspection| Event::HoldPlaced {
+        inspection,
+        equipment: equipment(),
+        note: COMMITMENT,
+    };
+    let approved = |action, stage| Event::Approved {
+        inspection: Some(inspection),
+        equipment: equipment(),
+        action,
+        first: "person/ana".parse().unwrap(),
+        reason: reason(),
+        stage,
+    };
+    let spec = RuleSpec {
+        name: "cocoa".parse().unwrap(),
+        source: "true".to_owned(),
+        condition: Condition::new(Expr::Bool(true)).unwrap(),
+        action: Channel::Scan,
+        sensors: vec![Modality::Nqr],
+        review_unknown: true,
+        owner: "person/ana".parse().unwrap(),
+        from: None,
+        until: Some(Timestamp(90_000)),
+        note: COMMITMENT,
+    };
+    let list = ListVersion {
+        name: "ofac".parse().unwrap(),
+        version: Digest([0x11; 32]),
+        record: COMMITMENT,
+        entries: 12,
+        max_age_days: 7,
+    };
+    vec![
+        Event::Selected {
+            inspection,
+            equipment: equipment(),
+            selection: selection(),
+            added: Controls::of(Channel::Examination),
+            stage: Stage::Queued,
+            hold: Some(hold()),
+            reason: reason(),
+        },
+        Event::RuleAdded {
+            rule,
+            spec: spec.into(),
+        },
+        Event::RuleRetired { rule, reason: reason() },
+        Event::ListImported { list: list.clone() },
+        Event::ListRemoved {
+            name: list.name,
+            reason: reason(),
+        },
+        hold_placed(Some(inspection)),
+        hold_placed(None),
+        Event::ApprovalRequested {
+            inspection: Some(inspection),
+            equipment: equipment(),
+            action: Action::Waive { inspection },
+            reason: reason(),
+            ends: Timestamp(90_000),
+        },
+        approved(Action::Waive { inspection }, Some(Stage::Released)),
+        approved(
+            Action::DismissHit {
+                inspection,
+                hit: COMMITMENT,
+            },
+            None,
+        ),
+        Event::ExaminationRecorded {
+            inspection,
+            equipment: equipment(),
+            examination: examination(),
+            correction: None,
+            found_before: None,
+            rules: vec![rule],
+        },
+        Event::ExaminationRecorded {
+            inspection,
+            equipment: equipment(),
+            examination: examination(),
+            correction: Some(reason()),
+            found_before: Some(false),
+            rules: vec![rule],
+        },
+        Event::PhotoAdded {
+            inspection,
+            equipment: equipment(),
+            photo: COMMITMENT,
+        },
+        Event::DrawKeySet {
+            public: [0x22; 32],
+            secret: COMMITMENT,
+        },
+        Event::PersonalDataErased {
+            records: vec![(Some(inspection), COMMITMENT)],
+            reason: reason(),
+        },
+        Event::LegalHoldSet {
+            inspection,
+            held: true,
+            reason: reason(),
+        },
+        Event::PrivacyRetentionSet {
+            retention: PrivacyRetention::default(),
+            reason: reason(),
+        },
+    ]
+}
