@@ -1,24 +1,43 @@
 //! `portcullis rule`.
 
-use std::collections::BTreeMap;
+mod back_test;
+mod list;
 
-use clap::Subcommand;
+use clap::{Args, Subcommand, ValueEnum};
+use portcullis_domain::evidence::Modality;
 use portcullis_proto::v1;
+use portcullis_wire::vocabulary::encode_modality;
 use serde_json::json;
 
-use super::json::to_json;
+use super::args::{RequestOptions, parse_modality};
+use super::request::{context, encode, report};
 use super::search::{self, Period};
 use crate::client::Cluster;
-use crate::failure::{Exit, Failure};
+use crate::failure::{Exit, Failure, plain};
 use crate::output::{Output, remark};
-use crate::screen::{Column, Screen};
-
-/// The most matches that are shown.
-const EXAMPLES: usize = 10;
+use crate::time;
 
 /// `portcullis rule`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum RuleCommand {
+    /// Add a rule. It also applies to the containers that have not left, and only two officers can waive its selections.
+    #[command(after_help = "\
+Example:
+  portcullis rule add fruit-ec \"goods.exists(g, g.hs_code.startsWith('08') && g.origin == 'EC')\" --action scan --reason \"alert 26-114\" --instructions \"check the reefer unit\"")]
+    Add(Box<AddRuleArgs>),
+    /// List rules with their validity, hits and finds.
+    #[command(after_help = "\
+Examples:
+  portcullis rule ls --all
+  portcullis rule ls fruit-ec")]
+    Ls {
+        /// Show this rule in full, by name or number, even if it has ended.
+        #[arg(conflicts_with = "all")]
+        rule: Option<String>,
+        /// Also list retired and expired rules.
+        #[arg(long)]
+        all: bool,
+    },
     /// Back-test a rule: show which past inspections it would have selected, and their outcomes. Changes nothing.
     #[command(after_help = "\
 Example:
@@ -30,102 +49,158 @@ Example:
         #[command(flatten)]
         period: Period,
     },
+    /// End a rule. The containers that it has selected stay selected.
+    #[command(after_help = "\
+Example:
+  portcullis rule retire fruit-ec --reason \"no finds in three months\"")]
+    Retire {
+        /// The rule's name, or its number such as rule-7.
+        rule: String,
+        /// Reason, kept in the log.
+        #[arg(long)]
+        reason: String,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// List the fields and finding codes that a rule can read. Needs no cluster.
+    #[command(after_help = "\
+Example:
+  portcullis rule fields")]
+    Fields,
+}
+
+/// `portcullis rule add`.
+#[derive(Debug, Clone, Args)]
+pub struct AddRuleArgs {
+    /// A name without spaces, such as fruit-ec.
+    name: String,
+    /// The condition, in a subset of CEL; see docs/targeting.md and `rule fields`.
+    expression: String,
+    /// The control for a container that matches.
+    #[arg(long, value_enum, ignore_case = true)]
+    action: Action,
+    /// A sensor in addition to those that the policy requires; implies a scan. Repeat or separate with commas.
+    #[arg(long, value_parser = parse_modality, value_delimiter = ',')]
+    sensor: Vec<Modality>,
+    /// Why the rule exists. Kept in the personal data store.
+    #[arg(long, value_name = "TEXT")]
+    reason: String,
+    /// What the officer should do with a match. Kept in the personal data store.
+    #[arg(long, value_name = "TEXT")]
+    instructions: Option<String>,
+    /// The person who is responsible for the rule; by default you.
+    #[arg(long, value_name = "PERSON")]
+    owner: Option<String>,
+    /// The first day on which it applies, such as 2026-12-01, or a time such as 2026-12-01T08:00+01:00. UTC without an offset.
+    #[arg(long, value_name = "DATE", value_parser = search::start)]
+    from: Option<u64>,
+    /// The last day on which it applies, or the time at which it ends.
+    #[arg(long, value_name = "DATE", value_parser = search::end)]
+    until: Option<u64>,
+    /// What happens to a container for which the rule has no result, for instance because a field is not declared.
+    #[arg(long, value_enum, ignore_case = true, default_value = "review", value_name = "WHAT")]
+    on_unknown: OnUnknown,
+    #[command(flatten)]
+    options: RequestOptions,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum Action {
+    /// An officer checks the documents.
+    #[value(alias = "document_check")]
+    DocumentCheck = v1::Channel::DocumentCheck as isize,
+    /// A scan in a lane.
+    Scan = v1::Channel::Scan as isize,
+    /// A physical examination.
+    Examination = v1::Channel::Examination as isize,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum OnUnknown {
+    /// It gets a document check, so that leaving a field out does not evade the rule.
+    Review,
+    /// The rule does not select it.
+    Ignore,
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: RuleCommand) -> Result<Exit, Failure> {
-    let RuleCommand::Test { expression, period } = command;
-    if let Err(error) = portcullis_rules::compile(&expression) {
-        remark(error.excerpt(&expression));
-        return Err(Failure::new(Exit::Error, error.to_string())
-            .field("expression")
-            .next("docs/targeting.md lists the fields and operators"));
+    match command {
+        RuleCommand::Add(args) => add(cluster, output, *args).await,
+        RuleCommand::Ls { rule, all } => list::rules(cluster, output, rule.as_deref(), all).await,
+        RuleCommand::Test { expression, period } => back_test::run(cluster, output, expression, period).await,
+        RuleCommand::Retire { rule, reason, options } => {
+            let context = context(&options, None)?;
+            let request = v1::RetireRuleRequest {
+                context: encode(&context),
+                rule,
+                reason,
+            };
+            let retired = cluster.ask(&request).await.map_err(with_option)?;
+            let done = format!("{} is retired; its selections stay", plain(&request.rule));
+            report(
+                output,
+                retired.applied,
+                &context,
+                json!({ "rule": retired.rule }),
+                &done,
+            )
+        }
+        RuleCommand::Fields => list::fields(output),
     }
-    let mut request = v1::TestRuleRequest {
-        expression,
-        since_ms: period.since,
-        until_ms: period.until,
-        ..Default::default()
-    };
-    let (mut all, mut counts) = (v1::TestRuleResponse::default(), BTreeMap::new());
-    loop {
-        let page = cluster.ask(&request).await?;
-        for count in page.counts {
-            let sum: &mut v1::RuleCount = counts.entry(count.outcome).or_default();
-            sum.outcome = count.outcome;
-            sum.inspections += count.inspections;
-            sum.matched += count.matched;
-            sum.unknown += count.unknown;
-        }
-        all.examples.extend(page.examples);
-        all.examples.truncate(EXAMPLES);
-        all.read_point = all.read_point.or(page.read_point);
-        if all.unknown_reason.is_empty() {
-            all.unknown_reason = page.unknown_reason;
-        }
-        request.page_token = page.next_page_token;
-        if request.page_token.is_empty() {
-            break;
-        }
-    }
-    all.counts = counts.into_values().collect();
-    output.document(
-        || {
-            let mut json = to_json("TestRuleResponse", &all);
-            if let Some(fields) = json.as_object_mut() {
-                fields.remove("next_page_token");
-                let names = ["inspections", "matched", "unknown"].map(str::to_owned);
-                fields.extend(names.into_iter().zip(totals(&all).map(|total| json!(total))));
-            }
-            json
-        },
-        |screen| text(&all, screen),
-    )?;
-    Ok(Exit::Ok)
 }
 
-/// Inspections, matches and unknown results.
-fn totals(tested: &v1::TestRuleResponse) -> [u64; 3] {
-    tested.counts.iter().fold([0; 3], |[all, matched, unknown], count| {
-        [
-            all + count.inspections,
-            matched + count.matched,
-            unknown + count.unknown,
-        ]
+async fn add(cluster: &Cluster, output: &mut Output, args: AddRuleArgs) -> Result<Exit, Failure> {
+    check_expression(&args.expression)?;
+    search::check_range("--from", args.from, args.until)?;
+    let context = context(&args.options, None)?;
+    let request = v1::AddRuleRequest {
+        context: encode(&context),
+        definition: Some(v1::RuleDefinition {
+            name: args.name.clone(),
+            expression: args.expression,
+            action: args.action as i32,
+            sensors: args
+                .sensor
+                .into_iter()
+                .map(|sensor| encode_modality(sensor).into())
+                .collect(),
+            reason: args.reason,
+            instructions: args.instructions.unwrap_or_default(),
+            owner: args.owner.unwrap_or_default(),
+            from_ms: args.from,
+            until_ms: args.until,
+            ignore_unknown: args.on_unknown == OnUnknown::Ignore,
+        }),
+    };
+    let added = cluster.ask(&request).await.map_err(with_option)?;
+    let start = args.from.map_or_else(|| "now on".to_owned(), time::with_day);
+    let done = format!(
+        "{} is added as rule-{} and applies from {start}",
+        plain(&args.name),
+        added.rule
+    );
+    let more = json!({ "rule": added.rule, "name": args.name });
+    report(output, added.applied, &context, more, &done)
+}
+
+/// Compiles the rule here, so that an error can point at its position.
+fn check_expression(expression: &str) -> Result<(), Failure> {
+    portcullis_rules::compile(expression).map(drop).map_err(|error| {
+        remark(error.excerpt(expression));
+        Failure::new(Exit::Error, error.to_string())
+            .field("expression")
+            .next("`portcullis rule fields` lists the fields, and docs/targeting.md the operators")
     })
 }
 
-fn text(tested: &v1::TestRuleResponse, screen: Screen) -> String {
-    const COLUMNS: [Column<'_>; 4] = [
-        Column::key("OUTCOME"),
-        Column::key("INSPECTIONS").number(),
-        Column::key("MATCHED").number(),
-        Column::main("UNKNOWN").number(),
-    ];
-    let [all, matched, unknown] = totals(tested);
-    if all == 0 {
-        return "No inspections in this period.".to_owned();
-    }
-    let share = 100.0 * matched as f64 / all as f64;
-    let mut summary = format!("The rule matches {matched} of {all} inspections ({share:.1} %).");
-    if unknown > 0 {
-        summary += &format!(
-            " Its result is unknown for {unknown}; for the newest of them, {}.",
-            tested.unknown_reason
-        );
-    }
-    let rows = tested.counts.iter().map(|count| {
-        let numbers = [count.inspections, count.matched, count.unknown].map(|number| number.to_string());
-        std::iter::once(search::outcome(count.outcome()))
-            .chain(numbers)
-            .collect()
-    });
-    let mut text = format!(
-        "{}\n\n{}\n",
-        screen.paragraph(&summary),
-        screen.table(&COLUMNS, rows.collect())
-    );
-    if matched > 0 {
-        text += &screen.section("Newest matches", |screen| search::table(&tested.examples, screen));
-    }
-    text.trim_end().to_owned()
+/// Names the option in place of the API's field.
+pub(super) fn with_option(failure: Failure) -> Failure {
+    let option = match failure.field.as_deref() {
+        Some("until_ms") => "--until".to_owned(),
+        Some("sensors") => "--sensor".to_owned(),
+        Some(field @ ("reason" | "instructions" | "owner")) => format!("--{field}"),
+        _ => return failure,
+    };
+    failure.field(option)
 }

@@ -61,6 +61,25 @@ pub struct Period {
     pub(super) until: Option<u64>,
 }
 
+impl Period {
+    /// Its start and its end, unless they are reversed.
+    pub(super) fn range(self) -> Result<(Option<u64>, Option<u64>), Failure> {
+        check_range("--since", self.since, self.until)?;
+        Ok((self.since, self.until))
+    }
+}
+
+/// Refuses an `--until` that is not after the start, which `start_option` gave.
+pub(super) fn check_range(start_option: &str, start: Option<u64>, until: Option<u64>) -> Result<(), Failure> {
+    match start.zip(until) {
+        Some((start, until)) if until <= start => {
+            Err(Failure::usage("--until", "the date range ends before it starts")
+                .next(format!("give an --until that is later than {start_option}")))
+        }
+        _ => Ok(()),
+    }
+}
+
 #[derive(Debug, Clone, Copy, ValueEnum)]
 enum Tier {
     Release = v1::Tier::Release as isize,
@@ -89,19 +108,20 @@ pub(super) fn start(text: &str) -> Result<u64, String> {
 }
 
 /// Reads a time, or a date as the first moment after it.
-fn end(text: &str) -> Result<u64, String> {
+pub(super) fn end(text: &str) -> Result<u64, String> {
     time::parse(text).map_or_else(|| Ok(start(text)? + time::DAY_MS), Ok)
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: SearchArgs) -> Result<Exit, Failure> {
     let limit = if args.limit == 0 { usize::MAX } else { args.limit };
+    let (since_ms, until_ms) = args.period.range()?;
     let mut request = v1::SearchInspectionsRequest {
         container: args.container.or(args.container_option).unwrap_or_default(),
         goods: args.goods.unwrap_or_default(),
         hs_codes: args.hs,
         origins: args.origin,
-        since_ms: args.period.since,
-        until_ms: args.period.until,
+        since_ms,
+        until_ms,
         tiers: args.tier.into_iter().map(|tier| tier as i32).collect(),
         outcomes: args.outcome.into_iter().map(|outcome| outcome as i32).collect(),
         ..Default::default()
@@ -197,5 +217,19 @@ mod tests {
         );
         assert_eq!(end("1970-01-02T01:00+01:00"), Ok(time::DAY_MS));
         assert!(end("02.01.1970").unwrap_err().contains("2026-12-01"));
+    }
+
+    #[test]
+    fn a_reversed_date_range_names_its_option() {
+        let range = |since, until| {
+            Period {
+                since: start(since).ok(),
+                until: end(until).ok(),
+            }
+            .range()
+        };
+        assert!(range("2026-12-02", "2026-12-02").is_ok());
+        let failure = range("2026-12-02", "2026-12-01").unwrap_err();
+        assert_eq!((failure.exit, failure.field.as_deref()), (Exit::Usage, Some("--until")));
     }
 }

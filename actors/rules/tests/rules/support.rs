@@ -6,6 +6,7 @@ use portcullis_domain::id::{CommandNo, Epoch, InspectionNo, PassNo, SourceId, Te
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::manifest::{Amount, GoodsItem, Manifest};
 use portcullis_domain::ruling::Attention;
+use portcullis_domain::selection::Targeting;
 
 pub(crate) fn inspection(manifest: Manifest) -> Inspection {
     Inspection {
@@ -32,6 +33,7 @@ pub(crate) fn inspection(manifest: Manifest) -> Inspection {
         declarations: Vec::new(),
         attention: Attention::default(),
         second_look: None,
+        targeting: Targeting::default(),
     }
 }
 

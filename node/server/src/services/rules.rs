@@ -1,0 +1,322 @@
+//! Targeting rules: adding, listing and retiring them, and back-tests on the rows of the search index.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use portcullis_actors::block_in_place;
+use portcullis_domain::command::{ExternalBody, TargetingCommand};
+use portcullis_domain::id::{Digest, Principal, RuleName, RuleNo, Timestamp};
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::outcome::RefusalReason;
+use portcullis_domain::search::Query;
+use portcullis_domain::targeting::{Condition, Evaluation, RuleRecord, RuleSpec};
+use portcullis_proto::v1 as pb;
+use portcullis_wire::context::decode_context;
+use portcullis_wire::search::{decode_search, encode_outcome, encode_search_result};
+use portcullis_wire::selection::{decode_channel, encode_channel};
+use portcullis_wire::token::encode_page_token;
+use portcullis_wire::vocabulary::decode_modality;
+use portcullis_wire::write::encode_applied;
+use portcullis_wire::{InvalidField, status};
+use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
+use tonic::Status;
+
+use super::search::{Queries, unanswered};
+use super::selections::encode_sensors;
+use super::targeting::{PAGE, check_note, invalid};
+use super::{Asked, Core, Viewed, absent};
+use crate::personal::Kind;
+
+/// A page of a back-test ends after so many inspections, or after this time: a rule can be slow on large manifests.
+const TESTED_MAX: usize = 10_000;
+const TEST_TIME: Duration = Duration::from_millis(500);
+/// The most matches that a back-test shows.
+const EXAMPLES: usize = 10;
+
+/// The record of a rule in the personal data store, as JSON.
+#[derive(Serialize, Deserialize)]
+struct RuleNote {
+    reason: String,
+    instructions: String,
+}
+
+impl Core {
+    pub(super) async fn add_rule(
+        &self,
+        asked: &Asked,
+        request: pb::AddRuleRequest,
+    ) -> Result<pb::AddRuleResponse, Status> {
+        let context = decode_context(request.context).map_err(invalid)?;
+        let definition = request
+            .definition
+            .ok_or_else(|| invalid(InvalidField::missing("definition")))?;
+        let caller = asked.caller.principal(context.principal.clone());
+        let (mut spec, note) = decode_rule(definition, caller).map_err(invalid)?;
+        let note = serde_json::to_vec(&note).map_err(|error| status::internal(&error.to_string()))?;
+        spec.note = self.personal.put(Kind::Note, note).await?;
+        let body = ExternalBody::Targeting(TargetingCommand::AddRule(Arc::new(spec)));
+        let applied = self.write(context.command(body), asked).await?;
+        Ok(pb::AddRuleResponse {
+            applied: Some(encode_applied(&applied)),
+            rule: applied.number.0,
+        })
+    }
+
+    pub(super) async fn list_rules(
+        &self,
+        asked: &Asked,
+        request: pb::ListRulesRequest,
+    ) -> Result<pb::ListRulesResponse, Status> {
+        let Viewed { view, read_point } = self.view(request.consistency, asked).await?;
+        let now = self.now(&view.ledger);
+        let wanted = view
+            .ledger
+            .rules()
+            .filter(|(no, rule)| no.0 > request.after && (request.all || !rule.has_ended(now)));
+        let wanted: Vec<_> = wanted.take(PAGE + 1).collect();
+        let mut rules = Vec::new();
+        for (no, rule) in wanted.iter().take(PAGE) {
+            rules.push(self.encode_rule(*no, rule, now).await?);
+        }
+        Ok(pb::ListRulesResponse {
+            rules,
+            more: wanted.len() > PAGE,
+            read_point: Some(read_point),
+        })
+    }
+
+    pub(super) async fn retire_rule(
+        &self,
+        asked: &Asked,
+        request: pb::RetireRuleRequest,
+    ) -> Result<pb::RetireRuleResponse, Status> {
+        let context = decode_context(request.context).map_err(invalid)?;
+        let rule = match request.rule.parse::<RuleNo>() {
+            Ok(no) => no,
+            Err(_) => {
+                let name =
+                    RuleName::new(&request.rule).map_err(|error| invalid(InvalidField::new("rule", error.why)))?;
+                let Viewed { view, .. } = self.view(pb::Consistency::Quorum.into(), asked).await?;
+                // Older rules of that name have ended.
+                let newest = view.ledger.rules().filter(|(_, rule)| rule.spec.name == name).last();
+                let unknown = || {
+                    absent(
+                        RefusalReason::UnknownRule,
+                        "rule",
+                        format!("there is no rule {name}; see `rule ls`"),
+                    )
+                };
+                newest.map(|(no, _)| no).ok_or_else(unknown)?
+            }
+        };
+        let body = ExternalBody::Targeting(TargetingCommand::RetireRule {
+            rule,
+            reason: request.reason,
+        });
+        let applied = self.write(context.command(body), asked).await?;
+        Ok(pb::RetireRuleResponse {
+            applied: Some(encode_applied(&applied)),
+            rule: rule.0,
+        })
+    }
+
+    /// A rule with its note from the store.
+    pub(super) async fn encode_rule(
+        &self,
+        no: RuleNo,
+        rule: &RuleRecord,
+        now: Timestamp,
+    ) -> Result<pb::TargetingRule, Status> {
+        let spec = &rule.spec;
+        let text = self.personal.text(Some(spec.note)).await?;
+        // In place of a note that is erased or unavailable, the text says so.
+        let RuleNote { reason, instructions } = serde_json::from_str(&text).unwrap_or(RuleNote {
+            reason: text,
+            instructions: String::new(),
+        });
+        let state = match rule.retired {
+            Some(_) => pb::RuleState::Retired,
+            None if rule.has_ended(now) => pb::RuleState::Expired,
+            None if rule.is_active(now) => pb::RuleState::Active,
+            None => pb::RuleState::Scheduled,
+        };
+        Ok(pb::TargetingRule {
+            number: no.0,
+            definition: Some(pb::RuleDefinition {
+                name: spec.name.to_string(),
+                expression: spec.source.clone(),
+                action: encode_channel(spec.action).into(),
+                sensors: encode_sensors(&spec.sensors),
+                reason,
+                instructions,
+                owner: spec.owner.to_string(),
+                from_ms: spec.from.map(|at| at.0),
+                until_ms: spec.until.map(|at| at.0),
+                ignore_unknown: !spec.review_unknown,
+            }),
+            state: state.into(),
+            added_by: rule.by.to_string(),
+            added_at_ms: rule.at.0,
+            retired_at_ms: rule.retired.map(|at| at.0),
+            hits: rule.hits,
+            examined: rule.examined,
+            finds: rule.finds,
+        })
+    }
+}
+
+fn compile(expression: &str) -> Result<Condition, InvalidField> {
+    block_in_place(|| portcullis_rules::compile(expression))
+        .map_err(|error| InvalidField::new("expression", error.to_string()))
+}
+
+/// The rule, still without the commitment to its note, and that note. Fields are named as in the ledger's refusals.
+fn decode_rule(rule: pb::RuleDefinition, caller: Principal) -> Result<(RuleSpec, RuleNote), InvalidField> {
+    let name = RuleName::new(&rule.name).map_err(|error| InvalidField::new("name", error.why))?;
+    if rule.name.parse::<RuleNo>().is_ok() {
+        return Err(InvalidField::new(
+            "name",
+            "it reads as the number of a rule; choose a name such as cheap-footwear",
+        ));
+    }
+    check_note("reason", &rule.reason, true)?;
+    check_note("instructions", &rule.instructions, false)?;
+    let owner = match rule.owner.as_str() {
+        "" => caller,
+        owner => Principal::new(owner).map_err(|error| InvalidField::new("owner", error.why))?,
+    };
+    let sensors = rule.sensors.iter().map(|sensor| decode_modality("sensors", *sensor));
+    let mut sensors = sensors.collect::<Result<Vec<_>, _>>()?;
+    sensors.sort_unstable();
+    sensors.dedup();
+    let spec = RuleSpec {
+        name,
+        action: decode_channel("action", rule.action)?,
+        condition: compile(&rule.expression)?,
+        source: rule.expression,
+        sensors,
+        review_unknown: !rule.ignore_unknown,
+        owner,
+        from: rule.from_ms.map(Timestamp),
+        until: rule.until_ms.map(Timestamp),
+        note: Digest([0; 32]),
+    };
+    let note = RuleNote {
+        reason: rule.reason,
+        instructions: rule.instructions,
+    };
+    Ok((spec, note))
+}
+
+impl Queries {
+    pub(super) async fn back_test(
+        &self,
+        asked: &Asked,
+        request: pb::TestRuleRequest,
+    ) -> Result<pb::TestRuleResponse, Status> {
+        let rule = compile(&request.expression).map_err(invalid)?;
+        let period = pb::SearchInspectionsRequest {
+            since_ms: request.since_ms,
+            until_ms: request.until_ms,
+            page_token: request.page_token,
+            ..Default::default()
+        };
+        let cluster = self.core.cluster;
+        let search = decode_search(period, cluster).map_err(|unusable| status::unusable("page_token", &unusable))?;
+        let Viewed { view, read_point } = self.core.view(request.consistency, asked).await?;
+        let now = self.core.now(&view.ledger);
+        let page = self.index.read(view.log_size, move |reader| {
+            let (mut response, begun, mut tested) = (pb::TestRuleResponse::default(), Instant::now(), 0);
+            let last = reader.search(&search.query, |case| {
+                count(&mut response, &rule, &case, now);
+                tested += 1;
+                tested < TESTED_MAX && begun.elapsed() < TEST_TIME
+            })?;
+            let token = |last| encode_page_token(cluster, last, search.conditions);
+            response.next_page_token = last.map(token).unwrap_or_default();
+            response.read_point = Some(read_point);
+            Ok(response)
+        });
+        page.await.map_err(unanswered)
+    }
+}
+
+fn count(response: &mut pb::TestRuleResponse, rule: &Condition, case: &Inspection, now: Timestamp) {
+    // A covert exercise counts until it is revealed: its absence would give it away.
+    if case.is_known_exercise() {
+        return;
+    }
+    let (outcome, counts) = (encode_outcome(case).into(), &mut response.counts);
+    let at = counts
+        .iter()
+        .position(|count| count.outcome == outcome)
+        .unwrap_or_else(|| {
+            counts.push(pb::RuleCount {
+                outcome,
+                ..Default::default()
+            });
+            counts.len() - 1
+        });
+    counts[at].inspections += 1;
+    match rule.evaluate(case) {
+        Evaluation::NoMatch => {}
+        Evaluation::Match => {
+            counts[at].matched += 1;
+            if response.examples.len() < EXAMPLES {
+                response
+                    .examples
+                    .push(encode_search_result(case, &Query::default(), now));
+            }
+        }
+        Evaluation::Unknown(why) => {
+            counts[at].unknown += 1;
+            if response.unknown_reason.is_empty() {
+                response.unknown_reason = why.to_string();
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::evidence::Modality;
+
+    use super::*;
+
+    fn decoded(change: fn(&mut pb::RuleDefinition)) -> Result<RuleSpec, InvalidField> {
+        let mut rule = pb::RuleDefinition {
+            name: "empties".to_owned(),
+            expression: "container.empty".to_owned(),
+            action: pb::Channel::Scan.into(),
+            reason: "r".repeat(4096),
+            ..Default::default()
+        };
+        change(&mut rule);
+        decode_rule(rule, Principal::new("person/ana").unwrap()).map(|(spec, _)| spec)
+    }
+
+    #[test]
+    fn by_default_the_caller_owns_a_rule_and_an_unknown_result_is_reviewed() {
+        let spec = decoded(|rule| rule.sensors = vec![3, 2, 3]).unwrap();
+        assert_eq!((spec.owner.as_str(), spec.review_unknown), ("person/ana", true));
+        assert_eq!(spec.sensors, [Modality::Radiography, Modality::Radiation]);
+    }
+
+    #[test]
+    fn a_bad_field_is_named() {
+        let field = |change| decoded(change).unwrap_err().field;
+        assert_eq!(field(|rule| rule.name = "two words".to_owned()), "name");
+        assert_eq!(field(|rule| rule.name = "rule-7".to_owned()), "name");
+        assert_eq!(
+            field(|rule| rule.expression = "container.emty".to_owned()),
+            "expression"
+        );
+        assert_eq!(field(|rule| rule.action = 0), "action");
+        assert_eq!(field(|rule| rule.sensors = vec![99]), "sensors");
+        assert_eq!(field(|rule| rule.reason = " ".to_owned()), "reason");
+        assert_eq!(field(|rule| rule.reason.push('r')), "reason");
+        assert_eq!(field(|rule| rule.instructions = "i".repeat(4097)), "instructions");
+        assert_eq!(field(|rule| rule.owner = "A. Smith".to_owned()), "owner");
+    }
+}

@@ -1,0 +1,114 @@
+//! `portcullis rule test`.
+
+use std::collections::BTreeMap;
+
+use portcullis_proto::v1;
+use serde_json::json;
+
+use crate::cli::json::to_json;
+use crate::cli::search::{self, Period};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen};
+
+/// The most matches that are shown.
+const EXAMPLES: usize = 10;
+
+pub(super) async fn run(
+    cluster: &Cluster,
+    output: &mut Output,
+    expression: String,
+    period: Period,
+) -> Result<Exit, Failure> {
+    super::check_expression(&expression)?;
+    let (since_ms, until_ms) = period.range()?;
+    let mut request = v1::TestRuleRequest {
+        expression,
+        since_ms,
+        until_ms,
+        ..Default::default()
+    };
+    let (mut all, mut counts) = (v1::TestRuleResponse::default(), BTreeMap::new());
+    loop {
+        let page = cluster.ask(&request).await?;
+        for count in page.counts {
+            let sum: &mut v1::RuleCount = counts.entry(count.outcome).or_default();
+            sum.outcome = count.outcome;
+            sum.inspections += count.inspections;
+            sum.matched += count.matched;
+            sum.unknown += count.unknown;
+        }
+        all.examples.extend(page.examples);
+        all.examples.truncate(EXAMPLES);
+        all.read_point = all.read_point.or(page.read_point);
+        if all.unknown_reason.is_empty() {
+            all.unknown_reason = page.unknown_reason;
+        }
+        request.page_token = page.next_page_token;
+        if request.page_token.is_empty() {
+            break;
+        }
+    }
+    all.counts = counts.into_values().collect();
+    output.document(
+        || {
+            let mut json = to_json("TestRuleResponse", &all);
+            if let Some(fields) = json.as_object_mut() {
+                fields.remove("next_page_token");
+                let names = ["inspections", "matched", "unknown"].map(str::to_owned);
+                fields.extend(names.into_iter().zip(totals(&all).map(|total| json!(total))));
+            }
+            json
+        },
+        |screen| text(&all, screen),
+    )?;
+    Ok(Exit::Ok)
+}
+
+/// Inspections, matches and unknown results.
+fn totals(tested: &v1::TestRuleResponse) -> [u64; 3] {
+    tested.counts.iter().fold([0; 3], |[all, matched, unknown], count| {
+        [
+            all + count.inspections,
+            matched + count.matched,
+            unknown + count.unknown,
+        ]
+    })
+}
+
+fn text(tested: &v1::TestRuleResponse, screen: Screen) -> String {
+    const COLUMNS: [Column<'_>; 4] = [
+        Column::key("OUTCOME"),
+        Column::key("INSPECTIONS").number(),
+        Column::key("MATCHED").number(),
+        Column::main("UNKNOWN").number(),
+    ];
+    let [all, matched, unknown] = totals(tested);
+    if all == 0 {
+        return "No inspections in this period.".to_owned();
+    }
+    let share = 100.0 * matched as f64 / all as f64;
+    let mut summary = format!("The rule matches {matched} of {all} inspections ({share:.1} %).");
+    if unknown > 0 {
+        summary += &format!(
+            " Its result is unknown for {unknown}; for the newest of them, {}.",
+            tested.unknown_reason
+        );
+    }
+    let rows = tested.counts.iter().map(|count| {
+        let numbers = [count.inspections, count.matched, count.unknown].map(|number| number.to_string());
+        std::iter::once(search::outcome(count.outcome()))
+            .chain(numbers)
+            .collect()
+    });
+    let mut text = format!(
+        "{}\n\n{}\n",
+        screen.paragraph(&summary),
+        screen.table(&COLUMNS, rows.collect())
+    );
+    if matched > 0 {
+        text += &screen.section("Newest matches", |screen| search::table(&tested.examples, screen));
+    }
+    text.trim_end().to_owned()
+}

@@ -1,0 +1,166 @@
+//! `portcullis selection`.
+
+mod show;
+mod status;
+
+use clap::{Args, Subcommand};
+use portcullis_proto::v1;
+use portcullis_proto::v1::get_inspection_request::Target;
+use serde_json::json;
+
+use super::args::RequestOptions;
+use super::json::to_json;
+use super::request::{context, encode, report};
+use super::rule::with_option;
+use super::{inspection, words};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen, or_dash, short};
+
+/// `portcullis selection`.
+#[derive(Debug, Clone, Subcommand)]
+pub enum SelectionCommand {
+    /// Show the controls of a container and the grounds for them, and verify its random draw on this machine.
+    #[command(after_help = "\
+Example:
+  portcullis selection show MSKU1234565")]
+    Show(SelectionTarget),
+    /// Drop the outstanding controls of a container. It takes effect when a second officer runs the same command.
+    #[command(after_help = "\
+Example:
+  portcullis selection waive MSKU1234565 --reason \"diplomatic consignment\"")]
+    Waive {
+        /// Which inspection.
+        #[command(flatten)]
+        target: SelectionTarget,
+        /// Reason, kept in the log.
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Show today's and yesterday's selections against the scan budget, and the rates and the key of the random draw.
+    #[command(after_help = "\
+Example:
+  portcullis selection status")]
+    Status,
+    /// List the requests that wait for a second officer.
+    #[command(after_help = "\
+Example:
+  portcullis selection approvals")]
+    Approvals,
+}
+
+/// The inspection that a command is about.
+#[derive(Debug, Clone, Args)]
+pub struct SelectionTarget {
+    /// Inspection number such as insp-7, or a container number for its latest visit.
+    target: String,
+    /// Treat the target as a container number, even if it has only digits.
+    #[arg(long)]
+    container: bool,
+}
+
+impl SelectionTarget {
+    async fn number(&self, cluster: &Cluster) -> Result<u64, Failure> {
+        match inspection::target(&self.target, self.container)? {
+            Target::Inspection(number) => Ok(number),
+            container @ Target::EquipmentId(_) => {
+                // A lagging node could answer with the container's previous visit.
+                let request = v1::GetInspectionRequest {
+                    target: Some(container),
+                    consistency: v1::Consistency::Quorum.into(),
+                    view: v1::InspectionView::Basic.into(),
+                };
+                Ok(cluster.ask(&request).await?.inspection.unwrap_or_default().number)
+            }
+        }
+    }
+}
+
+pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: SelectionCommand) -> Result<Exit, Failure> {
+    match command {
+        SelectionCommand::Show(target) => show::run(cluster, output, target.number(cluster).await?).await,
+        SelectionCommand::Waive {
+            target,
+            reason,
+            options,
+        } => {
+            let context = context(&options, None)?;
+            let inspection = target.number(cluster).await?;
+            let request = v1::WaiveSelectionRequest {
+                context: encode(&context),
+                inspection,
+                reason,
+            };
+            let waived = cluster.ask(&request).await.map_err(with_option)?;
+            let done = match waived.awaits_officer {
+                true => format!("insp-{inspection} stays selected until a second officer runs the same command"),
+                false => format!("The selection of insp-{inspection} is waived"),
+            };
+            let more = json!({ "inspection": inspection, "awaits_officer": waived.awaits_officer });
+            report(output, waived.applied, &context, more, &done)
+        }
+        SelectionCommand::Status => status::run(cluster, output).await,
+        SelectionCommand::Approvals => {
+            let consistency = v1::Consistency::Quorum.into();
+            let listed = cluster.ask(&v1::ListApprovalsRequest { consistency }).await?;
+            output.document(
+                || to_json("ListApprovalsResponse", &listed),
+                |screen| match listed.approvals.is_empty() {
+                    true => "No requests are waiting for a second officer.".to_owned(),
+                    false => approvals(&listed.approvals, screen),
+                },
+            )?;
+            Ok(Exit::Ok)
+        }
+    }
+}
+
+fn approvals(approvals: &[v1::PendingApproval], screen: Screen) -> String {
+    const COLUMNS: [Column<'_>; 6] = [
+        Column::key("REQUEST"),
+        Column::key("CONTAINER"),
+        Column::extra("INSPECTION"),
+        Column::main("OFFICER"),
+        Column::extra("EXPIRES"),
+        Column::main("REASON").prose(),
+    ];
+    let rows = approvals.iter().map(|approval| {
+        let action = approval.action.replace('_', " ");
+        vec![
+            match approval.hit.is_empty() {
+                true => action,
+                false => format!("{action} {}", short(&approval.hit)),
+            },
+            approval.equipment_id.clone(),
+            or_dash(approval.inspection.map(|number| format!("insp-{number}"))),
+            approval.requested_by.clone(),
+            screen.time(approval.expires_at_ms),
+            approval.reason.clone(),
+        ]
+    });
+    screen.table(&COLUMNS, rows.collect())
+}
+
+/// A channel in words.
+pub(super) fn control(channel: i32) -> String {
+    match v1::Channel::try_from(channel) {
+        Ok(v1::Channel::Release) => "release on documents".to_owned(),
+        Ok(v1::Channel::DocumentCheck) => "document check".to_owned(),
+        Ok(v1::Channel::Scan) => "scan".to_owned(),
+        Ok(v1::Channel::Examination) => "examination".to_owned(),
+        Ok(v1::Channel::Unspecified) | Err(_) => format!("channel {channel}"),
+    }
+}
+
+pub(super) fn sensors(sensors: &[i32]) -> String {
+    Vec::from_iter(sensors.iter().copied().map(words::modality)).join(", ")
+}
+
+/// Millionths as a percentage, without rounding.
+fn percent(ppm: u32) -> String {
+    format!("{} %", f64::from(ppm) / 10_000.0)
+}

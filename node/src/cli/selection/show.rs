@@ -1,0 +1,219 @@
+//! `portcullis selection show`.
+
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::id::InspectionNo;
+use portcullis_domain::selection::{Draw, draw};
+use portcullis_proto::v1;
+use serde_json::json;
+
+use super::{approvals, control, percent, sensors};
+use crate::cli::json::to_json;
+use crate::cli::words;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Screen, short};
+
+pub(super) async fn run(cluster: &Cluster, output: &mut Output, inspection: u64) -> Result<Exit, Failure> {
+    let request = v1::GetSelectionRequest {
+        inspection,
+        consistency: v1::Consistency::Quorum.into(),
+    };
+    let shown = cluster.ask(&request).await?;
+    let draw = shown.selection.as_ref().and_then(|selection| selection.draw.as_ref());
+    let verified = draw.map(|draw| verifies(&shown.equipment_id, draw));
+    output.document(
+        || {
+            let mut json = to_json("GetSelectionResponse", &shown);
+            if let Some(verified) = verified {
+                json["selection"]["draw"]["verified"] = json!(verified);
+            }
+            json
+        },
+        |screen| text(&shown, verified == Some(true), screen),
+    )?;
+    if verified == Some(false) {
+        let failure = Failure::new(
+            Exit::VerificationFailed,
+            format!("the draw of insp-{inspection} does not verify"),
+        );
+        return Err(failure.next("compare with the answer of another node (--endpoint), and tell an auditor"));
+    }
+    Ok(Exit::Ok)
+}
+
+/// Whether the proof is valid for this container, and gives the input and the numbers that the node states.
+fn verifies(container: &str, stated: &v1::DrawProof) -> bool {
+    let (Ok(container), Ok(key), Ok(proof)) = (
+        EquipmentId::new(container),
+        stated.public_key[..].try_into(),
+        stated.proof[..].try_into(),
+    ) else {
+        return false;
+    };
+    let visit = InspectionNo(stated.inspection);
+    draw::input(&container, visit) == stated.input.as_bytes()
+        && Draw::verified(key, &container, visit, proof)
+            .is_some_and(|draw| (draw.lot, draw.tie) == (stated.number, stated.tie_break))
+}
+
+fn text(shown: &v1::GetSelectionResponse, verified: bool, screen: Screen) -> String {
+    let mut facts = vec![
+        (
+            "Container",
+            format!("{} (insp-{})", shown.equipment_id, shown.inspection),
+        ),
+        ("Stage", words::stage(shown.stage)),
+    ];
+    match (&shown.selection, shown.pending) {
+        (None, true) => facts.push(("Channel", "not selected yet".to_owned())),
+        (None, false) => facts.push((
+            "Channel",
+            "none was recorded: the policy scanned every container".to_owned(),
+        )),
+        (Some(selection), pending) => {
+            facts.extend(selection_facts(selection));
+            facts.extend(pending.then(|| ("Pending", "a reselection after an amendment".to_owned())));
+        }
+    }
+    let mut text = screen.facts(&facts) + "\n";
+    if let Some(selection) = &shown.selection {
+        text += &screen.section("Grounds", |screen| screen.bullets(&grounds(selection)));
+    }
+    if let Some(hold) = &shown.hold {
+        let placed = format!(
+            "{} by {} (log entry {})",
+            screen.time(hold.placed_at_ms),
+            hold.placed_by,
+            hold.entry
+        );
+        text += &screen.section("Hold", |screen| {
+            screen.facts(&[("Placed", placed), ("Reason", hold.reason.clone())])
+        });
+    }
+    if !shown.approvals.is_empty() {
+        text += &screen.section("Waiting for a second officer", |screen| {
+            approvals(&shown.approvals, screen)
+        });
+    }
+    if let Some(draw) = shown.selection.as_ref().and_then(|selection| selection.draw.as_ref()) {
+        text += &screen.section("Random draw (RFC 9381)", |screen| {
+            draw_text(draw, shown.inspection, verified, screen)
+        });
+    }
+    text
+}
+
+fn selection_facts(selection: &v1::SelectionRecord) -> Vec<(&'static str, String)> {
+    let controls = |controls: &[i32]| Vec::from_iter(controls.iter().copied().map(control)).join(", ");
+    let waived = if selection.waived {
+        ", after a waiver by two officers"
+    } else {
+        ""
+    };
+    let mut facts = vec![("Channel", format!("{}{waived}", control(selection.channel)))];
+    facts.extend((selection.controls.len() > 1).then(|| ("Controls", controls(&selection.controls))));
+    facts.extend([
+        ("Outstanding", controls(&selection.outstanding)),
+        ("Extra sensors", sensors(&selection.sensors)),
+        ("Passive checks", sensors(&selection.passive)),
+    ]);
+    // Only a selective policy computes a risk.
+    if selection.draw.is_some() {
+        let history = match selection.trader_visits {
+            0 => "no earlier visits".to_owned(),
+            visits => format!(
+                "visits {visits}, examined {}, finds {}",
+                selection.trader_examined, selection.trader_found
+            ),
+        };
+        let risk = format!(
+            "{:+.1} dB against the base rate",
+            f64::from(selection.risk_mdb) / 1000.0
+        );
+        facts.extend([("Risk", risk), ("Trader history", history)]);
+    }
+    let (scan, examination) = (percent(selection.scan_ppm), percent(selection.examination_ppm));
+    facts.extend([
+        ("Probability", format!("scan {scan}, examination {examination}")),
+        ("Policy", short(&selection.policy)),
+    ]);
+    facts
+}
+
+fn grounds(selection: &v1::SelectionRecord) -> Vec<String> {
+    let lines = selection.grounds.iter().map(|ground| {
+        let mut line = ground.text.clone();
+        if let Some(rule) = ground.rule.as_ref().and_then(|rule| rule.definition.as_ref()) {
+            line += &format!(" Reason: \"{}\".", rule.reason);
+            if !rule.instructions.is_empty() {
+                line += &format!(" Instructions: \"{}\".", rule.instructions);
+            }
+        }
+        line
+    });
+    match selection.grounds.is_empty() {
+        true => vec!["None: no rule or watch list matches, and neither the draw nor the budget picked it.".to_owned()],
+        false => lines.collect(),
+    }
+}
+
+fn draw_text(draw: &v1::DrawProof, inspection: u64, verified: bool, screen: Screen) -> String {
+    let logged = draw
+        .key_entry
+        .map_or_else(|| "since replaced".to_owned(), |entry| format!("log entry {entry}"));
+    let kept = match draw.inspection == inspection {
+        true => String::new(),
+        false => format!("insp-{}, which was withdrawn", draw.inspection),
+    };
+    screen.facts(&[
+        ("Number", format!("{} of 1000000; the lowest are drawn", draw.number)),
+        ("Kept from", kept),
+        ("Input", draw.input.clone()),
+        ("Key", format!("{} ({logged})", hex::encode(&draw.public_key))),
+        ("Proof", hex::encode(&draw.proof)),
+        (
+            "Verified",
+            if verified { "yes, on this machine" } else { "NO" }.to_owned(),
+        ),
+    ])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_draw_verifies_only_for_its_container_and_with_its_numbers() {
+        let (secret, container, visit) = (
+            draw::SecretKey([7; 32]),
+            EquipmentId::new("MSKU1234565").unwrap(),
+            InspectionNo(9),
+        );
+        let input = draw::input(&container, visit);
+        let draw = Draw::verified(secret.public(), &container, visit, secret.prove(&input)).unwrap();
+        let stated = v1::DrawProof {
+            public_key: draw.key.to_vec().into(),
+            key_entry: None,
+            inspection: visit.0,
+            input: String::from_utf8(input).unwrap(),
+            proof: draw.proof.to_vec().into(),
+            number: draw.lot,
+            tie_break: draw.tie,
+        };
+        assert!(verifies("MSKU1234565", &stated));
+        assert!(!verifies("TEMU3412100", &stated));
+        let changes: [fn(&mut v1::DrawProof); 5] = [
+            |draw| draw.number += 1,
+            |draw| draw.tie_break += 1,
+            |draw| draw.input.push('0'),
+            |draw| draw.proof.truncate(79),
+            |draw| draw.public_key = draw::SecretKey([8; 32]).public().to_vec().into(),
+        ];
+        for change in changes {
+            let mut changed = stated.clone();
+            change(&mut changed);
+            assert!(!verifies("MSKU1234565", &changed), "{changed:?}");
+        }
+    }
+}

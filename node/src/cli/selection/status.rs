@@ -1,0 +1,92 @@
+//! `portcullis selection status`.
+
+use portcullis_proto::v1;
+
+use super::{percent, sensors};
+use crate::cli::json::to_json;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen};
+use crate::time;
+
+pub(super) async fn run(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
+    let consistency = v1::Consistency::Quorum.into();
+    let status = cluster.ask(&v1::GetSelectionStatusRequest { consistency }).await?;
+    output.document(
+        || to_json("GetSelectionStatusResponse", &status),
+        |screen| text(&status, screen),
+    )?;
+    Ok(Exit::Ok)
+}
+
+fn text(status: &v1::GetSelectionStatusResponse, screen: Screen) -> String {
+    let mut facts = match status.selective {
+        true => vec![
+            ("Policy", status.policy_name.clone()),
+            (
+                "Scan budget",
+                format!("{}, including the random samples", percent(status.budget_ppm)),
+            ),
+            ("Random scan", percent(status.random_scan_ppm)),
+            ("Random examination", percent(status.random_examination_ppm)),
+            ("Every container", sensors(&status.passive)),
+        ],
+        false => vec![(
+            "Policy",
+            format!(
+                "{}: no [selection] section, so every container is scanned",
+                status.policy_name
+            ),
+        )],
+    };
+    match status.key_entry {
+        Some(entry) => facts.push((
+            "Public key",
+            format!("{} (log entry {entry})", hex::encode(&status.public_key)),
+        )),
+        None if status.selective => facts.push(("Public key", "none logged yet".to_owned())),
+        None => {}
+    }
+    let mut parts = vec![screen.facts(&facts)];
+    let days =
+        [("Today", status.today), ("Yesterday", status.yesterday)].map(|(name, day)| (name, day.unwrap_or_default()));
+    if status.selective || days.iter().any(|(_, day)| day.containers > 0) {
+        parts.push(table(days.map(|(_, day)| day), screen));
+    }
+    for (name, day) in days.iter().filter(|(_, day)| day.exceeded) {
+        parts.push(screen.paragraph(&format!(
+            "{name}, mandatory selections alone exceed the scan budget: {} against {:.1}. `rule ls` shows the hits of each rule.",
+            day.mandatory, day.budget
+        )));
+    }
+    parts.join("\n\n")
+}
+
+fn table(days: [v1::BudgetDay; 2], screen: Screen) -> String {
+    const COLUMNS: [Column<'_>; 7] = [
+        Column::key("DAY (UTC)"),
+        Column::key("CONTAINERS").number(),
+        Column::key("BUDGET").number(),
+        Column::main("RANDOM").number(),
+        Column::main("BY RISK").number(),
+        Column::key("MANDATORY").number(),
+        Column::main("SELECTED").number(),
+    ];
+    let rows = days.map(|day| {
+        let selected = day.random + day.risk + day.mandatory;
+        vec![
+            time::day(day.start_ms),
+            day.containers.to_string(),
+            format!("{:.1}", day.budget),
+            day.random.to_string(),
+            day.risk.to_string(),
+            day.mandatory.to_string(),
+            match day.containers {
+                0 => selected.to_string(),
+                all => format!("{selected} ({:.1} %)", 100.0 * selected as f64 / all as f64),
+            },
+        ]
+    });
+    screen.table(&COLUMNS, rows.to_vec())
+}
