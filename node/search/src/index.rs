@@ -12,7 +12,7 @@ use crate::read::Reader;
 use crate::write::{self, Cursor};
 
 /// Raise this when the schema, the terms or the encoding of an inspection changes. An index of another format is rebuilt.
-const FORMAT: i32 = 1;
+const FORMAT: i32 = 2;
 const FILE: &str = "inspections.sqlite";
 /// Keeps the WAL index on the heap. As a mapped file it would crash the node when the disk is full or failing.
 const VFS: &str = "unix-excl";

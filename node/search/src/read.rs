@@ -29,8 +29,26 @@ impl Reader<'_> {
     ///
     /// # Errors
     /// When the database cannot be read.
-    pub fn search(
+    pub fn search(&self, query: &Query, visit: impl FnMut(Inspection) -> bool) -> Result<Option<InspectionNo>, Error> {
+        self.matching(terms::expression(query), query, visit)
+    }
+
+    /// Like [`Self::search`], among the inspections that have an examination record.
+    ///
+    /// # Errors
+    /// When the database cannot be read.
+    pub fn examined(
         &self,
+        query: &Query,
+        visit: impl FnMut(Inspection) -> bool,
+    ) -> Result<Option<InspectionNo>, Error> {
+        self.matching(Some(terms::examined(query)), query, visit)
+    }
+
+    /// Visits the matches of a full-text expression within the period and page of `query`.
+    fn matching(
+        &self,
+        expression: Option<String>,
         query: &Query,
         mut visit: impl FnMut(Inspection) -> bool,
     ) -> Result<Option<InspectionNo>, Error> {
@@ -50,7 +68,7 @@ impl Reader<'_> {
             }
             !more
         };
-        match terms::expression(query) {
+        match expression {
             Some(expression) => self.each(
                 "SELECT record FROM terms CROSS JOIN inspection ON no = terms.rowid
                  WHERE terms MATCH ? AND terms.rowid >= ? AND terms.rowid < ? AND announced_ms >= ? AND announced_ms < ?

@@ -15,6 +15,7 @@ pub(crate) fn encode(case: &Inspection) -> Vec<u8> {
     case.declarations.put(&mut bytes);
     case.attention.put(&mut bytes);
     case.second_look.put(&mut bytes);
+    case.targeting.put(&mut bytes);
     let digest = Digest::of(&bytes);
     bytes.extend(&digest.0[..CHECKSUM]);
     bytes
@@ -33,5 +34,6 @@ fn take(from: &mut Reader<'_>) -> Result<Inspection, CodecError> {
     case.declarations = Canonical::take(from)?;
     case.attention = Canonical::take(from)?;
     case.second_look = Canonical::take(from)?;
+    case.targeting = Canonical::take(from)?;
     Ok(case)
 }

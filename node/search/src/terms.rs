@@ -12,7 +12,7 @@ const PREFIX_MIN: usize = 3;
 pub(crate) struct Terms {
     /// The goods descriptions.
     pub(crate) goods: String,
-    /// The container number as trigrams, and one tagged term for each code, origin, tier and disposition.
+    /// The container number as trigrams, and one tagged term for each code, origin, tier and disposition, and for an examination.
     pub(crate) codes: String,
 }
 
@@ -24,6 +24,7 @@ impl Terms {
         codes.extend(items().map(|item| term(ORIGIN, &item.origin)));
         codes.extend(case.conclusion.iter().map(|one| term(TIER, one.verdict.tier.as_str())));
         codes.push(term(DISPOSITION, Disposition::of(case).as_str()));
+        codes.extend(case.targeting.found().map(|_| EXAMINED.to_owned()));
         let goods: Vec<String> = items().map(|item| segmented(&item.description)).collect();
         Self {
             goods: goods.join(" "),
@@ -38,6 +39,16 @@ const HS_CODE: &str = "0h";
 const ORIGIN: &str = "0o";
 const TIER: &str = "0t";
 const DISPOSITION: &str = "0d";
+const EXAMINED: &str = "0e";
+
+/// Like [`expression`], for inspections with an examination record.
+pub(crate) fn examined(query: &Query) -> String {
+    let all: Vec<String> = any([EXAMINED.to_owned()], "")
+        .into_iter()
+        .chain(expression(query))
+        .collect();
+    all.join(" AND ")
+}
 
 /// The FTS5 expression of a query; `None` if it has no condition but dates. Users' text appears in quoted strings only.
 pub(crate) fn expression(query: &Query) -> Option<String> {

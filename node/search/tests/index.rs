@@ -6,6 +6,7 @@ use std::path::Path;
 
 use portcullis_domain::codec;
 use portcullis_domain::event::{Actor, Amendment, Event, Leaf};
+use portcullis_domain::examination::{Examination, Method};
 use portcullis_domain::id::{CommandNo, EntryNo, InspectionNo, Principal, RequestId, SourceId, Timestamp};
 use portcullis_domain::inspection::{Inspection, Ruling};
 use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest};
@@ -322,4 +323,45 @@ fn a_deleted_or_damaged_index_is_rebuilt_to_the_same_rows() {
         index.append(&log.entries()).unwrap();
         assert_eq!(found(&index, &Query::default()).unwrap(), log.inspections());
     }
+}
+
+#[test]
+fn examined_inspections_are_listed_with_all_their_records() {
+    let mut log = Log::default();
+    let containers = ["ABCU1", "ABCU2", "ABCU3"];
+    let numbers = containers.map(|container| log.announce(HOUR, container, manifest("09", "coffee", "BR")));
+    for (at, correction) in [(0, None), (2, None), (0, Some("wrong method".to_owned()))] {
+        let examination = Examination {
+            method: Method::Dog,
+            examined_at: None,
+            minutes: None,
+            finds: Vec::new(),
+            new_seal: String::new(),
+            notes: None,
+        };
+        let event = Event::ExaminationRecorded {
+            inspection: numbers[at],
+            equipment: containers[at].parse().unwrap(),
+            examination,
+            found_before: correction.as_ref().map(|_| false),
+            correction,
+            rules: Vec::new(),
+        };
+        log.push(2 * HOUR, event);
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let index = log.indexed(directory.path(), 1);
+    let (mut query, mut pages) = (Query::default(), Vec::new());
+    for more in [Some(numbers[2]), None] {
+        let page = |case| {
+            pages.push(case);
+            false
+        };
+        query.before = index.read(|reader| reader.examined(&query, page)).unwrap();
+        assert_eq!(query.before, more);
+    }
+    let mut expected = log.inspections();
+    expected.remove(1);
+    assert_eq!(pages, expected);
+    assert_eq!(pages[1].targeting.examinations.len(), 2);
 }

@@ -73,16 +73,19 @@ pub struct Deletion {
 
 /// How the readings of an inspection were deleted; none if they are kept.
 pub fn deletion(course: &Course) -> Option<Deletion> {
-    let (entry, leaf) = course.last()?;
-    match codec::from_bytes::<Leaf>(leaf).ok()?.event {
-        Event::ReadingsDeleted {
-            fate, rule, archived, ..
-        } => Some(Deletion {
-            entry: *entry,
-            fate,
-            rule,
-            archived,
-        }),
-        _ => None,
-    }
+    // Not always the last entry: an examination record can be corrected at any time.
+    course
+        .iter()
+        .rev()
+        .find_map(|(entry, leaf)| match codec::from_bytes::<Leaf>(leaf).ok()?.event {
+            Event::ReadingsDeleted {
+                fate, rule, archived, ..
+            } => Some(Deletion {
+                entry: *entry,
+                fate,
+                rule,
+                archived,
+            }),
+            _ => None,
+        })
 }

@@ -28,9 +28,10 @@ const LIST: &str = "portcullis risk ls";
 /// `portcullis risk`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum RiskCommand {
-    /// Train a model on declarations whose outcome is known.
+    /// Train a model on declarations whose outcome is known, from a file or from the cluster.
     #[command(after_help = "\
-Example:
+Examples:
+  portcullis risk train --from-cluster --since 2026-01-01 --family narcotics --to narcotics.model
   portcullis risk train --train declarations.csv --fields manifest --to fraud.model")]
     Train(RiskTrainArgs),
     /// Train an X-ray image model on images from simulated lanes.
@@ -67,7 +68,7 @@ Example:
 
 pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &RiskCommand) -> Result<Exit, Failure> {
     match command {
-        RiskCommand::Train(args) => learning::train_risk(output, args),
+        RiskCommand::Train(args) => learning::train_risk(global, output, args).await,
         RiskCommand::TrainImages(args) => learning::train_images(output, args),
         RiskCommand::Show { model } => match read_model(model)? {
             LearnedModel::Manifest(model) => show(output, &model),

@@ -17,8 +17,6 @@ const PRICES_LEAST: usize = 5;
 /// How values become numbers.
 #[derive(Debug, Clone)]
 pub(super) struct Encoding {
-    /// Odds of fraud among all records, milli-decibans.
-    pub(super) prior: i32,
     pub(super) categories: Vec<CategoryTable>,
     pub(super) prices: Vec<PriceTable>,
     pub(super) features: Vec<Feature>,
@@ -64,6 +62,15 @@ impl Seen {
     }
 }
 
+/// Odds of fraud in the traffic that the records were sampled from, in milli-decibans; smoothed like those of a value.
+pub(super) fn prior(records: &[Record], sampling: &[f64], smoothing: f64) -> i32 {
+    let sampled = records.iter().zip(sampling);
+    let frauds: f64 = sampled.filter(|(record, _)| record.fraud).map(|(_, times)| times).sum();
+    let rows: f64 = sampling.iter().sum();
+    let share = (frauds + 0.5) / (rows + 1.0);
+    log_odds((frauds + smoothing * share) / (rows + smoothing))
+}
+
 fn log_odds(share: f64) -> i32 {
     libm::round(10_000.0 * libm::log10(share / (1.0 - share))) as i32
 }
@@ -98,7 +105,6 @@ impl Encoding {
         let (prior, critical_prior) = all.odds(shares, weight);
 
         let mut encoding = Self {
-            prior,
             categories: Vec::new(),
             prices: Vec::new(),
             features: vec![Feature::TaxRate, Feature::Price, Feature::Mass, Feature::UnitPrice],

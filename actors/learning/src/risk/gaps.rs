@@ -52,13 +52,13 @@ pub(super) fn leave_out(matrix: &mut Matrix, records: &[Record], encoding: &Enco
 }
 
 /// A weight of at most 1 for each record, with which fraud is as common among those that lack the same inputs as among all.
-/// Complete records weigh 1.
-pub(super) fn neutral_weights(records: &[Record]) -> Vec<f64> {
+/// Complete records weigh 1. `sampling` is how often each record counts.
+pub(super) fn neutral_weights(records: &[Record], sampling: &[f64]) -> Vec<f64> {
     let mut all = [0.0_f64; 2];
     let mut groups: BTreeMap<Inputs, [f64; 2]> = BTreeMap::new();
-    for record in records {
-        all[usize::from(record.fraud)] += 1.0;
-        groups.entry(Inputs::missing_from(&record.item)).or_default()[usize::from(record.fraud)] += 1.0;
+    for (record, times) in records.iter().zip(sampling) {
+        all[usize::from(record.fraud)] += times;
+        groups.entry(Inputs::missing_from(&record.item)).or_default()[usize::from(record.fraud)] += times;
     }
     groups.remove(&Inputs::default());
     let weight = |record: &Record| {

@@ -1,6 +1,7 @@
 //! Which declared goods items are fraud, learned from past outcomes.
 //!
 //! - [`read_records`]: declarations with outcomes, from a file
+//! - [`TrainingSet`]: the same from examination records
 //! - [`train`]: a model from them, for [`portcullis_detectors::risk`] to score with
 //! - [`evaluate`]: how good it is on a later time
 //!
@@ -11,12 +12,14 @@
 mod days;
 mod encode;
 mod evaluate;
+mod examined;
 mod gaps;
 mod measures;
 mod records;
 mod train;
 
 pub use evaluate::{CriticalReport, RiskReport, evaluate, measure};
+pub use examined::{Examined, TrainingSet};
 pub use measures::Interval;
 pub use records::{COLUMNS, Record, RecordsError, read_records, records_from};
-pub use train::{TrainError, TrainOptions, train, train_with};
+pub use train::{TrainError, TrainOptions, train, train_weighted, train_with};

@@ -3,7 +3,7 @@
 use portcullis_detectors::risk::{InvalidModel, ModelParts, RiskModel, TrainingData};
 use thiserror::Error;
 
-use super::encode::Encoding;
+use super::encode::{self, Encoding};
 use super::gaps;
 use super::records::Record;
 use crate::boosting::{self, Boosted, Calibration, Choice, Growth, Rows, fit};
@@ -163,10 +163,31 @@ impl TrainOptions {
 /// The model that is returned learns from all records with these choices. `progress` is told how many trees of how many
 /// are done. The records do not say which currency their prices are in: [`RiskModel::priced_in`] adds that.
 pub fn train(records: &[Record], options: &TrainOptions, progress: &dyn Fn(u64, u64)) -> Result<RiskModel, TrainError> {
+    train_weighted(records, &vec![1.0; records.len()], options, progress)
+}
+
+/// Like [`train`], for records that were selected unequally: `probabilities` has, for each, the probability that it was examined.
+///
+/// Each record counts in inverse proportion to it (Horvitz and Thompson), so that scores and the prior describe all traffic and not
+/// only the selected part.
+pub fn train_weighted(
+    records: &[Record],
+    probabilities: &[f64],
+    options: &TrainOptions,
+    progress: &dyn Fn(u64, u64),
+) -> Result<RiskModel, TrainError> {
+    if probabilities.len() != records.len() || !probabilities.iter().all(|one| (1e-9..=1.0).contains(one)) {
+        return Err(TrainError::Option {
+            option: "probabilities",
+            why: "each declaration needs one, above 0 and at most 1",
+        });
+    }
     let later = (records.len() as f64 * options.later_share.clamp(0.0, 1.0)) as usize;
-    let (early, later) = records.split_at(records.len() - later);
-    let choice = choose(early, later, options, progress)?;
-    finish(records, choice, options, progress)
+    let at = records.len() - later;
+    let early = Sample::new(&records[..at], &probabilities[..at]);
+    let later = Sample::new(&records[at..], &probabilities[at..]);
+    let choice = choose(&early, &later, options, progress)?;
+    finish(&Sample::new(records, probabilities), choice, options, progress)
 }
 
 /// Like [`train`], with the later part given: all of `records` are learned from, and `later` only decides the number of trees
@@ -177,8 +198,33 @@ pub fn train_with(
     options: &TrainOptions,
     progress: &dyn Fn(u64, u64),
 ) -> Result<RiskModel, TrainError> {
-    let choice = choose(records, later, options, progress)?;
-    finish(records, choice, options, progress)
+    let [all, later] = [records, later].map(|part| Sample::new(part, &vec![1.0; part.len()]));
+    let choice = choose(&all, &later, options, progress)?;
+    finish(&all, choice, options, progress)
+}
+
+/// Records, and how often each counts: 1 on average, so that limits in rows keep their meaning.
+struct Sample<'a> {
+    records: &'a [Record],
+    sampling: Vec<f64>,
+}
+
+impl<'a> Sample<'a> {
+    fn new(records: &'a [Record], probabilities: &[f64]) -> Self {
+        let inverses = || probabilities.iter().map(|probability| 1.0 / probability);
+        let mean = inverses().sum::<f64>() / probabilities.len() as f64;
+        let sampling = inverses().map(|inverse| inverse / mean).collect();
+        Self { records, sampling }
+    }
+
+    fn weights(&self, options: &TrainOptions) -> Vec<f64> {
+        let neutral = gaps::neutral_weights(self.records, &self.sampling);
+        let rows = self.records.iter().zip(&self.sampling).zip(neutral);
+        rows.map(|((record, times), weight)| {
+            times * weight * if record.critical { options.critical_weight } else { 1.0 }
+        })
+        .collect()
+    }
 }
 
 fn enough(part: &'static str, records: &[Record]) -> Result<(), TrainError> {
@@ -194,21 +240,14 @@ fn outcomes(records: &[Record]) -> Vec<bool> {
     records.iter().map(|record| record.fraud).collect()
 }
 
-fn weights(records: &[Record], options: &TrainOptions) -> Vec<f64> {
-    records
-        .iter()
-        .zip(gaps::neutral_weights(records))
-        .map(|(record, weight)| weight * if record.critical { options.critical_weight } else { 1.0 })
-        .collect()
-}
-
 fn choose(
-    early: &[Record],
-    later: &[Record],
+    early_sample: &Sample<'_>,
+    later_sample: &Sample<'_>,
     options: &TrainOptions,
     progress: &dyn Fn(u64, u64),
 ) -> Result<Choice, TrainError> {
     options.check()?;
+    let (early, later) = (early_sample.records, later_sample.records);
     enough("the earlier part", early)?;
     enough("the later part", later)?;
     let (encoding, mut matrix) = Encoding::learn(early, options.folds, options.smoothing, options.seed);
@@ -223,20 +262,22 @@ fn choose(
         weights,
         margins: &none[..of.len()],
     };
-    Ok(boosting::choose(
-        rows(&matrix, early, &outcomes(early), &weights(early, options)),
-        rows(&numbers, later, &outcomes(later), &weights(later, options)),
+    Ok(boosting::choose_sampled(
+        rows(&matrix, early, &outcomes(early), &early_sample.weights(options)),
+        rows(&numbers, later, &outcomes(later), &later_sample.weights(options)),
+        &later_sample.sampling,
         &options.growth(),
         &|done| progress(done, all),
     ))
 }
 
 fn finish(
-    records: &[Record],
+    sample: &Sample<'_>,
     choice: Choice,
     options: &TrainOptions,
     progress: &dyn Fn(u64, u64),
 ) -> Result<RiskModel, TrainError> {
+    let records = sample.records;
     let (encoding, mut matrix) = Encoding::learn(records, options.folds, options.smoothing, options.seed);
     let data = TrainingData {
         currency: None,
@@ -248,7 +289,7 @@ fn finish(
     let rows = Rows {
         matrix: &matrix,
         outcomes: &outcomes(records),
-        weights: &weights(records, options),
+        weights: &sample.weights(options),
         margins: &vec![0.0; records.len()],
     };
     let boosted = fit(rows, choice.trees, &options.growth(), |_, _| {
@@ -256,7 +297,8 @@ fn finish(
         progress(done, all);
         true
     });
-    let model = to_model(name(records, options), encoding, &boosted, choice.calibration)?;
+    let prior = encode::prior(records, &sample.sampling, options.smoothing);
+    let model = to_model(name(records, options), prior, encoding, &boosted, choice.calibration)?;
     Ok(model.trained_on(data)?)
 }
 
@@ -276,6 +318,7 @@ fn name(records: &[Record], options: &TrainOptions) -> String {
 
 fn to_model(
     name: String,
+    prior: i32,
     encoding: Encoding,
     boosted: &Boosted,
     calibration: Calibration,
@@ -283,7 +326,7 @@ fn to_model(
     let (bias, trees) = boosted.in_integers(calibration);
     RiskModel::new(ModelParts {
         name,
-        prior: encoding.prior,
+        prior,
         categories: encoding.categories,
         prices: encoding.prices,
         features: encoding.features,

@@ -14,23 +14,39 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::model::MODEL_BYTES_MAX;
 use portcullis_domain::policy::{ManifestModel, Policy};
 use portcullis_learning::lanes::Drawing;
-use portcullis_learning::risk::{Record, TrainOptions, read_records};
+use portcullis_learning::risk::{Record, TrainError, TrainOptions, TrainingSet, read_records, train_weighted};
+use portcullis_proto::v1;
 use portcullis_simulator::Cargo;
+use portcullis_wire::policy::decode_policy;
 use serde_json::json;
 
 use super::figures::Progress;
+use crate::cli::args::GlobalOptions;
+use crate::cli::examination::outcomes;
 use crate::cli::files;
+use crate::cli::search::Period;
+use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
 
 /// `portcullis risk train`.
 #[derive(Debug, Clone, Args)]
-#[command(group = ArgGroup::new("source").required(true).args(["train", "simulated"]))]
+#[command(group = ArgGroup::new("source").required(true).args(["train", "simulated", "from_cluster"]))]
 pub struct RiskTrainArgs {
     /// Declarations to train on, with outcomes, in time order (CSV or xlsx).
     #[arg(long, value_name = "CSV")]
     pub train: Option<PathBuf>,
-    /// Currency of the prices in --train (ISO 4217); by default the base currency of the policy's exchange rates.
+    /// Train on the cluster's manifests and examination records, weighted by the inverse probability of examination.
+    #[arg(long, conflicts_with = "containers")]
+    pub from_cluster: bool,
+    /// The period, with --from-cluster.
+    #[command(flatten)]
+    pub period: Period,
+    /// Count only finds of this threat family, with --from-cluster; by default any find counts.
+    #[arg(long, value_name = "FAMILY", value_parser = family, conflicts_with_all = ["train", "simulated"])]
+    pub family: Option<ThreatFamily>,
+    /// Currency of the prices in --train, or to convert the cluster's prices to (ISO 4217); by default the base currency of the
+    /// policy's exchange rates.
     #[arg(long, value_name = "CODE", conflicts_with = "simulated", value_parser = currency)]
     pub currency: Option<String>,
     /// Train on declarations of a simulated port instead, for threats of this family.
@@ -212,16 +228,92 @@ pub(in crate::cli) fn train_images(output: &mut Output, args: &ImagesTrainArgs) 
     Ok(Exit::Ok)
 }
 
-/// Fits a model and writes it.
-pub(in crate::cli) fn train(output: &mut Output, args: &RiskTrainArgs) -> Result<Exit, Failure> {
-    let mut declared = match (&args.train, args.simulated) {
-        (Some(file), _) => records(file)?,
+/// The cluster's examined containers, with prices converted at the active policy's exchange rates.
+async fn of_cluster(cluster: &Cluster, args: &RiskTrainArgs) -> Result<TrainingSet, Failure> {
+    let active = cluster.ask(&v1::GetPolicyRequest::default()).await?.policy;
+    let policy = decode_policy(active.unwrap_or_default()).map_err(|invalid| {
+        let what = format!(
+            "this version of portcullis cannot read the active policy: {}",
+            invalid.reason
+        );
+        Failure::new(Exit::Error, what).field(invalid.field)
+    })?;
+    let mut examined = Vec::new();
+    outcomes::each(cluster, args.period, |outcome| {
+        examined.push(outcomes::examined(outcome));
+        Ok(())
+    })
+    .await?;
+    let set = TrainingSet::of(
+        &examined,
+        args.family,
+        args.currency.as_deref(),
+        policy.exchange_rates.as_ref(),
+    );
+    if set.prices_left_out > 0 {
+        let count = set.prices_left_out;
+        remark(format!(
+            "{count} prices are left out: the active policy has no exchange rate for them."
+        ));
+    }
+    Ok(set)
+}
+
+async fn training_set(global: &GlobalOptions, args: &RiskTrainArgs) -> Result<TrainingSet, Failure> {
+    if args.from_cluster {
+        return of_cluster(&global.cluster()?, args).await;
+    }
+    if args.period.since.or(args.period.until).is_some() {
+        let option = if args.period.since.is_some() {
+            "--since"
+        } else {
+            "--until"
+        };
+        return Err(Failure::usage(option, "a period applies only to --from-cluster").next("remove the option"));
+    }
+    let (records, currency) = match (&args.train, args.simulated) {
+        (Some(file), _) => (records(file)?, args.currency.clone()),
         (None, family) => {
             let family = family.unwrap_or(ThreatFamily::Undeclared);
-            portcullis_learning::lanes::declarations(family, args.containers, args.seed)
-                .map_err(|error| Failure::new(Exit::Error, error.to_string()))?
+            let records = portcullis_learning::lanes::declarations(family, args.containers, args.seed)
+                .map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
+            (records, Some(SIMULATED_CURRENCY.to_owned()))
         }
     };
+    Ok(TrainingSet {
+        probabilities: vec![1.0; records.len()],
+        records,
+        currency,
+        prices_left_out: 0,
+    })
+}
+
+fn untrainable(error: &TrainError, args: &RiskTrainArgs, declared: &[Record]) -> Failure {
+    match (&args.train, error) {
+        (Some(file), _) => files::failure(file, error.to_string()),
+        (None, TrainError::TooFew { .. }) if args.from_cluster => {
+            let finds = declared.iter().filter(|record| record.fraud).count();
+            let what = format!(
+                "too few outcomes to train on. Examined goods items in this period: {}, with a find: {finds}. The earlier three \
+                 quarters and the latest quarter each need 100 items, among them 10 with a find and 10 without",
+                declared.len()
+            );
+            Failure::new(Exit::Error, what)
+                .field("--from-cluster")
+                .next("choose a longer period, or record more examinations: portcullis inspection examine")
+        }
+        (None, _) => Failure::new(Exit::Error, error.to_string()),
+    }
+}
+
+/// Fits a model and writes it.
+pub(in crate::cli) async fn train(
+    global: &GlobalOptions,
+    output: &mut Output,
+    args: &RiskTrainArgs,
+) -> Result<Exit, Failure> {
+    let set = training_set(global, args).await?;
+    let mut declared = set.records;
     if args.fields == Fields::Manifest {
         for record in &mut declared {
             record.item = record.item.as_in_manifest();
@@ -233,16 +325,12 @@ pub(in crate::cli) fn train(output: &mut Output, args: &RiskTrainArgs) -> Result
     };
     let begun = Instant::now();
     let progress = Progress::new("Training");
-    let model =
-        portcullis_learning::risk::train(&declared, &options, &|done, of| progress.at(done, of)).map_err(|error| {
-            let error = error.to_string();
-            match &args.train {
-                Some(file) => files::failure(file, error),
-                None => Failure::new(Exit::Error, error),
-            }
-        })?;
+    let model = train_weighted(&declared, &set.probabilities, &options, &|done, of| {
+        progress.at(done, of)
+    })
+    .map_err(|error| untrainable(&error, args, &declared))?;
     drop(progress);
-    let priced_in = args.simulated.map(|_| SIMULATED_CURRENCY).or(args.currency.as_deref());
+    let priced_in = set.currency.as_deref();
     if priced_in.is_none() && args.fields == Fields::Manifest {
         remark(
             "Without --currency, prices are weighed only under a policy with exchange rates, as in its base currency.",

@@ -15,6 +15,7 @@ use portcullis_domain::drift::ChartKey;
 
 use super::args::{GlobalOptions, RequestOptions};
 use super::learning::{self, PolicyLearnArgs};
+use super::search::Period;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use lookup::PolicyName;
@@ -31,15 +32,22 @@ Examples:
   portcullis policy learn --world cluster-config/worlds/calm.toml --review 10 --exam 2 --to calm.toml")]
     #[command(visible_alias = "train")]
     Learn(PolicyLearnArgs),
-    /// Add the cluster's evidence to a list of examination results, for `policy learn --outcomes`.
+    /// List the outcomes of examinations, or write them to a file for `policy learn --outcomes`.
+    #[command(after_help = "\
+Examples:
+  portcullis policy outcomes --since 2026-03-01
+  portcullis policy outcomes --since 2026-03-01 --until 2026-03-31 --to march.jsonl")]
     Outcomes {
-        /// Examination results (JSON Lines), each with inspection, selection, sampling_probability and content; see
-        /// docs/evaluate.md.
+        /// The period.
+        #[command(flatten)]
+        period: Period,
+        /// Take the results from this file (JSON Lines) instead of the cluster's examination records; see
+        /// docs/examinations.md.
+        #[arg(long, value_name = "FILE", requires = "to", conflicts_with_all = ["since", "until"])]
+        exams: Option<PathBuf>,
+        /// File to write the outcomes of scanned containers to, with their evidence.
         #[arg(long, value_name = "FILE")]
-        exams: PathBuf,
-        /// File to write the outcomes to.
-        #[arg(long, value_name = "FILE")]
-        to: PathBuf,
+        to: Option<PathBuf>,
     },
     /// Activate a policy. It applies to all conclusions from now on.
     #[command(after_help = "\
@@ -111,7 +119,14 @@ Example:
 pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &PolicyCommand) -> Result<Exit, Failure> {
     match command {
         PolicyCommand::Learn(args) => learning::learn(output, args),
-        PolicyCommand::Outcomes { exams, to } => outcomes::write(&global.cluster()?, output, exams, to).await,
+        PolicyCommand::Outcomes { period, exams, to } => {
+            let cluster = &global.cluster()?;
+            match (exams, to) {
+                (Some(exams), Some(to)) => outcomes::write_listed(cluster, output, exams, to).await,
+                (None, Some(to)) => outcomes::write(cluster, output, *period, to).await,
+                (_, None) => outcomes::ls(cluster, output, *period).await,
+            }
+        }
         PolicyCommand::Activate {
             policy,
             reason,
@@ -122,7 +137,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &P
         }
         PolicyCommand::Ls => registry::ls(global, output).await,
         PolicyCommand::Show { policy } => {
-            let known = PolicyName::of(policy).find(global).await?;
+            let known = PolicyName::of(policy).find_readable(global).await?;
             show::show(output, &known)
         }
         PolicyCommand::Diff { old, new } => {

@@ -1,47 +1,139 @@
 //! `portcullis policy outcomes`: what inspections found, joined with the evidence that the decision log has of them.
 //!
-//! The log knows what every source said and what officers ruled, but not what was inside and with which chance a container was
-//! picked. A list of exams says that; together they are a file that `policy learn --outcomes` reads.
+//! Results and probabilities come from the cluster's examination records, or from a list of examinations that were not recorded
+//! there. With the evidence they make a file that `policy learn --outcomes` reads.
 
 use std::io::Write as _;
 use std::path::Path;
 
 use portcullis_domain::finding::FindingCode;
-use portcullis_learning::policy::outcomes::check_line;
+use portcullis_learning::policy::outcomes::{RANDOM_MIN, check_line};
 use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::{Map, Value, json};
+use tempfile::NamedTempFile;
 
+use crate::cli::examination::outcomes::{each, found, probability, selection, table};
 use crate::cli::files;
 use crate::cli::inspection::get;
+use crate::cli::json::to_json;
+use crate::cli::search::Period;
 use crate::cli::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::output::Output;
+use crate::output::{Output, remark};
 
 /// What a line of the list of exams says; the rest comes from the log.
 const LISTED: [&str; 4] = ["inspection", "selection", "sampling_probability", "content"];
 
-/// Writes one line for each line of the list.
-pub(super) async fn write(cluster: &Cluster, output: &mut Output, exams: &Path, to: &Path) -> Result<Exit, Failure> {
-    let unwritable = |error: std::io::Error| files::failure(to, format!("cannot write the file: {error}"));
+/// Lists the outcomes of a period, without manifests and evidence.
+pub(super) async fn ls(cluster: &Cluster, output: &mut Output, period: Period) -> Result<Exit, Failure> {
+    let mut outcomes = Vec::new();
+    each(cluster, period, |mut outcome| {
+        if let Some(inspection) = &mut outcome.inspection {
+            (inspection.manifest, inspection.declarations, inspection.evidence) = (None, Vec::new(), Vec::new());
+        }
+        outcomes.push(outcome);
+        Ok(())
+    })
+    .await?;
+    output.document(
+        || json!({ "outcomes": Vec::from_iter(outcomes.iter().map(|one| to_json("ExaminationOutcome", one))) }),
+        |screen| table(&outcomes, screen),
+    )?;
+    Ok(Exit::Ok)
+}
+
+/// Writes one line for each container of a period that was scanned and examined.
+pub(super) async fn write(cluster: &Cluster, output: &mut Output, period: Period, to: &Path) -> Result<Exit, Failure> {
+    let mut file = draft(to)?;
+    let (mut written, mut random, mut not_scanned) = (0_u64, 0_u64, 0_u64);
+    each(cluster, period, |outcome| {
+        let Some(inspection) = outcome.inspection.as_ref().filter(|_| outcome.scanned) else {
+            not_scanned += 1;
+            return Ok(());
+        };
+        let refused = |what| Failure::new(Exit::Error, what).field(format!("insp-{}", inspection.number));
+        let line = checked_line(recorded(&outcome), inspection).map_err(refused)?;
+        written += 1;
+        random += u64::from(outcome.random);
+        writeln!(file, "{line}").map_err(|error| unwritable(to, &error))
+    })
+    .await?;
+    if written == 0 {
+        let what = format!(
+            "no container of this period was both scanned and examined ({not_scanned} examined without a scan)"
+        );
+        return Err(Failure::new(Exit::Error, what)
+            .next("choose a longer period, or record examinations: portcullis inspection examine"));
+    }
+    file.persist(to).map_err(|error| unwritable(to, &error.error))?;
+    output.document(
+        || json!({ "outcomes": to, "containers": written, "random": random, "not_scanned": not_scanned }),
+        |screen| {
+            screen.facts(&[
+                ("outcomes", to.display().to_string()),
+                ("containers", format!("{written}, {random} of them drawn at random")),
+                ("left out", format!("{not_scanned} examined without a scan")),
+            ])
+        },
+    )?;
+    if random < RANDOM_MIN {
+        remark(format!(
+            "`policy learn --outcomes` needs at least {RANDOM_MIN} random examinations, and this period has {random}."
+        ));
+    }
+    Ok(Exit::Ok)
+}
+
+/// What an examination record says, in the fields of a list of exams.
+fn recorded(outcome: &v1::ExaminationOutcome) -> Map<String, Value> {
+    let fields = [
+        ("selection", json!(selection(outcome))),
+        ("sampling_probability", json!(probability(outcome.examination_ppm))),
+        ("content", json!(found(outcome))),
+    ];
+    fields
+        .into_iter()
+        .map(|(name, value)| (name.to_owned(), value))
+        .collect()
+}
+
+/// A file that replaces `to` only once it is complete.
+fn draft(to: &Path) -> Result<NamedTempFile, Failure> {
+    let directory = to.parent().filter(|directory| !directory.as_os_str().is_empty());
+    NamedTempFile::new_in(directory.unwrap_or(Path::new("."))).map_err(|error| unwritable(to, &error))
+}
+
+fn unwritable(to: &Path, error: &std::io::Error) -> Failure {
+    files::failure(to, format!("cannot write the file: {error}"))
+}
+
+fn checked_line(result: Map<String, Value>, inspection: &v1::Inspection) -> Result<String, String> {
+    let line = join(result, inspection)?.to_string();
+    check_line(line.as_bytes()).map_err(|(field, why)| format!("field {field}: {why}"))?;
+    Ok(line)
+}
+
+/// Writes one line for each line of a list of exams.
+pub(super) async fn write_listed(
+    cluster: &Cluster,
+    output: &mut Output,
+    exams: &Path,
+    to: &Path,
+) -> Result<Exit, Failure> {
     let text = files::read_text(exams)?;
-    // A file half written is not left in the place of a whole one.
-    let folder = to.parent().filter(|folder| !folder.as_os_str().is_empty());
-    let mut file = tempfile::NamedTempFile::new_in(folder.unwrap_or(Path::new("."))).map_err(unwritable)?;
+    let mut file = draft(to)?;
     let mut written = 0_usize;
     for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
         let refused = |what: String| files::failure(exams, format!("line {number}: {what}"));
         let (inspection, listed) = listed(line).map_err(refused)?;
         let answer = get(cluster, Target::Inspection(inspection), v1::InspectionView::Full).await?;
-        let joined = join(listed, &answer.inspection.unwrap_or_default())
-            .map_err(refused)?
-            .to_string();
-        check_line(joined.as_bytes()).map_err(|(field, why)| refused(format!("field {field}: {why}")))?;
-        writeln!(file, "{joined}").map_err(unwritable)?;
+        let joined = checked_line(listed, &answer.inspection.unwrap_or_default()).map_err(refused)?;
+        writeln!(file, "{joined}").map_err(|error| unwritable(to, &error))?;
         written += 1;
     }
-    file.persist(to).map_err(|error| unwritable(error.error))?;
+    file.persist(to).map_err(|error| unwritable(to, &error.error))?;
     output.document(
         || json!({ "outcomes": to, "containers": written }),
         |_| format!("Wrote the outcomes of {written} containers to {}", to.display()),
@@ -172,6 +264,19 @@ mod tests {
         assert_eq!(line["evidence"][1]["weights"]["narcotics"], 300);
         assert_eq!(line["evidence"][1]["sample"], 14);
         assert_eq!(line["evidence"][0]["modality"], "manifest");
+    }
+
+    #[test]
+    fn an_examination_record_gives_the_same_line_as_a_list_of_exams() {
+        let outcome = v1::ExaminationOutcome {
+            found: vec![v1::ThreatFamily::Narcotics.into()],
+            scan_ppm: 50_000,
+            examination_ppm: 10_000,
+            random: true,
+            ..Default::default()
+        };
+        let line = checked_line(recorded(&outcome), &inspected()).unwrap();
+        assert_eq!(line, checked_line(listed(LINE).unwrap().1, &inspected()).unwrap());
     }
 
     #[test]

@@ -1,0 +1,195 @@
+//! Training records from examined containers: one for each goods item, labelled with the result for the whole container.
+
+use std::collections::BTreeMap;
+
+use portcullis_detectors::manifest::declared_item;
+use portcullis_domain::evidence::ThreatFamily;
+use portcullis_domain::exchange::ExchangeRates;
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::manifest::{Amount, Manifest};
+
+use super::records::Record;
+
+/// A container with an examination record.
+#[derive(Debug, Clone)]
+pub struct Examined {
+    /// Identifies the inspection.
+    pub id: String,
+    /// When it was announced; prices are converted at the rates of that day.
+    pub at: Timestamp,
+    /// That day, as `YYYY-MM-DD`.
+    pub date: String,
+    /// What was declared.
+    pub manifest: Manifest,
+    /// The threat families that the examination found.
+    pub found: Vec<ThreatFamily>,
+    /// The probability that it was examined: above 0, at most 1.
+    pub probability: f64,
+}
+
+/// The input of [`train_weighted`](super::train_weighted).
+#[derive(Debug, Clone, Default)]
+pub struct TrainingSet {
+    /// In time order.
+    pub records: Vec<Record>,
+    /// One for each record.
+    pub probabilities: Vec<f64>,
+    /// The currency of all prices; none if no price is stated.
+    pub currency: Option<String>,
+    /// How many prices were left out, because no exchange rate converts them.
+    pub prices_left_out: usize,
+}
+
+impl TrainingSet {
+    /// A find of `family`, or of any family if none is given, counts as fraud. Prices are converted to `currency`: by default the
+    /// base currency of `rates`, or else the one that is declared most often.
+    pub fn of(
+        examined: &[Examined],
+        family: Option<ThreatFamily>,
+        currency: Option<&str>,
+        rates: Option<&ExchangeRates>,
+    ) -> Self {
+        let currency = currency
+            .or(rates.map(|rates| rates.base.as_str()))
+            .or_else(|| commonest_currency(examined));
+        let mut set = Self {
+            currency: currency.map(str::to_owned),
+            ..Self::default()
+        };
+        let mut ordered: Vec<&Examined> = examined.iter().collect();
+        ordered.sort_by_key(|one| one.at);
+        for one in ordered {
+            let fraud = one
+                .found
+                .iter()
+                .any(|found| family.is_none_or(|family| family == *found));
+            for goods in &one.manifest.goods {
+                let mut item = declared_item(&one.manifest, goods);
+                if let Some(Amount { currency: from, .. }) = goods.amount.as_ref().filter(|_| item.price > 0) {
+                    let price = currency.and_then(|to| converted(item.price, from, to, rates, one.at));
+                    set.prices_left_out += usize::from(price.is_none());
+                    item.price = price.unwrap_or(0);
+                }
+                set.probabilities.push(one.probability);
+                set.records.push(Record {
+                    id: format!("{}/{}", one.id, goods.sequence),
+                    date: one.date.clone(),
+                    item,
+                    fraud,
+                    critical: false,
+                });
+            }
+        }
+        set
+    }
+}
+
+fn commonest_currency(examined: &[Examined]) -> Option<&str> {
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    let goods = examined.iter().flat_map(|one| &one.manifest.goods);
+    let stated = goods.filter_map(|item| Some(item.amount.as_ref()?.currency.as_str()));
+    for code in stated.filter(|code| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase())) {
+        *counts.entry(code).or_default() += 1;
+    }
+    counts.into_iter().max_by_key(|(_, count)| *count).map(|(code, _)| code)
+}
+
+fn converted(price: u64, from: &str, to: &str, rates: Option<&ExchangeRates>, at: Timestamp) -> Option<u64> {
+    if from == to {
+        return Some(price);
+    }
+    let per_base = |currency| rates?.per_base(currency, at).map(u128::from);
+    let price = (u128::from(price) * per_base(to)?).checked_div(per_base(from)?)?;
+    Some(u64::try_from(price).unwrap_or(u64::MAX).max(1))
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::exchange::{ExchangeRate, RATE_ONE};
+    use portcullis_domain::manifest::GoodsItem;
+
+    use super::*;
+    use crate::risk::{TrainError, TrainOptions, train_weighted};
+
+    fn examined(at: u64, origin: &str, currency: &str, found: bool, probability: f64) -> Examined {
+        let item = GoodsItem {
+            commodity_code: "080390".into(),
+            origin: origin.into(),
+            amount: Some(Amount {
+                hundredths: 1_000,
+                currency: currency.into(),
+            }),
+            ..GoodsItem::default()
+        };
+        Examined {
+            id: at.to_string(),
+            at: Timestamp(at),
+            date: "1970-01-01".to_owned(),
+            manifest: Manifest {
+                goods: vec![item],
+                ..Manifest::default()
+            },
+            found: Vec::from_iter(found.then_some(ThreatFamily::Narcotics)),
+            probability,
+        }
+    }
+
+    fn trained(set: &TrainingSet) -> Result<portcullis_detectors::risk::RiskModel, TrainError> {
+        train_weighted(&set.records, &set.probabilities, &TrainOptions::default(), &|_, _| ())
+    }
+
+    #[test]
+    fn training_from_outcomes_recovers_the_rates_of_all_traffic() {
+        // Tip-offs catch every find, and one clean container in ten is drawn. The true odds are 1 : 10 for EC and 1 : 90 for DE.
+        let outcomes: Vec<Examined> = (0..4_000)
+            .map(|at| {
+                let (origin, found) = match at % 2 {
+                    0 => ("EC", at % 4 == 0),
+                    _ => ("DE", at % 20 == 1),
+                };
+                examined(at, origin, "EUR", found, if found { 1.0 } else { 0.1 })
+            })
+            .collect();
+        let set = TrainingSet::of(&outcomes, Some(ThreatFamily::Narcotics), None, None);
+        let model = trained(&set).unwrap();
+        for (at, odds) in [(0, -10_000), (1, -19_542)] {
+            let score = model.score(&set.records[at].item).total;
+            assert!((score - odds).abs() < 1_500, "{score} instead of {odds}");
+        }
+        // 1,200 finds among 28,000 clean containers.
+        assert!((model.parts().prior + 13_680).abs() < 100, "{}", model.parts().prior);
+
+        let weapons = TrainingSet::of(&outcomes, Some(ThreatFamily::Weapons), None, None);
+        assert!(matches!(trained(&weapons), Err(TrainError::TooFew { frauds: 0, .. })));
+        let mut impossible = set;
+        impossible.probabilities[7] = 0.0;
+        assert!(matches!(trained(&impossible), Err(TrainError::Option { .. })));
+    }
+
+    #[test]
+    fn prices_are_converted_or_left_out_and_records_are_in_time_order() {
+        let outcomes =
+            [(3, "JPY"), (2, "USD"), (1, "EUR"), (0, "USD")].map(|(at, code)| examined(at, "DE", code, false, 1.0));
+        let prices = |set: &TrainingSet| Vec::from_iter(set.records.iter().map(|record| record.item.price));
+        let without = TrainingSet::of(&outcomes, None, None, None);
+        assert_eq!(without.currency.as_deref(), Some("USD"));
+        assert_eq!(
+            (prices(&without), without.prices_left_out),
+            (vec![10_000, 0, 10_000, 0], 2)
+        );
+        let rates = ExchangeRates {
+            base: "EUR".to_owned(),
+            rates: vec![ExchangeRate {
+                currency: "USD".to_owned(),
+                first_day: 0,
+                last_day: 0,
+                per_base: 2 * RATE_ONE,
+            }],
+        };
+        let with = TrainingSet::of(&outcomes, None, None, Some(&rates));
+        assert_eq!(
+            (prices(&with), with.prices_left_out),
+            (vec![5_000, 10_000, 5_000, 0], 1)
+        );
+    }
+}

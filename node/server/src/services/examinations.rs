@@ -1,0 +1,283 @@
+//! Referrals, examination records and their photos, and the reversal of seizures.
+
+mod convert;
+mod outcomes;
+
+use std::sync::Arc;
+
+use portcullis_consensus::View;
+use portcullis_domain::access::Role;
+use portcullis_domain::command::{ExternalBody, Summary, TargetingCommand};
+use portcullis_domain::examination::Examination;
+use portcullis_domain::id::InspectionNo;
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::ledger::Scope;
+use portcullis_domain::manifest::TEXT_MAX;
+use portcullis_domain::outcome::{Answer, Applied, RefusalReason};
+use portcullis_domain::targeting::Action;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::examination_service_server::ExaminationService;
+use portcullis_wire::context::Context;
+use portcullis_wire::photo::photo_format;
+use portcullis_wire::search::encode_outcome;
+use portcullis_wire::selection::decode_channel;
+use portcullis_wire::write::encode_applied;
+use portcullis_wire::{InvalidField, status};
+use tonic::{Code, Request, Response, Status};
+
+use super::inspections::unknown;
+use super::{AGAIN_AFTER, Asked, Core, Gateway, Viewed, absent};
+use crate::access::missing;
+use crate::personal::{Kind, Lookup};
+
+const OFFICERS: &[Role] = &[Role::Officer, Role::SeniorOfficer];
+
+#[tonic::async_trait]
+impl ExaminationService for Gateway {
+    async fn refer_inspection(
+        &self,
+        request: Request<pb::ReferInspectionRequest>,
+    ) -> Result<Response<pb::ReferInspectionResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let mut request = request.into_inner();
+        let channel = decode_channel("channel", request.channel).map_err(|invalid| status::invalid(&invalid))?;
+        let change = Change::begin(&self.core, asked, &mut request.context, request.inspection).await?;
+        let command = TargetingCommand::Refer {
+            inspection: change.case.no,
+            channel,
+            reason: change.reason("reason", &request.reason).await?,
+        };
+        let applied = Some(encode_applied(&change.commit(command).await?));
+        Ok(Response::new(pb::ReferInspectionResponse { applied }))
+    }
+
+    async fn record_examination(
+        &self,
+        request: Request<pb::RecordExaminationRequest>,
+    ) -> Result<Response<pb::RecordExaminationResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let mut request = request.into_inner();
+        let change = Change::begin(&self.core, asked, &mut request.context, request.inspection).await?;
+        let correction = match &request.correction {
+            Some(reason) => Some(change.reason("correction", reason).await?),
+            None => None,
+        };
+        let corrected = change
+            .case
+            .targeting
+            .examinations
+            .last()
+            .filter(|_| correction.is_some());
+        let (mut examination, notes) = convert::decode_result(request.result, corrected.map(AsRef::as_ref))
+            .map_err(|invalid| status::invalid(&invalid))?;
+        examination.check().map_err(|refusal| status::refused(&refusal))?;
+        change.redact(&mut examination).await?;
+        if !notes.trim().is_empty() {
+            examination.notes = Some(self.core.personal.put(Kind::Note, notes.into_bytes()).await?);
+        }
+        let command = TargetingCommand::RecordExamination {
+            inspection: change.case.no,
+            examination,
+            correction,
+            closed: change.closed(),
+        };
+        let applied = Some(encode_applied(&change.commit(command).await?));
+        Ok(Response::new(pb::RecordExaminationResponse { applied }))
+    }
+
+    async fn add_photo(&self, request: Request<pb::AddPhotoRequest>) -> Result<Response<pb::AddPhotoResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let mut request = request.into_inner();
+        photo_format(&request.photo).map_err(|invalid| status::invalid(&invalid))?;
+        let change = Change::begin(&self.core, asked, &mut request.context, request.inspection).await?;
+        let command = TargetingCommand::AddPhoto {
+            inspection: change.case.no,
+            photo: self.core.personal.put(Kind::Photo, request.photo.into()).await?,
+            closed: change.closed(),
+        };
+        let applied = Some(encode_applied(&change.commit(command).await?));
+        Ok(Response::new(pb::AddPhotoResponse { applied }))
+    }
+
+    async fn get_examination(
+        &self,
+        request: Request<pb::GetExaminationRequest>,
+    ) -> Result<Response<pb::GetExaminationResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let request = request.into_inner();
+        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
+        let case = find(&self.core, &view, request.inspection).await?;
+        self.access_log
+            .record_look(&asked.caller, "examination", case.no.0, case.equipment.to_string())
+            .await?;
+        let mut records = Vec::new();
+        for record in &case.targeting.examinations {
+            let notes = self.core.personal.text(record.examination.notes).await?;
+            records.push(convert::encode_record(record, notes));
+        }
+        let photos = case.targeting.photos.iter();
+        Ok(Response::new(pb::GetExaminationResponse {
+            inspection: case.no.0,
+            equipment_id: case.equipment.to_string(),
+            outcome: encode_outcome(&case).into(),
+            examination_due: case.targeting.examination_due,
+            records,
+            photos: photos.map(|photo| photo.0.to_vec().into()).collect(),
+            read_point: Some(read_point),
+        }))
+    }
+
+    async fn get_photo(&self, request: Request<pb::GetPhotoRequest>) -> Result<Response<pb::GetPhotoResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let request = request.into_inner();
+        let view = self.core.view(request.consistency, &asked).await?.view;
+        let case = find(&self.core, &view, request.inspection).await?;
+        // The store has other records too, which this method must not return.
+        let mut photos = case.targeting.photos.iter().zip(1_u32..);
+        let Some((photo, number)) = photos.find(|(photo, _)| photo.0 == *request.photo) else {
+            let why = format!("{} has no such photo; GetExamination lists them", case.no);
+            return Err(absent(RefusalReason::InvalidArgument, "photo", why));
+        };
+        self.access_log
+            .record_look(
+                &asked.caller,
+                "photo",
+                case.no.0,
+                format!("{} photo {number}", case.equipment),
+            )
+            .await?;
+        Ok(Response::new(match self.core.personal.get(*photo).await? {
+            Lookup::Found(content) => pb::GetPhotoResponse {
+                media_type: photo_format(&content).map_or("", |format| format.media_type).to_owned(),
+                content: content.into(),
+                erased: false,
+            },
+            Lookup::Erased => pb::GetPhotoResponse {
+                erased: true,
+                ..Default::default()
+            },
+            Lookup::Missing => {
+                let why = format!(
+                    "no reachable node has photo {number} of {}; retry when all nodes are up",
+                    case.no
+                );
+                return Err(status::unavailable("PERSONAL_DATA_UNAVAILABLE", &why, AGAIN_AFTER));
+            }
+        }))
+    }
+
+    async fn reverse_seizure(
+        &self,
+        request: Request<pb::ReverseSeizureRequest>,
+    ) -> Result<Response<pb::ReverseSeizureResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let mut request = request.into_inner();
+        let change = Change::begin(&self.core, asked, &mut request.context, request.inspection).await?;
+        let command = TargetingCommand::Approve {
+            action: Action::ReverseSeizure {
+                inspection: change.case.no,
+            },
+            reason: change.reason("reason", &request.reason).await?,
+            closed: change.closed(),
+        };
+        let applied = change.commit(command).await?;
+        Ok(Response::new(pb::ReverseSeizureResponse {
+            applied: Some(encode_applied(&applied)),
+            awaits_officer: applied.answer == Answer::AwaitsOfficer,
+        }))
+    }
+
+    async fn list_outcomes(
+        &self,
+        request: Request<pb::ListOutcomesRequest>,
+    ) -> Result<Response<pb::ListOutcomesResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let response = outcomes::list(&self.queries, &asked, request.into_inner()).await?;
+        self.access_log
+            .record_look(&asked.caller, "list", 0, "outcomes".to_owned())
+            .await?;
+        Ok(Response::new(response))
+    }
+}
+
+/// An inspection, open or closed.
+async fn find(core: &Core, view: &View, number: u64) -> Result<Arc<Inspection>, Status> {
+    let no = InspectionNo(number);
+    match view.ledger.inspection(no) {
+        Some(open) => Ok(Arc::clone(open)),
+        None => Ok(Arc::new(core.closed(view, no).await?.ok_or_else(|| unknown(no))?.0)),
+    }
+}
+
+/// An officer's write to one inspection, open or closed.
+struct Change<'a> {
+    core: &'a Core,
+    asked: Asked,
+    context: Context,
+    case: Arc<Inspection>,
+    is_open: bool,
+}
+
+impl<'a> Change<'a> {
+    /// Reads the latest state of the inspection, and checks that the caller is an officer at its terminal. The ledger no longer
+    /// knows the terminal of a closed one.
+    async fn begin(
+        core: &'a Core,
+        asked: Asked,
+        context: &mut Option<pb::RequestContext>,
+        number: u64,
+    ) -> Result<Self, Status> {
+        let context = asked.context(context)?;
+        let view = core.view(pb::Consistency::Quorum.into(), &asked).await?.view;
+        let case = find(core, &view, number).await?;
+        let (ledger, terminal) = (&view.ledger, Scope::Terminal(case.terminal.clone()));
+        if let Some(name) = asked.caller.proved()
+            && ledger.grant_for(name, OFFICERS, None).is_some()
+            && ledger.grant_for(name, OFFICERS, Some(&terminal)).is_none()
+        {
+            let why = missing(ledger, name, OFFICERS);
+            return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &why));
+        }
+        Ok(Self {
+            core,
+            asked,
+            context,
+            is_open: ledger.inspection(case.no).is_some(),
+            case,
+        })
+    }
+
+    /// What the ledger needs to know of a closed inspection.
+    fn closed(&self) -> Option<Summary> {
+        (!self.is_open).then(|| Summary::of(&self.case))
+    }
+
+    /// A required reason, without the names of parties.
+    async fn reason(&self, field: &str, text: &str) -> Result<String, Status> {
+        if text.trim().is_empty() || text.len() > TEXT_MAX {
+            let why = format!("give a reason of 1 to {TEXT_MAX} bytes");
+            return Err(status::invalid(&InvalidField::new(field, why)));
+        }
+        self.core.personal.redact(&self.case, text).await
+    }
+
+    /// Takes the names of parties out of every text that enters the log.
+    async fn redact(&self, examination: &mut Examination) -> Result<(), Status> {
+        let mut texts = vec![&mut examination.new_seal];
+        for find in &mut examination.finds {
+            texts.extend([&mut find.goods, &mut find.hiding_place]);
+            texts.extend(find.quantity.as_mut().map(|quantity| &mut quantity.unit));
+        }
+        for text in texts {
+            if !text.is_empty() {
+                *text = self.core.personal.redact(&self.case, text).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn commit(self, command: TargetingCommand) -> Result<Applied, Status> {
+        let command = self.context.command(ExternalBody::Targeting(command));
+        self.core.write(command, &self.asked).await
+    }
+}

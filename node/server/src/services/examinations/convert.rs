@@ -1,0 +1,155 @@
+//! Examination records to and from their messages.
+
+use portcullis_domain::examination::{Examination, ExaminationRecord, Find, Method, Quantity};
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::manifest::Amount;
+use portcullis_proto::v1 as pb;
+use portcullis_wire::InvalidField;
+use portcullis_wire::vocabulary::{decode_family, encode_family};
+
+/// The longest notes, in bytes. All records of an inspection then fit in one response.
+const NOTES_MAX: usize = 64 << 10;
+/// As milliseconds these are times in the early 1970s, as seconds they are today.
+const SECONDS: std::ops::Range<u64> = 100_000_000..100_000_000_000;
+
+pub(super) fn encode_method(method: Method) -> pb::ExaminationMethod {
+    match method {
+        Method::Tailgate => pb::ExaminationMethod::Tailgate,
+        Method::Partial => pb::ExaminationMethod::Partial,
+        Method::Full => pb::ExaminationMethod::Full,
+        Method::Dog => pb::ExaminationMethod::Dog,
+        Method::Sampling => pb::ExaminationMethod::Sampling,
+    }
+}
+
+/// When the examination took place.
+pub(super) fn examined_at(record: &ExaminationRecord) -> Timestamp {
+    record.examination.examined_at.unwrap_or(record.at)
+}
+
+/// The examination, and its notes, which are not stored yet. Time, minutes and seal default to those of the `corrected` record.
+pub(super) fn decode_result(
+    result: Option<pb::ExaminationResult>,
+    corrected: Option<&ExaminationRecord>,
+) -> Result<(Examination, String), InvalidField> {
+    let result = result.ok_or_else(|| InvalidField::missing("result"))?;
+    let refused = |field: &str, why: &str| Err(InvalidField::new(field, why).within("result"));
+    let mut methods = Method::ALL.into_iter();
+    let Some(method) = methods.find(|method| encode_method(*method) == result.method()) else {
+        return refused("method", "expected tailgate, partial, full, dog or sampling");
+    };
+    if result.nothing_found != result.finds.is_empty() {
+        return refused("nothing_found", "either list finds or set nothing_found");
+    }
+    if result.notes.len() > NOTES_MAX {
+        return refused("notes", "the notes are longer than 64 KiB; shorten them");
+    }
+    if result.examined_at_ms.is_some_and(|ms| SECONDS.contains(&ms)) {
+        return refused("examined_at_ms", "it looks like seconds; give milliseconds since 1970");
+    }
+    let finds = result.finds.into_iter().enumerate();
+    let finds = finds.map(|(at, find)| decode_find(find).map_err(|bad| bad.within(format!("result.finds[{at}]"))));
+    let before = corrected.map(|record| &record.examination);
+    let examination = Examination {
+        method,
+        examined_at: result.examined_at_ms.map(Timestamp).or(corrected.map(examined_at)),
+        minutes: result.minutes.or(before.and_then(|before| before.minutes)),
+        finds: finds.collect::<Result<_, _>>()?,
+        new_seal: result
+            .new_seal
+            .or_else(|| Some(before?.new_seal.clone()))
+            .unwrap_or_default(),
+        notes: None,
+    };
+    Ok((examination, result.notes))
+}
+
+fn decode_find(find: pb::ExaminationFind) -> Result<Find, InvalidField> {
+    if find.quantity_thousandths.is_none() && !find.unit.is_empty() {
+        return Err(InvalidField::new("unit", "a unit needs a quantity"));
+    }
+    Ok(Find {
+        family: decode_family("family", find.family)?,
+        goods: find.goods,
+        quantity: find.quantity_thousandths.map(|thousandths| Quantity {
+            thousandths,
+            unit: find.unit,
+        }),
+        value: find.value.map(|value| Amount {
+            hundredths: value.hundredths,
+            currency: value.currency.into(),
+        }),
+        hiding_place: find.hiding_place,
+    })
+}
+
+pub(super) fn encode_record(record: &ExaminationRecord, notes: String) -> pb::ExaminationVersion {
+    let examination = &record.examination;
+    pb::ExaminationVersion {
+        result: Some(pb::ExaminationResult {
+            method: encode_method(examination.method).into(),
+            examined_at_ms: Some(examined_at(record).0),
+            minutes: examination.minutes,
+            finds: examination.finds.iter().map(encode_find).collect(),
+            nothing_found: examination.finds.is_empty(),
+            new_seal: Some(examination.new_seal.clone()).filter(|seal| !seal.is_empty()),
+            notes,
+        }),
+        correction: record.correction.clone(),
+        by: record.by.to_string(),
+        recorded_at_ms: record.at.0,
+        entry: record.entry.0,
+    }
+}
+
+fn encode_find(find: &Find) -> pb::ExaminationFind {
+    let quantity = find.quantity.as_ref();
+    pb::ExaminationFind {
+        family: encode_family(find.family).into(),
+        goods: find.goods.clone(),
+        quantity_thousandths: quantity.map(|quantity| quantity.thousandths),
+        unit: quantity.map(|quantity| quantity.unit.clone()).unwrap_or_default(),
+        value: find.value.as_ref().map(|value| pb::Amount {
+            hundredths: value.hundredths,
+            currency: value.currency.to_string(),
+        }),
+        hiding_place: find.hiding_place.clone(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_incomplete_or_contradictory_result_is_refused_with_its_field() {
+        type Spoil = fn(&mut pb::ExaminationResult);
+        let good = pb::ExaminationResult {
+            method: pb::ExaminationMethod::Dog.into(),
+            finds: vec![pb::ExaminationFind {
+                family: pb::ThreatFamily::Narcotics.into(),
+                goods: "cocaine".to_owned(),
+                ..Default::default()
+            }],
+            ..Default::default()
+        };
+        assert_eq!(decode_result(Some(good.clone()), None).unwrap().0.method, Method::Dog);
+        let cases: [(&str, Spoil); 7] = [
+            ("method", |result| result.method = 9),
+            ("nothing_found", |result| result.nothing_found = true),
+            ("nothing_found", |result| result.finds.clear()),
+            ("notes", |result| result.notes = "x".repeat(NOTES_MAX + 1)),
+            ("examined_at_ms", |result| result.examined_at_ms = Some(1_800_000_000)),
+            ("finds[0].family", |result| result.finds[0].family = 0),
+            ("finds[0].unit", |result| result.finds[0].unit = "kg".to_owned()),
+        ];
+        for (field, spoil) in cases {
+            let mut result = good.clone();
+            spoil(&mut result);
+            assert_eq!(
+                decode_result(Some(result), None).unwrap_err().field,
+                format!("result.{field}")
+            );
+        }
+    }
+}

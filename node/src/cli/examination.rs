@@ -1,0 +1,170 @@
+//! `portcullis inspection refer`, `examine`, `examination` and `reverse-seizure`.
+
+mod finds;
+pub(super) mod outcomes;
+mod record;
+mod show;
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use portcullis_proto::v1;
+use portcullis_proto::v1::get_inspection_request::Target;
+use serde_json::json;
+
+use super::args::RequestOptions;
+use super::inspection;
+use super::request::{context, encode, report};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+
+/// The subcommands of `portcullis inspection` about examinations.
+#[derive(Debug, Clone, Subcommand)]
+pub enum ExaminationCommand {
+    /// Refer a container for a physical examination, or for a scan.
+    #[command(after_help = "\
+Example:
+  portcullis inspection refer 126 --reason \"dense area behind the first row\"")]
+    Refer {
+        /// The inspection.
+        #[command(flatten)]
+        target: TargetArg,
+        /// Refer it for a scan instead of an examination.
+        #[arg(long)]
+        scan: bool,
+        /// Reason for the referral, kept in the log.
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+        /// Request options; the principal is the officer.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Record the result of a physical examination, or correct it.
+    ///
+    /// For several finds, repeat --found: the options after each one describe that find.
+    #[command(after_help = "\
+Examples:
+  portcullis inspection examine 126 --method tailgate --nothing-found --new-seal CU104233
+  portcullis inspection examine 126 --method full --found narcotics --goods cocaine --quantity 12.5 --unit kg --photo floor.jpg
+  portcullis inspection examine 126 --method full --found weapons --goods pistols --found undeclared --goods cigarettes
+  portcullis inspection examine 126 --method full --nothing-found --correct \"laboratory: it is flour\"")]
+    Examine(Box<record::ExamineArgs>),
+    /// Show all examination records of an inspection, with corrections and notes, and save its photos.
+    #[command(after_help = "\
+Example:
+  portcullis inspection examination 126 --photos-to photos-126")]
+    Examination {
+        /// The inspection.
+        #[command(flatten)]
+        target: TargetArg,
+        /// Directory to save the photos in; created if it does not exist.
+        #[arg(long, value_name = "DIR")]
+        photos_to: Option<PathBuf>,
+    },
+    /// Reverse a seizure, also after departure. Two officers must each run this command.
+    #[command(after_help = "\
+Example:
+  portcullis inspection reverse-seizure 126 --reason \"import licence presented\"")]
+    ReverseSeizure {
+        /// The inspection.
+        #[command(flatten)]
+        target: TargetArg,
+        /// Reason for the reversal, kept in the log.
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+        /// Request options; the principal is the officer.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+}
+
+/// An inspection, as the command line names it.
+#[derive(Debug, Clone, Args)]
+pub struct TargetArg {
+    /// Inspection number, or container ID for the container's latest visit.
+    #[arg(value_name = "ID|CONTAINER")]
+    target: String,
+}
+
+impl TargetArg {
+    async fn number(&self, cluster: &Cluster) -> Result<u64, Failure> {
+        let container = match inspection::target(&self.target, false)? {
+            Target::Inspection(number) => return Ok(number),
+            container @ Target::EquipmentId(_) => container,
+        };
+        // A lagging node could name an earlier visit, whose records can still be changed.
+        let request = v1::GetInspectionRequest {
+            target: Some(container),
+            consistency: v1::Consistency::Quorum.into(),
+            view: v1::InspectionView::Basic.into(),
+        };
+        Ok(cluster.ask(&request).await?.inspection.unwrap_or_default().number)
+    }
+}
+
+pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: ExaminationCommand) -> Result<Exit, Failure> {
+    match command {
+        ExaminationCommand::Refer {
+            target,
+            scan,
+            reason,
+            options,
+        } => {
+            let context = context(&options, None)?;
+            let inspection = target.number(cluster).await?;
+            let (channel, word) = match scan {
+                true => (v1::Channel::Scan, "scan"),
+                false => (v1::Channel::Examination, "examination"),
+            };
+            let request = v1::ReferInspectionRequest {
+                context: encode(&context),
+                inspection,
+                channel: channel.into(),
+                reason,
+            };
+            let applied = cluster.ask(&request).await?.applied;
+            let more = json!({ "inspection": inspection, "channel": word });
+            let told = format!("insp-{inspection} cannot be released before its {word}");
+            report(output, applied, &context, more, &told)
+        }
+        ExaminationCommand::Examine(args) => record::run(cluster, output, &args).await,
+        ExaminationCommand::Examination { target, photos_to } => {
+            let examination = get(cluster, target.number(cluster).await?).await?;
+            show::run(cluster, output, &examination, photos_to.as_deref()).await
+        }
+        ExaminationCommand::ReverseSeizure {
+            target,
+            reason,
+            options,
+        } => {
+            let context = context(&options, None)?;
+            let inspection = target.number(cluster).await?;
+            let request = v1::ReverseSeizureRequest {
+                context: encode(&context),
+                inspection,
+                reason,
+            };
+            let answer = cluster.ask(&request).await?;
+            let told = match answer.awaits_officer {
+                true => format!("insp-{inspection} stays seized until a second officer runs this command"),
+                false => format!("The seizure of insp-{inspection} is reversed; if still in the port, it is held"),
+            };
+            let more = json!({ "inspection": inspection, "awaits_officer": answer.awaits_officer });
+            report(output, answer.applied, &context, more, &told)
+        }
+    }
+}
+
+async fn get(cluster: &Cluster, inspection: u64) -> Result<v1::GetExaminationResponse, Failure> {
+    let request = v1::GetExaminationRequest {
+        inspection,
+        consistency: v1::Consistency::Quorum.into(),
+    };
+    cluster.ask(&request).await
+}
+
+fn method_word(method: v1::ExaminationMethod) -> String {
+    let name = method.as_str_name();
+    name.trim_start_matches("EXAMINATION_METHOD_").to_ascii_lowercase()
+}

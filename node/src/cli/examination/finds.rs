@@ -1,0 +1,181 @@
+//! The finds of `inspection examine`. Each `--found` starts one, and the options after it describe it.
+
+use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
+use portcullis_domain::evidence::ThreatFamily;
+use portcullis_proto::v1;
+use portcullis_wire::vocabulary::encode_family;
+
+use crate::failure::Failure;
+
+/// Name, value name and help of each option.
+const OPTIONS: [(&str, &str, &str); 7] = [
+    (
+        "found",
+        "FAMILY",
+        "A find: narcotics, explosives, nuclear, weapons, people or undeclared. Repeatable",
+    ),
+    ("goods", "TEXT", "The goods that were found; required for each find"),
+    ("quantity", "NUMBER", "Their quantity, such as 12.5; with --unit"),
+    ("unit", "UNIT", "Unit of the quantity, such as kg or pieces"),
+    ("value", "AMOUNT", "Their estimated value; with --currency"),
+    ("currency", "CODE", "Currency of the value (ISO 4217), such as EUR"),
+    ("hiding-place", "TEXT", "Where they were hidden"),
+];
+
+/// The options that describe finds, in the order of the command line: a position in [`OPTIONS`], and the value.
+#[derive(Debug, Clone)]
+pub(super) struct FindArgs(Vec<(usize, String)>);
+
+impl Args for FindArgs {
+    fn augment_args(command: Command) -> Command {
+        command.args(OPTIONS.map(|(name, value, help)| {
+            let option = Arg::new(name).long(name).value_name(value).help(help);
+            option.action(ArgAction::Append).conflicts_with("nothing_found")
+        }))
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
+}
+
+impl FromArgMatches for FindArgs {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let mut given = Vec::new();
+        for (option, (name, ..)) in OPTIONS.into_iter().enumerate() {
+            let places = matches.indices_of(name).into_iter().flatten();
+            let values = matches.get_many::<String>(name).into_iter().flatten();
+            given.extend(
+                places
+                    .zip(values)
+                    .map(|(place, value)| (place, (option, value.clone()))),
+            );
+        }
+        given.sort();
+        Ok(Self(given.into_iter().map(|(_, given)| given).collect()))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+impl FindArgs {
+    /// Options before the first `--found` belong to the first find.
+    pub(super) fn finds(&self) -> Result<Vec<v1::ExaminationFind>, Failure> {
+        let mut groups: Vec<[Option<&str>; 7]> = Vec::new();
+        for (option, value) in &self.0 {
+            if groups.last().is_none_or(|last| *option == 0 && last[0].is_some()) {
+                groups.push([None; 7]);
+            }
+            let last = groups.len() - 1;
+            if groups[last][*option].replace(value).is_some() {
+                let name = format!("--{}", OPTIONS[*option].0);
+                return Err(Failure::usage(&name, format!("{name} is given twice for one find"))
+                    .next("start each find with its own --found FAMILY"));
+            }
+        }
+        groups.into_iter().map(find).collect()
+    }
+}
+
+fn find(
+    [found, goods, quantity, unit, value, currency, hiding_place]: [Option<&str>; 7],
+) -> Result<v1::ExaminationFind, Failure> {
+    let found = found.unwrap_or_default();
+    let mut families = ThreatFamily::ALL.into_iter();
+    let family = families
+        .find(|family| family.as_str().eq_ignore_ascii_case(found))
+        .ok_or_else(|| {
+            let known = ThreatFamily::ALL.map(ThreatFamily::as_str).join(", ");
+            Failure::usage("--found", format!("{found:?} is not a threat family")).next(format!("use one of: {known}"))
+        })?;
+    let lacks = |option: &str| {
+        Failure::usage(option, format!("the find of {family} lacks {option}"))
+            .next(format!("add it after --found {family}"))
+    };
+    let (quantity_thousandths, unit) = match (quantity, unit) {
+        (Some(quantity), Some(unit)) => (Some(scaled("--quantity", quantity, 3)?.unsigned_abs()), unit),
+        (None, None) => (None, ""),
+        (Some(_), None) => return Err(lacks("--unit")),
+        (None, Some(_)) => return Err(lacks("--quantity")),
+    };
+    let value = match (value, currency) {
+        (Some(value), Some(currency)) => Some(v1::Amount {
+            hundredths: scaled("--value", value, 2)?,
+            currency: currency.to_ascii_uppercase(),
+        }),
+        (None, None) => None,
+        (Some(_), None) => return Err(lacks("--currency")),
+        (None, Some(_)) => return Err(lacks("--value")),
+    };
+    Ok(v1::ExaminationFind {
+        family: encode_family(family).into(),
+        goods: goods.ok_or_else(|| lacks("--goods"))?.to_owned(),
+        quantity_thousandths,
+        unit: unit.to_owned(),
+        value,
+        hiding_place: hiding_place.unwrap_or_default().to_owned(),
+    })
+}
+
+/// A number of 0 or more, exactly, in units of its last allowed decimal place. A comma could mean two things, so it is refused.
+fn scaled(option: &str, text: &str, places: usize) -> Result<i64, Failure> {
+    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
+    let digits = format!("{whole}{fraction:0<places$}");
+    let plain = !whole.is_empty() && fraction.len() <= places && digits.bytes().all(|byte| byte.is_ascii_digit());
+    digits.parse().ok().filter(|_| plain).ok_or_else(|| {
+        let what = format!("{text:?} is not a number of at most 15 digits and {places} decimal places");
+        Failure::usage(option, what).next("use a decimal point and no thousands separator, such as 1250.5")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn finds(line: &str) -> Result<Vec<v1::ExaminationFind>, Failure> {
+        let command =
+            FindArgs::augment_args(Command::new("examine").arg(Arg::new("nothing_found").long("nothing-found")));
+        let matches = command
+            .no_binary_name(true)
+            .try_get_matches_from(line.split(' '))
+            .unwrap();
+        FindArgs::from_arg_matches(&matches).unwrap().finds()
+    }
+
+    #[test]
+    fn options_belong_to_the_find_that_they_follow() {
+        let line = "--goods pistols --found weapons --found Narcotics --goods cocaine --unit kg --quantity 12.5 --value 90.05 --currency eur";
+        let [weapons, drugs] = finds(line).unwrap().try_into().unwrap();
+        assert_eq!(
+            (&*weapons.goods, weapons.quantity_thousandths, weapons.value),
+            ("pistols", None, None)
+        );
+        assert_eq!(
+            (drugs.family(), drugs.quantity_thousandths),
+            (v1::ThreatFamily::Narcotics, Some(12_500))
+        );
+        let value = drugs.value.unwrap();
+        assert_eq!((value.hundredths, &*value.currency), (9_005, "EUR"));
+    }
+
+    #[test]
+    fn an_incomplete_or_ambiguous_find_names_its_option() {
+        for (more, option) in [
+            ("--goods b", "--goods"),
+            ("--found people", "--goods"),
+            ("--found drugs --goods b", "--found"),
+            ("--quantity 1", "--unit"),
+            ("--currency EUR", "--value"),
+            ("--unit kg --quantity 1,250", "--quantity"),
+            ("--unit kg --quantity=-1", "--quantity"),
+            ("--unit kg --quantity 99999999999999999", "--quantity"),
+            ("--currency EUR --value 1.250", "--value"),
+        ] {
+            let failure = finds(&format!("--found weapons --goods a {more}")).unwrap_err();
+            assert_eq!(failure.field.as_deref(), Some(option), "{more}");
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! The cluster's examination outcomes, for `policy outcomes` and `risk train --from-cluster`.
+
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::manifest::{Amount, GoodsItem, Manifest};
+use portcullis_domain::selection::CERTAIN_PPM;
+use portcullis_learning::risk::Examined;
+use portcullis_proto::v1;
+use portcullis_wire::vocabulary::decode_family;
+
+use super::method_word;
+use crate::cli::search::{self, Period};
+use crate::cli::words;
+use crate::client::Cluster;
+use crate::failure::Failure;
+use crate::screen::{Column, Screen};
+use crate::time;
+
+/// Visits the outcomes of a period, newest first.
+pub(in crate::cli) async fn each(
+    cluster: &Cluster,
+    period: Period,
+    mut visit: impl FnMut(v1::ExaminationOutcome) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let mut request = v1::ListOutcomesRequest {
+        since_ms: period.since,
+        until_ms: period.until,
+        page_size: 500,
+        page_token: String::new(),
+        consistency: v1::Consistency::Quorum.into(),
+    };
+    loop {
+        let page = cluster.ask(&request).await?;
+        page.outcomes.into_iter().try_for_each(&mut visit)?;
+        if page.next_page_token.is_empty() {
+            return Ok(());
+        }
+        request.page_token = page.next_page_token;
+    }
+}
+
+/// A probability in millionths as a fraction.
+pub(in crate::cli) fn probability(ppm: u32) -> f64 {
+    f64::from(ppm) / f64::from(CERTAIN_PPM)
+}
+
+/// An outcome with the parts of its manifest that risk models read.
+pub(in crate::cli) fn examined(outcome: v1::ExaminationOutcome) -> Examined {
+    let inspection = outcome.inspection.unwrap_or_default();
+    let manifest = inspection.manifest.unwrap_or_default();
+    let goods = manifest.goods.into_iter().map(|item| GoodsItem {
+        sequence: item.sequence,
+        commodity_code: item.commodity_code.into(),
+        gross_mass_g: item.gross_mass_g,
+        net_mass_g: item.net_mass_g,
+        origin: item.origin.into(),
+        amount: item.amount.map(|amount| Amount {
+            hundredths: amount.hundredths,
+            currency: amount.currency.into(),
+        }),
+        ..GoodsItem::default()
+    });
+    Examined {
+        id: inspection.number.to_string(),
+        at: Timestamp(inspection.announced_at_ms),
+        date: time::day(inspection.announced_at_ms),
+        manifest: Manifest {
+            goods: goods.collect(),
+            dispatch_country: manifest.dispatch_country.into(),
+            ..Manifest::default()
+        },
+        found: outcome
+            .found
+            .iter()
+            .flat_map(|family| decode_family("found", *family))
+            .collect(),
+        probability: probability(outcome.examination_ppm),
+    }
+}
+
+pub(in crate::cli) fn table(outcomes: &[v1::ExaminationOutcome], screen: Screen) -> String {
+    const COLUMNS: [Column<'_>; 9] = [
+        Column::key("INSPECTION"),
+        Column::key("CONTAINER"),
+        Column::main("EXAMINED"),
+        Column::extra("METHOD"),
+        Column::key("FOUND").prose(),
+        Column::main("OUTCOME"),
+        Column::main("SELECTION"),
+        Column::extra("P(SCAN)").number(),
+        Column::main("P(EXAM)").number(),
+    ];
+    if outcomes.is_empty() {
+        return "No examinations are recorded in this period.".to_owned();
+    }
+    let rows = outcomes.iter().filter_map(|outcome| {
+        let inspection = outcome.inspection.as_ref()?;
+        Some(vec![
+            format!("insp-{}", inspection.number),
+            inspection.equipment_id.clone(),
+            screen.time(outcome.examined_at_ms),
+            method_word(outcome.method()),
+            match outcome.found.is_empty() {
+                true => "nothing".to_owned(),
+                false => found(outcome).join(", "),
+            },
+            search::outcome(outcome.outcome()),
+            selection(outcome).to_owned(),
+            probability(outcome.scan_ppm).to_string(),
+            probability(outcome.examination_ppm).to_string(),
+        ])
+    });
+    screen.table(&COLUMNS, rows.collect())
+}
+
+/// The families that were found.
+pub(in crate::cli) fn found(outcome: &v1::ExaminationOutcome) -> Vec<String> {
+    outcome.found.iter().map(|family| words::family(*family)).collect()
+}
+
+/// How it was selected, in the words of an outcomes file.
+pub(in crate::cli) fn selection(outcome: &v1::ExaminationOutcome) -> &'static str {
+    if outcome.random { "random" } else { "targeted" }
+}

@@ -1,0 +1,172 @@
+//! `portcullis inspection examine`.
+
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+
+use clap::{ArgGroup, Args, ValueEnum};
+use portcullis_domain::examination::PHOTOS_MAX;
+use portcullis_domain::id::Digest;
+use portcullis_proto::v1;
+use portcullis_wire::context::Context;
+use portcullis_wire::photo::{PHOTO_BYTES_MAX, photo_format};
+use serde_json::json;
+
+use super::TargetArg;
+use super::finds::FindArgs;
+use crate::cli::args::RequestOptions;
+use crate::cli::files;
+use crate::cli::request::{context, encode, entry_text, report};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::time;
+
+/// `portcullis inspection examine`.
+#[derive(Debug, Clone, Args)]
+#[command(group = ArgGroup::new("result").required(true).args(["nothing_found", "found"]))]
+pub struct ExamineArgs {
+    #[command(flatten)]
+    target: TargetArg,
+    /// How the container was examined.
+    #[arg(long, value_enum, ignore_case = true)]
+    method: Method,
+    /// The examination found nothing.
+    #[arg(long)]
+    nothing_found: bool,
+    #[command(flatten)]
+    finds: FindArgs,
+    /// Duration of the examination.
+    #[arg(long, value_name = "N")]
+    minutes: Option<u32>,
+    /// Time of the examination, such as 2026-12-01T08:00+01:00; UTC without an offset. By default now.
+    #[arg(long, value_name = "TIME", value_parser = moment)]
+    at: Option<u64>,
+    /// Number of the new seal.
+    #[arg(long, value_name = "SEAL")]
+    new_seal: Option<String>,
+    /// Notes, kept in the personal data store. Put names of people here, not in the other options.
+    #[arg(long, value_name = "TEXT")]
+    notes: Option<String>,
+    /// Photo to attach: JPEG, PNG or WebP, at most 16 MiB. Repeatable.
+    #[arg(long = "photo", value_name = "FILE")]
+    photos: Vec<PathBuf>,
+    /// Replace the last record, for this reason. Give all finds again; time, minutes and seal are kept unless given.
+    #[arg(long, value_name = "REASON")]
+    correct: Option<String>,
+    #[command(flatten)]
+    options: RequestOptions,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum Method {
+    /// The doors were opened, and nothing was unloaded.
+    Tailgate = v1::ExaminationMethod::Tailgate as isize,
+    /// Part of the cargo was unloaded.
+    Partial = v1::ExaminationMethod::Partial as isize,
+    /// All cargo was unloaded.
+    Full = v1::ExaminationMethod::Full as isize,
+    /// A detection dog searched it.
+    Dog = v1::ExaminationMethod::Dog as isize,
+    /// Samples were taken for a laboratory.
+    Sampling = v1::ExaminationMethod::Sampling as isize,
+}
+
+fn moment(text: &str) -> Result<u64, String> {
+    time::parse(text).ok_or_else(|| "expected a time such as 2026-12-01T08:00+01:00".to_owned())
+}
+
+pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: &ExamineArgs) -> Result<Exit, Failure> {
+    let context = context(&args.options, None)?;
+    let finds = args.finds.finds()?;
+    check_room(args.photos.len())?;
+    let photos: Vec<Vec<u8>> = args
+        .photos
+        .iter()
+        .map(|file| read_photo(file))
+        .collect::<Result<_, _>>()?;
+    let inspection = args.target.number(cluster).await?;
+    // A repeated request would count the photos that it has already attached twice.
+    if !photos.is_empty() && args.options.request_id.is_none() {
+        check_room(photos.len() + super::get(cluster, inspection).await?.photos.len())?;
+    }
+    let (find_count, photo_count) = (finds.len(), photos.len());
+    let request = v1::RecordExaminationRequest {
+        context: encode(&context),
+        inspection,
+        result: Some(v1::ExaminationResult {
+            method: args.method as i32,
+            examined_at_ms: args.at,
+            minutes: args.minutes,
+            finds,
+            nothing_found: args.nothing_found,
+            new_seal: args.new_seal.clone(),
+            notes: args.notes.clone().unwrap_or_default(),
+        }),
+        correction: args.correct.clone(),
+    };
+    let applied = cluster.ask(&request).await?.applied;
+    for (at, (file, photo)) in args.photos.iter().zip(photos).enumerate() {
+        let request = v1::AddPhotoRequest {
+            context: photo_context(&context, at),
+            inspection,
+            photo: photo.into(),
+        };
+        cluster.ask(&request).await.map_err(|failure| {
+            let what = format!(
+                "the record is saved ({}), with {at} of {photo_count} photos: {}",
+                entry_text(applied),
+                failure.what
+            );
+            let again = format!(
+                "to attach the rest, repeat the command with --request-id {}",
+                context.request
+            );
+            Failure::new(failure.exit, what)
+                .field(file.display().to_string())
+                .next(again)
+        })?;
+    }
+    let corrected = args.correct.is_some();
+    let told = format!(
+        "{} the examination of insp-{inspection}: {}{}",
+        if corrected { "Corrected" } else { "Recorded" },
+        match find_count {
+            0 => "nothing found".to_owned(),
+            1 => "1 find".to_owned(),
+            count => format!("{count} finds"),
+        },
+        match photo_count {
+            0 => String::new(),
+            1 => ", 1 photo".to_owned(),
+            count => format!(", {count} photos"),
+        }
+    );
+    let more = json!({ "inspection": inspection, "finds": find_count, "photos": photo_count, "correction": corrected });
+    report(output, applied, &context, more, &told)
+}
+
+fn check_room(photos: usize) -> Result<(), Failure> {
+    if photos <= PHOTOS_MAX {
+        return Ok(());
+    }
+    let what = format!("the inspection would have {photos} photos; at most {PHOTOS_MAX} are allowed");
+    Err(Failure::usage("--photo", what).next("attach fewer photos"))
+}
+
+fn read_photo(file: &Path) -> Result<Vec<u8>, Failure> {
+    let mut bytes = Vec::new();
+    std::fs::File::open(file)
+        .and_then(|opened| opened.take(PHOTO_BYTES_MAX as u64 + 1).read_to_end(&mut bytes))
+        .map_err(|error| files::failure(file, format!("cannot read the file: {error}")))?;
+    photo_format(&bytes).map_err(|invalid| files::failure(file, invalid.reason))?;
+    Ok(bytes)
+}
+
+/// Each photo has a request id that follows from the record's, so that a repeated command attaches it once.
+fn photo_context(record: &Context, at: usize) -> Option<v1::RequestContext> {
+    let digest = Digest::of(record.request.as_str().as_bytes());
+    encode(record).map(|context| v1::RequestContext {
+        request_id: format!("photo-{}-{at}", hex::encode(&digest.0[..16])),
+        ..context
+    })
+}

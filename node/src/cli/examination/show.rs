@@ -1,0 +1,137 @@
+//! `portcullis inspection examination`.
+
+use std::path::{Path, PathBuf};
+
+use portcullis_proto::v1;
+use portcullis_wire::photo::photo_format;
+use serde_json::json;
+
+use super::method_word;
+use crate::cli::json::to_json;
+use crate::cli::{files, search, words};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::{Output, remark};
+use crate::screen::Screen;
+use crate::time;
+
+pub(super) async fn run(
+    cluster: &Cluster,
+    output: &mut Output,
+    examination: &v1::GetExaminationResponse,
+    photos_to: Option<&Path>,
+) -> Result<Exit, Failure> {
+    let saved = match photos_to {
+        Some(directory) => save_photos(cluster, examination, directory).await?,
+        None => Vec::new(),
+    };
+    let saved: Vec<String> = saved.iter().map(|file| file.display().to_string()).collect();
+    output.document(
+        || {
+            let mut json = to_json("GetExaminationResponse", examination);
+            json["photo_files"] = json!(saved);
+            json
+        },
+        |screen| text(examination, screen) + &screen.section("Saved photos", |screen| screen.bullets(&saved)),
+    )?;
+    Ok(Exit::Ok)
+}
+
+async fn save_photos(
+    cluster: &Cluster,
+    examination: &v1::GetExaminationResponse,
+    directory: &Path,
+) -> Result<Vec<PathBuf>, Failure> {
+    std::fs::create_dir_all(directory)
+        .map_err(|error| files::failure(directory, format!("cannot create the directory: {error}")))?;
+    let (inspection, mut saved) = (examination.inspection, Vec::new());
+    for (photo, number) in examination.photos.iter().zip(1_u32..) {
+        let request = v1::GetPhotoRequest {
+            inspection,
+            photo: photo.clone(),
+            consistency: v1::Consistency::Quorum.into(),
+        };
+        let photo = cluster.ask(&request).await?;
+        if photo.erased {
+            remark(format!("Photo {number} was erased."));
+            continue;
+        }
+        let extension = photo_format(&photo.content).map_or("bin", |format| format.extension);
+        let file = directory.join(format!("insp-{inspection}-photo-{number}.{extension}"));
+        files::write(&file, &photo.content)?;
+        saved.push(file);
+    }
+    Ok(saved)
+}
+
+fn text(examination: &v1::GetExaminationResponse, screen: Screen) -> String {
+    let records = &examination.records;
+    let state = match (examination.examination_due, records.is_empty()) {
+        (true, _) => "due",
+        (false, true) => "none recorded",
+        (false, false) => "recorded",
+    };
+    let mut text = screen.facts(&[
+        ("inspection", format!("insp-{}", examination.inspection)),
+        ("container", examination.equipment_id.clone()),
+        ("outcome", search::outcome(examination.outcome())),
+        ("examination", state.to_owned()),
+        ("photos", examination.photos.len().to_string()),
+    ]) + "\n";
+    for (record, number) in records.iter().zip(1..) {
+        let standing = match records.get(number) {
+            None => " (current)",
+            Some(next) if next.correction.is_some() => " (corrected)",
+            Some(_) => "",
+        };
+        text += &screen.section(&format!("Record {number}{standing}"), |screen| {
+            record_text(record, screen)
+        });
+    }
+    text
+}
+
+fn record_text(record: &v1::ExaminationVersion, screen: Screen) -> String {
+    let result = record.result.clone().unwrap_or_default();
+    let recorded = format!(
+        "{} by {}, log entry {}",
+        time::with_day(record.recorded_at_ms),
+        record.by,
+        record.entry
+    );
+    let mut facts = vec![
+        ("recorded", recorded),
+        ("correction", record.correction.clone().unwrap_or_default()),
+        ("method", method_word(result.method())),
+        ("examined", time::with_day(result.examined_at_ms())),
+        (
+            "duration",
+            result
+                .minutes
+                .map(|minutes| format!("{minutes} min"))
+                .unwrap_or_default(),
+        ),
+    ];
+    facts.extend(result.nothing_found.then(|| ("found", "nothing".to_owned())));
+    facts.extend(result.finds.iter().map(|find| ("found", find_text(find))));
+    facts.extend([
+        ("new seal", result.new_seal.unwrap_or_default()),
+        ("notes", result.notes),
+    ]);
+    screen.facts(&facts)
+}
+
+fn find_text(find: &v1::ExaminationFind) -> String {
+    let mut text = format!("{}: {}", words::family(find.family), find.goods);
+    if let Some(thousandths) = find.quantity_thousandths {
+        let number = format!("{}.{:03}", thousandths / 1000, thousandths % 1000);
+        text += &format!(", {} {}", number.trim_end_matches('0').trim_end_matches('.'), find.unit);
+    }
+    if let Some(v1::Amount { hundredths, currency }) = &find.value {
+        text += &format!(", worth {}.{:02} {currency}", hundredths / 100, hundredths % 100);
+    }
+    if !find.hiding_place.is_empty() {
+        text += &format!("; hiding place: {}", find.hiding_place);
+    }
+    text
+}
