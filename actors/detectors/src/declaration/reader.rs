@@ -248,8 +248,11 @@ impl Reader {
                 .into_iter()
                 .flatten()
                 .find_map(|parent| parent.child(name));
-            let identity = holder.and_then(|party| self.text(party, "ID").or_else(|| self.text(party, "Name")));
-            parties.extend(identity.map(|identity| (role, identity)));
+            // The identifier comes first and stands for the trader. Watch lists mostly have the name only.
+            for field in ["ID", "Name"] {
+                let identity = holder.and_then(|party| self.text(party, field));
+                parties.extend(identity.map(|identity| (role, identity)));
+            }
         }
         parties
     }

@@ -43,7 +43,7 @@ pub enum AlarmKey {
     Archive(NodeId),
     /// A node has seen signs of an attack or of misuse.
     Security(Threat),
-    /// The key of the random draw was replaced, or its rate was lowered.
+    /// The key of the random draw was replaced, or a policy lowered the scan budget, the random samples or the passive checks.
     Draw,
     /// A watch list is older than its maximum age, or unreadable.
     List(ListName),

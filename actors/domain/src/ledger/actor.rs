@@ -239,7 +239,12 @@ impl Ledger {
         at_stage(case, !self.awaits_selection(case), "selected")?;
         self.takes(lane, case)?;
         // Or a driver could turn a selected scan into a review by choosing a lane without the sensors.
-        if case.targeting.selection.as_ref().is_some_and(|one| one.draw.is_some()) {
+        if case
+            .targeting
+            .selection
+            .as_ref()
+            .is_some_and(|one| one.draw.is_some() || !one.controls.sensors.is_empty())
+        {
             self.is_able(lane, case)?;
         }
         if mutant!(LaneTakenTwice, false, lane.is_busy()) {

@@ -321,7 +321,8 @@ impl Ledger {
         check_reason(&reason)?;
         let case = self.announced(&equipment)?;
         // What has been on a lane is in the port, and leaves it through a gate. An exercise is nowhere.
-        if !is_changeable(case) || (case.passes.0 > 0 && !case.is_simulated()) {
+        let seen = !case.adjudications.is_empty() || case.targeting.found().is_some();
+        if !is_changeable(case) || seen || (case.passes.0 > 0 && !case.is_simulated()) {
             return Err(Refusal::new(
                 RefusalReason::WrongStage,
                 "equipment_id",

@@ -199,8 +199,23 @@ impl Ledger {
             .chain(further)
             .copied()
             .collect();
-        let mut equipped = self.equipped().into_iter();
-        match equipped.find(|(_, lanes)| !lanes.iter().any(|has| wanted.is_subset(has))) {
+        let mut equipped = self.equipped();
+        // A terminal without scheduled lanes has only those that containers drive up to.
+        let scheduled: BTreeSet<&TerminalId> = equipped.keys().copied().collect();
+        for lane in self
+            .lanes
+            .values()
+            .filter(|lane| !scheduled.contains(&lane.spec.terminal))
+        {
+            equipped
+                .entry(&lane.spec.terminal)
+                .or_default()
+                .insert(lane.spec.modalities().into_iter().collect());
+        }
+        match equipped
+            .into_iter()
+            .find(|(_, lanes)| !lanes.iter().any(|has| wanted.is_subset(has)))
+        {
             None => Ok(()),
             Some((terminal, _)) => Err(Refusal::new(
                 RefusalReason::LaneUnable,
@@ -225,8 +240,8 @@ impl Ledger {
 
     /// Makes a policy of the shelf the active one.
     pub(super) fn activate(&mut self, spot: Spot, policy: Digest, by: Actor, reason: String) {
+        self.note_coverage(spot, policy, &by);
         self.policy = Some(policy);
-        self.note_rates(spot, &by);
         // What was counted was compared with what another policy expects.
         self.charts.reset_all();
         self.forget_settled_drift();

@@ -132,16 +132,16 @@ impl Ledger {
     /// Whether the active policy wants a second officer.
     fn takes_two(&self, inspection: &Inspection, ruling: Ruling) -> bool {
         let concluded = inspection.conclusion.as_ref().map(|conclusion| conclusion.verdict.tier);
-        // Without a lane pass, the channel stands for the conclusion.
-        let concluded = concluded.or(inspection.targeting.channel().map(|channel| match channel {
-            Channel::Release => Tier::Release,
-            Channel::DocumentCheck | Channel::Scan => Tier::Review,
-            Channel::Examination => Tier::Exam,
-        }));
-        let policy = self.policy().map(|(_, policy)| policy);
-        concluded.zip(policy).is_some_and(|(concluded, policy)| {
-            policy.two_officers.contains(&TwoOfficers { concluded, ruling }) && self.holds(Rule::OfficersConfirm)
-        })
+        // A selection for an examination counts as that conclusion. So does any channel without a lane pass.
+        let selected = inspection.targeting.channel().and_then(|channel| match channel {
+            Channel::Examination => Some(Tier::Exam),
+            _ if concluded.is_some() => None,
+            Channel::DocumentCheck | Channel::Scan => Some(Tier::Review),
+            Channel::Release => Some(Tier::Release),
+        });
+        let pairs = self.policy().map_or(&[][..], |(_, policy)| &policy.two_officers);
+        let mut tiers = concluded.into_iter().chain(selected);
+        self.holds(Rule::OfficersConfirm) && tiers.any(|concluded| pairs.contains(&TwoOfficers { concluded, ruling }))
     }
 
     pub(super) fn first_ruling(&self, by: &Principal, ruling: Ruling, reason: String, salt: [u8; 16]) -> FirstRuling {

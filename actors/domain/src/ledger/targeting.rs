@@ -19,7 +19,7 @@ use crate::freight::equipment::EquipmentId;
 use crate::log::command::{Summary, TargetingCommand};
 use crate::screening::inspection::Inspection;
 use crate::screening::privacy::PrivacyRetention;
-use crate::screening::selection::{Budget, Day, Hold, Selection};
+use crate::screening::selection::{Budget, Day, Hold, Selection, SelectionPolicy};
 use crate::screening::targeting::{Action, DrawKey, Request, RuleRecord, WatchList};
 
 /// A withdrawn container keeps its draw and its controls for this long, in milliseconds: 90 days.
@@ -35,8 +35,8 @@ pub(super) struct Targets {
     holds: OrdMap<EquipmentId, Arc<Hold>>,
     requests: OrdMap<Action, Request>,
     key: Option<DrawKey>,
-    /// The random shares of the last selective policy: both together, and that for examination.
-    rates: (u32, u32),
+    /// The selection section of the last policy that had one.
+    section: Option<SelectionPolicy>,
     budget: Budget,
     today: Day,
     earlier_day: Day,
@@ -48,7 +48,7 @@ pub(super) struct Targets {
 }
 
 canonical!(struct Targets {
-    rules, lists, holds, requests, key, rates, budget, today, earlier_day, carried, withdrawals, legal_holds, retention
+    rules, lists, holds, requests, key, section, budget, today, earlier_day, carried, withdrawals, legal_holds, retention
 });
 
 /// The selection of a withdrawn announcement, which the next announcement of the container inherits.

@@ -12,7 +12,9 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::Digest;
 use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::outcome::{Answer, RefusalReason};
+use portcullis_domain::policy::Policy;
 use portcullis_domain::privacy::PrivacyRetention;
+use portcullis_domain::ruling::TwoOfficers;
 use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::selection::{CERTAIN_PPM, Channel, Ground, Inputs, ListHit, SelectionPolicy};
 use portcullis_domain::targeting::{Action, ListVersion};
@@ -190,7 +192,58 @@ fn a_waiver_takes_two_officers_and_lapses_when_the_selection_changes() {
     assert_eq!(port.stage(BOX), Stage::Queued);
     assert_eq!(port.approve("ana", &waive), Ok(Answer::Done));
     assert_eq!(port.settle(BOX), Stage::Released);
+    port.amend(BOX, "EC").unwrap();
+    assert_eq!(
+        port.settle(BOX),
+        Stage::Queued,
+        "the waiver was for another declaration"
+    );
     port.check();
+}
+
+#[test]
+fn a_find_cannot_be_withdrawn_or_released_alone_by_way_of_a_scan() {
+    let mut port = Port::without_budget();
+    port.adopt(Policy {
+        two_officers: vec![TwoOfficers::LETTING_GO],
+        ..policy(Some(SelectionPolicy::with_budget(0)))
+    });
+    port.announce(BOX, "DE");
+    port.refer(BOX, Channel::Examination).unwrap();
+    port.examine(BOX, true).unwrap();
+    port.refer(BOX, Channel::Scan).unwrap();
+    assert_eq!(port.withdraw(BOX), Err(RefusalReason::WrongStage));
+    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::UnderReview));
+    assert!(port.rule(BOX, Ruling::Release).is_err());
+}
+
+#[test]
+fn a_correction_to_a_find_holds_a_released_container() {
+    let mut port = Port::without_budget();
+    port.announce(BOX, "DE");
+    port.refer(BOX, Channel::Examination).unwrap();
+    port.examine(BOX, false).unwrap();
+    port.rule(BOX, Ruling::Release).unwrap();
+    let correct = TargetingCommand::RecordExamination {
+        inspection: port.case(BOX).no,
+        examination: examination(true),
+        correction: Some("laboratory result".to_owned()),
+        closed: None,
+    };
+    port.targeting("ben", correct).unwrap();
+    assert_eq!(
+        (port.stage(BOX), port.leaves.last().unwrap().event.clearance()),
+        (Stage::Held, Some(false))
+    );
+    port.check();
+}
+
+#[test]
+fn a_port_in_service_that_stops_scanning_everything_raises_an_alarm() {
+    let mut port = Port::new(None);
+    port.announce(BOX, "DE");
+    port.adopt(policy(Some(SelectionPolicy::with_budget(50_000))));
+    assert!(port.ledger.alarms().stands(&AlarmKey::Draw));
 }
 
 #[test]

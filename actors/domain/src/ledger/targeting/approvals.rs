@@ -158,6 +158,7 @@ impl Ledger {
         }
         let lane = always || !selection.passive.is_empty();
         let moves = case.is_waiting() || case.is_on_documents();
-        Ok(moves.then(|| self.first_stage(case, lane, false, targeting.is_on_hold())))
+        let seen = case.passes.0 > 0 || !case.adjudications.is_empty() || targeting.found().is_some();
+        Ok(moves.then(|| self.first_stage(case, lane, seen, targeting.is_on_hold())))
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::{CARRIED_MS, Carried};
-use crate::base::id::{InspectionNo, RuleNo, Timestamp};
+use crate::base::id::{Digest, InspectionNo, RuleNo, Timestamp};
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
@@ -181,9 +181,13 @@ impl Ledger {
     pub(in crate::ledger) fn carry_selection(&mut self, no: InspectionNo, at: Timestamp) {
         mutant!(DrawsAgain, return);
         let case = self.cases.get(no).filter(|case| !case.is_simulated());
-        let Some((case, selection)) = case.and_then(|case| Some((case, case.targeting.selection.clone()?))) else {
+        let Some((case, mut selection)) = case.and_then(|case| Some((case, case.targeting.selection.clone()?))) else {
             return;
         };
+        // Neither a waiver nor a dispute ends with the announcement.
+        let controls = &mut Arc::make_mut(&mut selection).controls;
+        controls.add(&case.targeting.suspended);
+        controls.review |= super::select::is_disputed(case);
         let targets = &mut self.targets;
         let carried = Carried {
             inspection: no,
@@ -210,15 +214,25 @@ impl Ledger {
         self.targets.holds.remove(equipment);
     }
 
-    /// Raises an alarm if the policy that became active draws fewer containers than the last selective one did.
-    pub(in crate::ledger) fn note_rates(&mut self, spot: Spot, by: &Actor) {
-        let Some(section) = self.policy().and_then(|(_, policy)| policy.selection.as_ref()) else {
+    /// Raises an alarm if the policy that is becoming active selects fewer containers than the port did (P15).
+    pub(in crate::ledger) fn note_coverage(&mut self, spot: Spot, policy: Digest, by: &Actor) {
+        let Some(new) = self.policies.get(&policy).and_then(|policy| policy.selection.clone()) else {
             return;
         };
-        let rates = (section.random_ppm(), section.random_examination_ppm);
-        let earlier = std::mem::replace(&mut self.targets.rates, rates);
-        if rates.0 < earlier.0 || rates.1 < earlier.1 {
-            let detail = format!("the policy of entry {} lowers the rate of the random draw", spot.entry);
+        let in_service = self.closed > 0 || self.cases.len() > 0;
+        let scanned_all = in_service && self.policy().is_some_and(|(_, policy)| policy.selection.is_none());
+        let lower = self.targets.section.as_ref().is_some_and(|old| {
+            new.budget_ppm < old.budget_ppm
+                || new.random_ppm() < old.random_ppm()
+                || new.random_examination_ppm < old.random_examination_ppm
+                || old.passive.iter().any(|one| !new.passive.contains(one))
+        });
+        self.targets.section = Some(new);
+        if scanned_all || lower {
+            let detail = format!(
+                "the policy of entry {} lowers the scan budget, the random samples or the passive checks",
+                spot.entry
+            );
             self.alarms.raise(AlarmKey::Draw, spot.entry, spot.at, detail);
             if let Actor::External { principal, .. } = by {
                 self.involve(AlarmKey::Draw, &[principal]);

@@ -19,7 +19,7 @@ use crate::screening::selection::{
     manifest_risk,
 };
 use crate::screening::targeting::Evaluation;
-use crate::sensing::evidence::Weights;
+use crate::sensing::evidence::{Modality, Weights};
 
 /// A selection while grounds are added to it.
 struct Draft {
@@ -206,6 +206,9 @@ impl Ledger {
                 draft.add(Ground::Carried(*inspection), &selection.controls);
             }
         }
+        if awaited {
+            draft.require(&case.targeting.suspended);
+        }
         match &policy.selection {
             Some(section) if awaited => draft.selection.passive.clone_from(&section.passive),
             _ if awaited => draft.add(Ground::Everything, &Controls::of(Channel::Scan)),
@@ -224,7 +227,14 @@ impl Ledger {
         let (review, scan) = (Controls::of(Channel::DocumentCheck), Controls::of(Channel::Scan));
         for (no, rule) in self.rules().filter(|(_, rule)| rule.is_active(self.now)) {
             match rule.spec.condition.evaluate(case) {
-                Evaluation::Match => draft.add(Ground::Rule(no), &rule.spec.controls()),
+                Evaluation::Match => {
+                    // Or it would wait for ever for a lane that has the sensors of several rules.
+                    let controls = match self.can_scan(case, policy, &draft.selection, &rule.spec.sensors) {
+                        true => rule.spec.controls(),
+                        false => Controls::of(Channel::Examination),
+                    };
+                    draft.add(Ground::Rule(no), &controls);
+                }
                 // Or leaving a field out would evade the rule.
                 Evaluation::Unknown(_) if rule.spec.review_unknown => draft.add(Ground::RuleUnknown(no), &review),
                 Evaluation::Unknown(_) | Evaluation::NoMatch => {}
@@ -242,7 +252,7 @@ impl Ledger {
         if inputs.unscreened {
             draft.add(Ground::Unscreened, &review);
         }
-        if case.conclusion.is_some() || draft.selection.scan_ppm == CERTAIN_PPM {
+        if case.conclusion.is_some() || (draft.selection.controls.scan && draft.selection.scan_ppm == CERTAIN_PPM) {
             return;
         }
         if self.hold_on(&case.equipment).is_some() {
@@ -250,6 +260,18 @@ impl Ledger {
         } else if self.awaits_selection(case) && self.is_held_by_documents(case, policy) {
             draft.add(Ground::Manifest, &scan);
         }
+    }
+
+    /// Whether a lane of its terminal has these further sensors, along with all that the container needs already.
+    fn can_scan(&self, case: &Inspection, policy: &Policy, selection: &Selection, further: &[Modality]) -> bool {
+        let required = required_of(policy, &case.manifest).map(|one| &one.modality);
+        let needs: Vec<_> = required
+            .chain(&selection.passive)
+            .chain(&selection.controls.sensors)
+            .chain(further)
+            .collect();
+        let mut lanes = self.lanes.values().filter(|lane| lane.spec.terminal == case.terminal);
+        further.is_empty() || lanes.any(|lane| needs.iter().all(|need| lane.spec.modalities().contains(need)))
     }
 
     /// Whether the manifest and the findings alone would keep a container from being released.
@@ -377,7 +399,6 @@ impl Ledger {
 
     /// The stage of a container without a conclusion that needs these controls.
     pub(super) fn first_stage(&self, case: &Inspection, lane: bool, review: bool, held: bool) -> Stage {
-        let disputed = [FindingCode::GoodsDiffer, FindingCode::GoodsLate];
         if lane || case.second_look.is_some() {
             match case.ready_at <= self.now {
                 true => Stage::Queued,
@@ -385,12 +406,18 @@ impl Ledger {
             }
         } else if held {
             Stage::Held
-        } else if review || case.findings.iter().any(|one| disputed.contains(&one.code)) {
+        } else if review || is_disputed(case) {
             Stage::UnderReview
         } else {
             Stage::Released
         }
     }
+}
+
+/// Whether declarations about a container contradict each other.
+pub(super) fn is_disputed(case: &Inspection) -> bool {
+    let mut codes = case.findings.iter().map(|finding| finding.code);
+    codes.any(|code| matches!(code, FindingCode::GoodsDiffer | FindingCode::GoodsLate))
 }
 
 /// Whether the conclusion of a container rests on every sensor that a scan with these controls needs.

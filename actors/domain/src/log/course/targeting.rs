@@ -27,7 +27,9 @@ impl Inspection {
             ) => {
                 targeting.selection = Some(selection);
                 targeting.selected = Some((spot.entry, spot.at));
-                targeting.stale = false;
+                if std::mem::take(&mut targeting.stale) {
+                    (targeting.waived, targeting.suspended) = Default::default();
+                }
                 targeting.review_due |= added.review;
                 targeting.examination_due |= added.examine;
                 mutant!(SelectionLowered, targeting.examination_due = added.examine);
@@ -68,6 +70,10 @@ impl Inspection {
                 Actor::External { principal, .. },
             ) => {
                 targeting.examination_due &= correction.is_some();
+                let turned_into_find = targeting.found() == Some(false) && !examination.finds.is_empty();
+                if turned_into_find && self.stage == Stage::Released {
+                    self.stage = Stage::Held;
+                }
                 targeting.examinations.push(Arc::new(ExaminationRecord {
                     examination,
                     correction,
@@ -86,6 +92,7 @@ impl Inspection {
         match action {
             Action::Waive { .. } => {
                 if let Some(selection) = targeting.selection.as_mut().map(Arc::make_mut) {
+                    targeting.suspended.add(&selection.controls);
                     selection.controls = Controls {
                         scan: selection.grounds.contains(&Ground::Everything),
                         ..Controls::default()

@@ -282,6 +282,11 @@ impl Event {
             Self::Concluded { verdict, .. } => Some(verdict.tier == Tier::Release),
             Self::Adjudicated { ruling, .. } | Self::Ruled { ruling, .. } => Some(*ruling == Ruling::Release),
             Self::Selected { stage, .. } | Self::Approved { stage: Some(stage), .. } => Some(*stage == Stage::Released),
+            Self::ExaminationRecorded {
+                examination,
+                found_before: Some(false),
+                ..
+            } if !examination.finds.is_empty() => Some(false),
             Self::HoldPlaced {
                 inspection: Some(_), ..
             }

@@ -11,7 +11,7 @@ use crate::screening::examination::ExaminationRecord;
 use crate::screening::fusion::{Reason, Verdict};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Policy, Requirement, Scope, Tier};
-use crate::sensing::evidence::Modality;
+use crate::sensing::evidence::{Modality, ThreatFamily};
 
 /// What targeting knows about an inspection. It is empty before cluster version 3.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -30,6 +30,8 @@ pub struct Targeting {
     pub examination_due: bool,
     /// Two officers have waived controls.
     pub waived: bool,
+    /// The waived controls. They apply again if the declaration changes.
+    pub(crate) suspended: Controls,
     /// Examination records and their corrections, oldest first. The last one counts.
     pub examinations: Vec<Arc<ExaminationRecord>>,
     /// Commitments to the photos of its examinations.
@@ -41,7 +43,8 @@ pub struct Targeting {
 }
 
 canonical!(struct Targeting {
-    selection, selected, stale, hold, review_due, examination_due, waived, examinations, photos, dismissed, concluded_under
+    selection, selected, stale, hold, review_due, examination_due, waived, suspended, examinations, photos,
+    dismissed, concluded_under
 });
 
 /// What targeting adds to the policy for a conclusion.
@@ -157,6 +160,24 @@ impl Inspection {
             .as_ref()
             .map(|one| one.verdict.without_outstanding().tier);
         let held_by_scan = by_evidence == Some(Tier::Exam);
+        let nuclear = |reason: &Reason| {
+            matches!(
+                reason,
+                Reason::Score {
+                    family: ThreatFamily::Nuclear,
+                    tier: Tier::Exam,
+                    ..
+                } | Reason::Found {
+                    code: FindingCode::NeutronAlarm,
+                    ..
+                }
+            )
+        };
+        // A radiation alarm does not depend on the selection where every container passes a portal.
+        let mut reasons = self.conclusion.iter().flat_map(|one| &one.verdict.reasons);
+        if selection.passive.contains(&Modality::Radiation) && reasons.any(nuclear) {
+            return CERTAIN_PPM;
+        }
         let by_officer = self.targeting.found().is_some() && selection.drawn() != Some(Channel::Examination);
         match held_by_scan || by_officer {
             true if selection.controls.scan => selection.scan_ppm.max(selection.examine_ppm),
