@@ -45,7 +45,8 @@ pub use origin::{Origin, Setting};
 pub use overlay::{OTHER_VARIABLES, environment};
 pub use peer_address::PeerAddress;
 pub use policy_file::{
-    PolicyFile, PolicyFileError, all_detectors_policy, policy_from_toml, policy_to_toml, shipped_models,
+    PolicyFile, PolicyFileError, all_detectors_policy, percent_to_ppm, policy_from_toml, policy_to_toml,
+    selective_policy, shipped_models,
 };
 pub use reference::reference;
 pub use shape::{lanes_to_toml, to_toml};

@@ -34,6 +34,14 @@
 //! [exchange_rates]                   # may be left out
 //! base = "EUR"
 //! rates = [{ currency = "USD", from = 2026-01-01, to = 2026-01-31, per_base = 1.08 }]
+//! [selection]                        # which containers are scanned; without it, all are. Only `budget` is required
+//! budget = 5.0                       # percent of all containers, including both random samples
+//! random_scan = 0.5
+//! random_examination = 0.5
+//! passive = ["radiation"]            # sensors that every container passes
+//! check_from = 9000                  # milli-decibans above the base rate; likewise scan_from and examine_from
+//! find_rate = 10.0                   # percent of examinations that find something
+//! history = 1000                     # thousandths of the weight of a trader's history that count
 //! [watch]                            # for drift; may be left out. Micro-nats are millionths of a natural logarithm of odds
 //! shift_permille = 250               # of a deviation
 //! limit = 14150000                   # micro-nats
@@ -57,6 +65,7 @@
 
 mod exchange_rates;
 mod look_again;
+mod selection;
 mod watch;
 
 use std::collections::BTreeMap;
@@ -76,6 +85,8 @@ use thiserror::Error;
 
 use exchange_rates::RatesEntry;
 use look_again::LookAgainEntry;
+use selection::SelectionEntry;
+pub use selection::percent_to_ppm;
 use watch::WatchEntry;
 
 /// What a scope that names a commodity begins with.
@@ -84,7 +95,10 @@ const COMMODITY: &str = "hs:";
 /// The policy that ships for lanes with every detector; it was learned on simulated lanes.
 const ALL_DETECTORS: &str = include_str!("../policies/all-detectors.toml");
 
-/// Its models: what rates manifests for narcotics, and what weighs X-ray images.
+/// The same with a scan budget of 5 %.
+const SELECTIVE: &str = include_str!("../policies/selective.toml");
+
+/// Their models: what rates manifests for narcotics, and what weighs X-ray images.
 const NARCOTICS: &[u8] = include_bytes!("../models/narcotics.model");
 const UNDECLARED: &[u8] = include_bytes!("../models/undeclared.model");
 const IMAGES: &[u8] = include_bytes!("../models/images.model");
@@ -143,6 +157,8 @@ pub struct PolicyFile {
     watch: Option<WatchEntry>,
     #[serde(skip_serializing_if = "Option::is_none")]
     exchange_rates: Option<RatesEntry>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    selection: Option<SelectionEntry>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -299,6 +315,7 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
             .transpose()?,
         look_again: file.look_again.as_ref().map(LookAgainEntry::read).transpose()?,
         exchange_rates: file.exchange_rates.as_ref().map(RatesEntry::read).transpose()?,
+        selection: file.selection.as_ref().map(SelectionEntry::read).transpose()?,
         name: file.name,
     };
     policy
@@ -314,6 +331,14 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
 /// Never in a build whose tests pass.
 pub fn all_detectors_policy() -> Result<Policy, PolicyFileError> {
     policy_from_toml(ALL_DETECTORS)
+}
+
+/// The shipped selective policy: it scans 5 % of containers, and decides those like [`all_detectors_policy`].
+///
+/// # Errors
+/// Never in a build whose tests pass.
+pub fn selective_policy() -> Result<Policy, PolicyFileError> {
+    policy_from_toml(SELECTIVE)
 }
 
 /// The learned models that ship, which the shipped policy names by digest. They were learned from declarations and images of the
@@ -338,6 +363,7 @@ impl From<&Policy> for PolicyFile {
             passes_max: policy.passes_max,
             image_model: policy.image_model.map(|model| model.to_string()),
             exchange_rates: policy.exchange_rates.as_ref().map(RatesEntry::from),
+            selection: policy.selection.as_ref().map(SelectionEntry::from),
             look_again: policy.look_again.map(LookAgainEntry::from),
             required: policy
                 .required

@@ -25,6 +25,16 @@ impl Estimate {
         Self::wilson(hits as f64 / (trials as f64).max(1.0), trials as f64)
     }
 
+    /// The same share with the exact interval of Clopper and Pearson (Biometrika 26 (1934) 404), which also holds for a few hits.
+    pub fn exact(hits: u64, trials: u64) -> Self {
+        let hits = hits.min(trials);
+        Self {
+            value: hits as f64 / (trials as f64).max(1.0),
+            low: 1.0 - exact_upper_end(trials - hits, trials),
+            high: exact_upper_end(hits, trials),
+        }
+    }
+
     fn wilson(share: f64, trials: f64) -> Self {
         if trials <= 0.0 {
             return Self {
@@ -48,6 +58,25 @@ impl Estimate {
     pub fn agrees_with(&self, other: &Self) -> bool {
         (self.low..=self.high).contains(&other.value) || (other.low..=other.high).contains(&self.value)
     }
+}
+
+/// The share at which at most `hits` in `trials` have a probability of 2.5 %.
+fn exact_upper_end(hits: u64, trials: u64) -> f64 {
+    if hits == trials {
+        return 1.0;
+    }
+    let (mut low, mut high) = (0.0, 1.0);
+    for _ in 0..50 {
+        let share = f64::midpoint(low, high);
+        let mut log_term = trials as f64 * libm::log1p(-share);
+        let mut at_most = libm::exp(log_term);
+        for count in 1..=hits {
+            log_term += libm::log((trials - count + 1) as f64 / count as f64 * share / (1.0 - share));
+            at_most += libm::exp(log_term);
+        }
+        *(if at_most > 0.025 { &mut low } else { &mut high }) = share;
+    }
+    high
 }
 
 /// A weighted share in the making.
@@ -113,6 +142,19 @@ impl Tally {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn exact_intervals_are_those_of_clopper_and_pearson() {
+        for (hits, trials, expected) in [
+            (10, 100, "0.0490 0.1762"),
+            (0, 10, "0.0000 0.3085"),
+            (10, 10, "0.6915 1.0000"),
+            (0, 0, "0.0000 1.0000"),
+        ] {
+            let rate = Estimate::exact(hits, trials);
+            assert_eq!(format!("{:.4} {:.4}", rate.low, rate.high), expected);
+        }
+    }
 
     #[test]
     fn an_interval_is_wilsons_and_weights_count_for_what_they_know() {

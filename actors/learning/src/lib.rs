@@ -12,6 +12,7 @@
 //! - [`risk`]: which declared goods items are fraud, from past outcomes
 //! - [`scan_file`]: X-ray images in TIFF, PNG, JPEG and PGM files, as strips for the interpreter
 //! - [`schedule`]: how long containers wait for lanes, by our planner and by simpler ways
+//! - [`selection`]: what a scan budget finds in past declarations
 //! - [`world`]: ports with known statistics, to learn and to measure in
 
 pub mod binormal;
@@ -32,6 +33,7 @@ pub mod risk;
 pub mod scan_file;
 pub mod schedule;
 pub mod screening;
+pub mod selection;
 mod table;
 pub mod world;
 

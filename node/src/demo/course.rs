@@ -12,6 +12,8 @@ pub(super) struct Course {
     next: u64,
     announced: BTreeMap<u64, String>,
     concluded: BTreeSet<u64>,
+    /// Inspections that their selection has decided, without a lane and so without a conclusion.
+    on_documents: BTreeSet<u64>,
     double_concluded: u64,
     double_assigned: u64,
     on_lane: BTreeMap<u64, u32>,
@@ -59,7 +61,15 @@ impl Course {
             ("evidence_recorded", Some(no), _) => {
                 self.complete_at.insert(no, event.at_ms);
             }
+            ("selected", Some(no), _) => {
+                if event.decided.is_some() && !self.concluded.contains(&no) {
+                    self.on_documents.insert(no);
+                } else {
+                    self.on_documents.remove(&no);
+                }
+            }
             ("concluded", Some(no), _) => {
+                self.on_documents.remove(&no);
                 self.double_concluded += u64::from(!self.concluded.insert(no));
                 if let Some(complete) = self.complete_at.remove(&no) {
                     self.latencies_ms.push(event.at_ms.saturating_sub(complete));
@@ -100,14 +110,14 @@ impl Course {
         self.concluded.len()
     }
 
-    /// Inspections that were announced and have no conclusion.
-    fn unconcluded(&self) -> impl Iterator<Item = u64> {
-        self.announced.keys().copied().filter(|no| !self.concluded.contains(no))
+    /// How many inspections have a conclusion or need none.
+    pub(super) fn decided(&self) -> usize {
+        self.concluded.len() + self.on_documents.len()
     }
 
-    /// How many of them there are.
+    /// How many inspections were announced and are not decided.
     pub(super) fn open(&self) -> usize {
-        self.unconcluded().count()
+        self.announced().saturating_sub(self.decided())
     }
 
     /// Containers that were to be looked at again before anybody decided.
@@ -168,7 +178,7 @@ mod tests {
                 inspections: inspections.to_vec(),
                 equipment: "X".to_owned(),
                 lane: *lane,
-                claimed: false,
+                ..Happened::default()
             };
             course.take_in(&happened).unwrap();
         }
@@ -230,8 +240,7 @@ mod tests {
             kind: "announced".to_owned(),
             inspections: vec![1],
             equipment: "X".to_owned(),
-            lane: None,
-            claimed: false,
+            ..Happened::default()
         };
         assert!(course.take_in(&again).is_ok());
         assert_eq!(course.announced(), 1);

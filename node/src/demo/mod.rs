@@ -9,6 +9,7 @@ mod pace;
 mod progress;
 mod report;
 mod run;
+mod selective;
 
 pub(crate) use cluster::{Blueprint, Cluster};
 pub use cluster::{default_dir, key_file};

@@ -36,7 +36,7 @@ impl Progress {
 
     /// Shows how things stand `elapsed` after the start.
     pub(super) fn show(&mut self, course: &Course, speed: f64, elapsed: Duration) {
-        let concluded = course.concluded() as u64;
+        let concluded = course.decided() as u64;
         let since = elapsed.saturating_sub(self.last.1);
         if since >= Duration::from_secs(2) {
             self.per_minute = (concluded - self.last.0) as f64 * 60.0 / since.as_secs_f64();

@@ -7,6 +7,7 @@ use portcullis_proto::v1 as pb;
 use serde::Serialize;
 
 use super::course::Course;
+use super::selective::SelectionReport;
 
 /// What a demo prints at its end. Field names are part of the command's interface.
 #[derive(Debug, Serialize)]
@@ -21,6 +22,9 @@ pub(super) struct Report {
     /// SHA-256 over the sorted lines "container tier scores".
     pub(super) decisions_sha256: String,
     pub(super) truth: Truth,
+    /// With a scan budget only.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) selection: Option<SelectionReport>,
     pub(super) replicas: Vec<ReplicaState>,
     pub(super) replicas_agree: bool,
     pub(super) fenced_commands: u64,
@@ -40,6 +44,9 @@ pub(super) struct Report {
 pub(super) struct Containers {
     pub(super) announced: usize,
     pub(super) concluded: usize,
+    /// Decided by their selection, without a conclusion; with a scan budget only.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) on_documents: Option<usize>,
     pub(super) lost: usize,
     pub(super) double_concluded: u64,
     pub(super) double_assigned: u64,
@@ -146,10 +153,12 @@ impl Report {
     /// For people.
     pub(super) fn text(&self) -> String {
         let containers = &self.containers;
+        let on_documents = containers.on_documents.map(|count| format!(", {count} on documents"));
         let mut text = format!(
-            "containers   {} announced, {} concluded, {} lost, {} concluded twice, {} assigned twice\n",
+            "containers   {} announced, {} concluded{}, {} lost, {} concluded twice, {} assigned twice\n",
             containers.announced,
             containers.concluded,
+            on_documents.unwrap_or_default(),
             containers.lost,
             containers.double_concluded,
             containers.double_assigned
@@ -176,6 +185,7 @@ impl Report {
             self.truth.honest[1],
             self.truth.honest[2]
         );
+        text.extend(self.selection.as_ref().map(SelectionReport::text));
         for replica in &self.replicas {
             text += &format!(
                 "node {}       {} commands, {} log entries, root {}\n",

@@ -7,10 +7,10 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use portcullis_config::{PortClock, all_detectors_policy, shipped_models};
+use portcullis_config::{PortClock, all_detectors_policy, selective_policy, shipped_models};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::policy::Tier;
+use portcullis_domain::policy::{Policy, Tier};
 use portcullis_proto::v1 as pb;
 use portcullis_server::clock::{PortTime, unix_ms};
 use portcullis_simulator::Assessment;
@@ -23,6 +23,7 @@ use super::fault::{Injected, inject};
 use super::pace::choose_speed;
 use super::progress::Progress;
 use super::report::{Containers, Latency, Report, Truth, decisions, replica};
+use super::selective::Selective;
 use crate::certificates::Certificates;
 use crate::cli::{Cargo, DemoArgs, Format, Sensors};
 use crate::simulated_port::{Nodes, Port, announce_all, follow, start_devices};
@@ -104,6 +105,7 @@ struct Demo<'a> {
     nodes: Nodes,
     clock: PortTime,
     course: Course,
+    selective: Option<Selective>,
     faults: Vec<crate::cli::FaultSpec>,
     injected: Vec<Injected>,
     restarts: Vec<(u64, Instant)>,
@@ -126,6 +128,7 @@ impl<'a> Demo<'a> {
             nodes,
             clock: PortTime::new(clock),
             course: Course::default(),
+            selective: args.scan_budget.map(Selective::new),
             faults,
             injected: Vec::new(),
             restarts: Vec::new(),
@@ -155,6 +158,9 @@ impl<'a> Demo<'a> {
                 event = events.recv() => {
                     let event = event.context("the event stream ended")?;
                     self.course.take_in(&event).map_err(|gap| anyhow::anyhow!("{gap}"))?;
+                    if let Some(selective) = &mut self.selective {
+                        selective.take_in(&event, &self.port);
+                    }
                     for injected in &mut self.injected {
                         injected.notice(&event);
                     }
@@ -162,15 +168,16 @@ impl<'a> Demo<'a> {
                 _ = ticks.tick() => {
                     self.progress.show(&self.course, self.clock.rate.speed, started.elapsed());
                     self.restart_ended()?;
+                    self.collect_examinations()?;
                     self.break_and_heal().await?;
                     self.judge_drills(false).await;
                 }
             }
-            if self.course.concluded() > advanced.0 {
-                advanced = (self.course.concluded(), Instant::now());
+            if self.course.decided() > advanced.0 {
+                advanced = (self.course.decided(), Instant::now());
             }
-            let done = wanted.is_some_and(|wanted| self.course.concluded() >= wanted) && self.healed();
-            if done && self.args.until_done {
+            let done = wanted.is_some_and(|wanted| self.course.decided() >= wanted) && self.healed();
+            if done && self.args.until_done && self.selective.as_ref().is_none_or(Selective::is_idle) {
                 break;
             }
             if self.args.until_done && advanced.1.elapsed() > STALLED_AFTER {
@@ -220,18 +227,32 @@ impl<'a> Demo<'a> {
     }
 
     /// The policy that a new cluster starts with knows only the basic detectors; lanes with all of them get one that was
-    /// learned for them, before the first container comes.
+    /// learned for them, before the first container comes. A scan budget adds a selection section to either.
     async fn choose_policy(&self) -> anyhow::Result<()> {
-        if self.args.sensors == Sensors::Basic {
-            return Ok(());
+        let selection = self.selective.as_ref().map(|selective| selective.section.clone());
+        let (policy, reason) = match (self.args.sensors, &selection) {
+            (Sensors::Basic, None) => return Ok(()),
+            (Sensors::Basic, Some(_)) => (Policy::first(), "the demo has a scan budget"),
+            (Sensors::All, None) => (all_detectors_policy()?, "the lanes have every detector"),
+            (Sensors::All, Some(_)) => (selective_policy()?, "the demo has a scan budget"),
+        };
+        if self.args.sensors == Sensors::All {
+            for model in shipped_models() {
+                let refused = self.nodes.add_model(model).await;
+                refused.context("adding the manifest model")?;
+            }
         }
-        let policy = all_detectors_policy().context("the policy that ships for lanes with every detector")?;
-        for model in shipped_models() {
-            let refused = self.nodes.add_model(model).await;
-            refused.context("adding the manifest model")?;
+        let refused = self.nodes.activate(&Policy { selection, ..policy }, reason).await;
+        refused.context("activating the demo's policy")
+    }
+
+    /// A refused examination fails a demo that reports. In an open-ended one, a person may have been faster.
+    fn collect_examinations(&mut self) -> anyhow::Result<()> {
+        match self.selective.as_mut().map_or(Ok(()), Selective::collect) {
+            Err(error) if !self.args.until_done => self.progress.say(&format!("{error:#}")),
+            other => other?,
         }
-        let refused = self.nodes.activate(&policy, "the lanes have every detector").await;
-        refused.context("activating the policy for lanes with every detector")
+        Ok(())
     }
 
     /// Waits until every node is part of the cluster again: one that was paused first has to learn that it was given up, and
@@ -348,7 +369,7 @@ impl<'a> Demo<'a> {
         let Some(due) = self.faults.last().copied() else {
             return Ok(());
         };
-        if self.course.concluded() * 100 < total * usize::from(due.at_percent) {
+        if self.course.decided() * 100 < total * usize::from(due.at_percent) {
             return Ok(());
         }
         let Ok(status) = self.nodes.status().await else {
@@ -384,7 +405,8 @@ impl<'a> Demo<'a> {
             containers: Containers {
                 announced: self.course.announced(),
                 concluded: self.course.concluded(),
-                lost: planned - self.course.concluded().min(planned),
+                on_documents: (self.selective.as_ref()).map(|_| self.course.decided() - self.course.concluded()),
+                lost: planned - self.course.decided().min(planned),
                 double_concluded: self.course.double_concluded(),
                 double_assigned: self.course.double_assigned(),
                 second_looks: self.course.second_looks(),
@@ -396,6 +418,7 @@ impl<'a> Demo<'a> {
                 threats: assessment.threats,
                 order: ["release", "review", "exam"],
             },
+            selection: (self.selective.as_ref()).map(|selective| selective.report(&inspections, &self.port)),
             replicas,
             replicas_agree,
             fenced_commands: status.fenced_commands,
@@ -440,7 +463,15 @@ fn tier_of(inspections: &[pb::Inspection], equipment: &EquipmentId) -> Option<Ti
     let inspection = inspections
         .iter()
         .find(|inspection| inspection.equipment_id == equipment.as_str())?;
-    match inspection.conclusion.as_ref()?.tier() {
+    let Some(conclusion) = &inspection.conclusion else {
+        return match inspection.stage() {
+            pb::Stage::Released => Some(Tier::Release),
+            pb::Stage::UnderReview => Some(Tier::Review),
+            pb::Stage::Held => Some(Tier::Exam),
+            _ => None,
+        };
+    };
+    match conclusion.tier() {
         pb::Tier::Release => Some(Tier::Release),
         pb::Tier::Review => Some(Tier::Review),
         pb::Tier::Exam => Some(Tier::Exam),

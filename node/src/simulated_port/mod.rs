@@ -5,12 +5,14 @@
 //! | `lanes` | lane definitions and device keys |
 //! | `device` | lane controllers and detectors that attach over gRPC and sign their readings |
 //! | `terminal` | the terminal operating system, which announces containers |
+//! | `officer` | records examinations from the ground truth |
 //! | `scene` | synchronises the lanes with the faults of a drill |
 //! | `rpc` | calls with deadlines and failover between nodes |
 //! | `watch` | follows the decision log without gaps |
 
 mod device;
 mod lanes;
+mod officer;
 mod rpc;
 mod scene;
 mod terminal;
@@ -18,6 +20,7 @@ mod watch;
 
 pub(crate) use device::{Port, start_devices};
 pub(crate) use lanes::{demo_lanes, simulated_lane};
+pub(crate) use officer::examine;
 pub(crate) use rpc::{CALL_WITHIN, Nodes, demo_asks, host_of};
 pub(crate) use scene::Scene;
 pub(crate) use terminal::{announce, announce_all, announcement};

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::event::Details;
 use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
@@ -16,7 +17,7 @@ const SILENCE: Duration = Duration::from_millis(2500);
 const WAITING: usize = 4096;
 
 /// One event of the decision log, as far as the course needs it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Happened {
     /// Position in the log.
     pub(crate) entry: u64,
@@ -32,6 +33,31 @@ pub(crate) struct Happened {
     pub(crate) lane: Option<u32>,
     /// The lane took the container because it stood before it.
     pub(crate) claimed: bool,
+    /// The tier of a conclusion, or of a selection that needs no lane.
+    pub(crate) decided: Option<pb::Tier>,
+    /// The kinds of a selection's grounds.
+    pub(crate) grounds: Option<Vec<String>>,
+}
+
+fn decided(details: &Details) -> Option<pb::Tier> {
+    match details {
+        Details::Concluded(concluded) => concluded.conclusion.as_ref().map(pb::Conclusion::tier),
+        Details::Selected(selected) => match selected.stage.as_str() {
+            "released" => Some(pb::Tier::Release),
+            "under_review" => Some(pb::Tier::Review),
+            "held" => Some(pb::Tier::Exam),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+fn grounds(details: &Details) -> Option<Vec<String>> {
+    let Details::Selected(selected) = details else {
+        return None;
+    };
+    let grounds = selected.selection.iter().flat_map(|selection| &selection.grounds);
+    Some(grounds.map(|ground| ground.kind.clone()).collect())
 }
 
 /// All events from the beginning of the log, in order, each once.
@@ -74,6 +100,8 @@ async fn one_stream(nodes: &Nodes, turn: usize, token: &mut String, events: &mps
             let claimed = event.kind == "assigned" && event.detail_json.contains("\"claimed\":true");
             let happened = Happened {
                 claimed,
+                decided: event.details.as_ref().and_then(decided),
+                grounds: event.details.as_ref().and_then(grounds),
                 entry: event.entry,
                 at_ms: event.at_ms,
                 kind: event.kind,

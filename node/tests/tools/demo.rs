@@ -59,6 +59,34 @@ async fn every_container_is_concluded_once_and_alike_whether_the_leader_is_kille
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn with_a_scan_budget_the_rest_is_released_on_documents_and_every_threat_is_accounted_for() {
+    let dir = tempfile::tempdir().unwrap();
+    let line = "demo --scan-budget 30 --containers 200 --lanes 16 --sensors basic --speed 200 --tls --until-done";
+    let mut arguments: Vec<&str> = line.split(' ').collect();
+    arguments.extend(["--port", "0", "--dir", dir.path().to_str().unwrap(), "-o", "json"]);
+    let report = portcullis(&arguments, WITHIN).await.good();
+    let count = |pointer: &str| report.pointer(pointer).and_then(Value::as_u64).unwrap();
+    let sum = |values: &mut dyn Iterator<Item = &Value>| values.filter_map(Value::as_u64).sum::<u64>();
+    let selection = &report["selection"];
+
+    let scanned = count("/selection/random") + count("/selection/by_risk") + count("/selection/mandatory");
+    assert_eq!(count("/containers/concluded"), scanned, "{report}");
+    assert_eq!(count("/containers/on_documents"), 200 - scanned, "{report}");
+    assert_eq!(sum(&mut selection["channels"].as_object().unwrap().values()), 200);
+    // The draw's key is random, and the budget lets scans run at most 12 ahead or behind.
+    let used = selection["budget_used_percent"].as_f64().unwrap();
+    assert!((24.0..=36.0).contains(&used), "{report}");
+
+    assert_eq!(count("/selection/examinations"), count("/decisions/exam"), "{report}");
+    assert_eq!(count("/selection/threats/found"), count("/truth/threats/2"), "{report}");
+    let missed = count("/selection/threats/released_on_documents") + count("/selection/threats/released_after_scan");
+    assert_eq!(missed, count("/truth/threats/0"), "{report}");
+    let threats = sum(&mut report["truth"]["threats"].as_array().unwrap().iter());
+    assert_eq!(sum(&mut selection["threats"].as_object().unwrap().values()), threats);
+    assert!(threats > 0 && count("/selection/examinations") > 0, "{report}");
+}
+
 /// Repeats a demo until its fault has run as a drill that passed, and until `wanted` has accepted a report. Returns the
 /// reports of all attempts, as the invariants must hold in each.
 async fn drill(fault: &str, wanted: impl Fn(&Value) -> bool) -> Vec<Value> {

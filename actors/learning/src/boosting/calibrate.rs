@@ -18,16 +18,16 @@ impl Calibration {
     /// finite when the scores separate the outcomes.
     ///
     /// The slope stays between a quarter and two, so that more evidence never counts as less, and few outcomes do not make a
-    /// certainty of a guess. `margins` are what was known before, which stays as it is.
-    pub(crate) fn fit(scores: &[f64], margins: &[f64], outcomes: &[bool]) -> Self {
+    /// certainty of a guess. `margins` are what was known before, which stays as it is. `sampling` is how often each row counts.
+    pub(crate) fn fit(scores: &[f64], margins: &[f64], outcomes: &[bool], sampling: &[f64]) -> Self {
         let mut at = Self::NONE;
         for _ in 0..50 {
             let mut gradient = [at.slope - 1.0, 0.0];
             let mut curvature = [1.0, 0.0, 1e-6];
-            for ((score, margin), outcome) in scores.iter().zip(margins).zip(outcomes) {
+            for (((score, margin), outcome), times) in scores.iter().zip(margins).zip(outcomes).zip(sampling) {
                 let probability = 1.0 / (1.0 + libm::exp(-(margin + at.offset + at.slope * score)));
-                let error = probability - f64::from(u8::from(*outcome));
-                let weight = probability * (1.0 - probability);
+                let error = times * (probability - f64::from(u8::from(*outcome)));
+                let weight = times * probability * (1.0 - probability);
                 gradient[0] += error * score;
                 gradient[1] += error;
                 curvature[0] += weight * score * score;
@@ -61,7 +61,7 @@ mod tests {
         // At a score of 2 and -2 three of four outcomes agree: odds of 3 instead of 7.4.
         let scores: Vec<f64> = (0..4000).map(|i| if i < 2000 { 2.0 } else { -2.0 }).collect();
         let outcomes: Vec<bool> = (0..4000).map(|i| (i < 2000) == (i % 4 != 0)).collect();
-        let fitted = Calibration::fit(&scores, &[0.0; 4000], &outcomes);
+        let fitted = Calibration::fit(&scores, &[0.0; 4000], &outcomes, &[1.0; 4000]);
         assert!((fitted.slope - libm::log(3.0) / 2.0).abs() < 0.001, "{fitted:?}");
         assert!(fitted.offset.abs() < 0.001, "{fitted:?}");
     }
@@ -69,7 +69,7 @@ mod tests {
     #[test]
     fn scores_that_separate_the_outcomes_stay_finite() {
         let scores = [-1.0, -1.0, 1.0, 1.0];
-        let fitted = Calibration::fit(&scores, &[0.0; 4], &[false, false, true, true]);
+        let fitted = Calibration::fit(&scores, &[0.0; 4], &[false, false, true, true], &[1.0; 4]);
         assert!(fitted.slope <= 2.0 && fitted.offset.is_finite(), "{fitted:?}");
     }
 }

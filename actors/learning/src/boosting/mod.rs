@@ -61,6 +61,17 @@ pub(crate) struct Choice {
 /// How many trees from `early` do best on `later`, and how their scores become odds there. `progress` is told how many trees are
 /// done.
 pub(crate) fn choose(early: Rows<'_>, later: Rows<'_>, growth: &Growth, progress: &dyn Fn(u64)) -> Choice {
+    choose_sampled(early, later, &vec![1.0; later.outcomes.len()], growth, progress)
+}
+
+/// Like [`choose`] for a biased sample: in the calibration, each row of `later` counts as often as `sampling` says.
+pub(crate) fn choose_sampled(
+    early: Rows<'_>,
+    later: Rows<'_>,
+    sampling: &[f64],
+    growth: &Growth,
+    progress: &dyn Fn(u64),
+) -> Choice {
     let mut scores = vec![0.0; later.outcomes.len()];
     let mut best = (f64::INFINITY, 0, scores.clone());
     let mut done = 0;
@@ -80,7 +91,7 @@ pub(crate) fn choose(early: Rows<'_>, later: Rows<'_>, growth: &Growth, progress
     let raw: Vec<f64> = best_scores.iter().map(|score| score + boosted.base).collect();
     Choice {
         trees,
-        calibration: Calibration::fit(&raw, later.margins, later.outcomes),
+        calibration: Calibration::fit(&raw, later.margins, later.outcomes, sampling),
     }
 }
 

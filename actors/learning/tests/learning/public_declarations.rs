@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use portcullis_detectors::risk::DeclaredItem;
 use portcullis_learning::risk::{Record, TrainOptions, measure, read_records, train};
+use portcullis_learning::selection::{self, Pattern, Settings};
 
 fn load(name: &str) -> Option<Vec<Record>> {
     let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
@@ -58,4 +59,39 @@ fn a_model_of_one_year_ranks_and_is_calibrated_in_the_next_quarter() {
         .collect();
     let report = measure(&model, &strangers, 0.0, 1);
     assert!(report.auc >= 0.65, "{report:?}");
+}
+
+#[test]
+fn a_scan_budget_is_kept_finds_more_than_random_selection_and_estimates_the_fraud_rate() {
+    let Some(mut records) = load("df_syn_train_eng.csv") else {
+        return;
+    };
+    records.retain(|record| record.date.as_str() < "2020-06");
+    let settings = Settings {
+        budgets_ppm: vec![100_000],
+        initial_days: 31,
+        retrain_days: 20,
+        weighted: true,
+        history_permille: 1000,
+        pattern: Pattern::Ring,
+        repeats: 4,
+        seed: 7,
+    };
+    let report = selection::evaluate(&records, &settings, &|_, _| {}).unwrap();
+    let budget = &report.budgets[0];
+    let plain = &budget.recorded;
+    for run in [&plain.random, &plain.fixed, &plain.adaptive] {
+        assert!((0.09..=0.11).contains(&run.scanned_share), "{run:?}");
+    }
+    let by_day = budget.budget_use.days.iter().map(|day| day.scanned);
+    assert_eq!(by_day.sum::<usize>(), plain.adaptive.scanned);
+    assert!(plain.adaptive.hit_rate.low > plain.random.hit_rate.high, "{plain:?}");
+    assert!(plain.adaptive.hit_rate.low > plain.weighted_estimate.high, "{plain:?}");
+    let coverage = &budget.coverage;
+    assert!(coverage.weighted >= 3 && coverage.sample >= 3, "{coverage:?}");
+
+    let changed = &budget.new_pattern;
+    let [random, fixed, adaptive] =
+        [&changed.random, &changed.fixed, &changed.adaptive].map(|run| run.late_pattern_recall.unwrap());
+    assert!(adaptive.low > random.high.max(fixed.high), "{changed:?}");
 }

@@ -1,4 +1,4 @@
-//! Commands that learn from labelled data and say how good what was learned is. They ask no cluster.
+//! Commands that learn from labelled data and say how good what was learned is.
 
 mod cargo;
 mod evaluate;
@@ -7,6 +7,7 @@ mod policy;
 mod recorded;
 mod risk;
 mod schedule;
+mod selection;
 
 use std::path::PathBuf;
 
@@ -47,6 +48,11 @@ Example:
 Example:
   portcullis evaluate risk --train 2020.csv --test 2021.csv")]
     Risk(EvaluateRiskArgs),
+    /// Replay past declarations under a scan budget, and compare finds with random selection and a fixed model.
+    #[command(after_help = "\
+Example:
+  portcullis evaluate selection 2020.csv 2021.csv --budget 5")]
+    Selection(selection::EvaluateSelectionArgs),
     /// Evaluate source detection and identification from gamma spectra of a few seconds.
     #[command(after_help = "\
 Example:
@@ -205,15 +211,16 @@ pub struct PolicyLearnArgs {
     pub base: Option<PathBuf>,
     /// Manifest model for a threat family, with --lanes. Repeatable.
     #[arg(long = "model", value_name = "FAMILY=FILE", requires = "lanes", value_parser = risk::family_and_file)]
+    #[arg(conflicts_with_all = ["world", "outcomes"])]
     pub models: Vec<(ThreatFamily, PathBuf)>,
     /// X-ray image model, with --lanes.
-    #[arg(long, value_name = "FILE", requires = "lanes")]
+    #[arg(long, value_name = "FILE", requires = "lanes", conflicts_with_all = ["world", "outcomes"])]
     pub image_model: Option<PathBuf>,
     /// Cargo in X-ray images, with --lanes [default: realistic].
     #[arg(long, value_enum, conflicts_with_all = ["world", "outcomes"])]
     pub cargo: Option<Cargo>,
     /// Number of containers [default: 200000 with --world, 4000 with --lanes].
-    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, conflicts_with = "outcomes", value_parser = clap::value_parser!(u64).range(1..))]
     pub containers: Option<u64>,
     /// Name of the policy; by default that of the scenario or file.
     #[arg(long)]
@@ -242,6 +249,7 @@ pub(super) fn evaluate(output: &mut Output, command: &EvaluateCommand) -> Result
         EvaluateCommand::Fusion(args) => evaluate::fusion(output, args),
         EvaluateCommand::Lanes(args) => evaluate::lanes(output, args),
         EvaluateCommand::Risk(args) => evaluate::risk(output, args),
+        EvaluateCommand::Selection(args) => selection::evaluate(output, args),
         EvaluateCommand::Radiation(args) => evaluate::radiation(output, args),
         EvaluateCommand::Schedule(args) => schedule::evaluate(output, args),
         EvaluateCommand::Names(args) => super::watchlist::evaluate(output, args),

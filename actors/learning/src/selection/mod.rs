@@ -1,0 +1,154 @@
+//! Replays declarations with known outcomes through the ledger's scan budget, revealing only the outcomes of those it selects.
+//!
+//! | file | purpose |
+//! |---|---|
+//! | `replay` | one strategy over the evaluation period |
+//! | `pattern` | injects a new fraud pattern |
+//! | `report` | finds, budget use and estimated fraud rates |
+
+mod pattern;
+mod replay;
+mod report;
+
+use portcullis_domain::selection::{CERTAIN_PPM, SelectionPolicy};
+use thiserror::Error;
+
+pub use self::pattern::Pattern;
+use self::replay::{Start, Strategy, Traffic, replay};
+pub use self::report::{BudgetReport, BudgetUse, Coverage, Day, Period, Run, Scenario, SelectionReport, Spread};
+use crate::parallel;
+use crate::risk::{Record, TrainError};
+
+/// The settings of a replay. Days are those that have declarations.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Settings {
+    /// The scan budgets, in millionths.
+    pub budgets_ppm: Vec<u32>,
+    /// The first days, of which every outcome is known. They are not evaluated.
+    pub initial_days: usize,
+    /// The model is retrained after so many days.
+    pub retrain_days: usize,
+    /// Retraining weights each outcome by the inverse of its selection probability.
+    pub weighted: bool,
+    /// Thousandths of the weight of a trader's history that count.
+    pub history_permille: u32,
+    /// The pattern that starts halfway in the second scenario.
+    pub pattern: Pattern,
+    /// How many further replays measure the coverage of the intervals.
+    pub repeats: u32,
+    /// Decides the draws, the training and the injected pattern.
+    pub seed: u64,
+}
+
+/// Why declarations cannot be replayed.
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+pub enum SelectionError {
+    /// Nothing is left to evaluate.
+    #[error(
+        "the declarations cover {days} days, and the initial period takes {initial}; at least 2 more are needed: shorten it, \
+         or add later declarations"
+    )]
+    TooShort {
+        /// Days with declarations.
+        days: usize,
+        /// Days of the initial period.
+        initial: usize,
+    },
+    /// The initial period is too small for a model.
+    #[error("training on the initial period: {0}")]
+    Training(#[from] TrainError),
+    /// A setting is out of range.
+    #[error("{0}")]
+    Setting(&'static str),
+}
+
+/// Compares selection strategies on `records`, which may be in any order. The same input gives the same report.
+///
+/// Models see only the fields of a manifest, as in a cluster; the importer enters through its history.
+///
+/// # Errors
+/// When a setting is out of range, or either period is too small.
+pub fn evaluate(
+    records: &[Record],
+    settings: &Settings,
+    progress: &dyn Fn(u64, u64),
+) -> Result<SelectionReport, SelectionError> {
+    settings.check()?;
+    let mut records = records.to_vec();
+    records.sort_by(|a, b| a.date.cmp(&b.date));
+    let lengths: Vec<usize> = days(&records).map(<[Record]>::len).collect();
+    if lengths.len() < settings.initial_days.saturating_add(2) {
+        return Err(SelectionError::TooShort {
+            days: lengths.len(),
+            initial: settings.initial_days,
+        });
+    }
+    let (initial, later) = records.split_at(lengths[..settings.initial_days].iter().sum());
+    let start = Start::new(initial, settings)?;
+    let injection = settings.pattern.inject(initial, later, settings.seed);
+    let recorded = Traffic::new(later, &start);
+    let changed = Traffic::new(&injection.records, &start);
+
+    let policy = |budget_ppm| SelectionPolicy {
+        find_rate_ppm: start.find_rate_ppm(),
+        history_permille: settings.history_permille,
+        ..SelectionPolicy::with_budget(budget_ppm)
+    };
+    let mut jobs = Vec::new();
+    for budget_ppm in &settings.budgets_ppm {
+        for traffic in [&recorded, &changed] {
+            let strategies = [Strategy::Random, Strategy::Fixed, Strategy::Adaptive];
+            jobs.extend(strategies.map(|strategy| (*budget_ppm, traffic, strategy, settings.seed)));
+        }
+        let seeds = (1..=settings.repeats).map(|repeat| settings.seed.wrapping_add(repeat.into()));
+        jobs.extend(seeds.map(|seed| (*budget_ppm, &recorded, Strategy::NoRetraining, seed)));
+    }
+    let replays = parallel::map(
+        &jobs,
+        &|(budget_ppm, traffic, strategy, seed)| replay(&start, traffic, &policy(*budget_ppm), *strategy, *seed),
+        progress,
+    );
+    let by_budget = replays.chunks(replays.len() / settings.budgets_ppm.len());
+    let budgets = settings.budgets_ppm.iter().zip(by_budget).map(|(budget_ppm, replays)| {
+        let budget = f64::from(*budget_ppm) / f64::from(CERTAIN_PPM);
+        let (as_recorded, rest) = replays.split_at(3);
+        let (with_pattern, repeats) = rest.split_at(3);
+        BudgetReport {
+            budget,
+            recorded: Scenario::of(later, &[], as_recorded),
+            new_pattern: Scenario::of(&injection.records, &injection.injected, with_pattern),
+            budget_use: BudgetUse::of(later, &as_recorded[2], budget),
+            coverage: Coverage::of(later, repeats),
+        }
+    });
+    Ok(SelectionReport {
+        seed: settings.seed,
+        initial: Period::of(initial),
+        evaluated: Period::of(later),
+        injected_pattern: injection.description.clone(),
+        injected: injection.injected.len(),
+        budgets: budgets.collect(),
+    })
+}
+
+impl Settings {
+    fn check(&self) -> Result<(), SelectionError> {
+        let need = |holds: bool, why| holds.then_some(()).ok_or(SelectionError::Setting(why));
+        let budgets = &self.budgets_ppm;
+        need((1..=10).contains(&budgets.len()), "give from 1 to 10 budgets")?;
+        need(
+            budgets.iter().all(|ppm| (10..=CERTAIN_PPM).contains(ppm)),
+            "a budget must be from 0.001 to 100 %",
+        )?;
+        need(self.retrain_days > 0, "the retraining interval must be at least 1 day")?;
+        need(
+            self.history_permille <= 2000,
+            "the weight of the history must be from 0 to 2000 permille",
+        )
+    }
+}
+
+/// The declarations of each day.
+fn days(records: &[Record]) -> impl Iterator<Item = &[Record]> {
+    records.chunk_by(|a, b| a.date == b.date)
+}

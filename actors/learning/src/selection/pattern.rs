@@ -1,0 +1,96 @@
+//! Injects a new fraud pattern into the second half of the evaluation period. Its goods are chosen from the initial period.
+
+use std::collections::BTreeMap;
+
+use crate::noise::Noise;
+use crate::risk::Record;
+
+/// The stream of random numbers that picks the declarations.
+const INJECTIONS: u64 = 2;
+/// The ring's share of all declarations, and the least share of the chapter.
+const SHARE: f64 = 0.02;
+/// The ring's front companies.
+const IMPORTERS: usize = 5;
+
+/// A kind of new fraud.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Pattern {
+    /// A few new importers declare one rare commodity, with one route, in 2 % of all declarations.
+    Ring,
+    /// All declarations of the common HS chapter with the least fraud become fraud, whoever imports them.
+    Chapter,
+}
+
+/// The evaluation period with a pattern.
+pub(super) struct Injection {
+    pub(super) records: Vec<Record>,
+    /// The positions of the pattern's declarations, ascending.
+    pub(super) injected: Vec<usize>,
+    pub(super) description: String,
+}
+
+impl Pattern {
+    pub(super) fn inject(self, initial: &[Record], later: &[Record], seed: u64) -> Injection {
+        let (mut records, mut injected) = (later.to_vec(), Vec::new());
+        let second_half = records.iter_mut().enumerate().skip(later.len() / 2);
+        let what = match self {
+            Self::Ring => {
+                let mut noise = Noise::new(seed, INJECTIONS);
+                let cover = rare_goods(initial, noise.unit()).map(|record| record.item.clone());
+                let cover = cover.unwrap_or_default();
+                for (at, record) in second_half.filter(|_| noise.chance(SHARE)) {
+                    record.item.hs6.clone_from(&cover.hs6);
+                    record.item.origin.clone_from(&cover.origin);
+                    record.item.departure.clone_from(&cover.departure);
+                    record.item.importer = format!("injected importer {}", injected.len() % IMPORTERS);
+                    injected.push(at);
+                }
+                format!("{IMPORTERS} new importers of HS {} from {}", cover.hs6, cover.origin)
+            }
+            Self::Chapter => {
+                let cover = cleanest_chapter(initial);
+                injected.extend(second_half.filter(|(_, one)| chapter(one) == cover).map(|(at, _)| at));
+                format!("all goods of HS chapter {cover}")
+            }
+        };
+        injected.iter().for_each(|at| records[*at].fraud = true);
+        let from = later.get(later.len() / 2).map_or("", |record| &record.date);
+        Injection {
+            records,
+            injected,
+            description: format!("{what}, from {from} on"),
+        }
+    }
+}
+
+/// An honest declaration of one of the rarest goods; `unit` in [0, 1) says which.
+fn rare_goods(initial: &[Record], unit: f64) -> Option<&Record> {
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    for record in initial {
+        *counts.entry(&record.item.hs6).or_default() += 1;
+    }
+    let count = |record: &Record| counts[record.item.hs6.as_str()];
+    let honest = || initial.iter().filter(|record| !record.fraud);
+    let least = honest().map(count).min()?;
+    let rare: Vec<&Record> = honest().filter(|record| count(record) == least).collect();
+    rare.get((unit * rare.len() as f64) as usize).copied()
+}
+
+fn chapter(record: &Record) -> &str {
+    record.item.hs6.get(..2).unwrap_or_default()
+}
+
+/// The chapter with the lowest fraud rate, among the common ones if there are any.
+fn cleanest_chapter(initial: &[Record]) -> &str {
+    let mut chapters: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
+    for record in initial {
+        let (all, frauds) = chapters.entry(chapter(record)).or_default();
+        *all += 1;
+        *frauds += usize::from(record.fraud);
+    }
+    let is_rare = |all: usize| (all as f64) < SHARE * initial.len() as f64;
+    let cleanest = chapters
+        .into_iter()
+        .min_by_key(|(_, (all, frauds))| (is_rare(*all), frauds * 1_000_000 / all));
+    cleanest.map_or("", |(chapter, _)| chapter)
+}

@@ -1,0 +1,247 @@
+//! One strategy over the evaluation period. Outcomes are revealed at the end of each day, for the selected declarations only.
+
+use std::collections::BTreeMap;
+
+use portcullis_detectors::risk::RiskModel;
+use portcullis_domain::selection::{Basis, Budget, CERTAIN_PPM, History, SelectionPolicy, draw};
+
+use super::{Settings, days};
+use crate::noise::Noise;
+use crate::risk::{Record, TrainError, TrainOptions, train_weighted};
+
+/// The stream of random numbers that stands in for the VRF.
+const DRAWS: u64 = 1;
+
+/// How declarations are selected.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Strategy {
+    /// The whole budget is drawn at random.
+    Random,
+    /// The whole budget goes to the highest risks by the initial model.
+    Fixed,
+    /// The policy's random share, trader history and periodic retraining.
+    Adaptive,
+    /// The same with the initial model throughout, which is fast enough to repeat with many seeds.
+    NoRetraining,
+}
+
+impl Strategy {
+    fn policy(self, policy: &SelectionPolicy) -> SelectionPolicy {
+        let without_history = |random_scan_ppm| SelectionPolicy {
+            random_scan_ppm,
+            random_examination_ppm: 0,
+            history_permille: 0,
+            ..policy.clone()
+        };
+        match self {
+            Self::Random => without_history(policy.budget_ppm),
+            Self::Fixed => without_history(0),
+            Self::Adaptive | Self::NoRetraining => policy.clone(),
+        }
+    }
+}
+
+/// The outcomes that have been revealed.
+#[derive(Debug, Clone, Default)]
+struct Known {
+    records: Vec<Record>,
+    probabilities: Vec<f64>,
+    importers: BTreeMap<String, History>,
+}
+
+impl Known {
+    fn reveal(&mut self, record: &Record, probability: f64) {
+        if !record.item.importer.is_empty() {
+            let history = self.importers.entry(record.item.importer.clone()).or_default();
+            history.visits += 1;
+            history.examined += 1;
+            history.found += u32::from(record.fraud);
+        }
+        self.records.push(Record {
+            item: record.item.as_in_manifest(),
+            ..record.clone()
+        });
+        self.probabilities.push(probability);
+    }
+
+    fn train(&self, settings: &Settings) -> Result<RiskModel, TrainError> {
+        // Fewer and larger steps than by default, because a replay trains dozens of models.
+        let options = TrainOptions {
+            seed: settings.seed,
+            trees: 120,
+            patience: 20,
+            learning_rate: 0.12,
+            ..TrainOptions::default()
+        };
+        let equal = vec![1.0; self.records.len()];
+        let probabilities = if settings.weighted { &self.probabilities } else { &equal };
+        train_weighted(&self.records, probabilities, &options, &|_, _| {})
+    }
+}
+
+/// What every strategy knows after the initial period.
+pub(super) struct Start<'a> {
+    settings: &'a Settings,
+    known: Known,
+    model: RiskModel,
+}
+
+impl<'a> Start<'a> {
+    pub(super) fn new(initial: &[Record], settings: &'a Settings) -> Result<Self, TrainError> {
+        let mut known = Known::default();
+        initial.iter().for_each(|record| known.reveal(record, 1.0));
+        let model = known.train(settings)?;
+        Ok(Self { settings, known, model })
+    }
+
+    /// The fraud rate of the initial period.
+    pub(super) fn find_rate_ppm(&self) -> u32 {
+        let frauds = self.known.records.iter().filter(|record| record.fraud).count();
+        (frauds as f64 / self.known.records.len() as f64 * f64::from(CERTAIN_PPM)) as u32
+    }
+}
+
+/// The declarations of the evaluation period, with their risks by the initial model.
+pub(super) struct Traffic<'a> {
+    records: &'a [Record],
+    risks: Vec<i32>,
+}
+
+impl<'a> Traffic<'a> {
+    pub(super) fn new(records: &'a [Record], start: &Start<'_>) -> Self {
+        let risks = records.iter().map(|record| risk_by(&start.model, record)).collect();
+        Self { records, risks }
+    }
+}
+
+/// Milli-decibans above the base rate.
+fn risk_by(model: &RiskModel, record: &Record) -> i32 {
+    let score = model.score(&record.item.as_in_manifest());
+    score.total.saturating_sub(model.parts().prior)
+}
+
+/// The log entry of a selected declaration.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) struct Pick {
+    /// Its position in the evaluation period.
+    pub(super) at: usize,
+    pub(super) random: bool,
+    /// The probability of its selection before the draw.
+    pub(super) probability: f64,
+}
+
+/// The result of a replay.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(super) struct Replay {
+    /// In time order.
+    pub(super) picks: Vec<Pick>,
+    pub(super) retrained: u32,
+    /// Retrainings without enough outcomes of each kind, after which the previous model stayed.
+    pub(super) not_retrained: u32,
+}
+
+/// Selects as the ledger does for a container without mandatory controls.
+pub(super) fn replay(
+    start: &Start<'_>,
+    traffic: &Traffic<'_>,
+    policy: &SelectionPolicy,
+    strategy: Strategy,
+    seed: u64,
+) -> Replay {
+    let policy = strategy.policy(policy);
+    let mut noise = Noise::new(seed, DRAWS);
+    let mut uniform = || (noise.unit() * f64::from(CERTAIN_PPM)) as u32;
+    let share = |ppm: u32| f64::from(ppm) / f64::from(CERTAIN_PPM);
+    let (mut known, mut budget, mut result) = (start.known.clone(), Budget::default(), Replay::default());
+    let mut model = None;
+    let mut at = 0;
+    for (number, day) in days(traffic.records).enumerate() {
+        if strategy == Strategy::Adaptive && number > 0 && number % start.settings.retrain_days == 0 {
+            match known.train(start.settings) {
+                Ok(new) => (model, result.retrained) = (Some(new), result.retrained + 1),
+                Err(_) => result.not_retrained += 1,
+            }
+        }
+        let picked_before = result.picks.len();
+        for record in day {
+            let history = known.importers.get(&record.item.importer).copied().unwrap_or_default();
+            let by_model = model.as_ref().map_or(traffic.risks[at], |model| risk_by(model, record));
+            let risk = by_model.saturating_add(policy.history_weight(history));
+            let by_budget = budget.probability_ppm(&policy, risk);
+            let (lot, tie) = (uniform(), uniform());
+            let basis = match draw::sample(&policy, lot) {
+                Some(_) => Some(Basis::Random),
+                None => (tie < by_budget).then_some(Basis::Risk),
+            };
+            budget.count(&policy, risk, basis);
+            result.picks.extend(basis.map(|basis| Pick {
+                at,
+                random: basis == Basis::Random,
+                probability: 1.0 - (1.0 - share(policy.random_ppm())) * (1.0 - share(by_budget)),
+            }));
+            at += 1;
+        }
+        for pick in &result.picks[picked_before..] {
+            known.reveal(&traffic.records[pick.at], pick.probability);
+        }
+    }
+    result
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_detectors::risk::DeclaredItem;
+
+    use super::super::Pattern;
+    use super::*;
+
+    /// 100 declarations a day. Goods 0 to 3 of 40 are mostly fraud.
+    fn declarations() -> Vec<Record> {
+        let mut noise = Noise::new(3, 0);
+        let record = |row: usize| {
+            let goods = (noise.unit() * 40.0) as u32;
+            Record {
+                id: row.to_string(),
+                date: format!("2020-01-{:02}", 1 + row / 100),
+                item: DeclaredItem {
+                    hs6: format!("{:02}0000", 10 + goods),
+                    importer: format!("I{}", row % 50),
+                    ..DeclaredItem::default()
+                },
+                fraud: noise.chance(if goods < 4 { 0.8 } else { 0.1 }),
+                critical: false,
+            }
+        };
+        (0..3_000).map(record).collect()
+    }
+
+    #[test]
+    fn outcomes_that_were_not_selected_have_no_influence_and_selected_ones_do() {
+        let settings = Settings {
+            budgets_ppm: vec![100_000],
+            initial_days: 10,
+            retrain_days: 7,
+            weighted: true,
+            history_permille: 1000,
+            pattern: Pattern::Ring,
+            repeats: 0,
+            seed: 1,
+        };
+        let records = declarations();
+        let (initial, later) = records.split_at(1_000);
+        let start = Start::new(initial, &settings).unwrap();
+        let policy = SelectionPolicy::with_budget(100_000);
+        let run = |later: &[Record]| replay(&start, &Traffic::new(later, &start), &policy, Strategy::Adaptive, 1);
+        let plain = run(later);
+        assert_eq!((plain.retrained, plain.not_retrained), (2, 0));
+        let flipped = |selected: bool| {
+            let mut later = later.to_vec();
+            for (at, record) in later.iter_mut().enumerate() {
+                record.fraud ^= plain.picks.iter().any(|pick| pick.at == at) == selected;
+            }
+            run(&later)
+        };
+        assert_eq!(flipped(false), plain);
+        assert_ne!(flipped(true), plain);
+    }
+}

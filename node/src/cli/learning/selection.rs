@@ -1,0 +1,275 @@
+//! `portcullis evaluate selection`: what a scan budget finds in past declarations.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use clap::{Args, ValueEnum};
+use portcullis_config::percent_to_ppm;
+use portcullis_learning::Estimate;
+use portcullis_learning::risk::Record;
+use portcullis_learning::selection::{
+    BudgetReport, Pattern, Period, Run, Scenario, SelectionError, SelectionReport, Settings,
+};
+use serde_json::json;
+
+use super::figures::{Progress, figure, percent};
+use super::risk::records;
+use crate::cli::files;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen};
+
+/// `portcullis evaluate selection`.
+#[derive(Debug, Clone, Args)]
+pub struct EvaluateSelectionArgs {
+    /// Declarations with outcomes (CSV or xlsx), as for `evaluate risk`. Several files are merged by date.
+    #[arg(required = true, value_name = "CSV")]
+    pub files: Vec<PathBuf>,
+    /// Scan budget, in percent. Repeatable.
+    #[arg(long = "budget", value_name = "PERCENT", default_values = ["2", "5", "10"], value_parser = parse_budget)]
+    pub budgets_ppm: Vec<u32>,
+    /// Length of the initial period, whose outcomes are all known, in days with declarations.
+    #[arg(long, value_name = "DAYS", default_value_t = 60, value_parser = clap::value_parser!(u16).range(1..))]
+    pub initial_days: u16,
+    /// Interval between retrainings, in days with declarations.
+    #[arg(long, value_name = "DAYS", default_value_t = 30, value_parser = clap::value_parser!(u16).range(1..))]
+    pub retrain_days: u16,
+    /// Retrain without inverse-probability weights.
+    #[arg(long)]
+    pub unweighted: bool,
+    /// Weight of a trader's history, as `history` in a policy; 0 ignores it.
+    #[arg(long, value_name = "PERMILLE", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(0..=2000))]
+    pub history: u32,
+    /// Synthetic fraud pattern that starts halfway in the second scenario.
+    #[arg(long, value_enum, default_value_t)]
+    pub pattern: NewPattern,
+    /// Number of further replays, without retraining, that measure the coverage of the intervals.
+    #[arg(long, value_name = "COUNT", default_value_t = 20, value_parser = clap::value_parser!(u32).range(0..=1000))]
+    pub repeats: u32,
+    /// Random seed.
+    #[arg(long, default_value_t = 7)]
+    pub seed: u64,
+}
+
+/// The fraud pattern that is injected.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
+pub enum NewPattern {
+    /// Five new importers declare one rare commodity, in 2 % of all declarations.
+    #[default]
+    Ring,
+    /// All declarations of the common HS chapter with the least fraud become fraud.
+    Chapter,
+}
+
+fn parse_budget(text: &str) -> Result<u32, String> {
+    let ppm = text
+        .trim()
+        .parse()
+        .ok()
+        .and_then(percent_to_ppm)
+        .filter(|ppm| *ppm >= 10);
+    ppm.ok_or_else(|| "expected a percentage from 0.001 to 100 with at most four decimals, such as 5".to_owned())
+}
+
+pub(super) fn evaluate(output: &mut Output, args: &EvaluateSelectionArgs) -> Result<Exit, Failure> {
+    let settings = Settings {
+        budgets_ppm: args.budgets_ppm.clone(),
+        initial_days: args.initial_days.into(),
+        retrain_days: args.retrain_days.into(),
+        weighted: !args.unweighted,
+        history_permille: args.history,
+        pattern: match args.pattern {
+            NewPattern::Ring => Pattern::Ring,
+            NewPattern::Chapter => Pattern::Chapter,
+        },
+        repeats: args.repeats,
+        seed: args.seed,
+    };
+    let declarations = merged(&args.files)?;
+    let progress = Progress::new("Replaying");
+    let report = portcullis_learning::selection::evaluate(&declarations, &settings, &|done, of| progress.at(done, of));
+    drop(progress);
+    let report = report.map_err(|error| match error {
+        // The parsers have checked the other settings.
+        SelectionError::Setting(why) => Failure::usage("--budget", why),
+        _ => Failure::new(Exit::Error, error.to_string()).field("--initial-days"),
+    })?;
+    output.document(|| json!(report), |screen| text(&report, screen))?;
+    Ok(Exit::Ok)
+}
+
+/// The declarations of all files. One that is in two files would be replayed with its outcome known.
+fn merged(paths: &[PathBuf]) -> Result<Vec<Record>, Failure> {
+    let mut all = Vec::new();
+    let mut file_of = BTreeMap::new();
+    for (at, path) in paths.iter().enumerate() {
+        for record in records(path)? {
+            let first = *file_of.entry((record.date.clone(), record.id.clone())).or_insert(at);
+            if first != at && !record.id.is_empty() {
+                let (id, other) = (&record.id, paths[first].display());
+                let why = format!("declaration {id:?} is also in {other}; give files that do not overlap");
+                return Err(files::failure(path, why));
+            }
+            all.push(record);
+        }
+    }
+    Ok(all)
+}
+
+fn text(report: &SelectionReport, screen: Screen) -> String {
+    let period = |period: &Period| {
+        let rate = percent(period.fraud_rate);
+        format!(
+            "{} to {}: {} declarations, {rate} fraud",
+            period.from, period.to, period.declarations
+        )
+    };
+    let facts = screen.facts(&[
+        ("initial period", period(&report.initial)),
+        ("replayed", period(&report.evaluated)),
+        ("adaptive", "a random share, retraining and trader history".to_owned()),
+        (
+            "injected fraud",
+            format!("{} declarations: {}", report.injected, report.injected_pattern),
+        ),
+    ]);
+    let budgets = &report.budgets;
+    [
+        format!("{facts}\n"),
+        screen.section("Finds, with 95 % intervals", |screen| finds(budgets, screen)),
+        screen.section("With the injected pattern", |screen| pattern_finds(budgets, screen)),
+        screen.section("Scanned share of the adaptive strategy", |screen| {
+            budget_use(budgets, screen)
+        }),
+        screen.section("Estimated fraud rate, with 95 % intervals", |screen| {
+            estimates(budgets, screen)
+        }),
+    ]
+    .concat()
+}
+
+fn budget(report: &BudgetReport) -> String {
+    format!("{} %", (report.budget * 1e6).round() / 1e4)
+}
+
+fn interval(estimate: Estimate) -> String {
+    figure(&json!(estimate), percent)
+}
+
+/// A row for each budget and strategy.
+fn by_strategy(
+    budgets: &[BudgetReport],
+    scenario: fn(&BudgetReport) -> &Scenario,
+    cells: fn(&Run) -> Vec<String>,
+) -> Vec<Vec<String>> {
+    let mut rows = Vec::new();
+    for report in budgets {
+        let Scenario {
+            random,
+            fixed,
+            adaptive,
+            ..
+        } = scenario(report);
+        for (name, run) in [("random", random), ("fixed model", fixed), ("adaptive", adaptive)] {
+            let name = match run.not_retrained {
+                0 => name.to_owned(),
+                failed => format!("{name} ({failed} retrainings had too few outcomes)"),
+            };
+            rows.push([vec![budget(report), name], cells(run)].concat());
+        }
+    }
+    rows
+}
+
+fn finds(budgets: &[BudgetReport], screen: Screen) -> String {
+    const COLUMNS: [Column<'_>; 6] = [
+        Column::key("BUDGET").number(),
+        Column::key("STRATEGY"),
+        Column::key("SCANNED").number(),
+        Column::key("FINDS").number(),
+        Column::main("CRITICAL").number(),
+        Column::main("HIT RATE"),
+    ];
+    let cells = |run: &Run| {
+        vec![
+            percent(run.scanned_share),
+            run.finds.to_string(),
+            run.critical_finds.to_string(),
+            interval(run.hit_rate),
+        ]
+    };
+    screen.table(&COLUMNS, by_strategy(budgets, |report| &report.recorded, cells))
+}
+
+fn pattern_finds(budgets: &[BudgetReport], screen: Screen) -> String {
+    const COLUMNS: [Column<'_>; 5] = [
+        Column::key("BUDGET").number(),
+        Column::key("STRATEGY"),
+        Column::key("FINDS").number(),
+        Column::key("INJECTED").number(),
+        Column::main("FOUND OF ITS LATER HALF"),
+    ];
+    let cells = |run: &Run| {
+        vec![
+            run.finds.to_string(),
+            run.pattern_finds.unwrap_or(0).to_string(),
+            figure(&json!(run.late_pattern_recall), percent),
+        ]
+    };
+    screen.table(&COLUMNS, by_strategy(budgets, |report| &report.new_pattern, cells))
+}
+
+fn budget_use(budgets: &[BudgetReport], screen: Screen) -> String {
+    const COLUMNS: [Column<'_>; 5] = [
+        Column::key("BUDGET").number(),
+        Column::key("PER"),
+        Column::key("WITHIN A TENTH").number(),
+        Column::main("LOWEST").number(),
+        Column::main("HIGHEST").number(),
+    ];
+    let rows = budgets.iter().flat_map(|report| {
+        report.budget_use.spreads.iter().map(|spread| {
+            let per = spread.declarations.map(|count| format!("{count} declarations"));
+            vec![
+                budget(report),
+                per.unwrap_or_else(|| "calendar day".to_owned()),
+                format!("{} of {}", spread.within_a_tenth, spread.periods),
+                percent(spread.lowest),
+                percent(spread.highest),
+            ]
+        })
+    });
+    screen.table(&COLUMNS, rows.collect())
+}
+
+fn estimates(budgets: &[BudgetReport], screen: Screen) -> String {
+    const COLUMNS: [Column<'_>; 5] = [
+        Column::key("BUDGET").number(),
+        Column::key("METHOD"),
+        Column::key("ESTIMATE"),
+        Column::key("TRUE").number(),
+        Column::main("COVERED").number(),
+    ];
+    let rows = budgets.iter().flat_map(|report| {
+        let (scenario, coverage) = (&report.recorded, &report.coverage);
+        let sample = format!("random sample of {}", scenario.sample);
+        [
+            (
+                "inverse probability".to_owned(),
+                scenario.weighted_estimate,
+                coverage.weighted,
+            ),
+            (sample, scenario.sample_estimate, coverage.sample),
+        ]
+        .map(|(method, estimate, covered)| {
+            vec![
+                budget(report),
+                method,
+                interval(estimate),
+                percent(scenario.fraud_rate),
+                format!("{covered} of {}", coverage.repeats),
+            ]
+        })
+    });
+    screen.table(&COLUMNS, rows.collect())
+}

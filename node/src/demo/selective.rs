@@ -1,0 +1,166 @@
+//! A demo with a scan budget: sends the simulated officer to held containers, and reports what selection caught and missed.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use anyhow::Context;
+use portcullis_domain::selection::{CERTAIN_PPM, Channel, SelectionPolicy};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::inspection::ExaminationResult;
+use portcullis_wire::selection::encode_channel;
+use serde::Serialize;
+use tokio::task::JoinSet;
+
+use crate::simulated_port::{Happened, Port, examine};
+
+/// The selections and examinations of a demo.
+pub(super) struct Selective {
+    pub(super) section: SelectionPolicy,
+    /// The kinds of each inspection's grounds.
+    grounds: BTreeMap<u64, Vec<String>>,
+    examinations: JoinSet<anyhow::Result<()>>,
+}
+
+impl Selective {
+    pub(super) fn new(budget_percent: f64) -> Self {
+        let budget_ppm = (budget_percent / 100.0 * f64::from(CERTAIN_PPM)).round() as u32;
+        Self {
+            section: SelectionPolicy::with_budget(budget_ppm),
+            grounds: BTreeMap::new(),
+            examinations: JoinSet::new(),
+        }
+    }
+
+    /// Notes a selection, and has a container examined that its first selection or its conclusion holds. Later referrals are
+    /// left to the person who made them.
+    pub(super) fn take_in(&mut self, event: &Happened, port: &Arc<Port>) {
+        let Some(&no) = event.inspections.first() else { return };
+        let again = (event.grounds.clone()).is_some_and(|grounds| self.grounds.insert(no, grounds).is_some());
+        if event.decided == Some(pb::Tier::Exam)
+            && !again
+            && let Ok(equipment) = event.equipment.parse()
+        {
+            let examination = examine(port.clone(), no, equipment);
+            let context = format!("recording the examination of {}", event.equipment);
+            self.examinations
+                .spawn(async move { examination.await.context(context) });
+        }
+    }
+
+    /// Collects the examinations that have ended.
+    ///
+    /// # Errors
+    /// When one was refused.
+    pub(super) fn collect(&mut self) -> anyhow::Result<()> {
+        while let Some(ended) = self.examinations.try_join_next() {
+            ended??;
+        }
+        Ok(())
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.examinations.is_empty()
+    }
+
+    pub(super) fn report(&self, inspections: &[pb::Inspection], port: &Port) -> SelectionReport {
+        let mut report = SelectionReport {
+            budget_percent: f64::from(self.section.budget_ppm) * 100.0 / f64::from(CERTAIN_PPM),
+            channels: Channel::ALL.map(|channel| (channel.as_str(), 0)).into(),
+            ..SelectionReport::default()
+        };
+        for inspection in inspections {
+            let is_own = |channel: &Channel| encode_channel(*channel) == inspection.channel();
+            let Some(channel) = Channel::ALL.into_iter().find(is_own) else {
+                continue;
+            };
+            *report.channels.entry(channel.as_str()).or_default() += 1;
+            let grounds = self.grounds.get(&inspection.number).map_or(&[][..], Vec::as_slice);
+            let has = |kind: &str| grounds.iter().any(|ground| ground == kind);
+            match channel {
+                Channel::Release | Channel::DocumentCheck => {}
+                _ if has("random") => report.random += 1,
+                _ if has("budget") => report.by_risk += 1,
+                _ => report.mandatory += 1,
+            }
+            let found = inspection.examination() == ExaminationResult::Found;
+            report.examinations += u32::from(found || inspection.examination() == ExaminationResult::NothingFound);
+            let equipment = inspection.equipment_id.parse().ok();
+            let visit = equipment.and_then(|equipment| port.plan.visit(&equipment));
+            if visit.is_some_and(|visit| !visit.truth.is_honest()) {
+                report.threats.add(inspection, found);
+            }
+        }
+        let all = f64::from(report.channels.values().sum::<u32>().max(1));
+        let percent = |count: u32| (f64::from(count) * 10_000.0 / all).round() / 100.0;
+        report.budget_used_percent = percent(report.random + report.by_risk);
+        report.scanned_percent = percent(report.random + report.by_risk + report.mandatory);
+        report
+    }
+}
+
+/// The part of the report about selection. Field names are part of the command's interface.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct SelectionReport {
+    /// Containers by channel.
+    channels: BTreeMap<&'static str, u32>,
+    budget_percent: f64,
+    /// The share that was selected at random or by risk.
+    budget_used_percent: f64,
+    /// The same with mandatory selections, which come on top of the budget.
+    scanned_percent: f64,
+    random: u32,
+    by_risk: u32,
+    mandatory: u32,
+    /// Containers with an examination record.
+    examinations: u32,
+    threats: Threats,
+}
+
+/// What became of the containers that hide a threat.
+#[derive(Debug, Default, Serialize)]
+struct Threats {
+    /// Found by an examination.
+    found: u32,
+    /// Stopped and not examined.
+    awaiting_officer: u32,
+    released_after_scan: u32,
+    released_on_documents: u32,
+}
+
+impl Threats {
+    fn add(&mut self, inspection: &pb::Inspection, found: bool) {
+        let released = matches!(inspection.stage(), pb::Stage::Released | pb::Stage::Departed);
+        *match (found, released, inspection.conclusion.is_some()) {
+            (true, ..) => &mut self.found,
+            (_, false, _) => &mut self.awaiting_officer,
+            (_, true, true) => &mut self.released_after_scan,
+            (_, true, false) => &mut self.released_on_documents,
+        } += 1;
+    }
+}
+
+impl SelectionReport {
+    /// The lines of the table.
+    pub(super) fn text(&self) -> String {
+        let count = |channel: Channel| format!("{} {}", self.channels[channel.as_str()], channel.as_str());
+        let threats = &self.threats;
+        format!(
+            "channels     {}\n\
+             budget       {} % used of {} %: {} at random, {} by risk; {} % selected with {} mandatory on top\n\
+             caught       {} threats found in {} examinations, {} more await an officer\n\
+             missed       {} threats released on documents, {} after a scan\n",
+            Channel::ALL.map(count).join(", ").replace('_', " "),
+            self.budget_used_percent,
+            self.budget_percent,
+            self.random,
+            self.by_risk,
+            self.scanned_percent,
+            self.mandatory,
+            threats.found,
+            self.examinations,
+            threats.awaiting_officer,
+            threats.released_on_documents,
+            threats.released_after_scan,
+        )
+    }
+}
