@@ -64,6 +64,15 @@ impl Exits {
             } if !self.seized.contains(inspection) => {
                 self.free.remove(inspection);
             }
+            // A find that turns up after the release.
+            Event::ExaminationRecorded {
+                inspection,
+                examination,
+                found_before: Some(false),
+                ..
+            } if !examination.finds.is_empty() && !self.seized.contains(inspection) => {
+                self.free.remove(inspection);
+            }
             Event::Concluded { inspection, .. }
             | Event::Adjudicated { inspection, .. }
             | Event::Ruled { inspection, .. }
