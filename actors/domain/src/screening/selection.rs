@@ -134,7 +134,7 @@ pub enum Ground {
     Risk(Channel),
     /// Its risk is among the highest, which the scan budget pays for.
     Budget,
-    /// The policy would not release it on its documents alone.
+    /// A finding about its documents forbids a release, or the manifest alone reaches a threshold for examination.
     Manifest,
     /// An officer referred it to this channel.
     Referral(Channel),

@@ -11,7 +11,7 @@ use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
-use crate::screening::fusion::{FusionRule, required_of};
+use crate::screening::fusion::{FusionRule, Reason, required_of};
 use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::screening::policy::{Policy, Tier};
 use crate::screening::selection::{
@@ -274,7 +274,7 @@ impl Ledger {
         further.is_empty() || lanes.any(|lane| needs.iter().all(|need| lane.spec.modalities().contains(need)))
     }
 
-    /// Whether the manifest and the findings alone would keep a container from being released.
+    /// Whether a finding about its documents forbids a release, or the manifest alone reaches a threshold for examination.
     fn is_held_by_documents(&self, case: &Inspection, policy: &Policy) -> bool {
         let unscanned = Policy {
             required: Vec::new(),
@@ -282,7 +282,9 @@ impl Ledger {
         };
         let evidence = Vec::from_iter(case.manifest_evidence());
         let verdict = FusionRule::AllEvidence.judge(&unscanned, &case.as_case(&evidence, self.now, &[]));
-        verdict.tier > Tier::Release
+        // A lower score only ranks it for the budget: review thresholds are set for what is known after a scan.
+        let by_finding = verdict.reasons.iter().any(|reason| matches!(reason, Reason::Found { .. }));
+        by_finding || verdict.tier == Tier::Exam
     }
 
     /// Adds the thresholds, the random draw and the budget.

@@ -11,6 +11,9 @@ use crate::base::id::Timestamp;
 
 /// How many recent risks a container is ranked among.
 pub const WINDOW: usize = 2048;
+/// While the budget goes unspent, each container pushes this many old risks out, down to the smallest window.
+const FORGOTTEN_AT_ONCE: usize = 32;
+const WINDOW_MIN: usize = 64;
 /// One scan, in the unit of the credit.
 const SCAN: i64 = CERTAIN_PPM as i64;
 /// With this much credit the share doubles.
@@ -57,6 +60,12 @@ impl Budget {
             }
         }
         self.credit = (self.credit + i64::from(policy.budget_ppm)).min(CREDIT_LIMIT);
+        if self.credit == CREDIT_LIMIT {
+            // Risks have fallen, as after a change of model: the old ones would outrank every new one until they age out.
+            self.recent = self
+                .recent
+                .skip(self.recent.len().saturating_sub(WINDOW_MIN).min(FORGOTTEN_AT_ONCE));
+        }
         self.spend(basis);
     }
 
@@ -152,6 +161,14 @@ mod tests {
                 assert!(10 * scans.abs_diff(wanted) <= wanted, "{scans} scans for {wanted}");
             }
         }
+    }
+
+    #[test]
+    fn the_budget_is_still_spent_after_all_risks_fall() {
+        let (_, scans) = day(100_000, |n| {
+            uniform(2, n).cast_signed() - if n < 2500 { 0 } else { 2_000_000 }
+        });
+        assert!((360..=440).contains(&scans), "{scans}");
     }
 
     #[test]
