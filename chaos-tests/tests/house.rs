@@ -38,6 +38,11 @@ const HOUSE: &[(&str, &str, Option<&[&str]>)] = &[
         "portcullis-consensus",
         Some(&["portcullis-domain", "portcullis-wire", "portcullis-proto"]),
     ),
+    (
+        "node/personal",
+        "portcullis-personal",
+        Some(&["portcullis-domain", "portcullis-watchlist"]),
+    ),
     ("node/search", "portcullis-search", Some(&["portcullis-domain"])),
     (
         "actors/watchlist",
@@ -70,6 +75,8 @@ const HOUSE: &[(&str, &str, Option<&[&str]>)] = &[
             "portcullis-proto",
             "portcullis-rules",
             "portcullis-search",
+            "portcullis-personal",
+            "portcullis-watchlist",
             "portcullis-wire",
         ]),
     ),
@@ -99,16 +106,16 @@ const HOUSE: &[(&str, &str, Option<&[&str]>)] = &[
     ("chaos-tests/support", "portcullis-test-support", Some(&[])),
 ];
 
-/// Libraries that may appear in one place only.
-const CONFINED: &[(&str, &str)] = &[
-    ("openraft", "node/consensus"),
-    ("sled", "node/consensus"),
-    ("rusqlite", "node/search"),
-    ("cel", "actors/rules"),
-    ("ractor", "actors"),
+/// Libraries that may appear in these places only.
+const CONFINED: &[(&str, &[&str])] = &[
+    ("openraft", &["node/consensus"]),
+    ("sled", &["node/consensus"]),
+    ("rusqlite", &["node/personal", "node/search"]),
+    ("cel", &["actors/rules"]),
+    ("ractor", &["actors"]),
     // It replaces clock and entropy of the C library in whatever links it.
-    ("mad-turmoil", "chaos-tests/sim"),
-    ("turmoil", "chaos-tests/sim"),
+    ("mad-turmoil", &["chaos-tests/sim"]),
+    ("turmoil", &["chaos-tests/sim"]),
 ];
 
 /// What the pure core must not depend on.
@@ -171,8 +178,8 @@ fn large_libraries_stay_where_they_belong() {
         let all = dependencies(&manifest(folder));
         for (library, home) in CONFINED {
             assert!(
-                !all.contains(*library) || folder == home,
-                "{folder} depends on {library}, which belongs in {home}"
+                !all.contains(*library) || home.contains(folder),
+                "{folder} depends on {library}, which belongs in {home:?}"
             );
         }
     }

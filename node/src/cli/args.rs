@@ -188,6 +188,9 @@ pub struct DemoArgs {
     /// Cargo in X-ray images [default: realistic].
     #[arg(long, value_enum)]
     pub cargo: Option<Cargo>,
+    /// Scan only this share of the containers: the highest risks and a random sample. By default all are scanned.
+    #[arg(long, value_name = "PERCENT", value_parser = parse_percent)]
+    pub scan_budget: Option<f64>,
     /// Stop once every container has a conclusion, and print a report.
     #[arg(long)]
     pub until_done: bool,
@@ -362,10 +365,19 @@ Examples:
     /// Inject faults into the running cluster to rehearse crashes, network partitions, slow nodes and other failures.
     #[command(subcommand)]
     Drill(DrillCommand),
-    /// Back-test targeting rules on past inspections.
+    /// Add, list, back-test and retire targeting rules.
     #[command(subcommand)]
     Rule(super::RuleCommand),
-    /// Check names and identifiers against sanctions lists and your own lists, without a cluster.
+    /// Put containers on hold, also before they are announced, and lift holds.
+    #[command(subcommand)]
+    Hold(super::HoldCommand),
+    /// Show why a container was selected and how the scan budget is used, and waive a selection.
+    #[command(subcommand)]
+    Selection(super::SelectionCommand),
+    /// Show, search, export and erase personal data.
+    #[command(subcommand)]
+    Privacy(super::PrivacyCommand),
+    /// Import sanctions lists and your own lists, check names against them, and dismiss false positives.
     #[command(subcommand)]
     Watchlist(super::WatchlistCommand),
     /// Show and change how long raw readings are kept.
@@ -724,6 +736,9 @@ Examples:
         #[command(flatten)]
         options: RequestOptions,
     },
+    /// Referrals and examination records.
+    #[command(flatten)]
+    Examination(super::ExaminationCommand),
 }
 
 /// What an officer decides.
@@ -888,12 +903,18 @@ fn parse_member(text: &str) -> Result<(NodeId, String), String> {
     member.ok_or_else(|| "expected a node ID and its address, such as 1=127.0.0.1:7401".to_owned())
 }
 
-fn parse_modality(text: &str) -> Result<Modality, String> {
+pub(super) fn parse_modality(text: &str) -> Result<Modality, String> {
     match text.parse::<Modality>() {
         Ok(modality) if modality.is_measured() => Ok(modality),
         Ok(modality) => Err(format!("no device measures the {modality}")),
         Err(error) => Err(error.to_string()),
     }
+}
+
+fn parse_percent(text: &str) -> Result<f64, String> {
+    let number = text.trim().trim_end_matches('%').trim_end().replace(',', ".");
+    let percent = number.parse().ok().filter(|percent| (0.0001..=100.0).contains(percent));
+    percent.ok_or_else(|| "expected a percentage above 0 and up to 100, such as 5".to_owned())
 }
 
 fn parse_speed(text: &str) -> Result<f64, String> {

@@ -18,9 +18,11 @@ mod digest;
 mod doctor;
 mod drill;
 mod events;
+mod examination;
 pub(crate) mod exercise;
 mod fault_spec;
 mod files;
+mod hold;
 mod import;
 mod inspection;
 mod json;
@@ -32,6 +34,7 @@ mod looks;
 mod membership;
 mod pki;
 mod policy;
+mod privacy;
 mod proof;
 mod readings;
 mod reasons;
@@ -45,6 +48,7 @@ mod rule;
 mod ruling;
 mod screening;
 mod search;
+mod selection;
 mod sessions;
 mod shell;
 mod span;
@@ -78,7 +82,9 @@ pub use bench::{
 pub use debug::DebugCommand;
 pub use doctor::DoctorArgs;
 pub use drill::DrillCommand;
+pub use examination::ExaminationCommand;
 pub use fault_spec::{FaultKind, FaultSpec};
+pub use hold::HoldCommand;
 pub use lane::LaneCommand;
 pub use learning::{
     Cargo, Condition, EvaluateCommand, EvaluateFusionArgs, EvaluateLanesArgs, EvaluateRadiationArgs,
@@ -86,12 +92,14 @@ pub use learning::{
 };
 pub use pki::PkiCommand;
 pub use policy::PolicyCommand;
+pub use privacy::PrivacyCommand;
 pub use restore::{RecoverArgs, RestoreArgs};
 pub use retention::RetentionCommand;
 pub use risk::RiskCommand;
 pub use rule::RuleCommand;
 pub use screening::ScreenArgs;
 pub use search::{Period, SearchArgs};
+pub use selection::SelectionCommand;
 pub use shell::ShellCommand;
 pub use wait::WaitArgs;
 pub use watchlist::{EvaluateNamesArgs, WatchlistCommand};
@@ -185,13 +193,13 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
         ClientCommand::Logout { options } => return login::log_out(global, output, options).await,
         ClientCommand::Log(LogCommand::Verify { file, root }) => return proof::verify(output, file, root.as_deref()),
         ClientCommand::Doctor(args) => return doctor::run(output, args).await,
-        ClientCommand::Watchlist(command) => return watchlist::run(output, command),
         ClientCommand::Shell(command) => return shell::run(command),
         ClientCommand::Errors(args) => return reasons::list(output, args.code.as_deref()),
         ClientCommand::Screen(args) => return screening::screen(output, args),
         ClientCommand::Evaluate(command) => return learning::evaluate(output, command),
         // Asks a cluster only for what is not in a file.
         ClientCommand::Policy(command) => return Box::pin(policy::run(global, output, command)).await,
+        ClientCommand::Watchlist(command) => return Box::pin(watchlist::run(global, output, command)).await,
         ClientCommand::Risk(command) => return Box::pin(risk::run(global, output, command)).await,
         _ => {}
     }
@@ -202,6 +210,9 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
         ClientCommand::Inspection(command) => run_inspection(cluster, output, command).await,
         ClientCommand::Alarm(command) => alarm::run(cluster, output, command).await,
         ClientCommand::Rule(command) => rule::run(cluster, output, command).await,
+        ClientCommand::Hold(command) => hold::run(cluster, output, command).await,
+        ClientCommand::Selection(command) => selection::run(cluster, output, command).await,
+        ClientCommand::Privacy(command) => privacy::run(cluster, output, command).await,
         ClientCommand::Retention(command) => retention::run(cluster, output, command).await,
         ClientCommand::Events(EventsCommand::Tail(args)) => events::tail(cluster, output, args).await,
         ClientCommand::Log(LogCommand::Head) => log::head(cluster, output).await,
@@ -229,6 +240,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
 
 async fn run_inspection(cluster: &Cluster, output: &mut Output, command: InspectionCommand) -> Result<Exit, Failure> {
     match command {
+        InspectionCommand::Examination(command) => Box::pin(examination::run(cluster, output, command)).await,
         InspectionCommand::Search(args) => search::run(cluster, output, args).await,
         InspectionCommand::Ls {
             stage,

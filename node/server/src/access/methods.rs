@@ -1,9 +1,11 @@
 //! Which role may call which method: the one table. A method of the contract without a row fails a test, and is for nobody but nodes.
 
 use portcullis_domain::access::Role::{
-    self, Administrator, Analyst, Auditor, Monitor, Observer, Officer, Operator, SeniorOfficer, System, Viewer,
+    self, Administrator, Analyst, Auditor, Monitor, Observer, Officer, Operator, PrivacyOfficer, SeniorOfficer, System,
+    Viewer,
 };
-use portcullis_domain::command::ExternalBody;
+use portcullis_domain::command::{ExternalBody, TargetingCommand};
+use portcullis_domain::targeting::Action;
 
 /// Who may call a method.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,6 +57,11 @@ const LOG_READERS: &[Role] = &[
     Administrator,
 ];
 const JUDGES: &[Role] = &[Officer, SeniorOfficer];
+/// Who may know why containers are selected, and read names and notes.
+const CUSTOMS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor];
+/// Who maintains rules and watch lists.
+const TARGETERS: &[Role] = &[Analyst, SeniorOfficer];
+const NAME_READERS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor, PrivacyOfficer];
 const GATES: &[Role] = &[System, Operator];
 const RUNS: &[Role] = &[Operator, Administrator];
 const ANSWERS: &[Role] = &[Operator, Officer, SeniorOfficer];
@@ -91,6 +98,13 @@ pub const METHODS: &[(&str, Who)] = &[
     ("DrillService/MarkDrill", Who::Roles(RUNS)),
     ("DrillService/SetDrillRules", Who::Roles(&[Administrator])),
     ("DrillService/SetFault", Who::Roles(RUNS)),
+    ("ExaminationService/AddPhoto", Who::Roles(JUDGES)),
+    ("ExaminationService/GetExamination", Who::Roles(CUSTOMS)),
+    ("ExaminationService/GetPhoto", Who::Roles(CUSTOMS)),
+    ("ExaminationService/ListOutcomes", Who::Roles(CUSTOMS)),
+    ("ExaminationService/RecordExamination", Who::Roles(JUDGES)),
+    ("ExaminationService/ReferInspection", Who::Roles(JUDGES)),
+    ("ExaminationService/ReverseSeizure", Who::Roles(JUDGES)),
     ("InspectionService/Adjudicate", Who::Roles(JUDGES)),
     ("InspectionService/AmendAnnouncement", Who::Roles(GATES)),
     ("InspectionService/Announce", Who::Roles(GATES)),
@@ -134,6 +148,19 @@ pub const METHODS: &[(&str, Who)] = &[
     ("PolicyService/ListPolicies", Who::Roles(READERS)),
     ("PolicyService/ResetChart", Who::Roles(&[Analyst, Operator])),
     ("PolicyService/TryPolicy", Who::Roles(&[Analyst, Administrator])),
+    ("PrivacyService/ErasePersonalData", Who::Roles(&[PrivacyOfficer])),
+    ("PrivacyService/ExportPersonalData", Who::Roles(&[PrivacyOfficer])),
+    ("PrivacyService/GetParties", Who::Roles(NAME_READERS)),
+    (
+        "PrivacyService/GetPrivacySettings",
+        Who::Roles(&[PrivacyOfficer, SeniorOfficer, Auditor, Administrator]),
+    ),
+    ("PrivacyService/SearchParties", Who::Roles(NAME_READERS)),
+    (
+        "PrivacyService/SetLegalHold",
+        Who::Roles(&[PrivacyOfficer, SeniorOfficer]),
+    ),
+    ("PrivacyService/SetPrivacyRetention", Who::Roles(&[PrivacyOfficer])),
     (
         "ReadingService/GetReading",
         Who::Roles(&[Officer, SeniorOfficer, Auditor, Analyst]),
@@ -151,10 +178,23 @@ pub const METHODS: &[(&str, Who)] = &[
         Who::Roles(&[SeniorOfficer, Administrator]),
     ),
     ("SearchService/SearchInspections", Who::Roles(READERS)),
-    (
-        "TargetingService/TestRule",
-        Who::Roles(&[Analyst, Officer, SeniorOfficer, Auditor]),
-    ),
+    ("TargetingService/AddRule", Who::Roles(TARGETERS)),
+    ("TargetingService/GetSelection", Who::Roles(CUSTOMS)),
+    ("TargetingService/GetSelectionStatus", Who::Roles(CUSTOMS)),
+    ("TargetingService/LiftHold", Who::Roles(JUDGES)),
+    ("TargetingService/ListApprovals", Who::Roles(CUSTOMS)),
+    ("TargetingService/ListHolds", Who::Roles(CUSTOMS)),
+    ("TargetingService/ListRules", Who::Roles(CUSTOMS)),
+    ("TargetingService/PlaceHold", Who::Roles(JUDGES)),
+    ("TargetingService/RetireRule", Who::Roles(TARGETERS)),
+    ("TargetingService/TestRule", Who::Roles(CUSTOMS)),
+    ("TargetingService/WaiveSelection", Who::Roles(JUDGES)),
+    ("WatchlistService/CheckName", Who::Roles(CUSTOMS)),
+    ("WatchlistService/DismissHit", Who::Roles(JUDGES)),
+    ("WatchlistService/ImportWatchlist", Who::Roles(TARGETERS)),
+    ("WatchlistService/ListHits", Who::Roles(CUSTOMS)),
+    ("WatchlistService/ListWatchlists", Who::Roles(CUSTOMS)),
+    ("WatchlistService/RemoveWatchlist", Who::Roles(TARGETERS)),
 ];
 
 /// Services that say nothing of the port: whether a node is well, and what can be asked.
@@ -265,6 +305,25 @@ pub fn of_command(body: &ExternalBody) -> Who {
         ExternalBody::AuthorizeRemoval { .. } => "InspectionService/AuthorizeRemoval",
         ExternalBody::SetCopies { .. } => "ReadingService/SetReadingCopies",
         ExternalBody::MarkDrill { .. } => "DrillService/MarkDrill",
+        ExternalBody::Targeting(command) => match command {
+            TargetingCommand::AddRule(_) => "TargetingService/AddRule",
+            TargetingCommand::RetireRule { .. } => "TargetingService/RetireRule",
+            TargetingCommand::ImportList(_) => "WatchlistService/ImportWatchlist",
+            TargetingCommand::RemoveList { .. } => "WatchlistService/RemoveWatchlist",
+            TargetingCommand::PlaceHold { .. } => "TargetingService/PlaceHold",
+            TargetingCommand::Refer { .. } => "ExaminationService/ReferInspection",
+            TargetingCommand::Approve { action, .. } => match action {
+                Action::Waive { .. } => "TargetingService/WaiveSelection",
+                Action::LiftHold { .. } => "TargetingService/LiftHold",
+                Action::ReverseSeizure { .. } => "ExaminationService/ReverseSeizure",
+                Action::DismissHit { .. } => "WatchlistService/DismissHit",
+            },
+            TargetingCommand::RecordExamination { .. } => "ExaminationService/RecordExamination",
+            TargetingCommand::AddPhoto { .. } => "ExaminationService/AddPhoto",
+            TargetingCommand::Erase { .. } => "PrivacyService/ErasePersonalData",
+            TargetingCommand::SetLegalHold { .. } => "PrivacyService/SetLegalHold",
+            TargetingCommand::SetPrivacyRetention { .. } => "PrivacyService/SetPrivacyRetention",
+        },
     };
     who(&format!("/portcullis.v1.{method}")).unwrap_or(Who::Roles(&[]))
 }
