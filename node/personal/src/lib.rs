@@ -8,7 +8,6 @@
 mod cells;
 mod error;
 mod files;
-mod links;
 mod name;
 mod queries;
 mod record;
@@ -18,8 +17,7 @@ mod traders;
 
 pub use error::Error;
 pub use files::{DIRECTORY, Parts};
-pub use links::{Change, Cursor};
 pub use name::{normalize, redact};
 pub use queries::{Cutoffs, KnownHit, Linked, Trader, Visit};
 pub use record::{CONTENT_MAX, Kind, Lookup, Record, SALT_BYTES};
-pub use store::Store;
+pub use store::{Change, Cursor, Store};

@@ -8,11 +8,10 @@ use portcullis_domain::selection::History;
 use rusqlite::{Row, params};
 
 use crate::error::Error;
-use crate::links::int;
 use crate::name::mentions;
 use crate::record::{Kind, Record};
 use crate::statements::Statements;
-use crate::store::{Store, read};
+use crate::store::{Store, int, read};
 use crate::traders;
 
 /// What is known about a hit of one name on one list entry.

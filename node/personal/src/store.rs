@@ -1,15 +1,19 @@
 //! The database: storing, reading and deleting records.
 
+mod links;
+
 use std::path::{Path, PathBuf};
 
 use portcullis_domain::id::Digest;
 use rusqlite::{Connection, params};
 
+pub(crate) use self::links::int;
+pub use self::links::{Change, Cursor};
 use crate::cells::{self, Cell};
 use crate::error::Error;
 use crate::record::{Lookup, Record};
 use crate::statements::Statements;
-use crate::{files, links, traders};
+use crate::{files, traders};
 
 const FORMAT: i32 = 1;
 /// A larger WAL is moved into the database file.

@@ -43,7 +43,7 @@ fn link(no: u64, record: &Record) -> [Change; 2] {
 
 /// Stores a record and links it to inspection `no`, at that time.
 fn add(store: &mut Store, no: u64, kind: Kind, content: &str) -> Digest {
-    let record = record(kind, no, content);
+    let record = record(kind, (no << 8) + u64::from(kind.code()), content);
     store.put([&record]).unwrap();
     apply(store, no, link(no, &record));
     record.id()

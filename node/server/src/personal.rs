@@ -132,10 +132,7 @@ impl PersonalData {
             return Err(status::invalid(&InvalidField::new("content", why)));
         }
         self.learn_version().await?;
-        if !self.0.consensus.peek(is_enabled) {
-            let why = "this needs cluster version 3; upgrade every node, then run `portcullis cluster upgrade finish`";
-            return Err(status::refused(&Refusal::new(RefusalReason::VersionNotActive, "", why)));
-        }
+        self.0.consensus.peek(check_enabled)?;
         let id = record.id();
         self.store(vec![Arc::new(record)]).await.map(|()| id)
     }
@@ -249,6 +246,15 @@ impl PersonalData {
 
 fn is_enabled(ledger: &Ledger) -> bool {
     ledger.holds(Rule::PersonalDataIsErasable)
+}
+
+/// Refuses unless the cluster version has the store.
+pub(crate) fn check_enabled(ledger: &Ledger) -> Result<(), Status> {
+    let why = "this needs cluster version 3; upgrade every node, then run `portcullis cluster upgrade finish`";
+    match is_enabled(ledger) {
+        true => Ok(()),
+        false => Err(status::refused(&Refusal::new(RefusalReason::VersionNotActive, "", why))),
+    }
 }
 
 /// A read that failed.

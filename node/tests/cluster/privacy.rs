@@ -63,7 +63,9 @@ fn files_with(path: &Path, text: &str) -> Vec<PathBuf> {
             .unwrap();
         bytes = unpacked;
     }
-    let content = String::from_utf8_lossy(&bytes);
+    // Most of a preallocated log file is zeros.
+    let used: Vec<&[u8]> = bytes.chunks(4096).filter(|page| *page != [0; 4096]).collect();
+    let content = String::from_utf8_lossy(&used.concat()).into_owned();
     assert!(
         !content.contains("PBLS"),
         "a node compresses only images, and there is no lane: {path:?}"

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use tonic::Status;
 
 use super::{Asked, Core, check_text, context, encode_role, newest_view};
-use crate::personal::{Kind, erasures, not_applied};
+use crate::personal::{Kind, check_enabled, erasures, not_applied};
 
 /// A page of an export ends once it has this many records, or this many bytes.
 const PAGE_RECORDS: usize = 5_000;
@@ -103,7 +103,9 @@ pub(super) async fn erase(
     let deadline = Instant::now() + asked.within;
     let context = context(request.context)?;
     check_text("name", &request.name)?;
+    check_text("reason", &request.reason)?;
     let view = newest_view(core, asked).await.map_err(not_applied)?;
+    check_enabled(&view.ledger)?;
     let (records, unavailable_records) = about(core, &view, &request.name).await.map_err(not_applied)?;
     let name = request.name.clone();
     let aliases = core
@@ -132,25 +134,34 @@ pub(super) async fn erase(
         core.write(context.command(ExternalBody::Targeting(command)), &asked)
             .await
     };
+    // Without records nothing is proposed: the aliases of an erased or misspelt name are unknown, so the reason could hold one.
+    let mut applied = pb::Applied {
+        command_number: view.ledger.number().0,
+        entry: None,
+    };
     let commands = erasures(&erased);
-    let mut applied = write(context.clone(), commands.first().cloned().unwrap_or_default()).await?;
-    // A retry gets the first response and erases nothing, so its first records need a request id of their own, too.
-    let is_retry = applied.number <= view.ledger.number();
-    for records in commands.into_iter().skip(usize::from(!is_retry)) {
+    let mut done = 0;
+    if let Some(first) = commands.first() {
+        applied = encode_applied(&write(context.clone(), first.clone()).await?);
+        // A retry gets the first response and erases nothing, so its first records need a request id of their own, too.
+        done = usize::from(applied.command_number > view.ledger.number().0);
+    }
+    for records in commands.into_iter().skip(done) {
         let request = RequestId::new(format!("erase-{:032x}", rand::random::<u128>()));
         let request = request.map_err(|error| status::internal(&error.to_string()))?;
-        applied = write(
+        let written = write(
             Context {
                 request,
                 ..context.clone()
             },
             records,
         )
-        .await
-        .map_err(|error| status::unknown(&format!("the erasure is incomplete ({})", error.message())))?;
+        .await;
+        let incomplete = |error: Status| status::unknown(&format!("the erasure is incomplete ({})", error.message()));
+        applied = encode_applied(&written.map_err(incomplete)?);
     }
 
-    let log_size = view.log_size.max(applied.entry.map_or(0, |entry| entry.0 + 1));
+    let log_size = view.log_size.max(applied.entry.map_or(0, |entry| entry + 1));
     let within = CONFIRM_WITHIN.min(deadline.saturating_duration_since(Instant::now()));
     let unconfirmed = core.personal.unconfirmed(log_size, within).await;
     let holds = kept
@@ -158,7 +169,7 @@ pub(super) async fn erase(
         .flat_map(|record| &record.inspections)
         .filter(|no| view.ledger.is_under_legal_hold(**no));
     Ok(pb::ErasePersonalDataResponse {
-        applied: Some(encode_applied(&applied)),
+        applied: Some(applied),
         erased: Some(count(&erased)),
         kept: Some(count(&kept)),
         legal_holds: holds.map(|no| no.0).collect::<BTreeSet<_>>().into_iter().collect(),

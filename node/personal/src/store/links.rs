@@ -3,9 +3,9 @@
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
 use rusqlite::params;
 
+use super::{Store, clear};
 use crate::error::Error;
 use crate::statements::Statements;
-use crate::store::{self, Store};
 
 /// - `visit` has the inspections with records. Its retention period starts at `last_ms`; it is `live` while it has a link.
 /// - `standing` has the records that belong to a list, a rule, a hold or the draw. `owner` is null once that has ended.
@@ -187,7 +187,7 @@ fn apply(sql: &mut Statements<'_>, at: i64, change: &Change) -> Result<(), Error
         }
         Change::Dismissed(id) => sql.run("UPDATE record SET dismissed = 1 WHERE id = ?", [&id.0[..]]),
         Change::Erased(id) => {
-            store::clear(sql, *id)?;
+            clear(sql, *id)?;
             [
                 "INSERT INTO record (id, erased) VALUES (?, 1) ON CONFLICT (id) DO UPDATE SET erased = 1",
                 "UPDATE visit SET live = 0 FROM record JOIN link ON link.record = record.no
