@@ -480,6 +480,7 @@ impl HeartbeatService for Heartbeats {
         }
         let before = self.heard(node).map(|before| before.heartbeat.applied);
         let deaf = rules::is_deaf(self.answers(node), before, heartbeat.applied, view.ledger.number());
+        self.table().lag.peer_at(heartbeat.applied, view.ledger.number());
         if heartbeat.leads && heartbeat.term >= self.inner.consensus.leadership().borrow().term {
             self.table().lag.leader_at(heartbeat.applied, view.ledger.number());
         }

@@ -15,6 +15,8 @@ pub struct Vitals {
     pub leader: Leader,
     /// The ledger has this process as up, so the leader has heard it.
     pub registered: bool,
+    /// For how long it has lacked an entry that another node has applied, milliseconds.
+    pub overtaken_ms: u64,
 }
 
 /// The leader, as a node sees it.
@@ -48,6 +50,8 @@ pub enum NotReady {
     LeaderUnreachable(NodeId),
     /// It gets no log from this leader, or applies it too slowly.
     Lagging(NodeId),
+    /// It leads, and its followers apply entries that it does not.
+    Stalled,
     /// The leader has not taken this process in yet.
     Starting,
 }
@@ -60,6 +64,7 @@ impl fmt::Display for NotReady {
             Self::NoLeader => f.write_str("no leader is known"),
             Self::LeaderUnreachable(leader) => write!(f, "it cannot reach the leader, {leader}"),
             Self::Lagging(leader) => write!(f, "it has not caught up with the leader, {leader}"),
+            Self::Stalled => f.write_str("it applies the log more slowly than its followers; check its disk"),
             Self::Starting => f.write_str("the leader has not registered this process yet"),
         }
     }
@@ -81,6 +86,7 @@ impl Vitals {
             Leader::Other { node, behind_ms, .. } if behind_ms.is_none_or(|ms| ms > lag_max_ms) => {
                 Err(NotReady::Lagging(node))
             }
+            Leader::Itself if self.overtaken_ms > lag_max_ms => Err(NotReady::Stalled),
             _ if !self.registered => Err(NotReady::Starting),
             _ => Ok(()),
         }
@@ -104,6 +110,7 @@ mod tests {
             has_quorum: true,
             leader: other(true, Some(3_000)),
             registered: true,
+            overtaken_ms: 0,
         };
         let led = |leader| Vitals { leader, ..well };
         for (vitals, expected) in [
@@ -137,5 +144,18 @@ mod tests {
         ] {
             assert_eq!(vitals.readiness(3_000), expected, "{vitals:?}");
         }
+    }
+
+    #[test]
+    fn a_leader_whose_disk_stalls_is_not_ready() {
+        let leader = |overtaken_ms| Vitals {
+            certificate_invalid: false,
+            has_quorum: true,
+            leader: Leader::Itself,
+            registered: true,
+            overtaken_ms,
+        };
+        assert_eq!(leader(2000).readiness(2000), Ok(()));
+        assert_eq!(leader(2001).readiness(2000), Err(NotReady::Stalled));
     }
 }

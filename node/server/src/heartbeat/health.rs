@@ -19,6 +19,8 @@ pub(super) struct Lag {
     target: Option<(CommandNo, Instant)>,
     /// When the leader was where this node has been since.
     level_at: Option<Instant>,
+    /// The oldest report of any node that this node has not reached yet.
+    overtaken: Option<(CommandNo, Instant)>,
 }
 
 impl Lag {
@@ -29,6 +31,21 @@ impl Lag {
             true => (self.target, self.level_at) = (None, Some(Instant::now())),
             false => drop(self.target.get_or_insert((leader, Instant::now()))),
         }
+    }
+
+    /// Any node reports what it has applied. Followers commit without the leader's disk, so they can overtake it.
+    pub(super) fn peer_at(&mut self, peer: CommandNo, own: CommandNo) {
+        self.overtaken_ms(own);
+        if peer > own {
+            self.overtaken.get_or_insert((peer, Instant::now()));
+        }
+    }
+
+    /// Returns for how long this node has lacked an entry that another has applied, milliseconds.
+    fn overtaken_ms(&mut self, own: CommandNo) -> u64 {
+        self.overtaken.take_if(|(target, _)| own >= *target);
+        self.overtaken
+            .map_or(0, |(_, at)| u64::try_from(at.elapsed().as_millis()).unwrap_or(u64::MAX))
     }
 
     /// Returns how long ago the leader was where this node is now, milliseconds.
@@ -57,6 +74,7 @@ impl Heartbeats {
         });
         let leader = inner.consensus.leadership().borrow().leader.map(NodeId);
         let (answering, voters) = self.voters_that_answer();
+        let overtaken_ms = self.table().lag.overtaken_ms(applied);
         let vitals = Vitals {
             certificate_invalid: self.has_invalid_certificate(),
             has_quorum: super::rules::is_quorum(answering, voters),
@@ -73,6 +91,7 @@ impl Heartbeats {
                 }
             },
             registered,
+            overtaken_ms,
         };
         vitals.readiness(u64::try_from(inner.timing.down.as_millis()).unwrap_or(u64::MAX))
     }
