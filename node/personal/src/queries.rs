@@ -125,6 +125,21 @@ impl Store {
             .unwrap_or_default())
     }
 
+    /// Whether the log refers to a record that this store lacks.
+    pub fn is_wanted(&self, id: Digest) -> Result<bool, Error> {
+        let query = "SELECT 1 FROM record WHERE id = ? AND cell IS NULL AND erased = 0";
+        Ok(self.statements().first(query, [&id.0[..]], |_| Ok(()))?.is_some())
+    }
+
+    /// The stored party records of an inspection, including those that an amendment has replaced.
+    pub fn parties_of(&self, no: InspectionNo) -> Result<Vec<Record>, Error> {
+        let sql = &mut self.statements();
+        let query =
+            "SELECT id FROM link CROSS JOIN record ON record.no = link.record WHERE inspection = ? AND kind > 16";
+        let ids = sql.all(query, [int(no.0)], id)?;
+        ids.into_iter().filter_map(|id| stored(sql, id).transpose()).collect()
+    }
+
     /// What is known about a hit of the party or container `name` on the list entry `entry`.
     pub fn known_hit(&self, name: &str, entry: &str, no: InspectionNo) -> Result<KnownHit, Error> {
         let sql = &mut self.statements();

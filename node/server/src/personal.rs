@@ -36,6 +36,7 @@ pub(crate) use self::expiry::erasures;
 pub(crate) use self::parties::NamedParty;
 use self::peers::Peers;
 use self::replica::Replica;
+pub(crate) use self::sealing::Target;
 pub(crate) use self::serve::ReplicaService;
 use crate::heartbeat::Heartbeats;
 use crate::tasks::supervise;
@@ -58,8 +59,6 @@ struct Shared {
     call: Duration,
     /// Records that this node stored for a command that may still be in flight, each until a time.
     pins: Mutex<BTreeMap<Digest, Instant>>,
-    /// When the leader last confirmed a cluster version below 3.
-    version_checked: Mutex<Option<Instant>>,
     /// When a history last waited for the replica.
     history_synced: Mutex<Option<Instant>>,
     /// How many log entries the replica has applied, and the most that a query has waited for.
@@ -95,7 +94,6 @@ impl PersonalData {
             peers: Peers::new(cluster, consensus.clone(), Arc::clone(connector), heartbeats.clone()),
             call: config.limits.call,
             pins: Mutex::default(),
-            version_checked: Mutex::default(),
             history_synced: Mutex::default(),
             consumed: watch::Sender::new(0),
             awaited: watch::Sender::new(0),

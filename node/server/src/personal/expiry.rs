@@ -11,6 +11,7 @@ use portcullis_domain::privacy::{ERASED_MAX, Record};
 use portcullis_personal::{Cutoffs, Linked};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
+use tonic::Status;
 
 use super::{PersonalData, is_enabled};
 use crate::actor_ports::unstamped;
@@ -84,6 +85,14 @@ impl PersonalData {
             }
         };
         while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
+    }
+
+    /// The records of replaced and removed watch lists.
+    pub(crate) async fn ended_lists(&self, ledger: &Ledger) -> Result<Vec<Linked>, Status> {
+        let (ordinary, found, lists) = (Timestamp::ZERO, Timestamp::ZERO, Timestamp(ledger.now().0 + 1));
+        let (cutoffs, in_force) = (Cutoffs { ordinary, found, lists }, in_force(ledger));
+        self.read(move |store| store.expired(cutoffs, usize::MAX, |record| !in_force.contains(&record.id)))
+            .await
     }
 
     /// Returns whether more records may be due.

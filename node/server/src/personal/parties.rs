@@ -11,7 +11,7 @@ use portcullis_personal::Record;
 use tokio::time::Instant;
 use tonic::Status;
 
-use super::{KnownHit, Lookup, PersonalData};
+use super::{Kind, KnownHit, Lookup, PersonalData, not_applied, not_stored, unavailable};
 
 /// A history may miss what was logged this recently, so that a run of selections does not wait for the replica each time.
 const HISTORY_LAG: Duration = Duration::from_millis(50);
@@ -31,9 +31,14 @@ pub(crate) struct NamedParty {
 impl PersonalData {
     /// The parties of an inspection, in the order of its declarations.
     pub(crate) async fn parties(&self, case: &Inspection) -> Result<Vec<NamedParty>, Status> {
+        self.find_parties(case).await.map(|(parties, _)| parties)
+    }
+
+    /// Also returns whether every node that was asked has responded.
+    async fn find_parties(&self, case: &Inspection) -> Result<(Vec<NamedParty>, bool), Status> {
         // Names from before cluster version 3 are in the ledger while their inspection is open.
         let old = self.0.consensus.peek(|ledger| ledger.personal(case.no).to_vec());
-        let mut parties = Vec::new();
+        let (mut parties, mut responded) = (Vec::new(), true);
         for party in case.each_declaration().iter().flat_map(|one| &one.parties) {
             let sealed = party.identity.sealed();
             let Personal::Sealed(id) = sealed else { continue };
@@ -49,9 +54,34 @@ impl PersonalData {
                 .iter_mut()
                 .filter(|party| party.name == Lookup::Missing)
                 .collect();
-            let (records, _) = self.records(unnamed.iter().map(|party| party.id).collect()).await?;
+            let records;
+            (records, responded) = self.records(unnamed.iter().map(|party| party.id).collect()).await?;
             for (party, record) in unnamed.into_iter().zip(records) {
                 party.name = record.map(Record::into_content);
+            }
+        }
+        Ok((parties, responded))
+    }
+
+    /// Every name that an inspection has or had. Fails if one may be on a node that does not respond.
+    pub(super) async fn names_to_redact(&self, case: &Inspection) -> Result<Vec<NamedParty>, Status> {
+        let (mut parties, responded) = self.find_parties(case).await.map_err(not_applied)?;
+        if !responded && parties.iter().any(|party| party.name == Lookup::Missing) {
+            return Err(not_stored(format!(
+                "the reason cannot be checked for names, because the parties of {} are on no node that responds; start the \
+                 nodes that are down, or use another node",
+                case.no
+            )));
+        }
+        let no = case.no;
+        for record in self
+            .read(move |store| store.parties_of(no))
+            .await
+            .map_err(not_applied)?
+        {
+            if let Kind::Party(role) = record.kind() {
+                let (id, name) = (record.id(), Lookup::Found(record.into_content()));
+                parties.push(NamedParty { role, id, name });
             }
         }
         Ok(parties)
@@ -59,18 +89,29 @@ impl PersonalData {
 
     /// Replaces the names of an inspection's parties by their roles, such as `[importer]`.
     pub(crate) async fn redact(&self, case: &Inspection, text: &str) -> Result<String, Status> {
-        Ok(redacted(&self.parties(case).await.map_err(super::not_applied)?, text))
+        Ok(redacted(&self.names_to_redact(case).await?, text))
     }
 
-    /// The earlier visits of the trader that a party names, as far as this node knows them.
+    /// The earlier visits of the trader that a party names. Fails while this node is behind, or lacks that party's record.
     pub(crate) async fn history(&self, party: Digest) -> Result<History, Status> {
         let synced = &self.0.history_synced;
         let last = *synced.lock().unwrap_or_else(PoisonError::into_inner);
-        if last.is_none_or(|at| at.elapsed() > HISTORY_LAG) {
-            self.try_to_catch_up().await;
+        let absent = self.read(move |store| store.get(party)).await? == Lookup::Missing;
+        if absent || last.is_none_or(|at| at.elapsed() > HISTORY_LAG) {
+            if !self.try_to_catch_up().await {
+                return Err(unavailable(
+                    "the personal data store of this node is catching up with the decision log",
+                ));
+            }
             *synced.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
         }
-        self.read(move |store| store.history(party)).await
+        let (lacking, history) = self
+            .read(move |store| Ok((store.is_wanted(party)?, store.history(party)?)))
+            .await?;
+        match lacking {
+            true => Err(unavailable(format!("this node has not fetched record {party} yet"))),
+            false => Ok(history),
+        }
     }
 
     /// What is known about a hit of the party or container `name` on the list entry `entry`. In doubt it is new.
@@ -85,12 +126,10 @@ impl PersonalData {
         self.read(move |store| store.known_hit(&name, &entry, inspection)).await
     }
 
-    async fn try_to_catch_up(&self) {
+    async fn try_to_catch_up(&self) -> bool {
         let log_size = *self.0.consensus.changes().borrow();
         let consumed = *self.0.consumed.borrow();
-        if log_size < consumed + FAR_BEHIND {
-            let _ = self.caught_up(log_size).await;
-        }
+        log_size < consumed + FAR_BEHIND && self.caught_up(log_size).await.is_ok()
     }
 }
 

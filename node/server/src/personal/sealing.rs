@@ -14,15 +14,12 @@ use portcullis_domain::outcome::{Refusal, RefusalReason};
 use portcullis_domain::packed::PackedManifest;
 use portcullis_personal::{Kind, Lookup, Record};
 use portcullis_wire::status;
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 use tonic::Status;
 
 use super::parties::redacted;
 use super::{NamedParty, PersonalData, is_enabled, no_quorum, not_applied, not_stored};
 use crate::closed;
-
-/// How long a node relies on the leader's word that the cluster is still below version 3.
-const OLD_VERSION_FOR: Duration = Duration::from_secs(1);
 
 /// The result of sealing some commands.
 #[must_use]
@@ -55,7 +52,7 @@ impl Sealed<'_> {
 }
 
 /// How a command names its inspection.
-enum Target<'a> {
+pub(crate) enum Target<'a> {
     Number(InspectionNo),
     Container(&'a EquipmentId),
 }
@@ -129,7 +126,7 @@ impl PersonalData {
                         Target::Number(_) => Vec::new(),
                     };
                     if let Some(case) = self.inspection(&target).await? {
-                        parties.extend(self.parties(&case).await.map_err(not_applied)?);
+                        parties.extend(self.names_to_redact(&case).await?);
                     }
                     *reason = redacted(&parties, reason);
                 }
@@ -144,9 +141,8 @@ impl PersonalData {
 
     /// A node that is behind must not take the cluster for an older one: it would put names into the Raft log.
     pub(super) async fn learn_version(&self) -> Result<(), Status> {
-        let (consensus, checked) = (&self.0.consensus, &self.0.version_checked);
-        let last = *checked.lock().unwrap_or_else(PoisonError::into_inner);
-        if consensus.peek(is_enabled) || last.is_some_and(|at| at.elapsed() < OLD_VERSION_FOR) {
+        let consensus = &self.0.consensus;
+        if consensus.peek(is_enabled) {
             return Ok(());
         }
         if !consensus.members().is_empty() {
@@ -159,7 +155,6 @@ impl PersonalData {
             let why = "the cluster is still starting; try again in a moment";
             return Err(status::refused(&Refusal::new(RefusalReason::NotFounded, "", why)));
         }
-        *checked.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
         Ok(())
     }
 
@@ -179,6 +174,14 @@ impl PersonalData {
             }
         }
         self.parties(&open).await.map_err(not_applied)
+    }
+
+    /// Like [`Self::redact`], for an inspection that may be closed or unknown.
+    pub(crate) async fn redact_about(&self, target: Target<'_>, text: &str) -> Result<String, Status> {
+        match self.inspection(&target).await? {
+            Some(case) => self.redact(&case, text).await,
+            None => Ok(text.to_owned()),
+        }
     }
 
     /// Finds closed inspections too: a refused command is in the Raft log all the same, and a retry must be redacted as before.

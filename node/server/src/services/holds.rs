@@ -16,6 +16,7 @@ use tonic::Status;
 use super::targeting::{PAGE, check_note, invalid};
 use super::{Asked, Core, Viewed};
 use crate::personal::Kind;
+use crate::personal::Target;
 
 impl Core {
     pub(super) async fn place_hold(
@@ -71,11 +72,10 @@ impl Core {
     ) -> Result<pb::LiftHoldResponse, Status> {
         let context = decode_context(request.context).map_err(invalid)?;
         let equipment = decode_equipment("equipment_id", &request.equipment_id).map_err(invalid)?;
-        let Viewed { view, .. } = self.view(pb::Consistency::Quorum.into(), asked).await?;
-        let reason = match view.ledger.open_inspection(&equipment) {
-            Some(case) => self.personal.redact(case, &request.reason).await?,
-            None => request.reason,
-        };
+        let reason = self
+            .personal
+            .redact_about(Target::Container(&equipment), &request.reason)
+            .await?;
         let body = ExternalBody::Targeting(TargetingCommand::Approve {
             action: Action::LiftHold { equipment },
             reason,

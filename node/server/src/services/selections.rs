@@ -20,6 +20,7 @@ use tonic::Status;
 
 use super::targeting::invalid;
 use super::{Asked, Core, Viewed, absent};
+use crate::personal::Target;
 
 impl Core {
     pub(super) async fn selection(
@@ -122,11 +123,10 @@ impl Core {
     ) -> Result<pb::WaiveSelectionResponse, Status> {
         let context = decode_context(request.context).map_err(invalid)?;
         let inspection = InspectionNo(request.inspection);
-        let Viewed { view, .. } = self.view(pb::Consistency::Quorum.into(), asked).await?;
-        let reason = match view.ledger.inspection(inspection) {
-            Some(case) => self.personal.redact(case, &request.reason).await?,
-            None => request.reason,
-        };
+        let reason = self
+            .personal
+            .redact_about(Target::Number(inspection), &request.reason)
+            .await?;
         let body = ExternalBody::Targeting(TargetingCommand::Approve {
             action: Action::Waive { inspection },
             reason,

@@ -119,6 +119,14 @@ pub(super) async fn erase(
         .map(|name| (name.as_str(), "[name]"));
     let reason = redact(&request.reason, &names.collect::<Vec<_>>());
     let (kept, mut erased): (Vec<Linked>, Vec<Linked>) = records.into_iter().partition(|record| is_held(&view, record));
+    // Old list versions may have the name in any encoding. If they are all there is, the name's aliases are unknown, and the
+    // reason could hold one.
+    let reason = if erased.is_empty() {
+        "old watch-list versions, on a request for erasure".to_owned()
+    } else {
+        reason
+    };
+    erased.extend(core.personal.ended_lists(&view.ledger).await.map_err(not_applied)?);
     // Parties go last: if this call is interrupted, the next one finds the remaining notes through them.
     erased.sort_by_key(|record| matches!(record.kind, Some(Kind::Party(_))));
 
