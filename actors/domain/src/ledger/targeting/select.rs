@@ -283,7 +283,10 @@ impl Ledger {
         let evidence = Vec::from_iter(case.manifest_evidence());
         let verdict = FusionRule::AllEvidence.judge(&unscanned, &case.as_case(&evidence, self.now, &[]));
         // A lower score only ranks it for the budget: review thresholds are set for what is known after a scan.
-        let by_finding = verdict.reasons.iter().any(|reason| matches!(reason, Reason::Found { .. }));
+        let by_finding = verdict
+            .reasons
+            .iter()
+            .any(|reason| matches!(reason, Reason::Found { .. }));
         by_finding || verdict.tier == Tier::Exam
     }
 
