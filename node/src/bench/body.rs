@@ -67,6 +67,23 @@ impl Series {
         }
     }
 
+    /// The same with an importer and an exporter.
+    pub(super) fn announce_with_parties(self) -> pb::AnnounceRequest {
+        let party = |role: pb::PartyRole, name: &str| pb::Party {
+            role: role.into(),
+            identity: Some(pb::party::Identity::Value(name.to_owned())),
+        };
+        let mut request = self.announce();
+        request.announcement.get_or_insert_default().manifest = Some(pb::Manifest {
+            parties: vec![
+                party(pb::PartyRole::Importer, "Benchmark Imports Ltd"),
+                party(pb::PartyRole::Exporter, "Benchmark Exports SA"),
+            ],
+            ..manifest()
+        });
+        request
+    }
+
     /// The request id of the request of this number.
     pub(super) fn request_id(number: u64) -> String {
         format!("{number:0width$}", width = NUMBER.len())

@@ -30,11 +30,17 @@ pub(super) struct Write {
 impl Write {
     /// Writes of a series of their own.
     pub(super) fn new(kind: Kind) -> Self {
+        Self::with_parties(kind, false)
+    }
+
+    /// The same, if `parties` is set with an importer and an exporter in each announcement.
+    fn with_parties(kind: Kind, parties: bool) -> Self {
         let series = Series::random();
         Self {
             kind,
             series,
             template: match kind {
+                Kind::Portcullis if parties => Template::new(&series.announce_with_parties(), series),
                 Kind::Portcullis => Template::new(&series.announce(), series),
                 Kind::Etcd => Template::new(&series.put(), series),
             },
@@ -101,7 +107,8 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &CommitArgs
             for (at, parts) in parts.iter_mut().enumerate() {
                 bed.rest().await;
                 bed.say(&format!("{} with {clients} clients", bed.systems[at].kind.name()));
-                parts.push(part(&mut bed.systems[at], *clients, &args.client, &args.pace, args.rate).await?);
+                let system = &mut bed.systems[at];
+                parts.push(part(system, *clients, &args.client, &args.pace, args.rate, args.parties).await?);
                 bed.step();
             }
         }
@@ -129,6 +136,7 @@ pub(super) async fn part(
     client: &ClientArgs,
     pace: &PaceArgs,
     rate: Option<f64>,
+    parties: bool,
 ) -> anyhow::Result<Round> {
     let leader = system.ready().await?;
     let load = Load {
@@ -138,7 +146,7 @@ pub(super) async fn part(
         measured: Duration::from_secs_f64(pace.seconds / f64::from(pace.rounds)),
         rate,
     };
-    let operation = Rc::new(Write::new(system.kind));
+    let operation = Rc::new(Write::with_parties(system.kind, parties));
     let watch = cpu::Watch::start(system.cpu());
     let tally = load.run(operation.clone()).await?;
     Ok(watch.part(tally, operation.next.get(), system.cpu()))

@@ -115,7 +115,7 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &StreamArgs
             let system = &mut bed.systems[at];
             parts.push(match system.kind {
                 Kind::Portcullis => part(system, args).await?,
-                Kind::Etcd => commit::part(system, CLIENTS_BESIDE, &beside, &args.pace, None).await?,
+                Kind::Etcd => commit::part(system, CLIENTS_BESIDE, &beside, &args.pace, None, false).await?,
             });
             bed.step();
         }

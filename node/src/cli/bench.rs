@@ -157,6 +157,9 @@ pub struct CommitArgs {
     /// Let the nodes process announcements too, which takes a second commit for each. By default they only record them.
     #[arg(long)]
     pub actors: bool,
+    /// Name two parties in each announcement, which the nodes write to the personal data store before the commit.
+    #[arg(long)]
+    pub parties: bool,
     /// Also measure plain gRPC between two processes, as an upper limit.
     #[arg(long)]
     pub ceilings: bool,

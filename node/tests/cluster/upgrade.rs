@@ -155,6 +155,14 @@ async fn a_node_goes_back_to_the_first_release_and_that_counts_also_while_it_is_
         (&"ready".into(), &1.into())
     );
     restarted_as(cluster, 3, &first.program).await;
+    // The first release reports ready before the leader has logged its version.
+    crate::support::eventually("the old version is logged", async || {
+        let status = upgrade(cluster, 1, &["status"]).await.good();
+        (status["progress"] == "waiting")
+            .then_some(())
+            .ok_or(status.to_string())
+    })
+    .await;
     cluster.node(3).stop().await;
     let waiting = upgrade(cluster, 1, &["status"]).await.good();
     assert_eq!(
