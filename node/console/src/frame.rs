@@ -13,6 +13,13 @@ use crate::asking::{Asking, may_have_happened};
 use crate::language::{Language, language, of_code, phrase, say};
 use crate::words::{capital, chart_name, day, moment, number, person, seconds, span, zone_name};
 
+/// The style sheet of all pages.
+pub(crate) const STYLE: &str = concat!(
+    include_str!("../assets/console.css"),
+    include_str!("../assets/case.css"),
+    include_str!("../assets/desk.css"),
+);
+
 /// The views that the bar leads to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum View {

@@ -1,4 +1,4 @@
-//! Texts in the language of whoever reads, and times as the port's clocks show them. Each language has one file in `texts`, in the
+//! Texts in the language of whoever reads, and times as the port's clocks show them. Each language has a directory in `texts`, in the
 //! form of Project Fluent; `say!` and `phrase!` take a text from it by its name.
 
 use std::sync::{LazyLock, OnceLock};
@@ -70,20 +70,32 @@ impl Language {
         liked.first().map_or(Self::English, |(language, _)| *language)
     }
 
+    /// The language's Fluent files, joined.
+    fn source(self) -> &'static str {
+        macro_rules! files {
+            ($code:literal) => {
+                concat!(
+                    include_str!(concat!("../texts/", $code, "/shift.ftl")),
+                    include_str!(concat!("../texts/", $code, "/case.ftl")),
+                    include_str!(concat!("../texts/", $code, "/desk.ftl")),
+                )
+            };
+        }
+        match self {
+            Self::English => files!("en"),
+            Self::German => files!("de"),
+        }
+    }
+
     fn texts(self) -> &'static Texts {
-        static TEXTS: LazyLock<[Texts; 2]> = LazyLock::new(|| {
-            [
-                load(Language::English, include_str!("../texts/en.ftl")),
-                load(Language::German, include_str!("../texts/de.ftl")),
-            ]
-        });
+        static TEXTS: LazyLock<[Texts; 2]> = LazyLock::new(|| Language::ALL.map(load));
         &TEXTS[self as usize]
     }
 }
 
 type Texts = FluentBundle<FluentResource>;
 
-fn load(language: Language, source: &str) -> Texts {
+fn load(language: Language) -> Texts {
     let code = language.code().parse().unwrap_or_default();
     let mut texts = FluentBundle::new_concurrent(vec![code]);
     // Names of the port do not change direction, and marks around them would end up in what people copy.
@@ -93,7 +105,7 @@ fn load(language: Language, source: &str) -> Texts {
         _ => None,
     }));
     // A test reads them with all their errors.
-    let source = FluentResource::try_new(source.to_owned()).unwrap_or_else(|(readable, _)| readable);
+    let source = FluentResource::try_new(language.source().to_owned()).unwrap_or_else(|(readable, _)| readable);
     texts.add_resource_overriding(source);
     texts
 }
@@ -283,6 +295,7 @@ pub(crate) fn in_german<T>(act: impl FnOnce() -> T) -> T {
 #[cfg(test)]
 mod tests {
     use std::collections::{BTreeMap, BTreeSet};
+    use std::path::PathBuf;
 
     use axum::http::HeaderValue;
 
@@ -321,15 +334,21 @@ mod tests {
         texts
     }
 
+    fn files_under(path: PathBuf) -> Vec<PathBuf> {
+        match std::fs::read_dir(&path) {
+            Ok(entries) => entries.flat_map(|entry| files_under(entry.unwrap().path())).collect(),
+            Err(_) => vec![path],
+        }
+    }
+
     #[test]
     fn every_language_has_every_text_and_every_text_is_used() {
-        let english = names(include_str!("../texts/en.ftl"));
+        let english = names(Language::English.source());
         let of_code = |name: &str| OF_CODES.iter().any(|start| name.starts_with(start));
-        let mut german = names(include_str!("../texts/de.ftl"));
+        let mut german = names(Language::German.source());
         german.retain(|name, _| !of_code(name) || english.contains_key(name));
         assert_eq!(german, english);
-        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/src");
-        let sources = std::fs::read_dir(folder).unwrap().map(|file| file.unwrap().path());
+        let sources = files_under(concat!(env!("CARGO_MANIFEST_DIR"), "/src").into()).into_iter();
         let written = |file| std::fs::read_to_string(file).unwrap();
         let sources: Vec<_> = sources
             .map(|file| {

@@ -102,10 +102,7 @@ pub fn pages(backend: Backend) -> Router {
         .with_state(backend)
         .layer(from_fn(language::speak))
         .layer(from_fn(browser::check))
-        .route(
-            "/console.css",
-            asset("text/css; charset=utf-8", include_str!("../assets/console.css")),
-        )
+        .route("/console.css", asset("text/css; charset=utf-8", frame::STYLE))
         .route("/icon.svg", asset("image/svg+xml", include_str!("../assets/icon.svg")))
         .route("/live.js", script(include_str!("../assets/live.js")))
         .route("/keys.js", script(include_str!("../assets/keys.js")))

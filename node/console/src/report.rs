@@ -38,7 +38,7 @@ impl Report<'_> {
                     meta name="viewport" content="width=device-width";
                     meta http-equiv="Content-Security-Policy" content="default-src 'none'; img-src data:; style-src 'unsafe-inline'";
                     title { (say!("screening-report")) " " (case.equipment_id) }
-                    style { (PreEscaped(include_str!("../assets/console.css"))) }
+                    style { (PreEscaped(crate::frame::STYLE)) }
                 }
                 body {
                     main.report {

@@ -216,7 +216,10 @@ mod tests {
 
     #[test]
     fn pages_in_other_languages_have_a_sentence_for_every_refusal_and_finding() {
-        let german = include_str!("../../console/texts/de.ftl");
+        let german = concat!(
+            include_str!("../../console/texts/de/shift.ftl"),
+            include_str!("../../console/texts/de/case.ftl")
+        );
         for row in rows(None).unwrap() {
             let kind = match row.kind {
                 "refusal" => "refusal",

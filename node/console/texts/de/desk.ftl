@@ -1,0 +1,1 @@
+# Deutsche Texte zu den Namen in en/desk.ftl.

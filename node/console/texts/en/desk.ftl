@@ -1,0 +1,1 @@
+# English texts of targeting, examinations, rollout and search.
