@@ -1,10 +1,11 @@
 //! The interpreter of any one device, for those who hold readings of all kinds: lanes, and whoever judges lanes.
 
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::evidence::Modality;
+use portcullis_domain::evidence::{Modality, Score};
 use portcullis_domain::manifest::Manifest;
-use portcullis_domain::reading::{RadiationSample, ReadingContent, Recognition};
+use portcullis_domain::reading::{RadiationSample, ReadingContent, Recognition, SCORE_INTERPRETER};
 
+use crate::custom::ScoreInterpreter;
 use crate::nqr::NqrInterpreter;
 use crate::radiation::PortalInterpreter;
 use crate::radiography::{ImageWeighing, RadiographyInterpreter, View};
@@ -45,6 +46,8 @@ pub enum Interpreter {
     Radiography(Box<RadiographyInterpreter>),
     /// Blanks and swabs.
     Trace(Box<TraceInterpreter>),
+    /// Scores of a custom sensor. Its opaque readings are left to an external algorithm.
+    Custom(ScoreInterpreter),
     /// No device measures a manifest: no evidence comes, and the policy sees that.
     None,
 }
@@ -64,6 +67,7 @@ impl Interpreter {
             Modality::Radiography => Self::Radiography(Box::default()),
             Modality::RadiographyAbove => Self::Radiography(Box::new(RadiographyInterpreter::seen_from(View::Above))),
             Modality::Trace => Self::Trace(Box::default()),
+            Modality::Custom(_) => Self::Custom(ScoreInterpreter::default()),
             Modality::Manifest => Self::None,
         }
     }
@@ -124,6 +128,7 @@ impl Interpreter {
                 interpreter.push(analysis);
                 Some(interpreter.interpret())
             }
+            (Self::Custom(interpreter), ReadingContent::Score(reading)) => Some(interpreter.push(reading)),
             _ => None,
         }
     }
@@ -146,6 +151,14 @@ impl Interpreter {
         }
     }
 
+    /// The raw score of a custom sensor.
+    pub fn score(&self) -> Option<Score> {
+        match self {
+            Self::Custom(interpreter) => interpreter.score(),
+            _ => None,
+        }
+    }
+
     /// Name and version of the interpreter in use.
     pub fn version(&self) -> &str {
         match self {
@@ -159,6 +172,7 @@ impl Interpreter {
             Self::Magnetometer => magnetometer::VERSION,
             Self::Radiography(interpreter) => interpreter.version(),
             Self::Trace(_) => trace::VERSION,
+            Self::Custom(_) => SCORE_INTERPRETER,
             Self::None => "",
         }
     }

@@ -4,6 +4,8 @@
 //! happens once, on the node that took the reading in; its result is recorded with the interpreter's name and version,
 //! and nobody has to compute it again to agree on it. Floats are used inside and end at the weights.
 //!
+//! - [`algorithm`]: input and evidence of external algorithms
+//! - [`custom`]: scores of custom sensor kinds
 //! - [`Interpreter`]: any of the following behind one face, reading by reading
 //! - [`xml`]: a hardened, lenient reader that the two formats below share
 //! - [`n42`]: ANSI N42.42 radiation records, both editions
@@ -24,7 +26,9 @@
 //!
 //! Without readings of a modality the policy sees no such evidence, which is not the same as evidence of nothing.
 
+pub mod algorithm;
 mod country;
+pub mod custom;
 pub mod decimal;
 pub mod declaration;
 pub mod file_type;

@@ -104,7 +104,7 @@ impl ReadingSource {
             Modality::Magnetometer => last..last + 1,
             Modality::Nqr => 1..CARRIERS + 1,
             Modality::Trace => 0..4,
-            Modality::Manifest => 0..0,
+            Modality::Manifest | Modality::Custom(_) => 0..0,
         };
         let mut radiograph = None;
         samples.filter_map(move |number| {
@@ -133,7 +133,7 @@ impl ReadingSource {
                     ReadingContent::IonMobility(sensors.trace_blank(visit, SampleNo(number + 1))?)
                 }
                 Modality::Trace => ReadingContent::IonMobility(sensors.trace(visit, sample)?),
-                Modality::Manifest => return None,
+                Modality::Manifest | Modality::Custom(_) => return None,
             };
             Some((sample, content))
         })

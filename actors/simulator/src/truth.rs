@@ -287,6 +287,8 @@ impl Truth {
     fn hide(&mut self, noise: &mut Noise, family: ThreatFamily, declared_g: u64, about: &Circumstances<'_>) {
         self.families.insert(family);
         let mass_kg = match family {
+            // No simulated sensor responds to it.
+            ThreatFamily::Custom(_) => return,
             ThreatFamily::Narcotics => noise.spread(20.0, 900.0),
             ThreatFamily::Explosives => noise.spread(30.0, 600.0),
             ThreatFamily::Weapons => noise.spread(40.0, 1_500.0),

@@ -77,7 +77,7 @@ fn content(modality: Modality) -> ReadingContent {
         }),
         Modality::Weighbridge => weighing(),
         Modality::Ocr => number(BOX),
-        Modality::Radiation | Modality::Manifest => ReadingContent::Radiation(quiet(500)),
+        Modality::Radiation | Modality::Manifest | Modality::Custom(_) => ReadingContent::Radiation(quiet(500)),
     }
 }
 

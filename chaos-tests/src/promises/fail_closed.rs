@@ -103,6 +103,7 @@ fn adrift<'a>(policy: &Policy, judged: &'a Judged, set: &[&Piece], verdict: &Ver
             let spoke = piece.steps.iter().any(|step| step.sample <= verdict.at_sample);
             spoke && piece.readings.as_ref().is_some_and(|range| range.device == *device)
         }),
+        ChartKey::Algorithm(name) => set.iter().any(|piece| piece.modality.custom() == Some(*name)),
         ChartKey::Declarations | ChartKey::Share(_) => watch.port_tier != Tier::Release,
     };
     judged.adrift.iter().filter(concerned).collect()

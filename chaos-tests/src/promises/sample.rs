@@ -411,6 +411,7 @@ impl SamplePort {
             }),
             digest: Digest([9; 32]),
             interpreter: "sample/1".to_owned(),
+            score: None,
             captured_at: Timestamp(BEGIN + self.order * 1000),
             findings: Vec::new(),
             steps: vec![Step {

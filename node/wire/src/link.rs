@@ -6,6 +6,7 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{
     BootId, ClusterId, CommandNo, DeviceId, Epoch, InspectionNo, LaneId, NodeId, PassNo, SampleNo, Timestamp,
 };
+use portcullis_domain::lane::DEVICES_MAX;
 use portcullis_domain::message::{DeviceReason, Envelope, Feature, FromDevice, LaneLoad, Message, Steer, ToDevice};
 use portcullis_proto::internal::v1 as pb;
 use prost::bytes::Bytes;
@@ -15,8 +16,8 @@ use crate::device::{
 };
 use crate::invalid::{self, InvalidField, Within};
 use crate::vocabulary::{
-    decode_ability, decode_actor_key, decode_modality, decode_weights, encode_ability, encode_actor_key,
-    encode_modality, encode_weights,
+    decode_ability, decode_actor_key, decode_any_modality, decode_modality, decode_weights, encode_ability,
+    encode_actor_key, encode_modality, encode_sensor_kind, encode_weights,
 };
 
 /// The version of this protocol.
@@ -348,6 +349,7 @@ fn encode_envelope(envelope: &Envelope) -> pb::LinkEnvelope {
             pass: feature.pass.0,
             device: feature.device.to_string(),
             modality: encode_modality(feature.modality) as i32,
+            sensor_kind: encode_sensor_kind(feature.modality),
             sample: feature.sample.0,
             ability: encode_ability(feature.ability) as i32,
             weights: Some(encode_weights(feature.weights)),
@@ -366,7 +368,13 @@ fn encode_envelope(envelope: &Envelope) -> pb::LinkEnvelope {
             live: load
                 .live
                 .iter()
+                .filter(|modality| modality.custom().is_none())
                 .map(|modality| encode_modality(*modality) as i32)
+                .collect(),
+            live_kinds: load
+                .live
+                .iter()
+                .filter_map(|one| Some(one.custom()?.to_string()))
                 .collect(),
             controller: load.controller,
             free_at_ms: load.free_at.0,
@@ -389,7 +397,7 @@ fn decode_feature(feature: pb::LinkFeature) -> Result<Feature, InvalidField> {
         inspection: InspectionNo(feature.inspection),
         pass: PassNo(feature.pass),
         device: invalid::parse("device", &feature.device)?,
-        modality: decode_modality("modality", feature.modality)?,
+        modality: decode_any_modality(feature.modality, &feature.sensor_kind)?,
         sample: SampleNo(feature.sample),
         ability: decode_ability("ability", feature.ability)?,
         weights: decode_weights(invalid::required("weights", feature.weights)?),
@@ -399,12 +407,14 @@ fn decode_feature(feature: pb::LinkFeature) -> Result<Feature, InvalidField> {
 }
 
 fn decode_lane_load(load: pb::LinkLaneLoad) -> Result<LaneLoad, InvalidField> {
+    let built_in = invalid::list("live", load.live, Modality::ALL.len(), |one| decode_modality("", one))?;
+    let custom = invalid::list("live_kinds", load.live_kinds, DEVICES_MAX, |name| {
+        invalid::parse("", &name).map(Modality::Custom)
+    })?;
     Ok(LaneLoad {
         lane: LaneId(load.lane),
         epoch: Epoch(load.epoch),
-        live: invalid::list("live", load.live, Modality::ALL.len(), |modality| {
-            decode_modality("", modality)
-        })?,
+        live: [built_in, custom].concat(),
         controller: load.controller,
         free_at: Timestamp(load.free_at_ms),
         pass_s: load.pass_s,

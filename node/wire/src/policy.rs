@@ -8,8 +8,8 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::ledger::{Activation, Ledger};
 use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_domain::policy::{
-    CalibrationPoint, Coefficient, FamilyRule, FindingRule, ManifestModel, MaximumAge, NAME_MAX, POINTS_MAX, Policy,
-    RULES_MAX, Requirement, Scope, Stopping,
+    CUSTOM_FAMILIES_MAX, CalibrationPoint, Coefficient, FamilyRule, FindingRule, ManifestModel, MaximumAge, NAME_MAX,
+    POINTS_MAX, Policy, RULES_MAX, Requirement, SENSOR_KINDS_MAX, Scope, Stopping,
 };
 use portcullis_domain::ruling::TwoOfficers;
 use portcullis_domain::second_look::LookAgain;
@@ -21,9 +21,10 @@ use crate::context::decode_context;
 use crate::drift::{decode_watch, encode_watch};
 use crate::invalid::{self, InvalidField, Within};
 use crate::selection::{decode_selection_policy, encode_selection_policy};
+use crate::sensor_kind::{decode_kind, encode_kind};
 use crate::vocabulary::{
-    decode_family, decode_modality, decode_ruling, decode_tier, encode_family, encode_modality, encode_ruling,
-    encode_tier,
+    decode_any_family, decode_any_modality, decode_family, decode_modality, decode_ruling, decode_tier,
+    encode_custom_family, encode_family, encode_modality, encode_ruling, encode_sensor_kind, encode_tier,
 };
 
 /// Reads a request to bring a policy in and make it the active one.
@@ -69,25 +70,32 @@ pub fn decode_policy_digest(sha256: &[u8]) -> Result<Option<Digest>, InvalidFiel
 /// Names the first field that cannot be, from the policy.
 pub fn decode_policy(policy: pb::Policy) -> Result<Policy, InvalidField> {
     let stopping = invalid::required("stopping", policy.stopping)?;
-    let [modalities, families] = [Modality::ALL.len(), ThreatFamily::ALL.len()];
+    let [modalities, families] = [
+        Modality::ALL.len() + policy.sensor_kinds.len().min(SENSOR_KINDS_MAX),
+        ThreatFamily::ALL.len(),
+    ];
+    let rules = invalid::list("families", policy.families, families + CUSTOM_FAMILIES_MAX, |one| {
+        Ok(FamilyRule {
+            family: decode_any_family(one.family, &one.custom_family)?,
+            prior: one.prior_milli_decibans,
+            review: one.review_milli_decibans,
+            exam: one.exam_milli_decibans,
+        })
+    })?;
+    let (custom_families, built_in) = rules.into_iter().partition(|rule| rule.family.custom().is_some());
     let policy = Policy {
         name: invalid::text("name", policy.name, NAME_MAX)?,
         algorithm: u16::try_from(policy.algorithm)
             .map_err(|_| InvalidField::new("algorithm", format!("version {} is not known", policy.algorithm)))?,
         coefficients: invalid::list("coefficients", policy.coefficients, modalities, |one| {
             Ok(Coefficient {
-                modality: decode_modality("modality", one.modality)?,
+                modality: decode_any_modality(one.modality, &one.sensor_kind)?,
                 permille: one.permille,
             })
         })?,
-        families: invalid::list("families", policy.families, families, |one| {
-            Ok(FamilyRule {
-                family: decode_family("family", one.family)?,
-                prior: one.prior_milli_decibans,
-                review: one.review_milli_decibans,
-                exam: one.exam_milli_decibans,
-            })
-        })?,
+        families: built_in,
+        custom_families,
+        sensor_kinds: invalid::list("sensor_kinds", policy.sensor_kinds, SENSOR_KINDS_MAX, decode_kind)?,
         required: invalid::list("required", policy.required, RULES_MAX, decode_requirement)?,
         findings: invalid::list("findings", policy.findings, RULES_MAX, |one| {
             Ok(FindingRule {
@@ -97,7 +105,7 @@ pub fn decode_policy(policy: pb::Policy) -> Result<Policy, InvalidField> {
         })?,
         maximum_ages: invalid::list("maximum_ages", policy.maximum_ages, modalities, |one| {
             Ok(MaximumAge {
-                modality: decode_modality("modality", one.modality)?,
+                modality: decode_any_modality(one.modality, &one.sensor_kind)?,
                 seconds: one.seconds,
             })
         })?,
@@ -163,7 +171,7 @@ fn decode_requirement(one: pb::PolicyRequirement) -> Result<Requirement, Invalid
     use pb::policy_requirement::Scope as Wire;
     let only_true = |field: &str| InvalidField::new(field, "it can only be true");
     Ok(Requirement {
-        modality: decode_modality("modality", one.modality)?,
+        modality: decode_any_modality(one.modality, &one.sensor_kind)?,
         scope: match invalid::required("scope", one.scope)? {
             Wire::Every(true) => Scope::Every,
             Wire::Laden(true) => Scope::Laden,
@@ -185,10 +193,12 @@ pub fn encode_policy(policy: &Policy) -> pb::Policy {
 pub fn encode_policy_for(audience: Audience, policy: &Policy) -> pb::Policy {
     let coefficient = |one: &Coefficient| pb::PolicyCoefficient {
         modality: encode_modality(one.modality).into(),
+        sensor_kind: encode_sensor_kind(one.modality),
         permille: one.permille,
     };
     let family = |one: &FamilyRule| pb::PolicyFamily {
         family: encode_family(one.family).into(),
+        custom_family: encode_custom_family(one.family),
         prior_milli_decibans: one.prior,
         review_milli_decibans: one.review,
         exam_milli_decibans: one.exam,
@@ -199,6 +209,7 @@ pub fn encode_policy_for(audience: Audience, policy: &Policy) -> pb::Policy {
     };
     let maximum_age = |one: &MaximumAge| pb::PolicyMaximumAge {
         modality: encode_modality(one.modality).into(),
+        sensor_kind: encode_sensor_kind(one.modality),
         seconds: one.seconds,
     };
     let point = |one: &CalibrationPoint| pb::PolicyCalibrationPoint {
@@ -209,7 +220,8 @@ pub fn encode_policy_for(audience: Audience, policy: &Policy) -> pb::Policy {
         name: policy.name.clone(),
         algorithm: policy.algorithm.into(),
         coefficients: policy.coefficients.iter().map(coefficient).collect(),
-        families: policy.families.iter().map(family).collect(),
+        families: policy.family_rules().map(family).collect(),
+        sensor_kinds: policy.sensor_kinds.iter().map(encode_kind).collect(),
         required: policy.required.iter().map(encode_requirement).collect(),
         findings: policy.findings.iter().map(finding).collect(),
         maximum_ages: policy.maximum_ages.iter().map(maximum_age).collect(),
@@ -284,6 +296,7 @@ fn encode_requirement(one: &Requirement) -> pb::PolicyRequirement {
     use pb::policy_requirement::Scope as Wire;
     pb::PolicyRequirement {
         modality: encode_modality(one.modality).into(),
+        sensor_kind: encode_sensor_kind(one.modality),
         scope: Some(match &one.scope {
             Scope::Every => Wire::Every(true),
             Scope::Laden => Wire::Laden(true),
@@ -305,7 +318,7 @@ pub fn encode_policy_record(ledger: &Ledger, digest: &Digest, policy: &Policy) -
     }
 }
 
-fn encode_activation(activation: &Activation) -> pb::PolicyActivation {
+pub(crate) fn encode_activation(activation: &Activation) -> pb::PolicyActivation {
     let (source, principal) = match &activation.by {
         Actor::External { source, principal, .. } => (source.to_string(), principal.to_string()),
         Actor::Placed { .. } | Actor::Cluster => Default::default(),

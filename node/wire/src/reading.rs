@@ -16,6 +16,7 @@ use prost::Message as _;
 
 use crate::announcement::encode_digest;
 use crate::invalid::{self, InvalidField, Within};
+use crate::sensor_kind::{decode_score, encode_score};
 use crate::vocabulary::{decode_finding, encode_finding};
 
 /// The longest reading, in bytes.
@@ -108,6 +109,8 @@ pub fn encode_content(content: &ReadingContent) -> pb::reading_body::Content {
         ReadingContent::ImageStrip(strip) => Content::ImageStrip(image::encode_strip(strip)),
         ReadingContent::ThreatReport(report) => Content::ThreatReport(image::encode_report(report)),
         ReadingContent::IonMobility(analysis) => Content::IonMobility(trace::encode_analysis(analysis)),
+        ReadingContent::Score(reading) => Content::Score(encode_score(reading)),
+        ReadingContent::Opaque(bytes) => Content::Opaque(bytes.clone().into()),
     }
 }
 
@@ -181,6 +184,9 @@ fn decode_content(content: pb::reading_body::Content) -> Result<ReadingContent, 
         Content::ThreatReport(report) => {
             ReadingContent::ThreatReport(image::decode_report(report).within("threat_report")?)
         }
+        Content::Score(reading) => ReadingContent::Score(decode_score(reading).within("score")?),
+        Content::Opaque(bytes) if bytes.is_empty() => return Err(InvalidField::missing("opaque")),
+        Content::Opaque(bytes) => ReadingContent::Opaque(bytes.into()),
         Content::IonMobility(analysis) => {
             ReadingContent::IonMobility(trace::decode_analysis(analysis).within("ion_mobility")?)
         }

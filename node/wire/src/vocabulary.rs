@@ -1,6 +1,7 @@
 //! The words that all messages share: families, modalities, abilities, tiers, weights, findings, actor keys.
 
 use portcullis_domain::evidence::{Ability, Modality, ThreatFamily, Weights};
+use portcullis_domain::explanation::{Appearance, Place};
 use portcullis_domain::finding::Finding;
 use portcullis_domain::id::LaneId;
 use portcullis_domain::inspection::{Ruling, Stage};
@@ -33,13 +34,80 @@ macro_rules! words {
 }
 
 words! {
-    decode_family encode_family ThreatFamily { Narcotics, Explosives, Nuclear, Weapons, People, Undeclared }
     decode_ability encode_ability Ability { Clear, Degraded, Shielded }
     decode_tier encode_tier Tier { Release, Review, Exam }
     decode_ruling encode_ruling Ruling { Release, Hold, Seize }
 }
 
-/// Reads a modality out of the field named. Its number is the same in the contract and in what is stored.
+/// Reads a built-in family out of the field named.
+///
+/// # Errors
+/// When it is not given, not known or custom.
+pub fn decode_family(field: &str, value: i32) -> Result<ThreatFamily, InvalidField> {
+    invalid::known(field, value, |word: pb::ThreatFamily| {
+        let mut all = ThreatFamily::ALL.into_iter();
+        all.find(|family| encode_family(*family) == word)
+    })
+}
+
+/// Reads a family that may be custom, from the fields `family` and `custom_family`.
+///
+/// # Errors
+/// When it is not given or not known, or the two fields disagree.
+pub fn decode_any_family(value: i32, custom_family: &str) -> Result<ThreatFamily, InvalidField> {
+    if value == i32::from(pb::ThreatFamily::Custom) {
+        return match ThreatFamily::named(invalid::parse("custom_family", custom_family)?) {
+            custom @ ThreatFamily::Custom(_) => Ok(custom),
+            built_in => Err(InvalidField::new(
+                "custom_family",
+                format!("{built_in} is built in; set `family`"),
+            )),
+        };
+    }
+    match custom_family.is_empty() {
+        true => decode_family("family", value),
+        false => Err(InvalidField::new("custom_family", "it needs THREAT_FAMILY_CUSTOM")),
+    }
+}
+
+/// Writes a family. [`encode_custom_family`] writes the name of a custom one.
+pub fn encode_family(family: ThreatFamily) -> pb::ThreatFamily {
+    match family {
+        ThreatFamily::Narcotics => pb::ThreatFamily::Narcotics,
+        ThreatFamily::Explosives => pb::ThreatFamily::Explosives,
+        ThreatFamily::Nuclear => pb::ThreatFamily::Nuclear,
+        ThreatFamily::Weapons => pb::ThreatFamily::Weapons,
+        ThreatFamily::People => pb::ThreatFamily::People,
+        ThreatFamily::Undeclared => pb::ThreatFamily::Undeclared,
+        ThreatFamily::Custom(_) => pb::ThreatFamily::Custom,
+    }
+}
+
+/// Writes a `custom_family` field: empty for a built-in family.
+pub fn encode_custom_family(family: ThreatFamily) -> String {
+    family.custom().map(|name| name.to_string()).unwrap_or_default()
+}
+
+/// Reads a modality that may be custom, from the fields `modality` and `sensor_kind`.
+///
+/// # Errors
+/// When it is not given or not known, or the two fields disagree.
+pub fn decode_any_modality(value: i32, sensor_kind: &str) -> Result<Modality, InvalidField> {
+    if value == i32::from(pb::Modality::Custom) {
+        return invalid::parse("sensor_kind", sensor_kind).map(Modality::Custom);
+    }
+    match sensor_kind.is_empty() {
+        true => decode_modality("modality", value),
+        false => Err(InvalidField::new("sensor_kind", "it needs MODALITY_CUSTOM")),
+    }
+}
+
+/// Writes a `sensor_kind` field: empty for a built-in modality.
+pub fn encode_sensor_kind(modality: Modality) -> String {
+    modality.custom().map(|name| name.to_string()).unwrap_or_default()
+}
+
+/// Reads a built-in modality out of the field named. Its number is the same in the contract and in what is stored.
 ///
 /// # Errors
 /// When it is not given or not known.
@@ -50,7 +118,7 @@ pub fn decode_modality(field: &str, value: i32) -> Result<Modality, InvalidField
     })
 }
 
-/// Writes a modality.
+/// Writes a modality. [`encode_sensor_kind`] writes the name of a custom one.
 pub fn encode_modality(modality: Modality) -> pb::Modality {
     pb::Modality::try_from(i32::from(modality.tag())).unwrap_or(pb::Modality::Unspecified)
 }
@@ -74,6 +142,7 @@ pub fn encode_stage(stage: Stage) -> pb::Stage {
         Stage::Seized => pb::Stage::Seized,
         Stage::Departed => pb::Stage::Departed,
         Stage::Withdrawn => pb::Stage::Withdrawn,
+        Stage::Observed => pb::Stage::Observed,
     }
 }
 
@@ -130,47 +199,38 @@ pub fn encode_finding(finding: &Finding) -> pb::Finding {
         field: finding.field.clone(),
         detail: finding.detail.clone(),
         meaning: finding.code.meaning().to_owned(),
-        place: place(&finding.detail),
+        place: Place::of(&finding.detail).map(encode_place),
         about_container: finding.code.is_about_the_container(),
     }
 }
 
-/// The place that the words of an image's finding name: `denser: +21 kg, ... 0.32 x 0.26 m at 4.96 m from the front, 1.66 m below the roof`.
-fn place(detail: &str) -> Option<pb::ImagePlace> {
-    let (before, after) = detail.split_once(" m at ")?;
-    let (left, after) = after.split_once(" m from the front, ")?;
-    let side = after.split_once(" m below the roof");
-    let (top, _) = side.or_else(|| after.split_once(" m from the left wall"))?;
-    let (before, height) = before.rsplit_once(" x ")?;
-    let width = before.rsplit(' ').next()?;
-    let mass = before.split_once(" kg").and_then(|(mass, _)| mass.rsplit(' ').next());
-    let millimetres = |text: &str| Some((text.parse::<f64>().ok()? * 1000.0).round() as u32);
-    Some(pb::ImagePlace {
-        from_front_mm: millimetres(left)?,
-        below_roof_mm: millimetres(top)?,
-        width_mm: millimetres(width)?,
-        height_mm: millimetres(height)?,
-        mass_kg: mass.and_then(|mass| mass.parse().ok()).unwrap_or(0),
-        from_above: side.is_none(),
-        pixels: pixels(after),
-    })
-}
-
-/// The rectangle that follows a place: `(pixels 120,40 to 160,66)`.
-fn pixels(text: &str) -> Option<pb::PixelBox> {
-    let (corners, _) = text.split_once("(pixels ")?.1.split_once(')')?;
-    let (first, last) = corners.split_once(" to ")?;
-    let corner = |text: &str| -> Option<(u32, u32)> {
-        let (column, row) = text.split_once(',')?;
-        Some((column.parse().ok()?, row.parse().ok()?))
+fn encode_place(place: Place) -> pb::ImagePlace {
+    use pb::image_place::Appearance as To;
+    let appearance = match place.appearance {
+        Appearance::Dense => To::Dense,
+        Appearance::Opaque => To::Opaque,
+        Appearance::Denser => To::Denser,
+        Appearance::Lighter => To::Lighter,
+        Appearance::Person => To::Person,
+        Appearance::Load => To::Load,
+        Appearance::InReeferUnit => To::InReeferUnit,
+        Appearance::Other => To::Unspecified,
     };
-    let ((column, row), (right, bottom)) = (corner(first)?, corner(last)?);
-    Some(pb::PixelBox {
-        column,
-        row,
-        width: right.checked_sub(column)?,
-        height: bottom.checked_sub(row)?,
-    })
+    pb::ImagePlace {
+        from_front_mm: place.from_front_mm,
+        below_roof_mm: place.below_roof_mm,
+        width_mm: place.width_mm,
+        height_mm: place.height_mm,
+        mass_kg: place.mass_kg,
+        from_above: place.from_above,
+        pixels: place.pixels.map(|[column, row, width, height]| pb::PixelBox {
+            column,
+            row,
+            width,
+            height,
+        }),
+        appearance: appearance.into(),
+    }
 }
 
 /// Reads an actor key.
@@ -210,40 +270,6 @@ pub fn encode_actor_key(key: &ActorKey) -> pb::ActorKey {
 mod tests {
     use super::*;
     use crate::samples;
-
-    #[test]
-    fn places_in_images_are_numbers() {
-        let detail =
-            "lighter: -22 kg, -18.4 g/cm2 over 134.8, 0.54 x 0.26 m at 1.92 m from the front, 2.18 m below the roof";
-        let expected = pb::ImagePlace {
-            from_front_mm: 1_920,
-            below_roof_mm: 2_180,
-            width_mm: 540,
-            height_mm: 260,
-            mass_kg: -22,
-            from_above: false,
-            pixels: None,
-        };
-        assert_eq!(place(detail), Some(expected));
-        let pixels = Some(pb::PixelBox {
-            column: 120,
-            row: 40,
-            width: 40,
-            height: 26,
-        });
-        assert_eq!(
-            place(&format!("{detail} (pixels 120,40 to 160,66)")),
-            Some(pb::ImagePlace { pixels, ..expected })
-        );
-        assert_eq!(place(&format!("{detail} (pixels 120,40 to 100,66)")), Some(expected));
-        for other in [
-            "",
-            "12 % of the quality of the empty coil is left",
-            "x m at y m from the front, z m below the roof",
-        ] {
-            assert_eq!(place(other), None, "{other}");
-        }
-    }
 
     #[test]
     fn each_word_reads_back_and_none_and_unknown_ones_are_refused() {

@@ -6,6 +6,7 @@ use std::str::FromStr;
 use crate::base::codec::canonical;
 use crate::base::id::{DeviceId, InvalidId};
 use crate::screening::policy::Share;
+use crate::sensing::evidence::CustomName;
 
 /// What a chart watches.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -16,13 +17,16 @@ pub enum ChartKey {
     Declarations,
     /// How many containers go one way, in the whole port.
     Share(Share),
+    /// The weights of an external algorithm that reads X-ray images, in the whole port. Named by its sensor kind.
+    Algorithm(CustomName),
 }
 
-canonical!(enum ChartKey { 1 => Device(device), 2 => Declarations, 3 => Share(share) });
+canonical!(enum ChartKey { 1 => Device(device), 2 => Declarations, 3 => Share(share), 4 => Algorithm(name) });
 
 const DEVICE: &str = "device:";
 const DECLARATIONS: &str = "declarations";
 const SHARE: &str = "share:";
+const ALGORITHM: &str = "algorithm:";
 
 impl fmt::Display for ChartKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -30,6 +34,7 @@ impl fmt::Display for ChartKey {
             Self::Device(device) => write!(f, "{DEVICE}{device}"),
             Self::Declarations => f.write_str(DECLARATIONS),
             Self::Share(share) => write!(f, "{SHARE}{share}"),
+            Self::Algorithm(name) => write!(f, "{ALGORITHM}{name}"),
         }
     }
 }
@@ -44,12 +49,15 @@ impl FromStr for ChartKey {
         if let Some(device) = text.strip_prefix(DEVICE) {
             return DeviceId::new(device).map(Self::Device);
         }
+        if let Some(name) = text.strip_prefix(ALGORITHM) {
+            return name.parse().map(Self::Algorithm);
+        }
         match text.strip_prefix(SHARE) {
             Some(share) => share.parse().map(Self::Share),
             None => Err(InvalidId::new(
                 "chart",
                 text,
-                "expected device:<id>, declarations, share:held, share:examined, share:unseen or share:hiding",
+                "expected device:<id>, algorithm:<kind>, declarations, share:held, share:examined, share:unseen or share:hiding",
             )),
         }
     }

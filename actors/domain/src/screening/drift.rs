@@ -17,7 +17,7 @@ use imbl::OrdMap;
 use crate::base::codec::canonical;
 use crate::base::id::{DeviceId, EntryNo, InspectionNo, LaneId, Timestamp};
 use crate::screening::fusion::{Reason, Verdict};
-use crate::screening::policy::{Share, Tier, Watch, WeightReference};
+use crate::screening::policy::{SensorKind, Share, Tier, Watch, WeightReference};
 use crate::sensing::evidence::{Ability, Evidence, Modality, ThreatFamily, Weights};
 
 pub use crate::screening::chart_key::ChartKey;
@@ -154,20 +154,33 @@ impl Charts {
     /// of one, each further conclusion raises it again. A chart whose alarm stands counts nothing, and a conclusion that
     /// rests on a device which is adrift counts for no share.
     pub fn observe(&mut self, watch: &Watch, observed: &Observed<'_>) -> Vec<DriftAlarm> {
+        self.observe_with(watch, &[], observed)
+    }
+
+    /// Like [`Self::observe`], for a policy with custom sensor kinds. Their charts count the calibrated weight once,
+    /// however many families receive it.
+    pub fn observe_with(&mut self, watch: &Watch, kinds: &[SensorKind], observed: &Observed<'_>) -> Vec<DriftAlarm> {
         let mut alarms = Vec::new();
         for evidence in observed.evidence {
-            let (Some(reference), Some(sum)) = (watch.weight(evidence.modality), weight(evidence, observed.verdict))
-            else {
+            let kind = kinds.iter().find(|kind| kind.accepts(evidence));
+            let sum = weight(evidence, observed.verdict).and_then(|sum| match evidence.modality {
+                Modality::Custom(_) => kind.map(|kind| kind.weight_of(evidence)),
+                _ => Some(sum),
+            });
+            let (Some(reference), Some(sum)) = (watch.weight(evidence.modality), sum) else {
                 continue;
             };
+            // It shares its device with the imager, which has a chart of its own.
+            let on_images = kind.filter(|kind| kind.sensor() != kind.modality());
             let [rise, fall] = steps(watch, reference, sum);
-            let (key, lane, modality) = match &evidence.readings {
-                Some(range) => (
+            let (key, lane, modality) = match (on_images, &evidence.readings) {
+                (Some(kind), _) => (ChartKey::Algorithm(kind.name), None, Some(evidence.modality)),
+                (None, Some(range)) => (
                     ChartKey::Device(range.device.clone()),
                     observed.lane,
                     Some(evidence.modality),
                 ),
-                None => (ChartKey::Declarations, None, None),
+                (None, None) => (ChartKey::Declarations, None, None),
             };
             alarms.extend(self.count(watch, observed, key, (lane, modality), (rise, Some(fall))));
         }
@@ -176,7 +189,7 @@ impl Charts {
             let Reason::Drifting { chart, .. } = reason else {
                 return false;
             };
-            matches!(chart, ChartKey::Device(_))
+            matches!(chart, ChartKey::Device(_) | ChartKey::Algorithm(_))
         });
         for reference in watch.shares.iter().filter(|_| !misled) {
             let step = match reference.share.counts(observed.evidence, observed.verdict) {
@@ -284,7 +297,7 @@ impl Watch {
     /// The least tier of a conclusion that is touched by this chart's alarm.
     pub fn tier(&self, chart: &ChartKey) -> Tier {
         match chart {
-            ChartKey::Device(_) => self.device_tier,
+            ChartKey::Device(_) | ChartKey::Algorithm(_) => self.device_tier,
             ChartKey::Declarations | ChartKey::Share(_) => self.port_tier,
         }
     }

@@ -6,6 +6,9 @@
 //!
 //! [`FusionRule`] says when a pass may stop, and which of its samples are weighed.
 //!
+//! The weight of a custom sensor kind is its recorded score under the policy's calibration. Custom families have the same
+//! formula; [`Verdict::scores`] holds only the built-in ones, and [`family_scores`] gives all.
+//!
 //! Drift changes no score and does not stop a pass sooner or later. It adds a reason, and with it a least tier.
 
 mod stopping;
@@ -17,8 +20,8 @@ use crate::base::id::{SampleNo, Timestamp};
 use crate::freight::manifest::Manifest;
 use crate::screening::chart_key::ChartKey;
 use crate::screening::policy::rescan::LookAgain;
-use crate::screening::policy::{FindingRule, Policy, Requirement, Scope, Tier};
-use crate::sensing::evidence::{Ability, Evidence, Modality, ThreatFamily, Weights};
+use crate::screening::policy::{FamilyRule, FindingRule, Policy, Requirement, Scope, Tier};
+use crate::sensing::evidence::{Ability, Evidence, Modality, Step, ThreatFamily, Weights};
 pub use stopping::{FusionRule, first_stop, judge};
 
 /// How far a device's clock may be ahead of log time, milliseconds of the port's clock.
@@ -39,8 +42,18 @@ pub struct Contribution {
     pub index: u32,
     /// How well it could see.
     pub ability: Ability,
-    /// What it adds to each family's score, milli-decibans.
+    /// What it adds to each built-in family's score, milli-decibans.
     pub adds: Weights,
+    /// What a custom sensor kind adds to its custom families.
+    pub adds_custom: Vec<(ThreatFamily, i32)>,
+}
+
+impl Contribution {
+    /// What it adds to the score of a built-in or custom family, milli-decibans.
+    pub fn adds_to(&self, family: ThreatFamily) -> i32 {
+        let custom = self.adds_custom.iter().find(|(own, _)| *own == family);
+        custom.map_or(self.adds.of(family), |(_, adds)| *adds)
+    }
 }
 
 /// Why the tier is what it is.
@@ -227,25 +240,54 @@ pub fn contributions(policy: &Policy, evidence: &[&Evidence], sample: SampleNo) 
         .iter()
         .enumerate()
         .filter_map(|(index, one)| {
-            let step = one.at(sample)?;
+            let step = one.at(sample).filter(|_| policy.accepts(one))?;
             let sharing = evidence
                 .iter()
-                .filter(|other| other.modality == one.modality && other.at(sample).is_some())
+                .filter(|other| other.modality == one.modality && other.at(sample).is_some() && policy.accepts(other))
                 .count();
+            let permille = policy.permille(one.modality);
+            let adds_custom = policy.sensor_kind(one.modality).map_or_else(Vec::new, |kind| {
+                let adds = summand(permille, kind.weight_of(one), sharing);
+                let families = kind.families.iter().filter(|family| family.custom().is_some());
+                families.map(|family| (*family, adds)).collect()
+            });
             Some(Contribution {
                 modality: one.modality,
                 index: u32::try_from(index).unwrap_or(u32::MAX),
                 ability: step.ability,
-                adds: summands(policy.permille(one.modality), step.weights, sharing),
+                adds: summands(permille, weights(policy, one, step), sharing),
+                adds_custom,
             })
         })
         .collect()
 }
 
+/// The weights of a step for the built-in families, before the coefficient.
+pub fn weights(policy: &Policy, evidence: &Evidence, step: &Step) -> Weights {
+    calibrated(policy, evidence).unwrap_or(step.weights)
+}
+
+/// The weights of a custom sensor kind for the built-in families.
+fn calibrated(policy: &Policy, evidence: &Evidence) -> Option<Weights> {
+    let kind = policy.sensor_kind(evidence.modality)?;
+    let weight = if kind.accepts(evidence) {
+        kind.weight_of(evidence)
+    } else {
+        0
+    };
+    let families = kind.families.iter();
+    Some(families.fold(Weights::ZERO, |all, family| all.with(*family, weight)))
+}
+
+fn summand(permille: i32, weight: i32, sharing: usize) -> i32 {
+    let divisor = 1000 * i64::try_from(sharing.max(1)).unwrap_or(1);
+    let scaled = (i64::from(permille) * i64::from(weight)).div_euclid(divisor);
+    i32::try_from(scaled).unwrap_or(if scaled < 0 { i32::MIN / 64 } else { i32::MAX / 64 })
+}
+
 /// What a source of these weights adds to each score, if so many share its modality: floor(permille x weight / (1000 x
 /// sharing)).
 fn summands(permille: i32, weights: Weights, sharing: usize) -> Weights {
-    const WHOLE: i64 = 1000;
     /// Up to these a product is at most [`SHIFT`], and 32 bits are enough.
     const PERMILLE_NARROW: u32 = 2000;
     const WEIGHT_NARROW: u32 = 500_000;
@@ -265,11 +307,7 @@ fn summands(permille: i32, weights: Weights, sharing: usize) -> Weights {
             (shifted / 1000).cast_signed() - SHIFT / 1000
         }));
     }
-    let divisor = WHOLE * i64::try_from(sharing.max(1)).unwrap_or(1);
-    Weights(weights.0.map(|weight| {
-        let scaled = (i64::from(permille) * i64::from(weight)).div_euclid(divisor);
-        i32::try_from(scaled).unwrap_or(if scaled < 0 { i32::MIN / 64 } else { i32::MAX / 64 })
-    }))
+    Weights(weights.0.map(|weight| summand(permille, weight, sharing)))
 }
 
 /// The prior of each family: the first summand of each score.
@@ -280,24 +318,25 @@ pub fn priors(policy: &Policy) -> Weights {
         .fold(Weights::ZERO, |sum, rule| sum.with(rule.family, rule.prior))
 }
 
-fn scores_at(policy: &Policy, evidence: &[&Evidence], sample: SampleNo) -> Weights {
-    let mut scores = priors(policy);
-    for contribution in contributions(policy, evidence, sample) {
-        for (score, adds) in scores.0.iter_mut().zip(contribution.adds.0) {
-            *score = score.saturating_add(adds);
-        }
-    }
-    scores
+/// The score of each family of the policy, built-in and custom, from the [`contributions`] of the sources.
+pub fn family_scores<'a>(policy: &'a Policy, terms: &'a [Contribution]) -> impl Iterator<Item = (&'a FamilyRule, i32)> {
+    policy.family_rules().map(|rule| {
+        let adds = terms.iter().map(|term| term.adds_to(rule.family));
+        (rule, adds.fold(rule.prior, i32::saturating_add))
+    })
 }
 
 fn verdict_at(policy: &Policy, case: &Case<'_>, sample: SampleNo, stopped: bool) -> Verdict {
-    let scores = scores_at(policy, case.evidence, sample);
+    let terms = contributions(policy, case.evidence, sample);
+    let mut scores = priors(policy);
+    for term in &terms {
+        for (score, adds) in scores.0.iter_mut().zip(term.adds.0) {
+            *score = score.saturating_add(adds);
+        }
+    }
     let lowers = looked_again(policy, case).map_or(0, |again| again.lowers);
-    let mut reasons: Vec<Reason> = policy
-        .families
-        .iter()
-        .filter_map(|rule| {
-            let score = scores.of(rule.family);
+    let mut reasons: Vec<Reason> = family_scores(policy, &terms)
+        .filter_map(|(rule, score)| {
             let (threshold, tier) = if score >= rule.exam {
                 (rule.exam, Tier::Exam)
             } else if score >= rule.review.saturating_sub(lowers) {
@@ -373,6 +412,9 @@ fn drifting(policy: &Policy, case: &Case<'_>, chart: &ChartKey, sample: SampleNo
         ChartKey::Device(device) => case.evidence.iter().any(|evidence| {
             evidence.at(sample).is_some() && evidence.readings.as_ref().is_some_and(|range| range.device == *device)
         }),
+        ChartKey::Algorithm(name) => case.evidence.iter().any(|evidence| {
+            evidence.modality == Modality::Custom(*name) && evidence.at(sample).is_some() && policy.accepts(evidence)
+        }),
         ChartKey::Declarations | ChartKey::Share(_) => true,
     };
     (concerned && tier > Tier::Release).then(|| Reason::Drifting {
@@ -401,6 +443,7 @@ fn unmet(policy: &Policy, case: &Case<'_>, requirement: &Requirement, sample: Sa
         .evidence
         .iter()
         .filter(|evidence| evidence.modality == modality || stands_in(evidence.modality))
+        .filter(|evidence| policy.accepts(evidence))
         .filter_map(|evidence| Some((*evidence, evidence.at(sample)?.ability)))
         .collect();
     let best = spoke.iter().map(|(_, ability)| *ability).min();

@@ -5,6 +5,7 @@ mod encoding;
 pub(crate) mod four_eyes;
 pub(crate) mod rescan;
 mod selection;
+mod sensor_kind;
 mod watch;
 
 use std::fmt;
@@ -20,6 +21,7 @@ use crate::sensing::evidence::{Modality, ThreatFamily};
 
 pub use check::{InvalidPolicy, NAME_MAX, POINTS_MAX, RULES_MAX};
 pub use selection::{CERTAIN_PPM, History, SelectionPolicy};
+pub use sensor_kind::{Algorithm, CUSTOM_FAMILIES_MAX, SCORE_POINTS_MAX, SENSOR_KINDS_MAX, ScorePoint, SensorKind};
 pub use watch::{SUM_LIMIT, Share, ShareReference, Watch, WeightReference};
 
 /// The engine's verdict, worse is greater.
@@ -172,7 +174,7 @@ pub struct Policy {
     pub algorithm: u16,
     /// One for each modality that counts; others count nothing.
     pub coefficients: Vec<Coefficient>,
-    /// One for each family.
+    /// One for each built-in family.
     pub families: Vec<FamilyRule>,
     /// What must have been seen.
     pub required: Vec<Requirement>,
@@ -200,6 +202,10 @@ pub struct Policy {
     pub exchange_rates: Option<ExchangeRates>,
     /// Which containers are scanned; without it, all are.
     pub selection: Option<SelectionPolicy>,
+    /// The sensor kinds and external algorithms that the port defines.
+    pub sensor_kinds: Vec<SensorKind>,
+    /// The threat families that the port defines, each a [`ThreatFamily::Custom`].
+    pub custom_families: Vec<FamilyRule>,
 }
 
 /// The fusion algorithm of this version: see [`crate::fusion`].
@@ -217,16 +223,7 @@ impl Policy {
 
     /// The first cluster version whose programs can read it.
     pub fn since(&self) -> Version {
-        let modalities = self.coefficients.iter().map(|one| one.modality);
-        let modalities = modalities
-            .chain(self.required.iter().map(|one| one.modality))
-            .chain(self.maximum_ages.iter().map(|one| one.modality))
-            .chain(
-                self.watch
-                    .iter()
-                    .flat_map(|watch| &watch.weights)
-                    .map(|one| one.modality),
-            );
+        let modalities = self.named_modalities().map(|(_, modality)| modality);
         let newest = modalities.map(Modality::since).max().unwrap_or(Version::V1);
         if !self.sections().is_empty() {
             return newest.max(Version::V3);
@@ -287,6 +284,11 @@ impl Policy {
     pub fn in_order(mut self) -> Self {
         self.coefficients.sort_by_key(|one| one.modality);
         self.families.sort_by_key(|one| one.family);
+        self.custom_families.sort_by_key(|one| one.family);
+        self.sensor_kinds.sort_by_key(|one| one.name);
+        for kind in &mut self.sensor_kinds {
+            kind.families.sort_unstable();
+        }
         self.maximum_ages.sort_by_key(|one| one.modality);
         self.manifest_models.sort_by_key(|one| one.family);
         if let Some(table) = &mut self.exchange_rates {
@@ -408,6 +410,8 @@ impl Policy {
             look_again: None,
             exchange_rates: None,
             selection: None,
+            sensor_kinds: Vec::new(),
+            custom_families: Vec::new(),
         }
     }
 }

@@ -42,7 +42,8 @@ pub fn worth_another(policy: &Policy, case: &Case<'_>, verdict: &Verdict) -> Opt
         .iter()
         .any(|evidence| evidence.modality != Modality::Manifest);
     let tells = |reason: &Reason| match reason {
-        Reason::Score { tier, .. } => *tier == Tier::Review,
+        // A rescan uses a built-in sensor, which says nothing about a custom family.
+        Reason::Score { family, tier, .. } => *tier == Tier::Review && family.custom().is_none(),
         Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } => *modality == again.makes_up_for,
         Reason::NothingAgainst => true,
         Reason::Stale { .. } | Reason::Found { .. } | Reason::PassesExhausted { .. } | Reason::Drifting { .. } => false,

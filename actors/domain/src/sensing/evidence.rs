@@ -2,9 +2,10 @@
 
 use std::fmt;
 
-use crate::base::codec::canonical;
+use crate::base::codec::{Canonical, CodecError, Reader, canonical, skip_field};
 use crate::base::finding::Finding;
 use crate::base::id::{DeviceId, Digest, InvalidId, SampleNo, Timestamp};
+pub use crate::sensing::custom::{CUSTOM_NAME_MAX, CustomName, Score};
 pub use crate::sensing::modality::Modality;
 
 /// What is being looked for.
@@ -22,14 +23,16 @@ pub enum ThreatFamily {
     People,
     /// Goods that are not what is declared.
     Undeclared,
+    /// A family that the port defines in its policy. Only custom sensor kinds give evidence of it.
+    Custom(CustomName),
 }
 
 canonical!(enum ThreatFamily {
-    0 => Narcotics, 1 => Explosives, 2 => Nuclear, 3 => Weapons, 4 => People, 5 => Undeclared
+    0 => Narcotics, 1 => Explosives, 2 => Nuclear, 3 => Weapons, 4 => People, 5 => Undeclared, 100 => Custom(name)
 });
 
 impl ThreatFamily {
-    /// All families, in the order of [`Weights`].
+    /// All built-in families, in the order of [`Weights`].
     pub const ALL: [Self; 6] = [
         Self::Narcotics,
         Self::Explosives,
@@ -39,12 +42,42 @@ impl ThreatFamily {
         Self::Undeclared,
     ];
 
-    /// Position in [`Weights`].
+    /// Position in [`Weights`]; past the end for a custom family.
     pub fn index(self) -> usize {
-        self as usize
+        match self {
+            Self::Narcotics => 0,
+            Self::Explosives => 1,
+            Self::Nuclear => 2,
+            Self::Weapons => 3,
+            Self::People => 4,
+            Self::Undeclared => 5,
+            Self::Custom(_) => Self::ALL.len(),
+        }
     }
 
-    /// The word in configuration, API and logs.
+    /// Its name in policies, output and logs.
+    pub fn name(&self) -> &str {
+        match self {
+            Self::Custom(name) => name.as_str(),
+            built_in => built_in.as_str(),
+        }
+    }
+
+    /// The name of a custom family.
+    pub fn custom(self) -> Option<CustomName> {
+        match self {
+            Self::Custom(name) => Some(name),
+            _ => None,
+        }
+    }
+
+    /// The built-in family of this name, or else a custom one.
+    pub fn named(name: CustomName) -> Self {
+        let built_in = Self::ALL.into_iter().find(|family| family.as_str() == name.as_str());
+        built_in.unwrap_or(Self::Custom(name))
+    }
+
+    /// The keyword of a built-in family, and `custom` for any other. [`Self::name`] tells those apart.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Narcotics => "narcotics",
@@ -53,13 +86,14 @@ impl ThreatFamily {
             Self::Weapons => "weapons",
             Self::People => "people",
             Self::Undeclared => "undeclared",
+            Self::Custom(_) => "custom",
         }
     }
 }
 
 impl fmt::Display for ThreatFamily {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
+        f.write_str(self.name())
     }
 }
 
@@ -108,14 +142,16 @@ impl Weights {
     /// Says nothing about anything.
     pub const ZERO: Self = Self([0; 6]);
 
-    /// Weight for one family.
+    /// Weight for one family; 0 for a custom one.
     pub fn of(self, family: ThreatFamily) -> i32 {
-        self.0[family.index()]
+        self.0.get(family.index()).copied().unwrap_or(0)
     }
 
-    /// The same weights with one family's replaced.
+    /// The same weights with one built-in family's replaced.
     pub fn with(mut self, family: ThreatFamily, milli_decibans: i32) -> Self {
-        self.0[family.index()] = milli_decibans;
+        if let Some(weight) = self.0.get_mut(family.index()) {
+            *weight = milli_decibans;
+        }
         self
     }
 }
@@ -181,9 +217,57 @@ pub struct Evidence {
     pub findings: Vec<Noted>,
     /// Knowledge after each sample that changed it: at least one step, samples strictly ascending.
     pub steps: Vec<Step>,
+    /// The raw score of a custom sensor kind, if it produced one. The policy calibrates it into a weight, so the steps of
+    /// such evidence have zero weights.
+    pub score: Option<Score>,
 }
 
-canonical!(struct Evidence { modality, readings, digest, interpreter, captured_at, findings, steps });
+/// Only custom evidence has the bytes of a score, so that all other evidence keeps its released encoding.
+impl Canonical for Evidence {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.modality.put(out);
+        self.readings.put(out);
+        self.digest.put(out);
+        self.interpreter.put(out);
+        self.captured_at.put(out);
+        self.findings.put(out);
+        self.steps.put(out);
+        if self.modality.custom().is_some() {
+            self.score.put(out);
+        }
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let modality = Modality::take(from)?;
+        Ok(Self {
+            modality,
+            readings: Canonical::take(from)?,
+            digest: Canonical::take(from)?,
+            interpreter: Canonical::take(from)?,
+            captured_at: Canonical::take(from)?,
+            findings: Canonical::take(from)?,
+            steps: Canonical::take(from)?,
+            score: match modality {
+                Modality::Custom(_) => Canonical::take(from)?,
+                _ => None,
+            },
+        })
+    }
+
+    fn skip(from: &mut Reader<'_>) -> Result<(), CodecError> {
+        let modality = Modality::take(from)?;
+        skip_field(from, |this: &Self| &this.readings)?;
+        skip_field(from, |this: &Self| &this.digest)?;
+        skip_field(from, |this: &Self| &this.interpreter)?;
+        skip_field(from, |this: &Self| &this.captured_at)?;
+        skip_field(from, |this: &Self| &this.findings)?;
+        skip_field(from, |this: &Self| &this.steps)?;
+        match modality {
+            Modality::Custom(_) => skip_field(from, |this: &Self| &this.score),
+            _ => Ok(()),
+        }
+    }
+}
 
 impl Evidence {
     /// Everything the source knew at the end.
@@ -200,7 +284,7 @@ impl Evidence {
     /// Refuses what cannot be evidence: no steps, disorder, weights beyond the limit, too much of anything.
     pub fn check(&self) -> Result<(), InvalidId> {
         const WHAT: &str = "evidence";
-        let bad = |why: String| Err(InvalidId::new(WHAT, self.modality.as_str(), why));
+        let bad = |why: String| Err(InvalidId::new(WHAT, self.modality.name(), why));
         if self.steps.is_empty() {
             return bad("it has no steps".to_owned());
         }
@@ -223,6 +307,13 @@ impl Evidence {
             .any(|step| step.weights.0.iter().any(|w| w.unsigned_abs() > limit))
         {
             return bad(format!("a weight is beyond {WEIGHT_LIMIT} milli-decibans"));
+        }
+        let is_custom = self.modality.custom().is_some();
+        if self.score.is_some_and(|score| !is_custom || !score.is_in_range()) {
+            return bad("only a custom sensor kind has a score, from -1e9 to 1e9".to_owned());
+        }
+        if is_custom && self.steps.iter().any(|step| step.weights != Weights::ZERO) {
+            return bad("a custom sensor kind has a score instead of weights".to_owned());
         }
         if self.readings.is_some() != self.modality.is_measured() {
             return bad("only the manifest has no readings, and it has none".to_owned());

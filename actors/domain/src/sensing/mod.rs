@@ -1,6 +1,7 @@
 //! Lanes and their devices, raw readings, and the evidence derived from them.
 
 pub mod barrier;
+pub(crate) mod custom;
 pub(crate) mod device_mark;
 pub(crate) mod device_reason;
 pub mod evidence;

@@ -12,7 +12,7 @@ use crate::base::codec::canonical;
 use crate::base::finding::Finding;
 use crate::base::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo, Timestamp};
 use crate::freight::equipment::EquipmentId;
-use crate::sensing::evidence::Modality;
+use crate::sensing::evidence::{Ability, Modality, Score};
 
 pub use detector::{DETECTORS_MAX, DetectorDescription, DetectorMaterial, EnergyWindow, WINDOWS_MAX};
 pub use image::{
@@ -102,10 +102,14 @@ pub enum ReadingContent {
     ThreatReport(ThreatReport),
     /// An analysis of a swab.
     IonMobility(IonMobility),
+    /// The result of a custom sensor.
+    Score(ScoreReading),
+    /// Raw data of a custom sensor, which an external algorithm interprets.
+    Opaque(Vec<u8>),
 }
 
 impl ReadingContent {
-    /// The modality that the content belongs to; none for a document, which belongs to its device's.
+    /// The modality that the content belongs to; none for a document and for custom content, which belong to their device's.
     pub fn modality(&self) -> Option<Modality> {
         match self {
             Self::Radiation(_) | Self::RadiationBackground(_) => Some(Modality::Radiation),
@@ -113,7 +117,7 @@ impl ReadingContent {
             Self::Recognition(_) => Some(Modality::Ocr),
             Self::Nqr(_) => Some(Modality::Nqr),
             Self::MagneticProfile(_) => Some(Modality::Magnetometer),
-            Self::SourceDocument(_) => None,
+            Self::SourceDocument(_) | Self::Score(_) | Self::Opaque(_) => None,
             Self::ImageStrip(_) | Self::ThreatReport(_) => Some(Modality::Radiography),
             Self::IonMobility(_) => Some(Modality::Trace),
         }
@@ -121,6 +125,9 @@ impl ReadingContent {
 
     /// Whether a device of this modality may send it. A document belongs to any, and an image may be taken from the side or from above.
     pub fn is_of(&self, modality: Modality) -> bool {
+        if matches!(self, Self::Score(_) | Self::Opaque(_)) {
+            return modality.custom().is_some();
+        }
         let kind = match modality {
             Modality::RadiographyAbove => Modality::Radiography,
             other => other,
@@ -139,10 +146,24 @@ impl ReadingContent {
             | Self::Nqr(_)
             | Self::MagneticProfile(_)
             | Self::ImageStrip(_)
-            | Self::ThreatReport(_) => false,
+            | Self::ThreatReport(_)
+            | Self::Score(_)
+            | Self::Opaque(_) => false,
         }
     }
 }
+
+/// The result of one measurement by a custom sensor.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ScoreReading {
+    /// None if the sensor could not measure.
+    pub score: Option<Score>,
+    /// The quality of the measurement; [`Ability::Shielded`] without a score.
+    pub ability: Ability,
+}
+
+/// The interpreter named by evidence that comes from a device's own scores.
+pub const SCORE_INTERPRETER: &str = "highest-score";
 
 /// One time slice of a radiation portal.
 #[derive(Debug, Clone, PartialEq, Default)]

@@ -193,6 +193,7 @@ impl Port {
             readings,
             digest: Digest([1; 32]),
             interpreter: "test/1".to_owned(),
+            score: None,
             captured_at: self.now,
             findings: Vec::new(),
             steps: vec![Step {

@@ -168,6 +168,7 @@ impl Port {
             readings: None,
             digest: Digest([1; 32]),
             interpreter: "manifest-risk/1".to_owned(),
+            score: None,
             captured_at: self.now,
             findings: Vec::new(),
             steps: vec![Step {

@@ -218,6 +218,8 @@ fn rules() -> Policy {
         image_model: None,
         look_again: None,
         exchange_rates: None,
+        sensor_kinds: Vec::new(),
+        custom_families: Vec::new(),
         selection: None,
     }
 }
@@ -982,6 +984,7 @@ impl Story {
             readings: None,
             digest: case.manifest_digest(),
             interpreter: "manifest-risk/1".to_owned(),
+            score: None,
             captured_at: case.announced_at,
             findings: Vec::new(),
             steps: vec![Step {
@@ -1120,6 +1123,7 @@ impl Story {
                 last,
             }),
             interpreter: format!("{modality}/1"),
+            score: None,
             captured_at,
             findings,
             steps,

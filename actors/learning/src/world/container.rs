@@ -94,6 +94,7 @@ impl Container {
                     // There is no reading behind a drawn score.
                     digest: Digest([0; 32]),
                     interpreter: "world/1".to_owned(),
+                    score: None,
                     captured_at: self.at(),
                     findings: Vec::new(),
                     steps: vec![Step {

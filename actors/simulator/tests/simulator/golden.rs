@@ -58,6 +58,8 @@ fn put_content(out: &mut Vec<u8>, content: &ReadingContent) {
         | ReadingContent::MagneticProfile(_)
         | ReadingContent::ImageStrip(_)
         | ReadingContent::ThreatReport(_)
+        | ReadingContent::Score(_)
+        | ReadingContent::Opaque(_)
         | ReadingContent::IonMobility(_) => {
             unreachable!("no device of a simulated lane sends it")
         }

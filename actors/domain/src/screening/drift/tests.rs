@@ -67,6 +67,7 @@ fn evidence(device: Option<&str>, sum: i32, ability: Ability) -> Evidence {
         }),
         digest: Digest([0; 32]),
         interpreter: "test/1".to_owned(),
+        score: None,
         captured_at: AT,
         findings: Vec::new(),
         steps: vec![

@@ -4,7 +4,7 @@
 //! that share a modality with one that speaks for the first time, are weighed again, and the sums are moved by what that
 //! changed. The scores are those of [`super::contributions`], to the bit.
 
-use super::summands;
+use super::{calibrated, summands};
 use crate::base::id::SampleNo;
 use crate::screening::policy::Policy;
 use crate::sensing::evidence::{Evidence, Step, Weights};
@@ -13,6 +13,8 @@ use crate::sensing::evidence::{Evidence, Step, Weights};
 struct Course<'a> {
     evidence: &'a Evidence,
     permille: i32,
+    /// The weights of a custom sensor kind, which replace those of its steps.
+    calibrated: Option<Weights>,
     /// How many steps are behind.
     spoken: usize,
     /// How many sources of its modality have spoken.
@@ -51,11 +53,12 @@ impl<'a> Sweep<'a> {
         let course = |evidence: &&'a Evidence| Course {
             evidence,
             permille: policy.permille(evidence.modality),
+            calibrated: calibrated(policy, evidence),
             spoken: 0,
             sharing: 0,
             adds: Weights::ZERO,
         };
-        let courses: Vec<Course<'a>> = evidence.iter().map(course).collect();
+        let courses: Vec<Course<'a>> = evidence.iter().filter(|one| policy.accepts(one)).map(course).collect();
         let priors = super::priors(policy);
         let turns: Vec<u64> = courses.iter().enumerate().map(|(at, course)| course.turn(at)).collect();
         let terms = u32::try_from(courses.len()).unwrap_or(u32::MAX).saturating_add(1);
@@ -156,7 +159,7 @@ impl<'a> Course<'a> {
     /// Weighs the last step and moves the sums by the difference. Says whether each summand is within the bound.
     fn weigh(&mut self, sums: &mut Weights, bound: u32) -> bool {
         let Some(step) = self.last() else { return true };
-        let adds = summands(self.permille, step.weights, self.sharing);
+        let adds = summands(self.permille, self.calibrated.unwrap_or(step.weights), self.sharing);
         for ((sum, new), old) in sums.0.iter_mut().zip(adds.0).zip(self.adds.0) {
             // Sums that leave 32 bits are not read again.
             *sum = sum.wrapping_add(new).wrapping_sub(old);

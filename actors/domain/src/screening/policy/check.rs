@@ -4,7 +4,7 @@ use thiserror::Error;
 
 use super::{ALGORITHM, CERTAIN_PPM, FamilyRule, ODDS_LIMIT, Policy, Scope, Tier, Watch};
 use crate::freight::exchange::{DAY_MAX, RATES_MAX};
-use crate::sensing::evidence::{Modality, ThreatFamily};
+use crate::sensing::evidence::ThreatFamily;
 
 /// The longest name of a policy, bytes.
 pub const NAME_MAX: usize = 128;
@@ -55,6 +55,8 @@ impl Policy {
         for family in ThreatFamily::ALL {
             self.check_family(family)?;
         }
+        self.check_custom_families()?;
+        self.check_sensor_kinds()?;
         self.check_modalities()?;
         self.check_required()?;
         self.check_findings()?;
@@ -132,8 +134,8 @@ impl Policy {
         Ok(())
     }
 
-    fn check_family(&self, family: ThreatFamily) -> Checked {
-        let mut rules = self.families.iter().filter(|rule| rule.family == family);
+    pub(super) fn check_family(&self, family: ThreatFamily) -> Checked {
+        let mut rules = self.family_rules().filter(|rule| rule.family == family);
         let (Some(rule), None) = (rules.next(), rules.next()) else {
             return bad(format!("families.{family}"), "exactly one rule is needed");
         };
@@ -158,7 +160,7 @@ impl Policy {
     }
 
     fn check_modalities(&self) -> Checked {
-        for modality in Modality::ALL {
+        for modality in self.modalities() {
             let mut counts = self.coefficients.iter().filter(|one| one.modality == modality);
             let first = counts.next();
             if counts.next().is_some() {

@@ -14,6 +14,8 @@ const SECTIONS: u16 = 1 << 11;
 // Section tags. A tag is never reused.
 const EXCHANGE_RATES: u16 = 1;
 const SELECTION: u16 = 2;
+const SENSOR_KINDS: u16 = 3;
+const CUSTOM_FAMILIES: u16 = 4;
 
 /// A tag and the canonical bytes of its content.
 type Section = (u16, Vec<u8>);
@@ -24,6 +26,8 @@ impl Policy {
         let all = [
             (EXCHANGE_RATES, self.exchange_rates.as_ref().map(to_bytes)),
             (SELECTION, self.selection.as_ref().map(to_bytes)),
+            (SENSOR_KINDS, list_bytes(&self.sensor_kinds)),
+            (CUSTOM_FAMILIES, list_bytes(&self.custom_families)),
         ];
         all.into_iter().filter_map(|(tag, bytes)| Some((tag, bytes?))).collect()
     }
@@ -38,12 +42,28 @@ impl Policy {
             match tag {
                 EXCHANGE_RATES => self.exchange_rates = Some(from_bytes(&bytes)?),
                 SELECTION => self.selection = Some(from_bytes(&bytes)?),
+                SENSOR_KINDS => self.sensor_kinds = read_list(&bytes)?,
+                CUSTOM_FAMILIES => self.custom_families = read_list(&bytes)?,
                 // Skipping it would make this node decide differently from the others.
                 _ => return invalid(format!("section {tag} is unknown; install a newer portcullis")),
             }
         }
         Ok(())
     }
+}
+
+/// An empty list has no section.
+fn list_bytes<T: Canonical>(list: &Vec<T>) -> Option<Vec<u8>> {
+    (!list.is_empty()).then(|| to_bytes(list))
+}
+
+fn read_list<T: Canonical>(bytes: &[u8]) -> Result<Vec<T>, CodecError> {
+    let list: Vec<T> = from_bytes(bytes)?;
+    if list.is_empty() {
+        let why = "a section holds an empty list".to_owned();
+        return Err(CodecError::Invalid { what: "policy", why });
+    }
+    Ok(list)
 }
 
 impl Canonical for Policy {
@@ -100,6 +120,8 @@ impl Canonical for Policy {
             look_again: None,
             exchange_rates: None,
             selection: None,
+            sensor_kinds: Vec::new(),
+            custom_families: Vec::new(),
         };
         if algorithm & TWO_OFFICERS > 0 {
             policy.two_officers = Canonical::take(from)?;

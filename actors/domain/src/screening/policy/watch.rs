@@ -153,12 +153,10 @@ impl Watch {
                 "what rests on a device that is adrift cannot be released",
             );
         }
-        for modality in Modality::ALL {
-            let mut named = self.weights.iter().filter(|one| one.modality == modality);
-            if let Some(reference) = named.next() {
-                reference.check()?;
-            }
-            if named.next().is_some() {
+        for (at, reference) in self.weights.iter().enumerate() {
+            reference.check()?;
+            let modality = reference.modality;
+            if self.weights[..at].iter().any(|one| one.modality == modality) {
                 return bad(format!("watch.weights.{modality}"), "named twice");
             }
         }

@@ -26,24 +26,24 @@ use portcullis_domain::selection::{Channel, Inputs, SelectionPolicy};
 use portcullis_domain::targeting::{Action, BinaryOp, Condition, Expr, Field, RuleSpec};
 use portcullis_domain::version::Version;
 
-pub(super) const SECRET: SecretKey = SecretKey([9; 32]);
-pub(super) const PASSIVE: LaneId = LaneId(1);
-pub(super) const SCANNING: LaneId = LaneId(2);
-pub(super) const NOTE: Digest = Digest([0x77; 32]);
+pub(crate) const SECRET: SecretKey = SecretKey([9; 32]);
+pub(crate) const PASSIVE: LaneId = LaneId(1);
+pub(crate) const SCANNING: LaneId = LaneId(2);
+pub(crate) const NOTE: Digest = Digest([0x77; 32]);
 
-pub(super) type Done = Result<Answer, RefusalReason>;
+pub(crate) type Done = Result<Answer, RefusalReason>;
 
-pub(super) struct Port {
-    pub(super) ledger: Ledger,
-    pub(super) commands: Vec<Command>,
-    pub(super) leaves: Vec<Leaf>,
+pub(crate) struct Port {
+    pub(crate) ledger: Ledger,
+    pub(crate) commands: Vec<Command>,
+    pub(crate) leaves: Vec<Leaf>,
 }
 
-pub(super) fn id(text: &str) -> EquipmentId {
+pub(crate) fn id(text: &str) -> EquipmentId {
     text.parse().unwrap()
 }
 
-pub(super) fn policy(selection: Option<SelectionPolicy>) -> Policy {
+pub(crate) fn policy(selection: Option<SelectionPolicy>) -> Policy {
     let required = |modality| Requirement {
         modality,
         scope: Scope::Every,
@@ -65,7 +65,7 @@ fn manifest(country: &str) -> Manifest {
 }
 
 impl Port {
-    pub(super) fn new(selection: Option<SelectionPolicy>) -> Self {
+    pub(crate) fn new(selection: Option<SelectionPolicy>) -> Self {
         let mut port = Self {
             ledger: Ledger::new(),
             commands: Vec::new(),
@@ -130,7 +130,7 @@ impl Port {
     }
 
     /// A port that selects nothing by risk or at random.
-    pub(super) fn without_budget() -> Self {
+    pub(crate) fn without_budget() -> Self {
         Self::new(Some(SelectionPolicy::with_budget(0)))
     }
 
@@ -150,11 +150,11 @@ impl Port {
         }
     }
 
-    pub(super) fn cluster(&mut self, command: ClusterCommand) -> Done {
+    pub(crate) fn cluster(&mut self, command: ClusterCommand) -> Done {
         self.apply(CommandBody::Cluster(command))
     }
 
-    pub(super) fn external(&mut self, by: &str, body: ExternalBody) -> Done {
+    pub(crate) fn external(&mut self, by: &str, body: ExternalBody) -> Done {
         self.apply(CommandBody::External(ExternalCommand {
             source: "test".parse().unwrap(),
             request: self.commands.len().to_string().parse().unwrap(),
@@ -163,11 +163,11 @@ impl Port {
         }))
     }
 
-    pub(super) fn targeting(&mut self, by: &str, command: TargetingCommand) -> Done {
+    pub(crate) fn targeting(&mut self, by: &str, command: TargetingCommand) -> Done {
         self.external(by, ExternalBody::Targeting(command))
     }
 
-    fn actor(&mut self, key: ActorKey, body: ActorBody) -> Done {
+    pub(crate) fn actor(&mut self, key: ActorKey, body: ActorBody) -> Done {
         self.apply(CommandBody::Actor(ActorCommand {
             epoch: self.ledger.placement(&key).unwrap().epoch,
             key,
@@ -176,21 +176,21 @@ impl Port {
         }))
     }
 
-    pub(super) fn adopt(&mut self, policy: Policy) {
+    pub(crate) fn adopt(&mut self, policy: Policy) {
         let (policy, reason) = (policy.into(), String::new());
         self.external("analyst", ExternalBody::AdoptPolicy { policy, reason })
             .unwrap();
     }
 
-    pub(super) fn case(&self, container: &str) -> Arc<Inspection> {
+    pub(crate) fn case(&self, container: &str) -> Arc<Inspection> {
         Arc::clone(self.ledger.open_inspection(&id(container)).unwrap())
     }
 
-    pub(super) fn stage(&self, container: &str) -> Stage {
+    pub(crate) fn stage(&self, container: &str) -> Stage {
         self.case(container).stage
     }
 
-    pub(super) fn announce_only(&mut self, container: &str, country: &str) {
+    pub(crate) fn announce_only(&mut self, container: &str, country: &str) {
         let announcement = Announcement {
             equipment: id(container),
             terminal: "north".parse().unwrap(),
@@ -203,12 +203,12 @@ impl Port {
         self.external("tos", ExternalBody::Announce(announcement)).unwrap();
     }
 
-    pub(super) fn announce(&mut self, container: &str, country: &str) -> Stage {
+    pub(crate) fn announce(&mut self, container: &str, country: &str) -> Stage {
         self.announce_only(container, country);
         self.settle(container)
     }
 
-    pub(super) fn amend(&mut self, container: &str, country: &str) -> Done {
+    pub(crate) fn amend(&mut self, container: &str, country: &str) -> Done {
         let amend = ExternalBody::Amend {
             equipment: id(container),
             amendment: Amendment::default(),
@@ -219,12 +219,12 @@ impl Port {
         self.external("tos", amend)
     }
 
-    pub(super) fn withdraw(&mut self, container: &str) -> Done {
+    pub(crate) fn withdraw(&mut self, container: &str) -> Done {
         let (equipment, reason) = (id(container), "rolled over".to_owned());
         self.external("tos", ExternalBody::Withdraw { equipment, reason })
     }
 
-    pub(super) fn depart(&mut self, container: &str) -> Done {
+    pub(crate) fn depart(&mut self, container: &str) -> Done {
         self.external(
             "tos",
             ExternalBody::ReportDeparture {
@@ -233,7 +233,7 @@ impl Port {
         )
     }
 
-    pub(super) fn profile(&mut self, container: &str) {
+    pub(crate) fn profile(&mut self, container: &str) {
         let case = self.case(container);
         if case.stage == Stage::Announced {
             // Goods from CO are suspicious, but not enough for a review.
@@ -254,7 +254,7 @@ impl Port {
         }
     }
 
-    pub(super) fn select(&mut self, container: &str, mut inputs: Inputs) -> Stage {
+    pub(crate) fn select(&mut self, container: &str, mut inputs: Inputs) -> Stage {
         let case = self.case(container);
         inputs.proof = self.ledger.draw_input(&case).map(|input| SECRET.prove(&input));
         if self.ledger.would_select(&case, &inputs) {
@@ -269,17 +269,18 @@ impl Port {
     }
 
     /// Does what the fusion engine and the selector would.
-    pub(super) fn settle(&mut self, container: &str) -> Stage {
+    pub(crate) fn settle(&mut self, container: &str) -> Stage {
         self.profile(container);
         self.select(container, Inputs::default())
     }
 
-    fn evidence(&self, modality: Modality, sample: u32, weight: i32) -> Evidence {
+    pub(crate) fn evidence(&self, modality: Modality, sample: u32, weight: i32) -> Evidence {
         Evidence {
             modality,
             readings: None,
             digest: Digest([2; 32]),
             interpreter: "test/1".to_owned(),
+            score: None,
             captured_at: self.ledger.now(),
             findings: Vec::new(),
             steps: vec![Step {
@@ -291,7 +292,17 @@ impl Port {
     }
 
     /// Takes a container through a lane that finds nothing.
-    pub(super) fn pass(&mut self, container: &str, lane: LaneId) -> Result<Stage, RefusalReason> {
+    pub(crate) fn pass(&mut self, container: &str, lane: LaneId) -> Result<Stage, RefusalReason> {
+        self.pass_with(container, lane, |_| {})
+    }
+
+    /// The same, with each piece of evidence changed.
+    pub(crate) fn pass_with(
+        &mut self,
+        container: &str,
+        lane: LaneId,
+        change: impl Fn(&mut Evidence),
+    ) -> Result<Stage, RefusalReason> {
         let (inspection, key) = (self.case(container).no, ActorKey::Lane(lane));
         self.actor(key.clone(), ActorBody::Claim { inspection })?;
         self.actor(key.clone(), ActorBody::StartPass { inspection })?;
@@ -305,7 +316,7 @@ impl Port {
             }),
             ..self.evidence(modality, 1, -1000)
         };
-        let evidence = self
+        let mut evidence: Vec<Evidence> = self
             .ledger
             .lane(lane)
             .unwrap()
@@ -314,6 +325,7 @@ impl Port {
             .into_iter()
             .map(read)
             .collect();
+        evidence.iter_mut().for_each(change);
         self.actor(
             key,
             ActorBody::RecordEvidence {
@@ -334,7 +346,7 @@ impl Port {
         Ok(self.stage(container))
     }
 
-    pub(super) fn add_rule(&mut self, country: &str, action: Channel) -> Done {
+    pub(crate) fn add_rule(&mut self, country: &str, action: Channel) -> Done {
         let (field, text) = (Expr::Field(Field::DispatchCountry), Expr::String(country.to_owned()));
         let spec = RuleSpec {
             name: format!("from-{country}").parse().unwrap(),
@@ -351,7 +363,7 @@ impl Port {
         self.targeting("analyst", TargetingCommand::AddRule(spec.into()))
     }
 
-    pub(super) fn hold(&mut self, container: &str) -> Done {
+    pub(crate) fn hold(&mut self, container: &str) -> Done {
         self.targeting(
             "ana",
             TargetingCommand::PlaceHold {
@@ -361,7 +373,7 @@ impl Port {
         )
     }
 
-    pub(super) fn rule(&mut self, container: &str, ruling: Ruling) -> Done {
+    pub(crate) fn rule(&mut self, container: &str, ruling: Ruling) -> Done {
         let (inspection, reason) = (self.case(container).no, "seen".to_owned());
         self.external(
             "ana",
@@ -373,7 +385,7 @@ impl Port {
         )
     }
 
-    pub(super) fn approve(&mut self, by: &str, action: &Action) -> Done {
+    pub(crate) fn approve(&mut self, by: &str, action: &Action) -> Done {
         let (action, reason) = (action.clone(), "agreed".to_owned());
         self.targeting(
             by,
@@ -385,12 +397,12 @@ impl Port {
         )
     }
 
-    pub(super) fn approve_twice(&mut self, action: &Action) -> Done {
+    pub(crate) fn approve_twice(&mut self, action: &Action) -> Done {
         self.approve("ana", action)?;
         self.approve("ben", action)
     }
 
-    pub(super) fn refer(&mut self, container: &str, channel: Channel) -> Done {
+    pub(crate) fn refer(&mut self, container: &str, channel: Channel) -> Done {
         let (inspection, reason) = (self.case(container).no, "odd invoice".to_owned());
         self.targeting(
             "ana",
@@ -402,7 +414,7 @@ impl Port {
         )
     }
 
-    pub(super) fn examine(&mut self, container: &str, found: bool) -> Done {
+    pub(crate) fn examine(&mut self, container: &str, found: bool) -> Done {
         let record = TargetingCommand::RecordExamination {
             inspection: self.case(container).no,
             examination: examination(found),
@@ -412,13 +424,13 @@ impl Port {
         self.targeting("ana", record)
     }
 
-    pub(super) fn rebuilt(&self, no: InspectionNo) -> Inspection {
+    pub(crate) fn rebuilt(&self, no: InspectionNo) -> Inspection {
         let entries = (0..).map(EntryNo).zip(self.leaves.iter().cloned());
         rebuild(entries.filter(|(_, leaf)| leaf.event.subjects().inspections.contains(&no))).unwrap()
     }
 
     /// The snapshot, the replayed log and the rebuilt inspections all agree with the ledger, and each selection re-derives.
-    pub(super) fn check(&self) {
+    pub(crate) fn check(&self) {
         assert_eq!(from_bytes::<Ledger>(&to_bytes(&self.ledger)).as_ref(), Ok(&self.ledger));
         let mut replayed = Ledger::new();
         for leaf in &self.leaves {
@@ -454,7 +466,7 @@ impl Port {
     }
 }
 
-pub(super) fn examination(found: bool) -> Examination {
+pub(crate) fn examination(found: bool) -> Examination {
     let find = Find {
         family: ThreatFamily::Narcotics,
         goods: "cocaine".to_owned(),

@@ -134,7 +134,7 @@ impl Contraband {
             ThreatFamily::Weapons => (STEEL, 2.0, 200.0),
             ThreatFamily::People => (WET, 1.0, 75.0),
             ThreatFamily::Nuclear => (LEAD, 11.3, 1_200.0),
-            ThreatFamily::Undeclared => return None,
+            ThreatFamily::Undeclared | ThreatFamily::Custom(_) => return None,
         };
         Some(Self {
             matter,

@@ -5,7 +5,7 @@ use portcullis_domain::id::Timestamp;
 use portcullis_domain::manifest::Amount;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::InvalidField;
-use portcullis_wire::vocabulary::{decode_family, encode_family};
+use portcullis_wire::vocabulary::{decode_any_family, encode_custom_family, encode_family};
 
 /// The longest notes, in bytes. All records of an inspection then fit in one response.
 const NOTES_MAX: usize = 64 << 10;
@@ -69,7 +69,7 @@ fn decode_find(find: pb::ExaminationFind) -> Result<Find, InvalidField> {
         return Err(InvalidField::new("unit", "a unit needs a quantity"));
     }
     Ok(Find {
-        family: decode_family("family", find.family)?,
+        family: decode_any_family(find.family, &find.custom_family)?,
         goods: find.goods,
         quantity: find.quantity_thousandths.map(|thousandths| Quantity {
             thousandths,
@@ -106,6 +106,7 @@ fn encode_find(find: &Find) -> pb::ExaminationFind {
     let quantity = find.quantity.as_ref();
     pb::ExaminationFind {
         family: encode_family(find.family).into(),
+        custom_family: encode_custom_family(find.family),
         goods: find.goods.clone(),
         quantity_thousandths: quantity.map(|quantity| quantity.thousandths),
         unit: quantity.map(|quantity| quantity.unit.clone()).unwrap_or_default(),

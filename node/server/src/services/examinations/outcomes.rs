@@ -62,6 +62,7 @@ fn outcome(case: &Inspection, now: Timestamp) -> Option<pb::ExaminationOutcome> 
     let record = case.targeting.examinations.last().filter(|_| !case.is_simulated())?;
     let selection = case.targeting.selection.as_deref();
     let finds = record.examination.finds.iter();
+    let custom_found: BTreeSet<_> = finds.clone().filter_map(|find| find.family.custom()).collect();
     let found: BTreeSet<i32> = finds.map(|find| encode_family(find.family).into()).collect();
     Some(pb::ExaminationOutcome {
         inspection: Some(encode_inspection_for(
@@ -75,6 +76,7 @@ fn outcome(case: &Inspection, now: Timestamp) -> Option<pb::ExaminationOutcome> 
         method: encode_method(record.examination.method).into(),
         examined_at_ms: examined_at(record).0,
         found: found.into_iter().collect(),
+        custom_found: custom_found.iter().map(ToString::to_string).collect(),
         scan_ppm: selection.map_or(CERTAIN_PPM, |selection| selection.scan_ppm),
         examination_ppm: case.examination_ppm(),
         random: selection.is_some_and(|selection| selection.drawn() == Some(Channel::Examination)),

@@ -1,0 +1,291 @@
+//! Custom sensor kinds and threat families in a policy: where scores come from, and how they become weights.
+
+use super::check::{Checked, bad};
+use super::{FamilyRule, Policy};
+use crate::base::codec::canonical;
+use crate::sensing::evidence::{Ability, CustomName, Evidence, Modality, Score, ThreatFamily, WEIGHT_LIMIT};
+use crate::sensing::reading::SCORE_INTERPRETER;
+
+/// The most custom sensor kinds of a policy.
+pub const SENSOR_KINDS_MAX: usize = 16;
+/// The most custom threat families of a policy.
+pub const CUSTOM_FAMILIES_MAX: usize = 8;
+/// The most points of a sensor kind's calibration.
+pub const SCORE_POINTS_MAX: usize = 64;
+/// With a slash, both fit the 64 bytes of an interpreter's name.
+const MODEL_MAX: usize = 47;
+const VERSION_MAX: usize = 16;
+
+/// A source of evidence that the port defines. Its modality is [`Modality::Custom`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SensorKind {
+    /// Its name.
+    pub name: CustomName,
+    /// The external algorithm that computes the score; none if the devices send scores.
+    pub algorithm: Option<Algorithm>,
+    /// The families, built-in or custom, that each receive its weight.
+    pub families: Vec<ThreatFamily>,
+    /// From score to weight: scores strictly ascend, and weights do not descend.
+    pub calibration: Vec<ScorePoint>,
+}
+
+canonical!(struct SensorKind { name, algorithm, families, calibration });
+
+/// A model on an inference server.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Algorithm {
+    /// The model's name on the server.
+    pub model: String,
+    /// Its version.
+    pub version: String,
+    /// What it reads: an X-ray modality, or the kind itself for the opaque readings of its own devices.
+    pub input: Modality,
+}
+
+canonical!(struct Algorithm { model, version, input });
+
+/// One point of a sensor kind's calibration.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ScorePoint {
+    /// The raw score.
+    pub score: Score,
+    /// Its log-likelihood ratio, milli-decibans.
+    pub weight: i32,
+}
+
+canonical!(struct ScorePoint { score, weight });
+
+impl Algorithm {
+    /// The interpreter that its evidence names: `model/version`.
+    pub fn interpreter(&self) -> String {
+        format!("{}/{}", self.model, self.version)
+    }
+}
+
+impl SensorKind {
+    /// The modality of its evidence.
+    pub fn modality(&self) -> Modality {
+        Modality::Custom(self.name)
+    }
+
+    /// The sensor that a lane needs to provide it.
+    pub fn sensor(&self) -> Modality {
+        self.algorithm.as_ref().map_or(self.modality(), |one| one.input)
+    }
+
+    /// The weight of a score in milli-decibans: linear between the points, rounded down, and constant beyond them.
+    pub fn weight(&self, score: Score) -> i32 {
+        let (below, above) = self
+            .calibration
+            .split_at(self.calibration.partition_point(|point| point.score <= score));
+        match (below.last(), above.first()) {
+            (None, None) => 0,
+            (Some(end), None) | (None, Some(end)) => end.weight,
+            (Some(a), Some(b)) => {
+                let span = i128::from(b.score.0) - i128::from(a.score.0);
+                let along = i128::from(score.0) - i128::from(a.score.0);
+                let rise = i128::from(b.weight) - i128::from(a.weight);
+                i32::try_from(i128::from(a.weight) + (rise * along).div_euclid(span.max(1))).unwrap_or(0)
+            }
+        }
+    }
+
+    /// The weight of its evidence. A source that could not see may incriminate a container, but never clears it.
+    pub fn weight_of(&self, evidence: &Evidence) -> i32 {
+        let weight = evidence.score.map_or(0, |score| self.weight(score));
+        if is_blind(evidence) { weight.max(0) } else { weight }
+    }
+
+    /// Whether the evidence comes from the source that this kind is calibrated for. Another model version does not.
+    pub fn accepts(&self, evidence: &Evidence) -> bool {
+        let same_source = match &self.algorithm {
+            Some(one) => evidence.interpreter.split_once('/') == Some((&one.model, &one.version)),
+            None => evidence.interpreter == SCORE_INTERPRETER,
+        };
+        evidence.modality == self.modality() && same_source && (evidence.score.is_some() || is_blind(evidence))
+    }
+
+    fn check(&self, policy: &Policy) -> Checked {
+        let field = |key: &str| format!("sensor_kinds.{}{key}", self.name);
+        if self.modality().shadows_built_in() {
+            return bad(field(""), "the name is reserved; choose another");
+        }
+        if let Some(algorithm) = &self.algorithm {
+            let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
+            for (key, text, max) in [
+                (".algorithm.model", &algorithm.model, MODEL_MAX),
+                (".algorithm.version", &algorithm.version, VERSION_MAX),
+            ] {
+                if !(1..=max).contains(&text.len()) || !text.bytes().all(allowed) || text.starts_with('.') {
+                    let why = format!("use 1 to {max} letters, digits, '.', '_' or '-', not starting with '.'");
+                    return bad(field(key), why);
+                }
+            }
+            if ![Modality::Radiography, Modality::RadiographyAbove, self.modality()].contains(&algorithm.input) {
+                let why = format!(
+                    "use radiography, radiography_above, or {} for opaque readings",
+                    self.name
+                );
+                return bad(field(".algorithm.input"), why);
+            }
+        }
+        if self.families.is_empty() || !self.families.is_sorted_by(|a, b| a < b) {
+            return bad(field(".families"), "name at least one threat family, each once");
+        }
+        if let Some(unknown) = self.families.iter().find(|one| policy.family_rule(**one).is_none()) {
+            let why = format!("{unknown} is not a threat family of this policy; define it under families");
+            return bad(field(".families"), why);
+        }
+        if !(2..=SCORE_POINTS_MAX).contains(&self.calibration.len()) {
+            return bad(field(".calibration"), format!("give 2 to {SCORE_POINTS_MAX} points"));
+        }
+        for (at, point) in self.calibration.iter().enumerate() {
+            let before = self.calibration[..at].last();
+            let why = if !point.score.is_in_range() {
+                "the score is not between -1e9 and 1e9".to_owned()
+            } else if point.weight.unsigned_abs() > WEIGHT_LIMIT.unsigned_abs() {
+                format!("the weight is beyond {WEIGHT_LIMIT} milli-decibans")
+            } else if before.is_some_and(|one| one.score >= point.score || one.weight > point.weight) {
+                "scores must ascend and weights must not descend".to_owned()
+            } else {
+                continue;
+            };
+            return bad(field(&format!(".calibration[{at}]")), why);
+        }
+        if !policy.coefficients.iter().any(|one| one.modality == self.modality()) {
+            return bad(
+                format!("coefficients.{}", self.name),
+                "a sensor kind needs a coefficient: 1000 counts its full weight, 0 only records it",
+            );
+        }
+        Ok(())
+    }
+}
+
+fn is_blind(evidence: &Evidence) -> bool {
+    evidence.total().is_none_or(|step| step.ability == Ability::Shielded)
+}
+
+impl Policy {
+    /// The definition of a custom modality.
+    pub fn sensor_kind(&self, modality: Modality) -> Option<&SensorKind> {
+        let name = modality.custom()?;
+        self.sensor_kinds.iter().find(|kind| kind.name == name)
+    }
+
+    /// The built-in modalities, then its custom ones.
+    pub fn modalities(&self) -> impl Iterator<Item = Modality> {
+        let custom = self.sensor_kinds.iter().map(SensorKind::modality);
+        Modality::ALL.into_iter().chain(custom)
+    }
+
+    /// The built-in or custom modality of this name.
+    pub fn modality(&self, name: &str) -> Option<Modality> {
+        self.modalities().find(|modality| modality.name() == name)
+    }
+
+    /// The sensor that a lane needs to provide a modality: the input of an external algorithm, else the modality itself.
+    pub fn sensor_for(&self, modality: Modality) -> Modality {
+        self.sensor_kind(modality).map_or(modality, SensorKind::sensor)
+    }
+
+    /// Whether evidence counts. Evidence of a custom kind that the policy does not define is recorded, but never weighed.
+    pub fn accepts(&self, evidence: &Evidence) -> bool {
+        let kind = || self.sensor_kind(evidence.modality);
+        evidence.modality.custom().is_none() || kind().is_some_and(|kind| kind.accepts(evidence))
+    }
+
+    /// The rules of the built-in families, then of the custom ones.
+    pub fn family_rules(&self) -> impl Iterator<Item = &FamilyRule> {
+        self.families.iter().chain(&self.custom_families)
+    }
+
+    /// The rule of a built-in or custom family.
+    pub fn family_rule(&self, family: ThreatFamily) -> Option<&FamilyRule> {
+        self.family_rules().find(|rule| rule.family == family)
+    }
+
+    /// The policy with the custom kinds and families of `other`, and its rules about them, in place of its own. Training fits
+    /// only built-in modalities, and carries the rest over with this.
+    #[must_use]
+    pub fn with_custom_of(mut self, other: &Self) -> Self {
+        fn replace<T: Clone>(own: &mut Vec<T>, other: &[T], modality: fn(&T) -> Modality) {
+            own.retain(|one| modality(one).custom().is_none());
+            own.extend(other.iter().filter(|one| modality(one).custom().is_some()).cloned());
+        }
+        self.sensor_kinds.clone_from(&other.sensor_kinds);
+        self.custom_families.clone_from(&other.custom_families);
+        replace(&mut self.coefficients, &other.coefficients, |one| one.modality);
+        replace(&mut self.required, &other.required, |one| one.modality);
+        replace(&mut self.maximum_ages, &other.maximum_ages, |one| one.modality);
+        if let Some(watch) = &mut self.watch {
+            let watched = other.watch.as_ref().map_or(&[][..], |watch| &watch.weights);
+            replace(&mut watch.weights, watched, |one| one.modality);
+        }
+        self
+    }
+
+    pub(super) fn check_sensor_kinds(&self) -> Checked {
+        if self.sensor_kinds.len() > SENSOR_KINDS_MAX {
+            return bad("sensor_kinds", format!("at most {SENSOR_KINDS_MAX} are allowed"));
+        }
+        for (at, kind) in self.sensor_kinds.iter().enumerate() {
+            if self.sensor_kinds[..at].iter().any(|other| other.name == kind.name) {
+                return bad(format!("sensor_kinds.{}", kind.name), "named twice");
+            }
+            kind.check(self)?;
+        }
+        let undefined = |(_, one): &(&str, Modality)| one.custom().is_some() && self.sensor_kind(*one).is_none();
+        if let Some((field, modality)) = self.named_modalities().find(undefined) {
+            let why = format!("{modality} is not a sensor kind of this policy; define it under sensor_kinds");
+            return bad(field, why);
+        }
+        let rescan = self.look_again.iter().flat_map(|one| [one.with, one.makes_up_for]);
+        let passive = self.selection.iter().flat_map(|one| &one.passive);
+        let built_in_only = rescan.map(|one| ("look_again", one));
+        let mut built_in_only = built_in_only.chain(passive.map(|one| ("selection.passive", *one)));
+        match built_in_only.find(|(_, one)| one.custom().is_some()) {
+            Some((field, modality)) => bad(field, format!("{modality} is a custom kind; name a built-in modality")),
+            None => Ok(()),
+        }
+    }
+
+    pub(super) fn check_custom_families(&self) -> Checked {
+        if self.custom_families.len() > CUSTOM_FAMILIES_MAX {
+            return bad(
+                "families",
+                format!("at most {CUSTOM_FAMILIES_MAX} custom ones are allowed"),
+            );
+        }
+        let built_in_only = self.families.iter().map(|rule| ("families", rule.family));
+        let mut built_in_only =
+            built_in_only.chain(self.manifest_models.iter().map(|one| ("manifest_models", one.family)));
+        if let Some((field, family)) = built_in_only.find(|(_, family)| family.custom().is_some()) {
+            return bad(format!("{field}.{family}"), "only a built-in family is allowed here");
+        }
+        for family in self.custom_families.iter().map(|rule| rule.family) {
+            let field = format!("families.{family}");
+            if family.custom().map(ThreatFamily::named) != Some(family) {
+                return bad(field, "the name of a built-in family is reserved; choose another");
+            }
+            self.check_family(family)?;
+            if !self.sensor_kinds.iter().any(|kind| kind.families.contains(&family)) {
+                return bad(
+                    field,
+                    "it is not built in, and no sensor kind lists it under families; correct the name or add such a kind",
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Each modality that it weighs, requires, ages or watches, with the field that names it.
+    pub(super) fn named_modalities(&self) -> impl Iterator<Item = (&'static str, Modality)> {
+        let watched = self.watch.iter().flat_map(|watch| &watch.weights);
+        let weighed = self.coefficients.iter().map(|one| ("coefficients", one.modality));
+        weighed
+            .chain(self.required.iter().map(|one| ("required", one.modality)))
+            .chain(self.maximum_ages.iter().map(|one| ("maximum_ages", one.modality)))
+            .chain(watched.map(|one| ("watch.weights", one.modality)))
+    }
+}

@@ -1,0 +1,143 @@
+//! Custom sensor kinds and threat families: the names that a port gives them, and the scores that such sensors report.
+
+use std::fmt;
+use std::str::FromStr;
+
+use crate::base::codec::{Canonical, CodecError, Reader, canonical, put_text};
+use crate::base::id::InvalidId;
+
+/// The longest name of a sensor kind or threat family, in bytes.
+pub const CUSTOM_NAME_MAX: usize = 23;
+
+/// The name of a custom sensor kind or threat family: a lower-case ASCII letter, then letters, digits or underscores.
+///
+/// It is stored inline, so that modalities and families stay `Copy` and a log entry needs no policy to be read.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct CustomName([u8; CUSTOM_NAME_MAX]);
+
+impl CustomName {
+    /// The name.
+    pub fn as_str(&self) -> &str {
+        let end = self.0.iter().position(|byte| *byte == 0).unwrap_or(CUSTOM_NAME_MAX);
+        std::str::from_utf8(&self.0[..end]).unwrap_or_default()
+    }
+}
+
+impl FromStr for CustomName {
+    type Err = InvalidId;
+
+    fn from_str(text: &str) -> Result<Self, InvalidId> {
+        let allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_';
+        let starts_with_letter = text.starts_with(|first: char| first.is_ascii_lowercase());
+        if text.len() > CUSTOM_NAME_MAX || !starts_with_letter || !text.bytes().all(allowed) {
+            let why = format!("use 1 to {CUSTOM_NAME_MAX} characters of a-z, 0-9 and _, starting with a letter");
+            return Err(InvalidId::new("name", text, why));
+        }
+        let mut bytes = [0; CUSTOM_NAME_MAX];
+        bytes[..text.len()].copy_from_slice(text.as_bytes());
+        Ok(Self(bytes))
+    }
+}
+
+impl fmt::Display for CustomName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+impl fmt::Debug for CustomName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(self.as_str(), f)
+    }
+}
+
+impl Canonical for CustomName {
+    fn put(&self, out: &mut Vec<u8>) {
+        put_text(self.as_str(), out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        from.text()?.parse().map_err(|error: InvalidId| CodecError::Invalid {
+            what: "name",
+            why: error.why,
+        })
+    }
+}
+
+/// The raw output of a custom sensor or an external algorithm, in millionths of its own unit. Higher is more suspicious.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Score(pub i64);
+
+canonical!(newtype Score);
+
+const MILLION: u64 = 1_000_000;
+
+impl Score {
+    /// The greatest magnitude: 10^9 units. Up to it, a score survives the round trip through an `f64`.
+    pub const MAX: Self = Self(1_000_000_000_000_000);
+
+    /// Rounds a value to millionths.
+    ///
+    /// # Errors
+    /// When it is not finite or exceeds [`Self::MAX`].
+    pub fn from_f64(value: f64) -> Result<Self, InvalidId> {
+        let score = Self((value * MILLION as f64).round() as i64);
+        match value.is_finite() && score.is_in_range() {
+            true => Ok(score),
+            false => Err(InvalidId::new(
+                "score",
+                &format!("{value:e}"),
+                "give a finite number from -1e9 to 1e9",
+            )),
+        }
+    }
+
+    /// The value in the sensor's own unit.
+    pub fn to_f64(self) -> f64 {
+        self.0 as f64 / MILLION as f64
+    }
+
+    /// Whether its magnitude is at most [`Self::MAX`].
+    pub fn is_in_range(self) -> bool {
+        self.0.unsigned_abs() <= Self::MAX.0.unsigned_abs()
+    }
+}
+
+impl fmt::Display for Score {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let sign = if self.0 < 0 { "-" } else { "" };
+        let magnitude = self.0.unsigned_abs();
+        let digits = format!("{}.{:06}", magnitude / MILLION, magnitude % MILLION);
+        write!(f, "{sign}{}", digits.trim_end_matches('0').trim_end_matches('.'))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::codec::{from_bytes, to_bytes};
+
+    #[test]
+    fn names_round_trip_and_invalid_ones_are_refused_as_text_and_as_bytes() {
+        for text in ["b", "bio_agent2", &"x".repeat(CUSTOM_NAME_MAX)] {
+            let name: CustomName = text.parse().unwrap();
+            assert_eq!((name.as_str(), from_bytes(&to_bytes(&name))), (text, Ok(name)));
+        }
+        for text in ["", "Bio", "2bio", "bio-agent", "bio\0", "b\u{e4}r", &"x".repeat(24)] {
+            assert!(text.parse::<CustomName>().is_err(), "{text:?}");
+            assert!(from_bytes::<CustomName>(&to_bytes(&text.to_owned())).is_err());
+        }
+    }
+
+    #[test]
+    fn scores_are_exact_to_a_millionth_and_finite() {
+        for (value, text) in [(0.0, "0"), (-0.25, "-0.25"), (100.0, "100"), (1e-6, "0.000001")] {
+            assert_eq!(Score::from_f64(value).unwrap().to_string(), text);
+        }
+        let near_limit = Score(Score::MAX.0 - 1);
+        assert_eq!(Score::from_f64(near_limit.to_f64()), Ok(near_limit));
+        for value in [f64::NAN, f64::INFINITY, -1.1e9, f64::MIN] {
+            assert!(Score::from_f64(value).is_err(), "{value}");
+        }
+    }
+}

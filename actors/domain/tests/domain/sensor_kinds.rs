@@ -1,0 +1,312 @@
+//! Custom sensor kinds and threat families: calibration, fusion, failing closed, drift and encoding.
+
+use portcullis_domain::codec::{from_bytes, to_bytes};
+use portcullis_domain::drift::{ChartKey, Charts, Observed};
+use portcullis_domain::evidence::{
+    Ability, CustomName, Evidence, Modality, ReadingRange, Score, Step, ThreatFamily, WEIGHT_LIMIT, Weights,
+};
+use portcullis_domain::explanation::{adds_up, explain_verdict};
+use portcullis_domain::fusion::{Case, FusionRule, Reason, Verdict};
+use portcullis_domain::id::{Digest, InspectionNo, SampleNo, Timestamp};
+use portcullis_domain::lane::DeviceKind;
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::policy::{
+    Algorithm, Coefficient, FamilyRule, MaximumAge, Policy, Requirement, Scope, ScorePoint, SensorKind, Tier, Watch,
+    WeightReference,
+};
+use portcullis_domain::reading::SCORE_INTERPRETER;
+use portcullis_domain::version::Version;
+use proptest::prelude::*;
+
+const NOW: Timestamp = Timestamp(1_767_225_600_000);
+
+fn name(text: &str) -> CustomName {
+    text.parse().unwrap()
+}
+
+fn bio() -> Modality {
+    Modality::Custom(name("bio"))
+}
+
+fn biological() -> ThreatFamily {
+    ThreatFamily::Custom(name("biological"))
+}
+
+/// Requires one custom kind, which feeds a custom family with the same rule as narcotics, and narcotics.
+fn policy() -> Policy {
+    let mut policy = Policy::first();
+    let point = |(score, weight)| ScorePoint {
+        score: Score(score),
+        weight,
+    };
+    policy.sensor_kinds = vec![SensorKind {
+        name: name("bio"),
+        algorithm: None,
+        families: vec![ThreatFamily::Narcotics, biological()],
+        calibration: [(100, -5_000), (400, 5_000), (900, 40_000)].map(point).into(),
+    }];
+    policy.custom_families = vec![FamilyRule {
+        family: biological(),
+        ..policy.families[0]
+    }];
+    policy.coefficients.push(Coefficient {
+        modality: bio(),
+        permille: 900,
+    });
+    policy.required = vec![Requirement {
+        modality: bio(),
+        scope: Scope::Every,
+        degraded_is_enough: false,
+        otherwise: Tier::Review,
+    }];
+    policy.maximum_ages.push(MaximumAge {
+        modality: bio(),
+        seconds: 60,
+    });
+    policy
+}
+
+fn with_algorithm(input: Modality) -> Policy {
+    let mut policy = policy();
+    policy.sensor_kinds[0].algorithm = Some(Algorithm {
+        model: "net".to_owned(),
+        version: "2".to_owned(),
+        input,
+    });
+    policy
+}
+
+fn scored(score: Option<i64>, ability: Ability) -> Evidence {
+    Evidence {
+        modality: bio(),
+        readings: Some(ReadingRange {
+            device: "bio-1".parse().unwrap(),
+            boot: 1,
+            first: 1,
+            last: 1,
+        }),
+        digest: Digest([1; 32]),
+        interpreter: SCORE_INTERPRETER.to_owned(),
+        captured_at: NOW,
+        findings: Vec::new(),
+        steps: vec![Step {
+            sample: SampleNo(1),
+            ability,
+            weights: Weights::ZERO,
+        }],
+        score: score.map(Score),
+    }
+}
+
+fn by_model(interpreter: &str, score: i64) -> Evidence {
+    Evidence {
+        interpreter: interpreter.to_owned(),
+        ..scored(Some(score), Ability::Clear)
+    }
+}
+
+fn judge(policy: &Policy, evidence: &[&Evidence], adrift: &[ChartKey]) -> Verdict {
+    let case = Case {
+        manifest: &Manifest::default(),
+        evidence,
+        passes: 1,
+        now: NOW,
+        adrift,
+        findings: &[],
+    };
+    FusionRule::AllEvidence.judge(policy, &case)
+}
+
+#[test]
+fn calibration_is_linear_between_its_points_and_constant_beyond_them() {
+    let kind = policy().sensor_kinds.remove(0);
+    let weights = [i64::MIN, 100, 101, 250, 650, 900, i64::MAX].map(|score| kind.weight(Score(score)));
+    assert_eq!(weights, [-5_000, -5_000, -4_967, 0, 22_500, 40_000, 40_000]);
+}
+
+proptest! {
+    #[test]
+    fn a_custom_family_fuses_like_a_built_in_one_and_its_sum_adds_up(
+        scores in prop::collection::vec(0_i64..1000, 1..4),
+    ) {
+        let policy = policy();
+        let evidence: Vec<Evidence> = scores.iter().map(|one| scored(Some(*one), Ability::Clear)).collect();
+        let evidence: Vec<&Evidence> = evidence.iter().collect();
+        let verdict = judge(&policy, &evidence, &[]);
+        let reached = |wanted| verdict.reasons.iter().find_map(|reason| match reason {
+            Reason::Score { family, score, threshold, tier } if *family == wanted => Some((score, threshold, tier)),
+            _ => None,
+        });
+        prop_assert_eq!(reached(biological()), reached(ThreatFamily::Narcotics));
+        let explanation = explain_verdict(&policy, &Manifest::default(), &evidence, &verdict);
+        prop_assert!(explanation.sums.iter().all(adds_up));
+        let sum = explanation.sums.iter().find(|sum| sum.family == biological()).unwrap();
+        prop_assert_eq!(sum.score, verdict.scores.of(ThreatFamily::Narcotics));
+        prop_assert_eq!(verdict.tier > Tier::Release, sum.score >= sum.review);
+        prop_assert_eq!(from_bytes(&to_bytes(&verdict)), Ok(verdict));
+    }
+}
+
+#[test]
+fn only_a_fresh_clear_score_from_the_calibrated_source_releases() {
+    let reasons = |policy: &Policy, evidence: &[&Evidence]| judge(policy, evidence, &[]).reasons;
+    let (modality, tier) = (bio(), Tier::Review);
+    let (devices, model) = (policy(), with_algorithm(Modality::Radiography));
+    let low = scored(Some(0), Ability::Clear);
+    assert_eq!(reasons(&devices, &[&low]), [Reason::NothingAgainst]);
+    assert_eq!(reasons(&model, &[&by_model("net/2", 0)]), [Reason::NothingAgainst]);
+
+    let missing = [Reason::Missing { modality, tier }];
+    assert_eq!(reasons(&devices, &[]), missing);
+    assert_eq!(reasons(&devices, &[&scored(None, Ability::Clear)]), missing);
+    assert_eq!(reasons(&model, &[&low]), missing, "a device cannot score for a model");
+    assert_eq!(reasons(&model, &[&by_model("net/1", 0)]), missing);
+    for (score, ability) in [(Some(0), Ability::Degraded), (None, Ability::Shielded)] {
+        let expected = Reason::NotSeen {
+            modality,
+            ability,
+            tier,
+        };
+        assert_eq!(reasons(&devices, &[&scored(score, ability)]), [expected]);
+    }
+    let old = Evidence {
+        captured_at: Timestamp(NOW.0 - 61_000),
+        ..low
+    };
+    assert!(matches!(reasons(&devices, &[&old])[..], [Reason::Stale { .. }]));
+}
+
+#[test]
+fn a_faulty_sensor_never_lowers_a_score_and_an_undefined_source_changes_none() {
+    let narcotics = |policy: &Policy, all: &[&Evidence]| judge(policy, all, &[]).scores.of(ThreatFamily::Narcotics);
+    assert_eq!(narcotics(&policy(), &[&scored(Some(0), Ability::Shielded)]), -24_000);
+    assert_eq!(narcotics(&policy(), &[&scored(Some(900), Ability::Shielded)]), 12_000);
+    assert_eq!(
+        narcotics(&Policy::first(), &[&scored(Some(900), Ability::Clear)]),
+        -24_000
+    );
+    let versions = [&by_model("net/1", 0), &by_model("net/2", 900)];
+    assert_eq!(narcotics(&with_algorithm(bio()), &versions), 12_000);
+}
+
+#[test]
+fn a_device_and_an_image_algorithm_drift_on_charts_of_their_own() {
+    let watch = Watch {
+        shift_permille: 250,
+        limit: 14_000_000,
+        weights: vec![WeightReference {
+            modality: bio(),
+            low: -5_000,
+            high: 3_000,
+            mean: -2_000,
+            deviation: 1_000,
+            rise_toll: 31_250,
+            fall_toll: 31_250,
+        }],
+        shares: Vec::new(),
+        device_tier: Tier::Review,
+        port_tier: Tier::Release,
+    };
+    for (mut policy, interpreter, chart) in [
+        (policy(), SCORE_INTERPRETER, "device:bio-1"),
+        (with_algorithm(Modality::Radiography), "net/2", "algorithm:bio"),
+    ] {
+        policy.watch = Some(watch.clone());
+        policy.check().unwrap();
+        let alarm_at = |score| {
+            let (mut charts, evidence) = (Charts::default(), by_model(interpreter, score));
+            let observed = Observed {
+                inspection: InspectionNo(1),
+                lane: None,
+                at: NOW,
+                evidence: &[&evidence],
+                verdict: &judge(&policy, &[&evidence], &[]),
+            };
+            (0..200).find_map(|_| charts.observe_with(&watch, &policy.sensor_kinds, &observed).pop())
+        };
+        assert_eq!(alarm_at(190), None, "the usual score");
+        let stuck_at_zero = alarm_at(0).unwrap().chart;
+        assert_eq!(chart.parse(), Ok(stuck_at_zero.clone()));
+        let verdict = judge(&policy, &[&by_model(interpreter, 0)], &[stuck_at_zero]);
+        assert_eq!(verdict.tier, Tier::Review);
+    }
+}
+
+#[test]
+fn a_lane_needs_the_input_of_an_algorithm() {
+    assert_eq!(policy().sensor_for(bio()), bio());
+    for input in [Modality::Radiography, bio()] {
+        assert_eq!(with_algorithm(input).sensor_for(bio()), input);
+    }
+    assert_eq!("custom:bio".parse(), Ok(DeviceKind::Sensor(bio())));
+    assert_eq!(DeviceKind::Sensor(bio()).to_string(), "custom:bio");
+    for text in ["bio", "radiaton", "custom:", "custom:Bio", "manifest"] {
+        assert!(text.parse::<DeviceKind>().is_err(), "{text}");
+    }
+}
+
+#[test]
+fn training_can_set_custom_kinds_aside_and_put_them_back() {
+    let plain = policy().with_custom_of(&Policy::first());
+    assert_eq!((plain.check(), plain.since()), (Ok(()), Version::V1));
+    assert_eq!(plain.with_custom_of(&policy()), policy());
+}
+
+#[test]
+fn custom_policies_and_evidence_have_pinned_bytes_and_need_version_3() {
+    assert_eq!(to_bytes(&bio()), b"\x64\0\0\0\x03bio");
+    assert_eq!(to_bytes(&biological()), b"\x64\0\0\0\x0abiological");
+    let evidence = scored(Some(258), Ability::Clear);
+    assert!(to_bytes(&evidence).ends_with(b"\x01\0\0\0\0\0\0\x01\x02"));
+    assert_eq!(from_bytes(&to_bytes(&evidence)), Ok(evidence));
+    let mut policy = with_algorithm(Modality::Radiography);
+    assert_eq!(policy.since(), Version::V3);
+    assert_eq!(from_bytes(&to_bytes(&policy)), Ok(policy.clone()));
+    let mut kind = policy.sensor_kinds.remove(0);
+    kind.families.truncate(1);
+    kind.calibration.truncate(1);
+    let expected = [
+        b"\0\0\0\x03bio".as_slice(),
+        b"\x01\0\0\0\x03net\0\0\0\x012\x02",
+        b"\0\0\0\x01\0",
+        b"\0\0\0\x01\0\0\0\0\0\0\0\x64\xff\xff\xec\x78",
+    ];
+    assert_eq!(to_bytes(&kind), expected.concat());
+}
+
+#[test]
+fn an_inconsistent_definition_is_refused_by_field() {
+    type Spoil = fn(&mut Policy);
+    let cases: [(Spoil, &str); 12] = [
+        (|p| p.sensor_kinds[0].name = name("nqr"), "sensor_kinds.nqr"),
+        (|p| p.sensor_kinds.extend_from_within(..), "sensor_kinds.bio"),
+        (|p| p.sensor_kinds[0].families.truncate(1), "families.biological"),
+        (|p| p.custom_families.clear(), "sensor_kinds.bio.families"),
+        (|p| p.custom_families[0].review = 6_000, "families.biological.review"),
+        (|p| p.coefficients.truncate(8), "coefficients.bio"),
+        (|p| p.coefficients[8].permille = 2_001, "coefficients.bio"),
+        (|p| p.required[0].modality = Modality::Custom(name("other")), "required"),
+        (
+            |p| p.sensor_kinds[0].calibration.truncate(1),
+            "sensor_kinds.bio.calibration",
+        ),
+        (
+            |p| p.sensor_kinds[0].calibration.reverse(),
+            "sensor_kinds.bio.calibration[1]",
+        ),
+        (
+            |p| p.sensor_kinds[0].calibration[2].weight = WEIGHT_LIMIT + 1,
+            "sensor_kinds.bio.calibration[2]",
+        ),
+        (
+            |p| *p = with_algorithm(Modality::Nqr),
+            "sensor_kinds.bio.algorithm.input",
+        ),
+    ];
+    assert_eq!(policy().check(), Ok(()));
+    for (spoil, field) in cases {
+        let mut policy = policy();
+        spoil(&mut policy);
+        assert_eq!(policy.check().map_err(|invalid| invalid.field), Err(field.to_owned()));
+    }
+}

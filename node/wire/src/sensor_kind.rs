@@ -1,0 +1,95 @@
+//! Custom sensor kinds: their definitions in a policy, and the scores of their devices.
+
+use portcullis_domain::evidence::{Ability, Modality, Score, ThreatFamily};
+use portcullis_domain::policy::{Algorithm, CUSTOM_FAMILIES_MAX, NAME_MAX, SCORE_POINTS_MAX, ScorePoint, SensorKind};
+use portcullis_domain::reading::ScoreReading;
+use portcullis_proto::v1 as pb;
+
+use crate::invalid::{self, InvalidField};
+use crate::vocabulary::{decode_ability, decode_modality, encode_ability, encode_modality};
+
+pub(crate) fn decode_kind(kind: pb::PolicySensorKind) -> Result<SensorKind, InvalidField> {
+    let name = invalid::parse("name", &kind.name)?;
+    let algorithm = |one: pb::PolicyAlgorithm| {
+        Ok::<_, InvalidField>(Algorithm {
+            input: match one.input() {
+                pb::Modality::Custom => Modality::Custom(name),
+                _ => decode_modality("algorithm.input", one.input)?,
+            },
+            model: invalid::text("algorithm.model", one.model, NAME_MAX)?,
+            version: invalid::text("algorithm.version", one.version, NAME_MAX)?,
+        })
+    };
+    let families_max = ThreatFamily::ALL.len() + CUSTOM_FAMILIES_MAX;
+    Ok(SensorKind {
+        name,
+        algorithm: kind.algorithm.map(algorithm).transpose()?,
+        families: invalid::list("families", kind.families, families_max, |family| {
+            invalid::parse("", &family).map(ThreatFamily::named)
+        })?,
+        calibration: invalid::list("calibration", kind.calibration, SCORE_POINTS_MAX, |point| {
+            Ok(ScorePoint {
+                score: Score(point.score_millionths),
+                weight: point.weight_milli_decibans,
+            })
+        })?,
+    })
+}
+
+pub(crate) fn encode_kind(kind: &SensorKind) -> pb::PolicySensorKind {
+    let point = |point: &ScorePoint| pb::PolicyScorePoint {
+        score_millionths: point.score.0,
+        weight_milli_decibans: point.weight,
+    };
+    pb::PolicySensorKind {
+        name: kind.name.to_string(),
+        algorithm: kind.algorithm.as_ref().map(|one| pb::PolicyAlgorithm {
+            model: one.model.clone(),
+            version: one.version.clone(),
+            input: encode_modality(one.input).into(),
+        }),
+        families: kind.families.iter().map(ToString::to_string).collect(),
+        calibration: kind.calibration.iter().map(point).collect(),
+    }
+}
+
+pub(crate) fn decode_score(reading: pb::ScoreReading) -> Result<ScoreReading, InvalidField> {
+    let ability = match reading.ability {
+        0 => Ability::Clear,
+        given => decode_ability("ability", given)?,
+    };
+    let score = reading.score.map(Score::from_f64).transpose();
+    let score = score.map_err(|error| InvalidField::new("score", error.to_string()))?;
+    if score.is_none() && ability != Ability::Shielded {
+        let why = "it is required; if the sensor could not measure, send ABILITY_SHIELDED";
+        return Err(InvalidField::new("score", why));
+    }
+    Ok(ScoreReading { score, ability })
+}
+
+pub(crate) fn encode_score(reading: &ScoreReading) -> pb::ScoreReading {
+    pb::ScoreReading {
+        score: reading.score.map(Score::to_f64),
+        ability: encode_ability(reading.ability).into(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_score_is_a_finite_number_unless_the_sensor_reports_a_fault() {
+        let read = |score, ability: pb::Ability| {
+            let ability = ability.into();
+            decode_score(pb::ScoreReading { score, ability }).map_err(|invalid| invalid.field)
+        };
+        let clear = read(Some(0.25), pb::Ability::Unspecified).unwrap();
+        assert_eq!((clear.score, clear.ability), (Some(Score(250_000)), Ability::Clear));
+        assert_eq!(decode_score(encode_score(&clear)), Ok(clear));
+        assert_eq!(read(None, pb::Ability::Shielded).unwrap().score, None);
+        for score in [None, Some(f64::NAN), Some(f64::NEG_INFINITY), Some(2e9)] {
+            assert_eq!(read(score, pb::Ability::Clear), Err("score".to_owned()));
+        }
+    }
+}
