@@ -2,6 +2,7 @@
 
 mod convert;
 mod outcomes;
+mod work_list;
 
 use std::sync::Arc;
 
@@ -187,6 +188,18 @@ impl ExaminationService for Gateway {
         }))
     }
 
+    async fn list_due_examinations(
+        &self,
+        request: Request<pb::ListDueExaminationsRequest>,
+    ) -> Result<Response<pb::ListDueExaminationsResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let response = work_list::list(&self.core, &asked, request.into_inner()).await?;
+        self.access_log
+            .record_look(&asked.caller, "list", 0, "due examinations".to_owned())
+            .await?;
+        Ok(Response::new(response))
+    }
+
     async fn list_outcomes(
         &self,
         request: Request<pb::ListOutcomesRequest>,
@@ -201,7 +214,7 @@ impl ExaminationService for Gateway {
 }
 
 /// An inspection, open or closed.
-async fn find(core: &Core, view: &View, number: u64) -> Result<Arc<Inspection>, Status> {
+pub(super) async fn find(core: &Core, view: &View, number: u64) -> Result<Arc<Inspection>, Status> {
     let no = InspectionNo(number);
     match view.ledger.inspection(no) {
         Some(open) => Ok(Arc::clone(open)),

@@ -91,6 +91,22 @@ impl WatchlistService for Gateway {
         Ok(Response::new(response))
     }
 
+    async fn list_open_hits(
+        &self,
+        request: Request<pb::ListOpenHitsRequest>,
+    ) -> Result<Response<pb::ListOpenHitsResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let response = hits::list_open(&self.core, &asked, request.into_inner()).await?;
+        // Names are read, so each inspection gets its entry, as with `list_hits`.
+        for one in &response.inspections {
+            let detail = format!("{} watchlist hits", one.equipment_id);
+            self.access_log
+                .record_look(&asked.caller, "case", one.inspection, detail)
+                .await?;
+        }
+        Ok(Response::new(response))
+    }
+
     async fn dismiss_hit(
         &self,
         request: Request<pb::DismissHitRequest>,

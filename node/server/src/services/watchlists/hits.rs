@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use portcullis_actors::block_in_place;
 use portcullis_consensus::View;
 use portcullis_domain::command::{ExternalBody, Summary, TargetingCommand};
 use portcullis_domain::id::InspectionNo;
@@ -20,6 +21,9 @@ use crate::personal::Lookup;
 use crate::selector::{HitRecord, Listed};
 use crate::services::{Asked, Core, Viewed, absent};
 
+/// Inspections on a page of open hits.
+const PAGE: usize = 20;
+
 pub(super) async fn list(
     core: &Core,
     asked: &Asked,
@@ -27,8 +31,38 @@ pub(super) async fn list(
 ) -> Result<pb::ListHitsResponse, Status> {
     let Viewed { view, read_point } = core.view(request.consistency, asked).await?;
     let case = inspection(core, &view, InspectionNo(request.inspection)).await?;
+    Ok(encode(core, &view, &case, read_point).await)
+}
+
+pub(super) async fn list_open(
+    core: &Core,
+    asked: &Asked,
+    request: pb::ListOpenHitsRequest,
+) -> Result<pb::ListOpenHitsResponse, Status> {
+    let Viewed { view, read_point } = core.view(request.consistency, asked).await?;
+    let is_open = |case: &Inspection| {
+        let mut hits = case.targeting.selection.iter().flat_map(|one| one.hits());
+        hits.any(|hit| !case.targeting.dismissed.contains(&hit.record))
+    };
+    let cases: Vec<_> = block_in_place(|| {
+        let cases = view
+            .ledger
+            .inspections_from(InspectionNo(request.after.saturating_add(1)));
+        cases.filter(|case| is_open(case)).take(PAGE + 1).collect()
+    });
+    let mut inspections = Vec::new();
+    for case in cases.iter().take(PAGE) {
+        inspections.push(encode(core, &view, case, read_point).await);
+    }
+    Ok(pb::ListOpenHitsResponse {
+        inspections,
+        more: cases.len() > PAGE,
+    })
+}
+
+async fn encode(core: &Core, view: &View, case: &Inspection, read_point: pb::ReadPoint) -> pb::ListHitsResponse {
     let mut hits = Vec::new();
-    for hit in logged(&case) {
+    for hit in logged(case) {
         let record = read(core, &hit).await;
         let action = Action::DismissHit {
             inspection: case.no,
@@ -45,14 +79,14 @@ pub(super) async fn list(
         });
     }
     let selection = case.targeting.selection.as_ref();
-    Ok(pb::ListHitsResponse {
+    pb::ListHitsResponse {
         inspection: case.no.0,
         equipment_id: case.equipment.to_string(),
         hits,
         unscreened: selection.is_some_and(|one| one.grounds.contains(&Ground::Unscreened)),
-        pending: case.stage == Stage::Announced || view.ledger.awaits_selection(&case),
+        pending: case.stage == Stage::Announced || view.ledger.awaits_selection(case),
         read_point: Some(read_point),
-    })
+    }
 }
 
 pub(super) async fn dismiss(

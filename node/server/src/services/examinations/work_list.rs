@@ -1,0 +1,63 @@
+//! The examiners' work list.
+
+use portcullis_actors::block_in_place;
+use portcullis_domain::id::{InspectionNo, Timestamp};
+use portcullis_domain::inspection::{Inspection, Stage};
+use portcullis_proto::v1 as pb;
+use portcullis_wire::audience::Audience;
+use portcullis_wire::inspection::InspectionView;
+use prost::Message as _;
+use tonic::Status;
+
+use crate::services::cases::shown;
+use crate::services::{Asked, Core, Viewed};
+
+const PAGE: usize = 50;
+/// A page ends with the inspection that takes it past so many bytes.
+const PAGE_BYTES: usize = 1 << 20;
+
+pub(super) async fn list(
+    core: &Core,
+    asked: &Asked,
+    request: pb::ListDueExaminationsRequest,
+) -> Result<pb::ListDueExaminationsResponse, Status> {
+    let Viewed { view, read_point } = core.view(request.consistency, asked).await?;
+    let (ledger, now) = (&view.ledger, core.now(&view.ledger));
+    Ok(block_in_place(|| {
+        let mut waiting: Vec<_> = ledger
+            .inspections_from(InspectionNo(0))
+            .filter(|case| case.stage == Stage::Held)
+            .filter(|case| case.targeting.examination_due || case.targeting.found().is_none())
+            .filter(|case| request.terminal.is_empty() || case.terminal.as_str() == request.terminal)
+            .map(|case| (case.radiation_alarm().is_some(), held_since(case), case))
+            .collect();
+        waiting.sort_by_key(|(radiation, since, case)| (!radiation, *since, case.no));
+        let (mut due, mut bytes) = (Vec::new(), 0);
+        for (radiation, since, case) in waiting.iter().skip(request.offset as usize).take(PAGE) {
+            let inspection = shown(ledger, now, case, InspectionView::Full, Audience::Customs);
+            bytes += inspection.encoded_len();
+            due.push(pb::DueExamination {
+                inspection: Some(inspection),
+                since_ms: since.0,
+                required: case.targeting.examination_due,
+                radiation: *radiation,
+            });
+            if bytes > PAGE_BYTES {
+                break;
+            }
+        }
+        pb::ListDueExaminationsResponse {
+            due,
+            total: u32::try_from(waiting.len()).unwrap_or(u32::MAX),
+            read_point: Some(read_point),
+        }
+    }))
+}
+
+/// The time of the latest conclusion, selection, hold or ruling.
+fn held_since(case: &Inspection) -> Timestamp {
+    let concluded = case.conclusion.as_ref().map(|conclusion| conclusion.at);
+    let selected = case.targeting.selected.map(|(_, at)| at);
+    let ruled = case.adjudications.last().map(|ruling| ruling.at);
+    concluded.max(selected).max(ruled).unwrap_or(case.announced_at)
+}
