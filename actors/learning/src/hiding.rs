@@ -43,6 +43,7 @@ impl Hiding {
             ThreatFamily::Undeclared if truth.exchanged_for.is_some() => Self::Exchanged,
             ThreatFamily::Undeclared if truth.concealed.is_empty() => Self::Swapped,
             ThreatFamily::Undeclared => Self::Added,
+            ThreatFamily::Custom(_) => return None,
         })
     }
 

@@ -115,19 +115,28 @@ fn show(output: &mut Output, model: &RiskModel) -> Result<Exit, Failure> {
 fn show_images(output: &mut Output, model: &ImageModel) -> Result<Exit, Failure> {
     let parts = model.parts();
     let digest = model.digest().to_string();
-    let ways: Vec<&str> = parts.side.ways.iter().map(|way| way.name.as_str()).collect();
+    let mut ways: Vec<&str> = parts.side.ways.iter().map(|way| way.name.as_str()).collect();
+    let headings = model.headings();
+    ways.extend(model.site().map(|_| "objects added to the load"));
+    ways.extend(headings.first().map(|_| "goods that do not look like their HS heading"));
     let trees: usize = parts
         .side
         .ways
         .iter()
         .chain(&parts.above.ways)
         .map(|way| way.trees.len())
+        .chain(model.site().map(|site| site.classifier.trees.len()))
         .sum();
     let (bytes, chapters) = (to_bytes(model).len(), parts.side.customary.chapters.len());
+    let kinds = match model.site() {
+        Some(_) => format!("{} headings of the Harmonised System", headings.len()),
+        None => format!("{chapters} chapters of the Harmonised System"),
+    };
     output.document(
         || {
             json!({
                 "digest": digest, "name": parts.name, "trees": trees, "chapters": chapters, "bytes": bytes, "finds": ways,
+ "headings": headings.iter().map(|heading| format!("{heading:04}")).collect::<Vec<_>>(),
             })
         },
         |screen| {
@@ -135,7 +144,7 @@ fn show_images(output: &mut Output, model: &ImageModel) -> Result<Exit, Failure>
                 ("digest", digest.clone()),
                 ("trained on", parts.name.clone()),
                 ("trees", trees.to_string()),
-                ("kinds of goods", format!("{chapters} chapters of the Harmonised System")),
+                ("kinds of goods", kinds.clone()),
                 ("size", format!("{bytes} bytes")),
             ]);
             let ways = screen.section("What it looks for", |_| ways.join("\n"));

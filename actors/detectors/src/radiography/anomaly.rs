@@ -74,10 +74,14 @@ pub(super) struct Outliers {
     pub(super) hollow_cm2: f64,
 }
 
-/// Everything that stands out.
-pub(super) fn find(grid: &Grid, scene: &Scene, order: Order) -> Outliers {
+/// The mass in each cell beyond what the most similar columns have, g/cm².
+pub(super) fn residual(scene: &Scene) -> Field {
     let expected = like::expected(scene);
-    let residual = expected.with(|column, row| scene.mass.at(column, row) - expected.at(column, row));
+    expected.with(|column, row| scene.mass.at(column, row) - expected.at(column, row))
+}
+
+/// Everything that stands out.
+pub(super) fn find(grid: &Grid, scene: &Scene, residual: &Field, order: Order) -> Outliers {
     let cells = scene.mass.values.iter().zip(&residual.values);
     let goods = cells.filter(|(mass, _)| **mass > scene.goods_min);
     let mut misfits: Vec<f32> = goods.map(|(_, residual)| residual.abs()).collect();
@@ -89,24 +93,24 @@ pub(super) fn find(grid: &Grid, scene: &Scene, order: Order) -> Outliers {
     } else {
         1.0
     };
-    let windows = search::windows(scene, &residual, irregularity);
+    let windows = search::windows(scene, residual, irregularity);
     let mut anomalies: Vec<Anomaly> = Vec::new();
     for peak in windows.peaks.iter().take_while(|peak| peak.score >= SCORE_MIN) {
         let touching = |window: &Window| {
-            let near = window.grown(TOUCHING, &residual);
+            let near = window.grown(TOUCHING, residual);
             anomalies.iter().any(|known| known.window.overlaps(&near))
         };
         if anomalies.len() == KEPT {
             break;
         }
         if !touching(&peak.window) {
-            let anomaly = outlined(peak, grid, scene, &residual).filter(|anomaly| !touching(&anomaly.window));
+            let anomaly = outlined(peak, grid, scene, residual).filter(|anomaly| !touching(&anomaly.window));
             anomalies.extend(anomaly);
         }
     }
     let hollow = residual.solid_regions(scene.cells(HOLLOW_MM), |column, row| {
         let mass = scene.mass.at(column, row);
-        (scene.goods_min..body::AREAL.end).contains(&mass) && 2.0 * mass < expected.at(column, row)
+        (scene.goods_min..body::AREAL.end).contains(&mass) && mass < -residual.at(column, row)
     });
     Outliers {
         hollow_cm2: hollow.iter().map(|region| region.cells.len()).sum::<usize>() as f64 * scene.cell_cm2(),

@@ -1,5 +1,6 @@
 //! From a located load to weights and findings: rules, a learned model, and a vendor's report.
 
+mod by_site;
 mod empty;
 mod machinery;
 mod marks;
@@ -9,12 +10,19 @@ use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 
+use super::anomaly::{self, scene::Scene};
 use super::goods::Declared;
+use super::grid::Grid;
 use super::load::Load;
 use super::look::Subject;
 use super::model::ImageModel;
 use super::report::Opinion;
-use super::{COVERAGE_CLEAR, DARK_CLEAR, DARK_MAX, ImageWeighing, Look, RadiographyInterpreter, weigh};
+use super::signature::Signature;
+use super::site::candidates::{self, Candidate};
+use super::{
+    Bounds, COVERAGE_CLEAR, COVERAGE_MIN, DARK_CLEAR, DARK_MAX, ImageWeighing, Look, RadiographyInterpreter, View,
+    weigh,
+};
 use crate::interpretation::{Interpretation, WEIGHT_CAP, milli_decibans};
 use machinery::Machinery;
 use marks::Marks;
@@ -74,6 +82,25 @@ impl RadiographyInterpreter {
         Some(Look::of(&Study::of(grid, &load, self.view, manifest, &declared)?))
     }
 
+    /// The conditions of the image and the look of its load, to train a site model on; none unless such a model would be asked.
+    pub fn overview(&self, manifest: &Manifest) -> Option<(Look, Option<Signature>)> {
+        let declared = Declared::of(manifest);
+        let grid = self.grid.as_ref()?;
+        let load = Load::find(grid, self.view, manifest, &declared).filter(|load| self.is_searchable(grid, load))?;
+        let study = Study::of(grid, &load, self.view, manifest, &declared)?;
+        Some((Look::of(&study), self.signature(&study)))
+    }
+
+    /// The windows that a site model would classify, as far as their bounds are `wanted`; none unless it would be asked.
+    pub fn candidates(&self, manifest: &Manifest, wanted: &dyn Fn(Bounds) -> bool) -> Option<Vec<Candidate>> {
+        let grid = self.grid.as_ref()?;
+        let load = Load::find(grid, self.view, manifest, &Declared::of(manifest));
+        let load = load.filter(|load| self.is_searchable(grid, load))?;
+        let scene = Scene::of(grid, &load, self.view, manifest)?;
+        let found = candidates::find(grid, &scene, &anomaly::residual(&scene), wanted);
+        Some(found.into_iter().map(|(candidate, _)| candidate).collect())
+    }
+
     /// None if the image shows no load.
     fn weigh_image(&self, manifest: &Manifest, findings: &mut Vec<Finding>) -> Option<(Own, Ability)> {
         let declared = Declared::of(manifest);
@@ -83,16 +110,58 @@ impl RadiographyInterpreter {
         let study = Study::of(grid, &load, self.view, manifest, &declared)?;
         let mut own = ThreatFamily::ALL.map(|family| weigh::by_rules(family, &study).map(weight));
         let mut marks = Marks::new(&study);
-        mark_by_rules(&study, &mut marks);
-        if let ImageWeighing::Learned(model) = &self.weighing
-            && self.saw_all(grid, &load)
-        {
-            ask(model, &study, &mut own, &mut marks, findings);
+        match &self.weighing {
+            ImageWeighing::Learned(model) => self.weigh_learned(model, &study, &mut own, &mut marks, findings),
+            ImageWeighing::Rules | ImageWeighing::Unreadable => mark_by_rules(&study, &mut marks),
         }
         let marks: Vec<Finding> = marks.findings().collect();
         findings.extend(about_the_whole(&study, marks.is_empty()));
         findings.extend(marks);
         Some((own, self.ability(grid, &load)))
+    }
+
+    fn weigh_learned(
+        &self,
+        model: &ImageModel,
+        study: &Study<'_>,
+        own: &mut Own,
+        marks: &mut Marks<'_>,
+        findings: &mut Vec<Finding>,
+    ) {
+        let whole = self.saw_all(study.grid, study.load);
+        let signature = self.signature(study);
+        match model.site().filter(|_| self.is_searchable(study.grid, study.load)) {
+            Some(site) => match model.unlike(View::Side, &Look::of(study)) {
+                None => {
+                    findings.extend(by_site::find_objects(site, study, whole, own, marks));
+                    findings.extend(signature.and_then(|load| by_site::match_goods(site, study, &load, own)));
+                    mark_beside_the_search(study, marks);
+                }
+                Some(why) => {
+                    findings.push(Finding::new(FindingCode::ModelAbstained, "image", why));
+                    mark_by_rules(study, marks);
+                }
+            },
+            None => {
+                mark_by_rules(study, marks);
+                if whole {
+                    ask(model, study, own, marks, findings);
+                }
+            }
+        }
+        findings.extend(signature.map(|load| load.finding()));
+    }
+
+    /// A site model searches side views in which the rows of the container are known, however dark or degraded.
+    fn is_searchable(&self, grid: &Grid, load: &Load) -> bool {
+        let rows_known = grid.outlined() || grid.raster().stated_rows().is_some();
+        self.view == View::Side && rows_known && load.coverage >= COVERAGE_MIN
+    }
+
+    /// None unless the image shows the whole load of one container from the side.
+    fn signature(&self, study: &Study<'_>) -> Option<Signature> {
+        let comparable = self.view == View::Side && self.saw_all(study.grid, study.load) && study.load.mass_comparable;
+        comparable.then(|| Signature::of(&study.scene, &study.residual))?
     }
 }
 
@@ -113,6 +182,16 @@ fn mark_by_rules(study: &Study<'_>, marks: &mut Marks<'_>) {
     let anomalies = study.outliers.anomalies.iter();
     let suspect = anomalies.filter(|anomaly| weigh::is_suspect(anomaly, study));
     suspect.for_each(|anomaly| marks.anomaly(anomaly));
+    if let Some(contents) = study.contents.as_ref().filter(|contents| contents.is_load()) {
+        marks.load(contents);
+    }
+}
+
+/// What the rules mark outside the search of a site model: in the reefer unit, and the load of an "empty" container.
+fn mark_beside_the_search(study: &Study<'_>, marks: &mut Marks<'_>) {
+    if let Some(packets) = study.machinery.as_ref().and_then(Machinery::packets) {
+        marks.in_machinery(packets);
+    }
     if let Some(contents) = study.contents.as_ref().filter(|contents| contents.is_load()) {
         marks.load(contents);
     }

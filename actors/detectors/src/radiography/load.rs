@@ -275,6 +275,7 @@ impl Load {
         Outline {
             boxes: boxes.map(corners).collect(),
             whole: vehicle.bodies.iter().all(|body| body.whole),
+            front_at_left: matches!(self.front, Side::Left),
             reefer_unit: self.machinery.map(corners),
         }
     }

@@ -16,7 +16,8 @@
 //!
 //! # Learned
 //! A model that was learned from images whose content is known (`model`) takes the place of these rules, once all of the load was
-//! seen. Where it abstains, or no container is found, rules weigh.
+//! seen. Where it abstains, or no container is found, rules weigh. A model that was trained on one site's own scans (`site`) searches for
+//! objects itself, and compares the look of the load (`signature`) with the declared goods.
 //!
 //! # Seeing
 //! What has not been before the beam was not seen, so the view is shielded until the pass has ended. It stays so if less than
@@ -44,6 +45,8 @@ mod outline;
 mod quality;
 mod raster;
 mod report;
+mod signature;
+mod site;
 mod size_type;
 mod sorted_blocks;
 mod sorted_window;
@@ -60,9 +63,13 @@ use grid::Grid;
 use load::Load;
 pub use look::{Look, TRAITS};
 pub use model::{Customary, ImageModel, ImageParts, Looks, ViewParts, Way};
-pub use outline::{Corners, Outline};
+pub use outline::{Bounds, Corners, Outline};
 use raster::Taken;
 pub use raster::{HEIGHT_MAX_UM, LENGTH_MAX_UM, PITCH_UM};
+pub use signature::{COMPONENTS, Signature};
+pub use site::candidates::{Candidate, FEATURES};
+pub use site::goods_match::{GoodsMatch, HEADING_MIN, REFERENCES_MAX, declared_heading};
+pub use site::{Classifier, Line, SiteParts};
 pub use size_type::SizeType;
 
 /// Name and version of this interpreter.
@@ -213,6 +220,11 @@ impl RadiographyInterpreter {
         if let Some(grid) = &mut self.grid {
             grid.finish();
         }
+    }
+
+    /// Whether the strips form one image: none was rejected.
+    pub fn took_all_strips(&self) -> bool {
+        self.strips_refused == 0
     }
 
     /// The mass of the load in what was seen, with its standard deviation, kilograms; none unless the container was

@@ -22,6 +22,7 @@ use portcullis_domain::id::Digest;
 
 use super::View;
 use super::look::{Look, OWN, Subject, TRAITS, UNKNOWN, thousandths};
+use super::site::SiteParts;
 use crate::interpretation::{WEIGHT_CAP, log_sum, milli_decibans};
 use crate::tree::{self, Tree, put_list, put_trees, take_list, take_trees, within};
 use training::Training;
@@ -30,6 +31,8 @@ use training::Training;
 const MAGIC: [u8; 6] = *b"PCIMAG";
 /// Version of the figures and of the way of weighing; a model of a later one is refused.
 const ALGORITHM: u16 = 2;
+/// The version of site models, which have other parts.
+const SITE: u16 = 3;
 /// The version before models recorded their training data.
 const UNRECORDED: u16 = 1;
 /// Greatest length of names in bytes.
@@ -212,6 +215,8 @@ pub struct ImageModel {
     parts: ImageParts,
     /// From the side and from above.
     training: Option<[Training; 2]>,
+    /// Of a site model, whose `parts` have only a name.
+    site: Option<SiteParts>,
 }
 
 impl ImageModel {
@@ -223,7 +228,62 @@ impl ImageModel {
         within("bytes in the name", parts.name.len(), NAME)?;
         parts.side.check()?;
         parts.above.check()?;
-        Ok(Self { parts, training: None })
+        Ok(Self {
+            parts,
+            training: None,
+            site: None,
+        })
+    }
+
+    /// A site model, trained on these side views. It abstains on images that are far from their range.
+    ///
+    /// # Errors
+    /// What is wrong with the parts.
+    pub fn of_site<'a>(name: &str, site: SiteParts, looks: impl IntoIterator<Item = &'a Look>) -> Result<Self, String> {
+        let name = &name[..(0..=NAME.min(name.len()))
+            .rfind(|at| name.is_char_boundary(*at))
+            .unwrap_or(0)];
+        Self::with_site(name.to_owned(), site, Training::of(looks).widened())
+    }
+
+    fn with_site(name: String, site: SiteParts, training: Training) -> Result<Self, String> {
+        site.check()?;
+        let nothing = || ViewParts {
+            customary: Customary {
+                all: Looks {
+                    middle: [0; TRAITS],
+                    spread: [1_000; TRAITS],
+                    images: 0,
+                },
+                chapters: Vec::new(),
+            },
+            ways: Vec::new(),
+        };
+        let (side, above) = (nothing(), nothing());
+        Ok(Self {
+            training: Some([training, Training::of([])]),
+            site: Some(site),
+            ..Self::new(ImageParts { name, side, above })?
+        })
+    }
+
+    /// What it is made of, if it is a site model.
+    pub fn site(&self) -> Option<&SiteParts> {
+        self.site.as_ref()
+    }
+
+    /// The four-digit HS headings whose look it knows, in ascending order; none unless it is a site model.
+    pub fn headings(&self) -> Vec<u16> {
+        let goods = self.site.as_ref().and_then(|site| site.goods.as_ref());
+        goods.map(|goods| goods.headings()).unwrap_or_default()
+    }
+
+    /// Why it abstains on an image, if it does.
+    pub(super) fn unlike(&self, view: View, look: &Look) -> Option<String> {
+        match &self.training {
+            Some([side, above]) => if view == View::Side { side } else { above }.unlike(look),
+            None => Some("the model does not record its training data; retrain it".to_owned()),
+        }
     }
 
     /// Records the images that it was trained on, from the side and from above. It abstains on images unlike them.
@@ -265,10 +325,7 @@ impl ImageModel {
         if ways.is_empty() {
             return Ok(Vec::new());
         }
-        let Some([side, above]) = &self.training else {
-            return Err("the model does not record its training data; retrain it".to_owned());
-        };
-        if let Some(why) = if view == View::Side { side } else { above }.unlike(look) {
+        if let Some(why) = self.unlike(view, look) {
             return Err(why);
         }
         let figures = customary.figures(look);
@@ -408,6 +465,12 @@ fn take_view(from: &mut Reader<'_>) -> Result<ViewParts, CodecError> {
 impl Canonical for ImageModel {
     fn put(&self, out: &mut Vec<u8>) {
         MAGIC.put(out);
+        if let (Some(site), Some([training, _])) = (&self.site, &self.training) {
+            SITE.put(out);
+            self.parts.name.put(out);
+            site.put(out);
+            return training.put(out);
+        }
         self.training.map_or(UNRECORDED, |_| ALGORITHM).put(out);
         self.parts.name.put(out);
         put_view(&self.parts.side, out);
@@ -422,9 +485,13 @@ impl Canonical for ImageModel {
             return Err(invalid("the data does not start with an image model header".to_owned()));
         }
         let algorithm = u16::take(from)?;
+        if algorithm == SITE {
+            return Self::with_site(String::take(from)?, SiteParts::take(from)?, Training::take(from)?)
+                .map_err(invalid);
+        }
         if !(UNRECORDED..=ALGORITHM).contains(&algorithm) {
             return Err(invalid(format!(
-                "algorithm {algorithm} is unknown; this version supports {ALGORITHM}: retrain the model"
+                "algorithm {algorithm} is unknown; this version supports up to {SITE}: retrain the model"
             )));
         }
         let parts = ImageParts {

@@ -90,7 +90,7 @@ const CROWD: (usize, std::ops::RangeInclusive<f64>) = (5, 1.7..=2.6);
 /// An anomaly is marked if it is this many times as common with a threat: in raw images, and in 8 bits, where ratios are overstated.
 const RATIO_MARKED: (f64, f64) = (2.2, 5.0);
 /// How much more common a thick block in the evaporator section of a reefer unit is with narcotics. Units differ by maker.
-const RATIO_PACKETS: f64 = 15.0;
+pub(super) const RATIO_PACKETS: f64 = 15.0;
 /// Goods are lighter in places for many reasons, so such a score counts for this share.
 const LIGHTER: f64 = 0.5;
 /// So does the score of what stands free on the floor, as a single package does: no higher than a pallet (millimetres), and with
@@ -137,7 +137,7 @@ impl Anomaly {
             ThreatFamily::Nuclear => self.contrast >= SHIELD_MIN || (self.opaque && self.is_dense()),
             // In a container without goods, anything is.
             ThreatFamily::Undeclared => order == Order::Empty,
-            ThreatFamily::People => false,
+            ThreatFamily::People | ThreatFamily::Custom(_) => false,
         }
     }
 

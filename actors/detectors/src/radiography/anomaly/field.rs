@@ -26,6 +26,7 @@ impl Window {
     }
 
     /// Columns and rows of its cells.
+    #[inline]
     pub(crate) fn cells(&self) -> impl Iterator<Item = (usize, usize)> + use<> {
         let rows = self.rows.clone();
         let columns = self.columns.clone();
@@ -80,10 +81,12 @@ impl Field {
         Window::at((0, 0), (self.columns, self.rows))
     }
 
+    #[inline]
     pub(crate) fn at(&self, column: usize, row: usize) -> f32 {
         self.values[column * self.rows + row]
     }
 
+    #[inline]
     pub(crate) fn column(&self, column: usize) -> &[f32] {
         &self.values[column * self.rows..][..self.rows]
     }
@@ -115,6 +118,11 @@ impl Field {
     /// Morphological closing along the rows: fills every valley that is at most twice `half` cells wide.
     pub(crate) fn closed_along(&self, half: usize) -> Self {
         self.along(half, f32::max).along(half, f32::min)
+    }
+
+    /// Morphological opening along the rows: removes every peak that is at most twice `half` cells wide.
+    pub(crate) fn opened_along(&self, half: usize) -> Self {
+        self.along(half, f32::min).along(half, f32::max)
     }
 
     fn along(&self, half: usize, pick: impl Fn(f32, f32) -> f32) -> Self {
@@ -208,6 +216,17 @@ impl Sums {
             rows: field.rows,
             sums,
         }
+    }
+
+    /// Columns and rows of the field.
+    pub(crate) fn size(&self) -> (usize, usize) {
+        (self.columns, self.rows)
+    }
+
+    /// The sums over all columns before this one, from the top down to each row; the first is 0.
+    #[inline(always)]
+    pub(crate) fn before(&self, column: usize) -> &[f64] {
+        &self.sums[column * (self.rows + 1)..][..=self.rows]
     }
 
     /// Mean of the part of a window that is in the field; not a number if no part is.

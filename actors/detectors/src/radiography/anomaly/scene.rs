@@ -7,6 +7,7 @@ use super::greys::Greys;
 use crate::radiography::View;
 use crate::radiography::grid::Grid;
 use crate::radiography::load::Load;
+use crate::radiography::outline::Bounds;
 use crate::radiography::size_type::SizeType;
 
 /// Gaps between pallets, drums and bales are at most twice this wide, millimetres.
@@ -18,6 +19,8 @@ const UNIT_MM: f64 = 450.0;
 pub(in crate::radiography) struct Scene {
     /// Areal mass of the goods as cellulose, g/cm².
     pub(crate) mass: Field,
+    /// The same before gaps were closed.
+    pub(crate) with_gaps: Field,
     pub(crate) greys: Greys,
     pub(crate) view: View,
     /// Below this there are no goods, g/cm².
@@ -59,9 +62,11 @@ impl Scene {
             let before = column.saturating_sub(interior.start.max(first));
             before.min(interior.end.min(end).saturating_sub(column + 1))
         };
+        let mass = mass.filled();
         Some(Self {
             from_end: (first..end).map(from_end).collect(),
-            mass: mass.filled(),
+            with_gaps: mass.clone(),
+            mass,
             greys,
             view,
             goods_min: load.goods_min as f32,
@@ -88,6 +93,13 @@ impl Scene {
             window.columns.len() as f64 * self.cell_mm.0,
             window.rows.len() as f64 * self.cell_mm.1,
         ]
+    }
+
+    /// The pixels of the image that a window covers.
+    pub(crate) fn pixels(&self, grid: &Grid, window: &Window) -> Bounds {
+        let (left, right) = (self.first + window.columns.start, self.first + window.columns.end);
+        let [a, b, c, d] = grid.corners([left, window.rows.start, right, window.rows.end].map(|cells| cells as f64));
+        [a.0.min(d.0), a.1.min(b.1), b.0.max(c.0), c.1.max(d.1)]
     }
 
     /// Whether the beam failed to get through a cell.

@@ -2,6 +2,7 @@
 
 use portcullis_domain::finding::{Finding, FindingCode};
 
+use super::by_site::Object;
 use super::empty::Contents;
 use super::machinery::Block;
 use super::study::Study;
@@ -41,6 +42,17 @@ impl<'a> Marks<'a> {
         let kg = excess_kg.abs().max(1.0).copysign(*excess_kg);
         let words = format!("{what} {kg:+.0} kg, {contrast:+.1} g/cm2 over {:.1}", around.max(0.0));
         self.add(self.study.scene.bounds_mm(&anomaly.window), words);
+    }
+
+    pub(crate) fn object(&mut self, object: &Object) {
+        let what = if object.opaque {
+            "not penetrated: at least"
+        } else {
+            "denser:"
+        };
+        let (kg, around) = (object.kg.max(1.0), object.around.max(0.0));
+        let words = format!("{what} {kg:+.0} kg, {:+.1} g/cm2 over {around:.1}", object.contrast);
+        self.add(self.study.scene.bounds_mm(&object.window), words);
     }
 
     pub(crate) fn silhouette(&mut self, silhouette: &Silhouette) {

@@ -5,6 +5,7 @@ use portcullis_domain::manifest::Manifest;
 use super::empty::Contents;
 use super::machinery::Machinery;
 use crate::radiography::View;
+use crate::radiography::anomaly::field::Field;
 use crate::radiography::anomaly::scene::Scene;
 use crate::radiography::anomaly::{self, Outliers};
 use crate::radiography::goods::{Declared, Order};
@@ -19,6 +20,8 @@ pub(in crate::radiography) struct Study<'a> {
     pub(crate) manifest: &'a Manifest,
     pub(crate) order: Order,
     pub(crate) scene: Scene,
+    /// What the most similar columns do not explain, g/cm².
+    pub(crate) residual: Field,
     pub(crate) outliers: Outliers,
     /// The mass against the declared one; none unless goods and their mass are declared and the image gives a mass to compare.
     pub(crate) mass: Option<Mass>,
@@ -37,13 +40,15 @@ impl<'a> Study<'a> {
         declared: &Declared,
     ) -> Option<Self> {
         let scene = Scene::of(grid, load, view, manifest)?;
+        let residual = anomaly::residual(&scene);
         let declared_kg = declared_kg(manifest).filter(|_| load.mass_comparable);
         Some(Self {
             grid,
             load,
             manifest,
             order: declared.order,
-            outliers: anomaly::find(grid, &scene, declared.order),
+            outliers: anomaly::find(grid, &scene, &residual, declared.order),
+            residual,
             mass: declared_kg.map(|kg| Mass::of(load, scene.greys, kg)),
             contents: (manifest.empty && grid.outlined()).then(|| Contents::of(&scene, load)),
             machinery: Machinery::of(grid, load, &scene),

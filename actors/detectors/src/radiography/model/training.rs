@@ -27,6 +27,25 @@ impl Training {
         training
     }
 
+    /// With room for what a few dozen scans of a site do not show: the next scan lies outside the range of 30 in one case of 15,
+    /// for each condition. Grey depth gets none.
+    pub(crate) fn widened(mut self) -> Self {
+        for (at, condition) in Condition::ALL.into_iter().enumerate() {
+            let (below, above) = match condition {
+                Condition::Depth => (1.0, 1.0),
+                Condition::Pitch => (0.7, 1.4),
+                // Less of these makes the search easier.
+                Condition::Thickness => (0.0, 1.5),
+                Condition::Misfit => (0.0, 3.0),
+                // What is black holds no candidates, and counts against the view in any case.
+                Condition::Dark => (0.0, f64::INFINITY),
+            };
+            self.least[at] = (f64::from(self.least[at]) * below) as i32;
+            self.most[at] = (f64::from(self.most[at].max(1)) * above) as i32;
+        }
+        self
+    }
+
     /// The first way in which an image is unlike the training images, in words.
     pub(crate) fn unlike(&self, look: &Look) -> Option<String> {
         Condition::ALL.into_iter().enumerate().find_map(|(at, condition)| {

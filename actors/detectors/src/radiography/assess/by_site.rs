@@ -1,0 +1,139 @@
+//! What a site model makes of an image: weights, marks and findings.
+
+use portcullis_domain::evidence::ThreatFamily;
+use portcullis_domain::finding::{Finding, FindingCode};
+
+use super::marks::Marks;
+use super::study::Study;
+use super::{Own, weight};
+use crate::interpretation::WEIGHT_CAP;
+use crate::radiography::anomaly::field::{Window, quantile};
+use crate::radiography::signature::Signature;
+use crate::radiography::site::{SiteParts, candidates};
+use crate::radiography::weigh::RATIO_PACKETS;
+
+/// An object is marked from this natural-log weight on: 1 dB.
+const MARKED: f64 = 0.23;
+/// Further objects are marked if their score is at most this far below the best one.
+const FURTHER: f64 = 1.5;
+/// Windows that are looked at for marks and families.
+const BEST: usize = 12;
+/// Share of the objects of a family that look unlike it, as when only a part of them shows.
+const UNLIKE: f64 = 0.03;
+/// A weapon adds at least this, and a shield of nuclear material the second, g/cm².
+const WEAPON_MIN: f32 = 10.0;
+const SHIELD_MIN: f32 = 55.0;
+/// What adds this much and stops the beam may be a shield, g/cm².
+const OPAQUE_MIN: f32 = 30.0;
+/// A body covers at least this area, cm², and adds at most this, g/cm².
+const BODY: (f64, f32) = (1_500.0, 45.0);
+
+/// A window with what it holds beyond its like.
+pub(super) struct Object {
+    pub(super) window: Window,
+    score: f64,
+    /// Areal mass added in its thicker part, and that of the goods there, g/cm².
+    pub(super) contrast: f32,
+    pub(super) around: f32,
+    pub(super) kg: f64,
+    /// The beam did not get through a good part of it.
+    pub(super) opaque: bool,
+}
+
+impl Object {
+    fn of(study: &Study<'_>, score: f64, window: Window) -> Self {
+        let Study { scene, residual, .. } = study;
+        let mut added: Vec<f32> = window.cells().map(|(column, row)| residual.at(column, row)).collect();
+        let likes = window
+            .cells()
+            .map(|(column, row)| scene.mass.at(column, row) - residual.at(column, row));
+        let dark = window.cells().filter(|cell| scene.is_dark(study.grid, *cell)).count();
+        Self {
+            score,
+            kg: f64::from(added.iter().sum::<f32>().max(0.0)) * scene.cell_cm2() / 1_000.0,
+            contrast: quantile(&mut added, 0.8).max(0.0),
+            around: quantile(&mut likes.collect::<Vec<_>>(), 0.5),
+            opaque: 4 * dark >= added.len(),
+            window,
+        }
+    }
+
+    /// Whether size and thickness fit a family. An image cannot tell what packets are, or what they are wrapped in.
+    fn could_be(&self, family: ThreatFamily, study: &Study<'_>) -> bool {
+        let area_cm2 = (self.window.columns.len() * self.window.rows.len()) as f64 * study.scene.cell_cm2();
+        match family {
+            ThreatFamily::Weapons => self.contrast >= WEAPON_MIN,
+            ThreatFamily::Nuclear => self.contrast >= if self.opaque { OPAQUE_MIN } else { SHIELD_MIN },
+            ThreatFamily::People => area_cm2 >= BODY.0 && self.contrast <= BODY.1,
+            _ => true,
+        }
+    }
+}
+
+/// Puts the model's weights for hidden objects in the place of those of the rules, and marks the objects.
+/// Unless the image is `whole`, finding nothing weighs nothing.
+pub(super) fn find_objects(
+    site: &SiteParts,
+    study: &Study<'_>,
+    whole: bool,
+    own: &mut Own,
+    marks: &mut Marks<'_>,
+) -> Option<Finding> {
+    let found = candidates::find(study.grid, &study.scene, &study.residual, &|_| true);
+    let mut scored: Vec<(f64, Window)> = found
+        .into_iter()
+        .map(|(candidate, window)| (site.classifier.score(&candidate), window))
+        .collect();
+    scored.sort_by(|a, b| b.0.total_cmp(&a.0));
+    let best = scored.into_iter().take(BEST);
+    let objects: Vec<Object> = best.map(|(score, window)| Object::of(study, score, window)).collect();
+    let top = objects.first()?.score;
+    let any_object = |score: f64| site.log_ratio(score, 1.0).max(site.by_rank(score));
+    let packets = study.machinery.as_ref().is_some_and(|unit| unit.packets().is_some());
+    for family in ThreatFamily::ALL
+        .into_iter()
+        .filter(|family| *family != ThreatFamily::Undeclared)
+    {
+        let log_ratio = match family {
+            // The model does not search the reefer unit.
+            ThreatFamily::Narcotics if packets => any_object(top).max(RATIO_PACKETS.ln()),
+            ThreatFamily::Narcotics | ThreatFamily::Explosives => any_object(top),
+            _ => {
+                let fit = |object: &Object| if object.could_be(family, study) { 1.0 } else { UNLIKE };
+                let each = objects.iter().map(|object| site.log_ratio(object.score, fit(object)));
+                each.fold(f64::MIN, f64::max)
+            }
+        };
+        let seen = if whole { study.seen() } else { 0.0 };
+        own[family.index()] = Some(weight(if log_ratio < 0.0 { seen * log_ratio } else { log_ratio }));
+    }
+    let suspect = |object: &&Object| any_object(object.score) >= MARKED && object.score >= top - FURTHER;
+    objects.iter().filter(suspect).for_each(|object| marks.object(object));
+    (any_object(top) >= MARKED).then(|| {
+        let decibans = f64::from(weight(any_object(top))) / 1_000.0;
+        let detail = format!("an object that this site's honest scans do not show: {decibans:+.1} dB");
+        Finding::new(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
+    })
+}
+
+/// Adds what the look of the load says about the declared goods to the weight of its mass.
+pub(super) fn match_goods(site: &SiteParts, study: &Study<'_>, load: &Signature, own: &mut Own) -> Option<Finding> {
+    if study.manifest.empty {
+        return None;
+    }
+    let goods = site
+        .goods
+        .as_ref()
+        .ok_or_else(|| "the model has too few scans with an HS heading".to_owned());
+    match goods.and_then(|goods| goods.weigh(load, study.manifest)) {
+        Ok((log_ratio, finding)) => {
+            let undeclared = own[ThreatFamily::Undeclared.index()].get_or_insert(0);
+            *undeclared = (*undeclared + weight(log_ratio)).clamp(-WEIGHT_CAP, WEIGHT_CAP);
+            finding
+        }
+        Err(why) => {
+            let detail = format!("the image was not compared with the declared goods: {why}");
+            Some(Finding::new(FindingCode::InputNotWeighed, "commodity_code", detail))
+        }
+    }
+}

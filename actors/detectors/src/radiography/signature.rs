@@ -1,0 +1,160 @@
+//! What a load looks like, in a few bytes: for the goods match, and to find similar scans.
+
+use std::fmt;
+
+use portcullis_domain::finding::{Finding, FindingCode};
+
+use super::anomaly::field::{Field, quantile};
+use super::anomaly::scene::Scene;
+
+/// Components of a signature.
+pub const COMPONENTS: usize = 24;
+/// The usual spread of a component among all kinds of goods, in its units.
+const SPREAD: f32 = 24.0;
+/// Roof and floor, seen at an angle, stay below this, g/cm².
+const GOODS_MIN: f32 = 10.0;
+/// A load fills at least this share of the side, and of a column that it stands in.
+const FILLED_MIN: (f32, f32) = (0.02, 0.1);
+/// Distances at which texture is measured, millimetres.
+const LAGS_MM: [f64; 3] = [40.0, 120.0, 480.0];
+/// The shortest and the longest period of packages along the container, millimetres.
+const PERIODS_MM: (f64, f64) = (240.0, 1_600.0);
+
+/// Extent, thickness, texture and rhythm of a load. It does not depend on the direction of travel.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Signature(pub [u8; COMPONENTS]);
+
+impl Signature {
+    /// None without a load.
+    pub(super) fn of(scene: &Scene, residual: &Field) -> Option<Self> {
+        let (closed, open) = (&scene.mass, &scene.with_gaps);
+        let is_goods = |&(column, row): &(usize, usize)| closed.at(column, row) > GOODS_MIN;
+        let goods: Vec<(usize, usize)> = closed.whole().cells().filter(is_goods).collect();
+        let mut heights = vec![0.0; closed.columns];
+        goods
+            .iter()
+            .for_each(|cell| heights[cell.0] += 1.0 / closed.rows as f32);
+        let laden: Vec<usize> = (0..closed.columns).filter(|at| heights[*at] > FILLED_MIN.1).collect();
+        let filled = goods.len() as f32 / closed.values.len() as f32;
+        if filled < FILLED_MIN.0 || laden.is_empty() {
+            return None;
+        }
+        let at_goods = |value: &dyn Fn(usize, usize) -> Option<f32>| -> Vec<f32> {
+            let cells = goods.iter().step_by(3);
+            cells.filter_map(|&(column, row)| value(column, row)).collect()
+        };
+        let texture = |along: usize, down: usize| {
+            let mut steps = at_goods(&|column, row| {
+                let other = (column + along, row + down);
+                let inside = other.0 < open.columns && other.1 < open.rows && is_goods(&other);
+                inside.then(|| (open.at(column, row) - open.at(other.0, other.1)).abs())
+            });
+            (log(quantile(&mut steps, 0.6), 0.3), log(mean(&steps), 0.3))
+        };
+        let lags = LAGS_MM.map(|mm| scene.cells((mm, mm)));
+        let (along, down) = (lags.map(|lag| texture(lag.0, 0)), lags.map(|lag| texture(0, lag.1)));
+        let ragged = |mm: f64| {
+            let lag = scene.cells((mm, 0.0)).0;
+            let pairs = laden
+                .iter()
+                .filter_map(|at| Some((heights[*at], *heights.get(at + lag)?)));
+            let steps = pairs.filter(|pair| pair.1 > FILLED_MIN.1).map(|(a, b)| (a - b).abs());
+            log(mean(&steps.collect::<Vec<_>>()), 0.01)
+        };
+        let mut masses = at_goods(&|column, row| Some(closed.at(column, row)));
+        let [thin, usual, thick] = [0.2, 0.5, 0.9].map(|share| quantile(&mut masses, share));
+        let gaps = at_goods(&|column, row| Some((closed.at(column, row) - open.at(column, row)) / usual));
+        let mut misfits = at_goods(&|column, row| Some(residual.at(column, row).abs()));
+        let profile: Vec<f32> = (0..open.columns).map(|column| mean(open.column(column))).collect();
+        let (period, rhythm) = period(scene, &profile[laden[0]..=laden[laden.len() - 1]]);
+        let metre = scene.cells((1_000.0, 0.0)).0 as f32;
+        let seam = |at: &&usize| {
+            let around = &profile[at.saturating_sub(3)..(**at + 4).min(profile.len())];
+            around.iter().all(|other| *other >= profile[**at]) && profile[**at] < 0.92 * mean(closed.column(**at))
+        };
+        let seams = laden.iter().filter(seam).count() as f32 * metre / laden.len() as f32;
+        // Each with its usual value and spread.
+        let components: [(f32, f32, f32); COMPONENTS] = [
+            (filled, 0.55, 0.25),
+            (laden.len() as f32 / closed.columns as f32, 0.8, 0.25),
+            (filled * closed.columns as f32 / laden.len() as f32, 0.65, 0.2),
+            (log(closed.columns as f32 / metre, 0.0), 2.1, 0.6),
+            (ragged(150.0), -3.5, 0.6),
+            (ragged(900.0), -3.0, 0.7),
+            (log(usual, 0.0), 4.2, 0.45),
+            (log(thick, 0.0), 4.5, 0.45),
+            (thin / thick, 0.55, 0.2),
+            (usual / thick, 0.8, 0.15),
+            (log(mean(&gaps), 0.005), -3.2, 0.7),
+            (log(seams, 0.2), 0.0, 0.6),
+            (log(quantile(&mut misfits, 0.5), 0.3), 0.5, 0.6),
+            (log(period / metre, 0.0), -0.3, 0.6),
+            (rhythm, 0.4, 0.3),
+            (along[0].0, 0.5, 0.7),
+            (along[1].0, 1.3, 0.8),
+            (along[2].0, 1.8, 0.8),
+            (along[0].1 - along[0].0, 0.7, 0.5),
+            (down[0].0, 0.7, 0.6),
+            (down[1].0, 1.6, 0.6),
+            (down[2].0, 2.6, 0.7),
+            (down[0].1 - down[0].0, 0.4, 0.35),
+            (along[1].1 - down[1].1, 0.0, 0.6),
+        ];
+        let byte = |(value, usual, spread): (f32, f32, f32)| (128.5 + SPREAD * (value - usual) / spread) as u8;
+        Some(Self(components.map(byte)))
+    }
+
+    /// The signature that the evidence of a scan records, if it does.
+    pub fn in_findings<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Option<Self> {
+        let found = findings
+            .into_iter()
+            .find(|finding| finding.code == FindingCode::LoadSignature)?;
+        let mut bytes = [0; COMPONENTS];
+        for (at, byte) in bytes.iter_mut().enumerate() {
+            *byte = u8::from_str_radix(found.detail.get(2 * at..2 * at + 2)?, 16).ok()?;
+        }
+        Some(Self(bytes))
+    }
+
+    /// As evidence records it.
+    pub fn finding(&self) -> Finding {
+        Finding::new(FindingCode::LoadSignature, "image", self.to_string())
+    }
+
+    /// How alike two loads look: 1,000 for equal signatures, about 350 for unrelated goods.
+    pub fn similarity_permille(&self, other: &Self) -> u32 {
+        let apart: f32 = self.0.iter().zip(other.0).map(|(a, b)| f32::from(a.abs_diff(b))).sum();
+        (1_000.0 * libm::expf(-apart / (SPREAD * COMPONENTS as f32))).round() as u32
+    }
+}
+
+impl fmt::Display for Signature {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+    }
+}
+
+fn log(value: f32, floor: f32) -> f32 {
+    libm::logf(value + floor)
+}
+
+/// 0 of nothing.
+fn mean(values: &[f32]) -> f32 {
+    values.iter().sum::<f32>() / values.len().max(1) as f32
+}
+
+/// The period of a profile in columns, and the autocorrelation of its slope at that distance.
+fn period(scene: &Scene, profile: &[f32]) -> (f32, f32) {
+    let [shortest, longest] = [PERIODS_MM.0, PERIODS_MM.1].map(|mm| scene.cells((mm, 0.0)).0);
+    let slopes: Vec<f32> = profile
+        .windows(5)
+        .map(|five| five[4] + five[3] - five[1] - five[0])
+        .collect();
+    let at = |lag: usize| -> f32 { slopes.iter().zip(slopes.iter().skip(lag)).map(|(a, b)| a * b).sum() };
+    let whole = at(0).max(f32::MIN_POSITIVE);
+    let all: Vec<(usize, f32)> = (shortest..=longest).map(|lag| (lag, at(lag) / whole)).collect();
+    let best = all.iter().map(|(_, rhythm)| *rhythm).fold(0.0, f32::max);
+    // Multiples of the period correlate about as well.
+    let first = all.iter().find(|(_, rhythm)| *rhythm >= 0.7 * best);
+    (first.map_or(longest, |(lag, _)| *lag) as f32, best)
+}

@@ -1,0 +1,224 @@
+//! Candidates: proposed windows with the features that a site model classifies.
+//!
+//! No feature tells left from right, so a mirrored scan gives the same evidence and flips need no training.
+
+use std::f32::consts::TAU;
+
+use super::matching::{MATCHES, Rows};
+use super::planes::{Blocks, Planes};
+use super::proposals::{MEASURES, SIZES_MM, Sweep, depth};
+use crate::radiography::anomaly::field::{Field, Window, quantile};
+use crate::radiography::anomaly::greys::Greys;
+use crate::radiography::anomaly::scene::Scene;
+use crate::radiography::grid::Grid;
+use crate::radiography::outline::Bounds;
+
+/// Features of a candidate.
+pub const FEATURES: usize = 7 + 3 * MEASURES + 30 + 13 + 5 + 3 * 2 + 4 * 3 + MATCHES;
+/// A feature is `asinh` of its value in units of one over this.
+const FEATURE_SCALE: f32 = 4_096.0;
+/// Beyond this distance from the ends of the container no fittings are in view, millimetres.
+const ENDS_MM: f64 = 900.0;
+/// A matching patch lies at least this far away, millimetres.
+const APART_MM: f64 = 300.0;
+/// Directions in which the outline of an object is looked for.
+const RAYS: usize = 16;
+/// Contrasts are compared with each other after adding this, g/cm².
+const NOISE: f32 = 1.0;
+
+/// A window that may show a hidden object.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Candidate {
+    /// Where it is in the image.
+    pub bounds: Bounds,
+    /// Compressed, so that a contrast of 100 g/cm² counts for little more than one of 50.
+    pub features: [i16; FEATURES],
+}
+
+/// The candidates of a scene whose bounds are `wanted`, each with its window.
+pub(in crate::radiography) fn find(
+    grid: &Grid,
+    scene: &Scene,
+    residual: &Field,
+    wanted: &dyn Fn(Bounds) -> bool,
+) -> Vec<(Candidate, Window)> {
+    let planes = Planes::of(scene, residual);
+    let rows = Rows::of(&planes.smooth[0]);
+    let mut ridges: Vec<f32> = planes.ridges[1].values.iter().step_by(3).copied().collect();
+    let usual_ridge = quantile(&mut ridges, 0.99).max(0.0);
+    let mut found = Vec::new();
+    for (size_mm, sweep) in SIZES_MM
+        .iter()
+        .filter_map(|size| Some((size, Sweep::of(&planes, *size)?)))
+    {
+        for position in sweep.proposed() {
+            let window = sweep.window(position);
+            let bounds = scene.pixels(grid, &window);
+            if !wanted(bounds) {
+                continue;
+            }
+            let mut values = Vec::with_capacity(FEATURES);
+            values.extend(setting(&planes, &window, *size_mm));
+            values.extend(sweep.standing(position));
+            contrasts(&planes, &window, &mut values);
+            values.extend(texture(&planes, &window));
+            values.extend(lines(&planes, &window, usual_ridge));
+            values.extend(planes.smooth[1..].iter().flat_map(|field| spread(field, &window)));
+            values.extend(planes.smooth.iter().flat_map(|field| outline(field, &window)));
+            values.extend(rows.compare(&window, scene.cells((APART_MM, 0.0)).0));
+            debug_assert_eq!(values.len(), FEATURES);
+            let features = std::array::from_fn(|at| (libm::asinhf(values[at]) * FEATURE_SCALE) as i16);
+            found.push((Candidate { bounds, features }, window));
+        }
+    }
+    found
+}
+
+/// Size and place of the window, and how dark it is there.
+fn setting(planes: &Planes<'_>, window: &Window, (width_mm, height_mm): (f64, f64)) -> [f32; 7] {
+    let scene = planes.scene;
+    let from_end = scene.from_end[window.columns.start].min(scene.from_end[window.columns.end - 1]);
+    let blocks = Blocks::of(
+        &planes.open,
+        window,
+        1,
+        depth((window.columns.len(), window.rows.len())),
+    );
+    [
+        width_mm as f32 / 200.0,
+        height_mm as f32 / 200.0,
+        2.0 * window.rows.start.midpoint(window.rows.end) as f32 / scene.mass.rows as f32,
+        (from_end as f32 / scene.cells((ENDS_MM, 0.0)).0 as f32).min(1.0),
+        blocks.inside() / 50.0,
+        blocks.around() / 50.0,
+        match scene.greys {
+            Greys::Fine => 0.0,
+            Greys::Coarse => scene.greys.level_worth(blocks.around()),
+        },
+    ]
+}
+
+/// Contrast against each side, at the edge of the window and further out.
+fn contrasts(planes: &Planes<'_>, window: &Window, values: &mut Vec<f32>) {
+    let deep = depth((window.columns.len(), window.rows.len()));
+    let closed = Blocks::of(&planes.closed, window, 1, deep);
+    values.extend(closed.contrasts());
+    values.extend(closed.corners());
+    let near = Blocks::of(&planes.open, window, 0, (2, 2));
+    values.extend(near.contrasts());
+    values.extend(Blocks::of(&planes.open, window, 1, (2, 2)).corners());
+    let far = Blocks::of(&planes.open, window, deep.1, deep);
+    values.extend(far.contrasts());
+    values.extend(far.corners());
+    let residual = Blocks::of(&planes.residual, window, 1, deep);
+    values.extend(residual.contrasts());
+    values.extend([residual.inside(), planes.top_hat.mean(window)]);
+}
+
+/// An added object leaves the texture of the goods as it is; an honest package has its own.
+fn texture(planes: &Planes<'_>, window: &Window) -> [f32; 13] {
+    let deep = depth((window.columns.len(), window.rows.len()));
+    let blocks = |sums| Blocks::of(sums, window, 2, deep);
+    let [along, down] = planes.gradients.each_ref().map(blocks);
+    let (open, closed, misfit) = (
+        blocks(&planes.open),
+        blocks(&planes.closed),
+        blocks(&planes.residual_size),
+    );
+    let oblique = Blocks::of(&planes.oblique, &window.grown(2, &planes.scene.mass), 1, deep);
+    let contrast = closed.inside() - closed.around();
+    [
+        along.inside(),
+        along.around(),
+        down.inside(),
+        down.around(),
+        closed.inside() - open.inside(),
+        closed.around() - open.around(),
+        misfit.around(),
+        oblique.inside(),
+        oblique.inside() / (oblique.around() + 0.3 * NOISE),
+        oblique.inside() / (contrast.abs() + NOISE),
+        planes.residual.mean(window) / (misfit.around() + NOISE),
+        contrast / (along.around() + down.around() + NOISE),
+        planes.top_hat.mean(window) / (blocks(&planes.top_hat).around() + NOISE),
+    ]
+}
+
+/// The strongest thin lines through the middle of the window, against those of the whole image and of the same rows.
+fn lines(planes: &Planes<'_>, window: &Window, usual: f32) -> [f32; 5] {
+    let [level, tilted] = &planes.ridges;
+    let middle = window.columns.start.midpoint(window.columns.end);
+    let reach = (window.columns.len() / 4).min(3);
+    let strongest = |field: &Field| {
+        let columns = (middle - reach..=middle + reach).map(|column| &field.column(column)[window.rows.clone()]);
+        columns.flatten().copied().fold(f32::MIN, f32::max)
+    };
+    let (flat, oblique) = (strongest(level), strongest(tilted));
+    let row = window.rows.start.midpoint(window.rows.end);
+    let mut along: Vec<f32> = (0..level.columns)
+        .step_by(8)
+        .map(|column| level.at(column, row))
+        .collect();
+    let rail = quantile(&mut along, 0.8);
+    [
+        flat,
+        oblique,
+        oblique - flat,
+        oblique / (usual + 0.3 * NOISE),
+        flat - rail,
+    ]
+}
+
+/// How far the thinnest and the thickest tenth of the window lie from its median, and that median over the one around it.
+fn spread(field: &Field, window: &Window) -> [f32; 3] {
+    let step = (window.columns.len() * window.rows.len() / 48) | 1;
+    let sorted = |cells: &mut dyn Iterator<Item = (usize, usize)>| {
+        let mut values: Vec<f32> = cells.map(|(column, row)| field.at(column, row)).collect();
+        values.sort_unstable_by(f32::total_cmp);
+        values
+    };
+    let inside = sorted(&mut window.cells().step_by(step));
+    let frame = window.grown(4, field);
+    let (columns, rows) = (frame.columns, frame.rows);
+    let sides = rows
+        .clone()
+        .flat_map(|row| [(columns.start, row), (columns.end - 1, row)]);
+    let ends = columns
+        .clone()
+        .flat_map(|column| [(column, rows.start), (column, rows.end - 1)]);
+    let around = sorted(&mut sides.chain(ends));
+    let median = inside[inside.len() / 2];
+    [
+        median - inside[inside.len() / 10],
+        inside[inside.len() * 9 / 10] - median,
+        median - around[around.len() / 2],
+    ]
+}
+
+/// Whether something with a closed outline lies here, of whatever shape: the steepest fall along rays from the middle, as
+/// its least, lower quartile and median over the rays, and the median rise.
+fn outline(field: &Field, window: &Window) -> [f32; 4] {
+    let half = (window.columns.len() as f32 / 2.0, window.rows.len() as f32 / 2.0);
+    let middle = (window.columns.start as f32 + half.0, window.rows.start as f32 + half.1);
+    let (mut falls, mut rises) = ([0.0_f32; RAYS], [0.0_f32; RAYS]);
+    for (ray, (fall, rise)) in falls.iter_mut().zip(&mut rises).enumerate() {
+        let (sin, cos) = libm::sincosf(TAU * (ray as f32 + 0.5) / RAYS as f32);
+        let (x, y) = (half.0 * cos, half.1 * sin);
+        let radius = (x * x + y * y).sqrt();
+        let at = |distance: f32| {
+            let (column, row) = (middle.0 + x * distance / radius, middle.1 + y * distance / radius);
+            field.at(
+                (column as usize).min(field.columns - 1),
+                (row as usize).min(field.rows - 1),
+            )
+        };
+        *fall = f32::MIN;
+        for distance in (0.5 * radius) as usize..=(1.6 * radius) as usize {
+            let step = at(distance as f32 - 1.0) - at(distance as f32 + 2.0);
+            (*fall, *rise) = (fall.max(step), rise.max(-step));
+        }
+    }
+    falls.sort_unstable_by(f32::total_cmp);
+    rises.sort_unstable_by(f32::total_cmp);
+    [falls[1], falls[RAYS / 4 + 1], falls[RAYS / 2 + 1], rises[RAYS / 2 + 1]]
+}

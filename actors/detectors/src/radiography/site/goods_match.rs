@@ -1,0 +1,132 @@
+//! Whether a load looks like the declared goods: nearest neighbours among the site's own scans, by HS heading.
+
+use std::collections::BTreeMap;
+
+use portcullis_domain::codec::{Canonical, CodecError, Reader};
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::manifest::{GoodsItem, Manifest};
+
+use super::Line;
+use crate::radiography::signature::{COMPONENTS, Signature};
+use crate::tree::{put_list, take_list};
+
+/// The most reference scans of a model.
+pub const REFERENCES_MAX: usize = 20_000;
+/// A heading with fewer reference scans is not judged.
+pub const HEADING_MIN: usize = 3;
+/// A load is of one heading if that has this share of its mass.
+const DOMINANT: f64 = 0.8;
+/// Distances are means over so many nearest references.
+const NEAREST: usize = 2;
+/// Added to distances before they are compared, in within-heading deviations.
+const NEAR: f64 = 0.1;
+/// Share of the undeclared goods that are others in the place of the declared ones; the rest do not change how a load looks.
+const EXCHANGED: f64 = 0.5;
+/// One heading covers many kinds of packing, so no likelihood ratio is trusted beyond this.
+const RATIO_MAX: f64 = 50.0;
+
+/// What goods look like at a site.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GoodsMatch {
+    /// Honest scans with their four-digit headings, each of another shipment than the others of its heading.
+    pub references: Vec<(u16, Signature)>,
+    /// How much each component varies within a heading, thousandths of its unit.
+    pub deviations: [i32; COMPONENTS],
+    /// From a score to the likelihood ratio of other goods.
+    pub calibration: Line,
+    /// A score from here on is a finding, thousandths.
+    pub mismatch: i32,
+}
+
+/// The four-digit Harmonised System heading of most of the declared mass; none for mixed, uncoded or no goods.
+pub fn declared_heading(manifest: &Manifest) -> Option<u16> {
+    let grams = |item: &GoodsItem| item.gross_mass_g.or(item.net_mass_g).filter(|grams| *grams > 0);
+    let weighed = manifest.goods.iter().all(|item| grams(item).is_some());
+    let mut masses: BTreeMap<Option<u16>, f64> = BTreeMap::new();
+    for item in manifest.goods.iter().filter(|_| !manifest.empty) {
+        let digits = item.commodity_code.get(..4);
+        let digits = digits.filter(|digits| digits.bytes().all(|byte| byte.is_ascii_digit()));
+        let heading = digits.and_then(|digits| digits.parse().ok());
+        *masses.entry(heading).or_default() += grams(item).filter(|_| weighed).unwrap_or(1) as f64;
+    }
+    let whole: f64 = masses.values().sum();
+    masses.into_iter().find(|(_, mass)| *mass >= DOMINANT * whole)?.0
+}
+
+impl GoodsMatch {
+    /// The headings that it judges, in ascending order.
+    pub fn headings(&self) -> Vec<u16> {
+        let mut counts: BTreeMap<u16, usize> = BTreeMap::new();
+        self.references
+            .iter()
+            .for_each(|(heading, _)| *counts.entry(*heading).or_default() += 1);
+        counts.retain(|_, count| *count >= HEADING_MIN);
+        counts.into_keys().collect()
+    }
+
+    /// Natural logarithm of how much nearer a load is to other goods than to those of a heading, and the nearest other heading.
+    /// Only the references at the positions that are `used` count. None if too few are left.
+    pub fn score(&self, load: &Signature, heading: u16, used: &dyn Fn(usize) -> bool) -> Option<(f64, u16)> {
+        let weights = self
+            .deviations
+            .map(|deviation| 1_000.0 / deviation.max(1) as f32 / COMPONENTS as f32);
+        let mut nearest = [[(f32::INFINITY, 0); NEAREST]; 2];
+        for (_, (known, signature)) in self.references.iter().enumerate().filter(|(at, _)| used(*at)) {
+            let apart = load.0.iter().zip(signature.0).zip(weights);
+            let distance = apart.map(|((a, b), weight)| f32::from(a.abs_diff(b)) * weight).sum();
+            let list = &mut nearest[usize::from(*known != heading)];
+            if distance < list[NEAREST - 1].0 {
+                list[NEAREST - 1] = (distance, *known);
+                list.sort_by(|a, b| a.0.total_cmp(&b.0));
+            }
+        }
+        let [own, other] = nearest.map(|list| list.iter().map(|one| f64::from(one.0)).sum::<f64>() / NEAREST as f64);
+        (own + other)
+            .is_finite()
+            .then(|| (libm::log((own + NEAR) / (other + NEAR)), nearest[1][0].1))
+    }
+
+    /// The natural-log likelihood ratio for undeclared goods, with a finding if the load does not match; or why it is not judged.
+    pub(in crate::radiography) fn weigh(
+        &self,
+        load: &Signature,
+        manifest: &Manifest,
+    ) -> Result<(f64, Option<Finding>), String> {
+        let heading = declared_heading(manifest).ok_or("the goods are mixed or have no HS heading")?;
+        let count = self.references.iter().filter(|(known, _)| *known == heading).count();
+        let scored = self.score(load, heading, &|_| true).filter(|_| count >= HEADING_MIN);
+        let (score, nearest) = scored
+            .ok_or_else(|| format!("the model has {count} scans of HS heading {heading:04} and needs {HEADING_MIN}"))?;
+        let ratio = self.calibration.ratio(score, RATIO_MAX);
+        let finding = (score * 1_000.0 >= f64::from(self.mismatch)).then(|| {
+            let detail = format!(
+                "the load is unlike {count} earlier scans of HS heading {heading:04}, and looks most like heading {nearest:04}"
+            );
+            Finding::new(FindingCode::GoodsMismatch, "undeclared", detail)
+        });
+        Ok((libm::log(1.0 - EXCHANGED + EXCHANGED * ratio), finding))
+    }
+}
+
+impl Canonical for GoodsMatch {
+    fn put(&self, out: &mut Vec<u8>) {
+        put_list(&self.references, out, |(heading, signature), out| {
+            heading.put(out);
+            signature.0.put(out);
+        });
+        self.deviations.put(out);
+        self.calibration.put(out);
+        self.mismatch.put(out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            references: take_list(from, REFERENCES_MAX, "reference scans", |from| {
+                Ok((u16::take(from)?, Signature(Canonical::take(from)?)))
+            })?,
+            deviations: Canonical::take(from)?,
+            calibration: Line::take(from)?,
+            mismatch: i32::take(from)?,
+        })
+    }
+}

@@ -1,0 +1,179 @@
+//! The cargo space in the forms that candidates are proposed and described from.
+
+use std::ops::Range;
+
+use crate::radiography::anomaly::field::{Field, Sums, Window};
+use crate::radiography::anomaly::scene::Scene;
+
+/// Objects narrower than twice this are removed by the opening, millimetres.
+const HALF_OPENING_MM: f64 = 600.0;
+/// Half the length of a ridge, and the distance of the rows that it is compared with, millimetres.
+const RIDGE_MM: (f64, f64) = (240.0, 70.0);
+/// No cell counts for more in a ridge, g/cm².
+const RIDGE_MAX: f32 = 15.0;
+/// Rows for each column of the tilted ridges.
+const SLOPES: [f32; 6] = [-0.45, -0.28, -0.13, 0.13, 0.28, 0.45];
+
+/// Areal mass, g/cm², in several forms, each with its summed-area table.
+pub(super) struct Planes<'a> {
+    pub(super) scene: &'a Scene,
+    /// As measured.
+    pub(super) open: Sums,
+    /// With the gaps between packages closed.
+    pub(super) closed: Sums,
+    /// What the most similar columns do not explain.
+    pub(super) residual: Sums,
+    pub(super) residual_size: Sums,
+    /// What rises above the goods to its left and right: a top-hat transform.
+    pub(super) top_hat: Sums,
+    /// Size of the gradient along the container, and downwards.
+    pub(super) gradients: [Sums; 2],
+    /// Size of the mixed derivative: level and upright edges have none.
+    pub(super) oblique: Sums,
+    /// Level and tilted thin lines.
+    pub(super) ridges: [Field; 2],
+    /// Means of 3 x 3 cells of `open`, `closed` and `residual`.
+    pub(super) smooth: [Field; 3],
+}
+
+impl<'a> Planes<'a> {
+    pub(super) fn of(scene: &'a Scene, residual: &Field) -> Self {
+        let open = &scene.with_gaps;
+        let sums = [open, &scene.mass, residual].map(Sums::of);
+        let around = |column, row| Window::at((column, row), (1, 1)).grown(1, open);
+        let smooth = sums
+            .each_ref()
+            .map(|sums| open.with(|column, row| sums.mean(&around(column, row))));
+        let opened = smooth[1].opened_along(scene.cells((HALF_OPENING_MM, 0.0)).0);
+        let gradient = |along: usize, down: usize| {
+            Sums::of(&open.with(|column, row| {
+                let after = open.at((column + along).min(open.columns - 1), (row + down).min(open.rows - 1));
+                (after - open.at(column.saturating_sub(along), row.saturating_sub(down))).abs()
+            }))
+        };
+        let [open_sums, closed, residual_sums] = sums;
+        Self {
+            scene,
+            open: open_sums,
+            closed,
+            residual: residual_sums,
+            residual_size: Sums::of(&open.with(|column, row| residual.at(column, row).abs())),
+            top_hat: Sums::of(&open.with(|column, row| smooth[1].at(column, row) - opened.at(column, row))),
+            gradients: [gradient(1, 0), gradient(0, 1)],
+            oblique: Sums::of(&open.with(|column, row| {
+                let (right, below) = ((column + 2).min(open.columns - 1), (row + 2).min(open.rows - 1));
+                let at = |column, row| scene.mass.at(column, row);
+                (at(column, row) - at(right, row) - at(column, below) + at(right, below)).abs()
+            })),
+            ridges: ridges(scene),
+            smooth,
+        }
+    }
+}
+
+/// Means of a window and of the eight blocks around it, as `[left, middle, right][above, middle, below]`.
+#[derive(Clone, Copy)]
+pub(super) struct Blocks(pub(super) [[f32; 3]; 3]);
+
+impl Blocks {
+    /// The blocks lie `gap` cells away and are `depth` cells deep. One outside the field is replaced by its opposite.
+    pub(super) fn of(sums: &Sums, window: &Window, gap: usize, depth: (usize, usize)) -> Self {
+        let (columns, rows) = sums.size();
+        let (across, bands) = (
+            thirds(&window.columns, gap, depth.0, columns),
+            thirds(&window.rows, gap, depth.1, rows),
+        );
+        let mut means = [[0.0; 3]; 3];
+        for (means, &(left, right)) in means.iter_mut().zip(&across) {
+            let (before, through) = (sums.before(left), sums.before(right));
+            for (mean, &(top, bottom)) in means.iter_mut().zip(&bands) {
+                let sum = through[bottom] - through[top] - before[bottom] + before[top];
+                *mean = sum as f32 / ((right - left) * (bottom - top)) as i32 as f32;
+            }
+        }
+        Self(means)
+    }
+
+    #[inline]
+    pub(super) fn inside(&self) -> f32 {
+        self.0[1][1]
+    }
+
+    /// The mean of the four blocks at its sides.
+    #[inline]
+    pub(super) fn around(&self) -> f32 {
+        0.25 * (self.0[0][1] + self.0[2][1] + self.0[1][0] + self.0[1][2])
+    }
+
+    /// Contrast against the thicker and the thinner neighbour in its rows, and against those above and below.
+    #[inline]
+    pub(super) fn contrasts(&self) -> [f32; 4] {
+        let [[_, left, _], [above, inside, below], [_, right, _]] = self.0;
+        [
+            inside - left.max(right),
+            inside - left.min(right),
+            inside - above,
+            inside - below,
+        ]
+    }
+
+    /// Contrast that no sum of a row profile and a column profile explains, towards each corner: rails, layers, gaps and
+    /// the slope of the fan beam all cancel. Upper corners first, the lesser of each pair first.
+    #[inline]
+    pub(super) fn corners(&self) -> [f32; 4] {
+        let towards = |side: usize, end: usize| self.0[1][1] - self.0[side][1] - self.0[1][end] + self.0[side][end];
+        let [a, b, c, d] = [towards(0, 0), towards(2, 0), towards(0, 2), towards(2, 2)];
+        [a.min(b), a.max(b), c.min(d), c.max(d)]
+    }
+}
+
+/// Start and end of the blocks before a range, of the range, and of the block after it.
+#[inline(always)]
+fn thirds(range: &Range<usize>, gap: usize, depth: usize, end: usize) -> [(usize, usize); 3] {
+    let before = (range.start.saturating_sub(gap + depth), range.start.saturating_sub(gap));
+    let after = ((range.end + gap).min(end), (range.end + gap + depth).min(end));
+    let own = (range.start, range.end);
+    match (before.0 < before.1, after.0 < after.1) {
+        (true, true) => [before, own, after],
+        (false, true) => [after, own, after],
+        (true, false) => [before, own, before],
+        (false, false) => [own; 3],
+    }
+}
+
+/// Thin lines, as of a tilted bar: the mean height above the rows on both sides, along level lines and along the best tilted one.
+fn ridges(scene: &Scene) -> [Field; 2] {
+    let (mass, (half, across)) = (&scene.mass, scene.cells(RIDGE_MM));
+    let (last_column, last_row) = (mass.columns - 1, mass.rows - 1);
+    let raised = mass.with(|column, row| {
+        let sides = mass
+            .at(column, row.saturating_sub(across))
+            .max(mass.at(column, (row + across).min(last_row)));
+        (mass.at(column, row) - sides).clamp(-RIDGE_MAX, RIDGE_MAX)
+    });
+    let along = |slope: f32| {
+        let mut sums = mass.with(|_, _| 0.0);
+        for step in 0..=2 * half {
+            let lift = (slope * (step as f32 - half as f32)).round() as isize;
+            let (own, other) = (
+                lift.min(0).unsigned_abs().min(last_row),
+                lift.max(0).unsigned_abs().min(last_row),
+            );
+            for (column, sums) in sums.values.chunks_mut(mass.rows).enumerate() {
+                let raised = raised.column((column + step).saturating_sub(half).min(last_column));
+                for (sum, raised) in sums[own..].iter_mut().zip(&raised[other..]) {
+                    *sum += raised;
+                }
+            }
+        }
+        sums.values.iter_mut().for_each(|sum| *sum /= (2 * half + 1) as f32);
+        sums
+    };
+    let (level, mut tilted) = (along(0.0), along(SLOPES[0]));
+    for other in SLOPES[1..].iter().map(|slope| along(*slope)) {
+        for (best, other) in tilted.values.iter_mut().zip(other.values) {
+            *best = best.max(other);
+        }
+    }
+    [level, tilted]
+}

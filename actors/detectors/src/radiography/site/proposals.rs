@@ -1,0 +1,161 @@
+//! Region proposals: the windows of each size that stand out most from the clutter at their height.
+//!
+//! Nothing here is trained. A fixed number of windows goes on to the classifier, so the examples of a scan are small and
+//! include all its hard negatives.
+
+use super::planes::{Blocks, Planes};
+use crate::radiography::anomaly::field::{Field, Window, quantile};
+
+/// Width and height of the windows, millimetres.
+pub(super) const SIZES_MM: [(f64, f64); 10] = [
+    (110.0, 110.0),
+    (210.0, 180.0),
+    (330.0, 70.0),
+    (660.0, 100.0),
+    (120.0, 450.0),
+    (360.0, 270.0),
+    (570.0, 330.0),
+    (390.0, 720.0),
+    (840.0, 540.0),
+    (1_260.0, 750.0),
+];
+/// Ways to measure how a window stands out.
+pub(super) const MEASURES: usize = 4;
+/// Windows that are proposed for each size and measure.
+const PROPOSED: usize = 12;
+/// Clutter is this quantile of the size of a measure, and no less than the floor, g/cm².
+const CLUTTER: (f32, f32) = (0.75, 0.7);
+/// Less salience is not worth a proposal.
+const SALIENT: f32 = 0.3;
+/// A rival lies at least this far beyond a window, millimetres: what is nearer may be the same object.
+const APART_MM: f64 = 450.0;
+
+/// Every window of one size, on a grid of positions.
+pub(super) struct Sweep {
+    pub(super) size: (usize, usize),
+    stride: (usize, usize),
+    /// Grid columns to the nearest rival.
+    apart: usize,
+    measures: [Measure; MEASURES],
+}
+
+/// One measure of all windows of a sweep.
+struct Measure {
+    /// g/cm².
+    contrast: Field,
+    /// By row of the grid.
+    clutter: Vec<f32>,
+    /// The highest signal-to-clutter ratios, by grid column and row, the highest first.
+    peaks: Vec<(f32, (usize, usize))>,
+}
+
+impl Measure {
+    fn of(contrast: Field) -> Self {
+        let clutter_at = |row: usize| {
+            let sizes = (0..contrast.columns).map(|column| contrast.at(column, row).abs());
+            quantile(&mut sizes.collect::<Vec<_>>(), CLUTTER.0) + CLUTTER.1
+        };
+        let clutter: Vec<f32> = (0..contrast.rows).map(clutter_at).collect();
+        // The root is a compromise: busy rows must neither take all proposals nor get none.
+        let salience = contrast.with(|column, row| contrast.at(column, row) / clutter[row].sqrt());
+        let is_peak = |&(column, row): &(usize, usize)| {
+            let own = salience.at(column, row);
+            let near = || Window::at((column, row), (1, 1)).grown(1, &salience).cells();
+            own > SALIENT && near().all(|(column, row)| salience.at(column, row) <= own)
+        };
+        let found = salience.whole().cells().filter(is_peak);
+        let mut found: Vec<_> = found.map(|at| (salience.at(at.0, at.1), at)).collect();
+        found.sort_by(|a, b| b.0.total_cmp(&a.0));
+        let mut peaks: Vec<(f32, (usize, usize))> = Vec::new();
+        for (value, at) in found {
+            let overlaps = |(_, known): &(f32, (usize, usize))| known.0.abs_diff(at.0).max(known.1.abs_diff(at.1)) < 3;
+            if peaks.len() == PROPOSED {
+                break;
+            }
+            if !peaks.iter().any(overlaps) {
+                peaks.push((value, at));
+            }
+        }
+        Self {
+            contrast,
+            clutter,
+            peaks,
+        }
+    }
+}
+
+impl Sweep {
+    /// None if the window does not fit into the cargo space.
+    pub(super) fn of(planes: &Planes<'_>, size_mm: (f64, f64)) -> Option<Self> {
+        let (scene, size) = (planes.scene, planes.scene.cells(size_mm));
+        let stride = ((size.0 / 4).max(2), (size.1 / 4).max(1));
+        let columns = scene.mass.columns.checked_sub(size.0)? / stride.0 + 1;
+        let rows = scene.mass.rows.checked_sub(size.1)? / stride.1 + 1;
+        let mut values: [Vec<f32>; MEASURES] = Default::default();
+        for (column, row) in Window::at((0, 0), (columns, rows)).cells() {
+            let window = Window::at((column * stride.0, row * stride.1), size);
+            let blocks = Blocks::of(&planes.closed, &window, 1, depth(size));
+            let [beside, other_side, above, below] = blocks.contrasts();
+            let middle = (window.columns.start + size.0 / 2, window.rows.start + size.1 / 2);
+            let measured = [
+                // A bar is long, and seldom level.
+                if size.0 > 3 * size.1 {
+                    planes.ridges[1].at(middle.0, middle.1)
+                } else {
+                    beside
+                },
+                planes.residual.mean(&window),
+                0.5 * (beside + other_side).min(above + below),
+                0.25 * blocks.corners().iter().sum::<f32>(),
+            ];
+            values.iter_mut().zip(measured).for_each(|(all, one)| all.push(one));
+        }
+        Some(Self {
+            size,
+            stride,
+            apart: (size.0 + scene.cells((APART_MM, 0.0)).0).div_ceil(stride.0),
+            measures: values.map(|values| Measure::of(Field { columns, rows, values })),
+        })
+    }
+
+    /// The grid positions of the proposed windows.
+    pub(super) fn proposed(&self) -> Vec<(usize, usize)> {
+        let peaks = self.measures.iter().flat_map(|measure| &measure.peaks);
+        let mut positions: Vec<(usize, usize)> = peaks.map(|(_, at)| *at).collect();
+        positions.sort_unstable();
+        positions.dedup();
+        positions
+    }
+
+    pub(super) fn window(&self, (column, row): (usize, usize)) -> Window {
+        Window::at((column * self.stride.0, row * self.stride.1), self.size)
+    }
+
+    /// For each measure: the contrast of a window against the clutter at its height, against its best rival at that height,
+    /// and against the third-best peak anywhere else. Honest structure repeats; a hidden object has no rival.
+    pub(super) fn standing(&self, (column, row): (usize, usize)) -> impl Iterator<Item = f32> {
+        self.measures.iter().flat_map(move |measure| {
+            let Measure { contrast, clutter, .. } = measure;
+            let own = contrast.at(column, row);
+            let rows = row.saturating_sub(1)..(row + 2).min(contrast.rows);
+            let far = |other: &usize| other.abs_diff(column) >= self.apart;
+            let rivals = (0..contrast.columns).filter(far);
+            let rival = rivals.fold(0.0, |best: f32, other| {
+                let near = &contrast.column(other)[rows.clone()];
+                near.iter().copied().fold(best, f32::max)
+            });
+            let third = measure.peaks.iter().filter(|(_, at)| far(&at.0)).nth(2);
+            let third = third.map_or(0.0, |(salience, _)| *salience);
+            [
+                own / clutter[row],
+                own / (rival + CLUTTER.1),
+                own / clutter[row].sqrt() / (third + CLUTTER.1),
+            ]
+        })
+    }
+}
+
+/// How deep the blocks around a window are, in cells.
+pub(super) fn depth((width, height): (usize, usize)) -> (usize, usize) {
+    ((width / 2).clamp(3, 8), (height / 2).clamp(2, 6))
+}
