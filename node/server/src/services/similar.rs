@@ -1,5 +1,7 @@
 //! Cases that are like another one, and what officers decided about them.
 
+mod scans;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -14,6 +16,7 @@ use portcullis_wire::inspection::{InspectionView, encode_inspection};
 use portcullis_wire::vocabulary::{encode_family, encode_modality};
 use tonic::Status;
 
+use self::scans::SimilarScans;
 use super::cases;
 use super::search::Queries;
 
@@ -79,26 +82,28 @@ impl Queries {
             0 => USUAL,
             limit => limit.min(MOST),
         };
-        let own = match view.ledger.inspection(no) {
-            Some(open) => Traits::of(view, open),
+        let describe = |case: &Inspection| (Traits::of(view, case), SimilarScans::to(case, limit as usize));
+        let (own, scans) = match view.ledger.inspection(no) {
+            Some(open) => describe(open),
             None => match self.core.closed(view, no).await? {
-                Some((closed, _)) => Traits::of(view, &closed),
+                Some((closed, _)) => describe(&closed),
                 None => return Err(super::inspections::unknown(no)),
             },
         };
         let now = self.core.now(&view.ledger);
         let shared_view = Arc::clone(view);
-        let start = (pb::ListSimilarCasesResponse::default(), Vec::new());
-        let (mut response, mut found) = self
+        let start = (pb::ListSimilarCasesResponse::default(), Vec::new(), scans);
+        let (mut response, mut found, scans) = self
             .fold_concluded(
                 view,
                 LOOKED_THROUGH,
                 start,
-                move |(response, found), case, conclusion| {
+                move |(response, found, scans), case, conclusion| {
                     if case.is_simulated() {
                         return;
                     }
                     response.containers += 1;
+                    scans.offer(case, now);
                     if case.no == no || conclusion.verdict.tier == Tier::Release || case.adjudications.is_empty() {
                         return;
                     }
@@ -112,6 +117,7 @@ impl Queries {
         found.sort_by_key(|(weight, no, _)| std::cmp::Reverse((*weight, *no)));
         found.truncate(limit as usize);
         response.cases = found.into_iter().map(|(_, _, case)| case).collect();
+        scans.fill(&mut response);
         Ok(response)
     }
 }

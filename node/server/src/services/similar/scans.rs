@@ -1,0 +1,101 @@
+//! The containers whose X-ray image looks most like a given one.
+
+use portcullis_detectors::radiography::{Signature, declared_heading};
+use portcullis_domain::id::{InspectionNo, Timestamp};
+use portcullis_domain::inspection::Inspection;
+use portcullis_proto::v1 as pb;
+use portcullis_wire::inspection::{InspectionView, encode_inspection};
+
+use crate::services::cases;
+
+/// The best matches so far, among all containers and among those of the same HS heading.
+pub(super) struct SimilarScans {
+    no: InspectionNo,
+    signature: Option<Signature>,
+    heading: Option<u16>,
+    all: Best<pb::SimilarScan>,
+    of_heading: Best<pb::SimilarScan>,
+}
+
+/// The few items with the highest rank.
+struct Best<T> {
+    limit: usize,
+    /// The highest first.
+    items: Vec<((u32, InspectionNo), T)>,
+}
+
+impl<T> Best<T> {
+    fn new(limit: usize) -> Self {
+        let items = Vec::new();
+        Self { limit, items }
+    }
+
+    /// The item is made only if it is among the best.
+    fn offer(&mut self, rank: (u32, InspectionNo), make: impl FnOnce() -> T) {
+        let at = self.items.partition_point(|(known, _)| *known > rank);
+        if at < self.limit {
+            self.items.insert(at, (rank, make()));
+            self.items.truncate(self.limit);
+        }
+    }
+
+    fn into_list(self) -> Vec<T> {
+        self.items.into_iter().map(|(_, item)| item).collect()
+    }
+}
+
+/// Of the last side view that has one.
+fn signature(case: &Inspection) -> Option<Signature> {
+    let latest_first = case.evidence.iter().rev();
+    let noted = latest_first.flat_map(|recorded| &recorded.evidence.findings);
+    Signature::in_findings(noted.map(|noted| &noted.finding))
+}
+
+impl SimilarScans {
+    pub(super) fn to(case: &Inspection, limit: usize) -> Self {
+        Self {
+            no: case.no,
+            signature: signature(case),
+            heading: declared_heading(&case.manifest),
+            all: Best::new(limit),
+            of_heading: Best::new(limit),
+        }
+    }
+
+    pub(super) fn offer(&mut self, case: &Inspection, now: Timestamp) {
+        let own = self.signature.filter(|_| case.no != self.no);
+        let Some(similarity_permille) = own.and_then(|own| Some(own.similarity_permille(&signature(case)?))) else {
+            return;
+        };
+        let heading = declared_heading(&case.manifest);
+        let encode = || pb::SimilarScan {
+            inspection: Some(encode_inspection(case, None, InspectionView::Basic, now)),
+            goods: cases::goods(case),
+            heading: heading.map(|heading| format!("{heading:04}")).unwrap_or_default(),
+            similarity_permille,
+        };
+        self.all.offer((similarity_permille, case.no), encode);
+        if heading.is_some() && heading == self.heading {
+            self.of_heading.offer((similarity_permille, case.no), encode);
+        }
+    }
+
+    pub(super) fn fill(self, response: &mut pb::ListSimilarCasesResponse) {
+        response.scans = self.all.into_list();
+        response.scans_of_heading = self.of_heading.into_list();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_most_similar_are_kept_in_order_and_of_equals_the_newest() {
+        let mut best = Best::new(3);
+        for (no, similarity) in [(1, 400), (2, 900), (3, 100), (4, 400), (5, 700), (6, 50)] {
+            best.offer((similarity, InspectionNo(no)), || no);
+        }
+        assert_eq!(best.into_list(), [2, 5, 4]);
+    }
+}
