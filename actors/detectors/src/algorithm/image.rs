@@ -1,0 +1,140 @@
+//! The strips of a pass as one row-major image.
+
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::reading::{EnergyImage, ImageStrip, TRANSMISSION_FULL};
+
+use crate::radiography::{Corners, RadiographyInterpreter, View};
+
+/// The most pixels of an image, over all energies. A lane accepts fewer from one sensor.
+pub const PIXELS_MAX: usize = 32 << 20;
+
+/// A whole transmission image.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Image {
+    /// Columns, numbered as in the strips.
+    pub columns: usize,
+    /// Rows, top first.
+    pub rows: usize,
+    /// Beam energy of each channel in keV, lowest first.
+    pub energies_kev: Vec<u32>,
+    /// Column and row pitch in micrometres.
+    pub pitch_um: [u32; 2],
+    /// Indexed by energy, row and column. 0 is dark or missing, and [`TRANSMISSION_FULL`] is open beam.
+    pub pixels: Vec<u16>,
+    /// Column, row, width and height of each container that was located.
+    pub containers: Vec<[u32; 4]>,
+    /// From where it was taken.
+    pub view: View,
+    /// The front of the container is at its first column.
+    pub front_at_left: bool,
+}
+
+impl Image {
+    /// Joins strips in any order and applies their dark and air references. Of a repeated column the first counts.
+    ///
+    /// # Errors
+    /// When there is no strip, the strips do not fit together, or the image has more than [`PIXELS_MAX`] pixels.
+    pub fn of(strips: &[&ImageStrip], view: View, manifest: &Manifest) -> Result<Self, String> {
+        let first = strips.first().ok_or("the scanner sent no image")?;
+        let geometry = |strip: &ImageStrip| (strip.height, strip.column_um, strip.row_um, strip.energies.len());
+        if let Some(odd) = strips
+            .iter()
+            .find(|strip| geometry(strip) != geometry(first) || !is_complete(strip))
+        {
+            return Err(format!(
+                "the strip at column {} is malformed or does not match the first strip",
+                odd.first_column
+            ));
+        }
+        let end = |strip: &&ImageStrip| strip.first_column as usize + strip.width as usize;
+        let (columns, rows) = (strips.iter().map(end).max().unwrap_or(0), first.height as usize);
+        let size = columns.saturating_mul(rows).saturating_mul(first.energies.len());
+        if size > PIXELS_MAX {
+            return Err(format!("the image has {size} pixels; the limit is {PIXELS_MAX}"));
+        }
+        let mut pixels = vec![0; size];
+        for strip in strips.iter().rev() {
+            for (energy, channel) in strip.energies.iter().zip(pixels.chunks_exact_mut(columns * rows)) {
+                for (column, raw) in (strip.first_column as usize..).zip(energy.pixels.chunks_exact(rows)) {
+                    for (row, raw) in raw.iter().enumerate() {
+                        channel[row * columns + column] = corrected(energy, row, *raw);
+                    }
+                }
+            }
+        }
+        let mut locating = RadiographyInterpreter::seen_from(view);
+        for strip in strips {
+            locating.push_strip(strip);
+        }
+        locating.finish();
+        let outline = locating.outline(manifest);
+        Ok(Self {
+            columns,
+            rows,
+            energies_kev: first.energies.iter().map(|energy| energy.endpoint_kev).collect(),
+            pitch_um: [first.column_um, first.row_um],
+            pixels,
+            containers: outline.iter().flat_map(|one| &one.boxes).map(bounds).collect(),
+            view,
+            front_at_left: outline.is_none_or(|one| one.front_at_left),
+        })
+    }
+
+    /// Size and position of a rectangle, in the words of every finding about an image. Distances count from the image's edges if
+    /// no container was located.
+    pub(super) fn place(&self, [column, row, width, height]: [u32; 4]) -> String {
+        let (right, bottom) = (column.saturating_add(width), row.saturating_add(height));
+        let holding = self
+            .containers
+            .iter()
+            .find(|one| column.midpoint(right) < one[0] + one[2]);
+        let whole = [0, 0, self.columns as u32, 0];
+        let [first, roof, length, _] = *holding.or(self.containers.last()).unwrap_or(&whole);
+        let from_front = match self.front_at_left {
+            true => column.saturating_sub(first),
+            false => (first + length).saturating_sub(right),
+        };
+        let metres = |pixels: u32, axis: usize| f64::from(pixels) * f64::from(self.pitch_um[axis]) / 1e6;
+        let rows_from = match self.view {
+            View::Side => "below the roof",
+            View::Above => "from the left wall",
+        };
+        format!(
+            "{:.2} x {:.2} m at {:.2} m from the front, {:.2} m {rows_from} (pixels {column},{row} to {right},{bottom})",
+            metres(width, 0),
+            metres(height, 1),
+            metres(from_front, 0),
+            metres(row.saturating_sub(roof), 1),
+        )
+    }
+}
+
+fn is_complete(strip: &ImageStrip) -> bool {
+    let rows = strip.height as usize;
+    let complete = |energy: &EnergyImage| {
+        let mut references = energy.references.iter();
+        energy.pixels.len() == strip.width as usize * rows
+            && references.all(|references| references.dark.len() == rows && references.air.len() == rows)
+    };
+    strip.width > 0 && rows > 0 && !strip.energies.is_empty() && strip.energies.iter().all(complete)
+}
+
+fn corrected(energy: &EnergyImage, row: usize, raw: u16) -> u16 {
+    let Some(references) = &energy.references else {
+        return raw;
+    };
+    let dark = references.dark[row];
+    let signal = u32::from(raw.saturating_sub(dark)) * u32::from(TRANSMISSION_FULL);
+    let level = signal.checked_div(references.air[row].saturating_sub(dark).into());
+    level.map_or(0, |level| u16::try_from(level).unwrap_or(u16::MAX))
+}
+
+fn bounds(corners: &Corners) -> [u32; 4] {
+    let range = |values: [u32; 4]| {
+        let low = values.into_iter().min().unwrap_or(0);
+        (low, values.into_iter().max().unwrap_or(0) - low)
+    };
+    let (column, width) = range(corners.map(|corner| corner.0));
+    let (row, height) = range(corners.map(|corner| corner.1));
+    [column, row, width, height]
+}

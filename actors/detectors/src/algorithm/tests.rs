@@ -1,0 +1,153 @@
+use portcullis_domain::evidence::ReadingRange;
+use portcullis_domain::explanation::Place;
+use portcullis_domain::id::{DeviceId, Digest, Timestamp};
+use portcullis_domain::reading::{EnergyImage, References};
+
+use super::*;
+
+fn strip(first_column: u32, pixels: &[u16]) -> ImageStrip {
+    ImageStrip {
+        first_column,
+        width: pixels.len() as u32 / 2,
+        height: 2,
+        column_um: 10_000,
+        row_um: 20_000,
+        energies: vec![EnergyImage {
+            endpoint_kev: 6_000,
+            references: None,
+            pixels: pixels.to_vec(),
+        }],
+        ..ImageStrip::default()
+    }
+}
+
+fn image(strips: &[ImageStrip]) -> Result<Image, String> {
+    Image::of(&Vec::from_iter(strips), View::Side, &Manifest::default())
+}
+
+fn algorithm() -> Algorithm {
+    Algorithm {
+        kind: Modality::Custom("net".parse().unwrap()),
+        model: "cargo:7".parse().unwrap(),
+        input: Modality::Radiography,
+    }
+}
+
+fn sensor(modality: Modality, ability: Ability) -> Evidence {
+    let sample = SampleNo(9);
+    Evidence {
+        modality,
+        readings: Some(ReadingRange {
+            device: DeviceId::new("sensor-1").unwrap(),
+            boot: 1,
+            first: 1,
+            last: 9,
+        }),
+        digest: Digest::of(b"readings"),
+        interpreter: "own/1".to_owned(),
+        score: None,
+        captured_at: Timestamp(5),
+        findings: vec![Noted {
+            sample,
+            finding: Finding::new(FindingCode::ReadingGap, "sequence", "4 is missing"),
+        }],
+        steps: vec![Step {
+            sample,
+            ability,
+            weights: Weights::ZERO,
+        }],
+    }
+}
+
+#[test]
+fn strips_in_any_order_become_rows_with_missing_columns_dark_and_references_applied() {
+    let mut raw = strip(3, &[600, 100]);
+    raw.energies[0].references = Some(References {
+        dark: vec![100, 100],
+        air: vec![1_100, 100],
+    });
+    let joined = image(&[raw, strip(0, &[1, 2, 3, 4]), strip(1, &[9, 9])]).unwrap();
+    assert_eq!((joined.columns, joined.rows), (4, 2));
+    assert_eq!(joined.pixels, [1, 3, 0, 30_000, 2, 4, 0, 0]);
+}
+
+#[test]
+fn strips_that_make_no_image_are_refused_before_memory_is_taken() {
+    let taller = ImageStrip {
+        height: 4,
+        width: 1,
+        ..strip(1, &[1; 4])
+    };
+    assert!(image(&[]).unwrap_err().contains("no image"));
+    assert!(image(&[strip(0, &[1, 2]), taller]).unwrap_err().contains("column 1"));
+    assert!(image(&[strip(0, &[1, 2, 3])]).unwrap_err().contains("malformed"));
+    assert!(image(&[strip(u32::MAX, &[1, 2])]).unwrap_err().contains("limit"));
+}
+
+#[test]
+fn a_result_records_the_raw_score_and_regions_that_the_case_can_place() {
+    let input = Input::Image(Image {
+        containers: vec![[100, 10, 1_200, 130]],
+        front_at_left: false,
+        ..image(&[strip(0, &[1, 2])]).unwrap()
+    });
+    let output = Output {
+        score: 1.25,
+        regions: vec![Region {
+            bounds: [1_000, 60, 40, 15],
+            score: 0.5,
+        }],
+    };
+    let imager = sensor(Modality::Radiography, Ability::Degraded);
+    let evidence = algorithm().evidence(&imager, Ok((&input, output)));
+    evidence.check().unwrap();
+    assert_eq!(
+        (evidence.score, &*evidence.interpreter),
+        (Some(Score(1_250_000)), "cargo/7")
+    );
+    assert_eq!((&evidence.readings, evidence.digest), (&imager.readings, imager.digest));
+    assert_eq!(evidence.total().unwrap().ability, Ability::Degraded);
+    let place = Place::of(&evidence.findings[1].finding.detail).unwrap();
+    assert_eq!(place.pixels, Some([1_000, 60, 40, 15]));
+    assert_eq!((place.from_front_mm, place.below_roof_mm), (2_600, 1_000));
+    assert_eq!((place.width_mm, place.height_mm), (400, 300));
+}
+
+#[test]
+fn a_failure_or_an_impossible_score_could_not_see_and_names_its_cause() {
+    let input = Input::Readings(vec![vec![1]]);
+    let scored = |score| {
+        let regions = Vec::new();
+        Ok((&input, Output { score, regions }))
+    };
+    for (result, cause) in [
+        (Err(Cause::Timeout.because("late\x1b[2J")), "timeout"),
+        (scored(f64::NAN), "bad_output"),
+        (scored(-1e300), "bad_output"),
+    ] {
+        let evidence = algorithm().evidence(&sensor(Modality::Radiography, Ability::Clear), result);
+        evidence.check().unwrap();
+        assert_eq!(
+            (evidence.score, evidence.total().unwrap().ability),
+            (None, Ability::Shielded)
+        );
+        let finding = &evidence.findings[0].finding;
+        assert_eq!((finding.code, &*finding.field), (FindingCode::AlgorithmFailed, cause));
+        assert!(finding.detail.starts_with("cargo:7: ") && !finding.detail.contains('\x1b'));
+    }
+}
+
+#[test]
+fn evidence_of_opaque_readings_replaces_the_sensors_own_and_that_of_an_image_joins_it() {
+    let failed = |own: &Evidence| algorithm().evidence(own, Err(Cause::Timeout.because("late")));
+    for (modality, pieces, findings) in [(algorithm().kind, 1, 2), (Modality::Radiography, 2, 1)] {
+        let mut evidence = vec![sensor(modality, Ability::Clear)];
+        let scored = vec![failed(&evidence[0])];
+        merge(&mut evidence, scored);
+        let last = evidence.last().unwrap();
+        assert_eq!(
+            (evidence.len(), last.findings.len(), &*last.interpreter),
+            (pieces, findings, "cargo/7")
+        );
+    }
+}

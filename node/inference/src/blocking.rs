@@ -1,0 +1,78 @@
+//! A client for offline commands, which score files on threads of their own.
+
+use std::sync::mpsc;
+
+use portcullis_detectors::algorithm::{Cause, Failure, Input, Model, Output, Scorer};
+use tokio::runtime::{Builder, Runtime};
+
+use crate::client::{Client, Settings, SettingsError};
+
+/// A [`Client`] with its own runtime. It may be created, called and dropped on any thread.
+#[derive(Debug)]
+pub struct Blocking {
+    client: Client,
+    /// None only while it is dropped.
+    runtime: Option<Runtime>,
+}
+
+impl Blocking {
+    /// As [`Client::new`].
+    ///
+    /// # Errors
+    /// When the settings are unusable, or no thread can be started.
+    pub fn new(settings: Settings) -> Result<Self, SettingsError> {
+        let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
+        let client = {
+            let _inside = runtime.enter();
+            Client::new(settings)
+        };
+        match client {
+            Ok(client) => Ok(Self {
+                client,
+                runtime: Some(runtime),
+            }),
+            Err(error) => {
+                runtime.shutdown_background();
+                Err(error)
+            }
+        }
+    }
+
+    /// As [`Client::ready`].
+    ///
+    /// # Errors
+    /// When this version of the model cannot be used now.
+    pub fn ready(&self, model: &Model) -> Result<(), Failure> {
+        let (client, model) = (self.client.clone(), model.clone());
+        self.wait(async move { client.ready(&model).await })
+    }
+
+    fn wait<T: Send + 'static>(
+        &self,
+        work: impl Future<Output = Result<T, Failure>> + Send + 'static,
+    ) -> Result<T, Failure> {
+        let (done, result) = mpsc::channel();
+        self.runtime
+            .as_ref()
+            .map(move |runtime| runtime.spawn(async move { done.send(work.await).is_ok() }));
+        result
+            .recv()
+            .unwrap_or_else(|_| Err(Cause::Unreachable.because("the client has stopped")))
+    }
+}
+
+impl Scorer for Blocking {
+    fn score(&self, model: &Model, input: &Input) -> Result<Output, Failure> {
+        let (client, model, input) = (self.client.clone(), model.clone(), input.clone());
+        self.wait(async move { client.infer(&model, &input).await })
+    }
+}
+
+impl Drop for Blocking {
+    fn drop(&mut self) {
+        // Dropping a runtime blocks, which panics inside another runtime.
+        if let Some(runtime) = self.runtime.take() {
+            runtime.shutdown_background();
+        }
+    }
+}

@@ -1,0 +1,279 @@
+//! The connection to one model server.
+
+use std::error::Error;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hyper_util::rt::TokioIo;
+use portcullis_detectors::algorithm::{Cause, Failure, Input, Model, Output};
+use portcullis_identity::FileError;
+use portcullis_identity::files::read_secret;
+use portcullis_identity::web::Web;
+use prost::Message;
+use tokio::sync::Semaphore;
+use tonic::client::Grpc;
+use tonic::codegen::http::Uri;
+use tonic::codegen::http::uri::PathAndQuery;
+use tonic::metadata::AsciiMetadataValue;
+use tonic::transport::{Channel, Endpoint};
+use tonic::{Code, Request, Status};
+use tonic_prost::ProstCodec;
+
+use crate::protocol::{self, ModelMetadataResponse, ModelRequest, ReadyResponse};
+use crate::tensors;
+
+/// The largest response, in bytes. It leaves room for outputs that are not read, such as a heat map.
+const RESPONSE_BYTES_MAX: usize = 16 << 20;
+/// Requests that may wait for each one that may run.
+const WAITING_PER_SLOT: usize = 16;
+
+/// How to reach a model server.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Settings {
+    /// `http://HOST:PORT` or `https://HOST:PORT` of its gRPC port.
+    pub url: String,
+    /// PEM file with the CA certificates that verify it; by default the system trust store.
+    pub authorities: Option<PathBuf>,
+    /// File with a bearer token. It is read for each request, so the token can be rotated.
+    pub token_file: Option<PathBuf>,
+    /// Deadline of one inference, including the wait for a free slot.
+    pub timeout: Duration,
+    /// Requests in flight.
+    pub concurrency: usize,
+}
+
+/// Why settings cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum SettingsError {
+    /// The URL is malformed.
+    #[error("`{0}` is not the URL of a model server; expected http://HOST:PORT or https://HOST:PORT of its gRPC port")]
+    Url(String),
+    /// A CA file would have no effect.
+    #[error("a CA file needs an https:// URL, but the model server is `{0}`")]
+    NotEncrypted(String),
+    /// A token would cross the network in clear text.
+    #[error("a token is sent only over https:// or to this machine, but the model server is `{0}`")]
+    TokenExposed(String),
+    /// The CA file or the token file is unusable.
+    #[error(transparent)]
+    File(#[from] FileError),
+    /// The runtime of a blocking client could not be started.
+    #[error("cannot start the client of the model server: {0}")]
+    Runtime(#[from] std::io::Error),
+}
+
+/// A client of one model server. It connects on first use and reconnects after a failure. Clones share the connection.
+#[derive(Debug, Clone)]
+pub struct Client {
+    settings: Arc<Settings>,
+    channel: Channel,
+    running: Arc<Semaphore>,
+    admitted: Arc<Semaphore>,
+}
+
+impl Settings {
+    /// The system trust store, no token, 10 seconds, and 4 requests in flight.
+    pub fn new(url: impl Into<String>) -> Self {
+        Self {
+            url: url.into(),
+            authorities: None,
+            token_file: None,
+            timeout: Duration::from_secs(10),
+            concurrency: 4,
+        }
+    }
+
+    fn token(&self) -> Result<Option<AsciiMetadataValue>, FileError> {
+        let Some(path) = &self.token_file else {
+            return Ok(None);
+        };
+        let mut value =
+            AsciiMetadataValue::try_from(format!("Bearer {}", read_secret(path)?)).map_err(|_| FileError {
+                path: path.clone(),
+                why: "the token has characters that a header cannot carry".to_owned(),
+            })?;
+        value.set_sensitive(true);
+        Ok(Some(value))
+    }
+
+    fn channel(&self) -> Result<Channel, SettingsError> {
+        let malformed = || SettingsError::Url(self.url.clone());
+        let uri: Uri = self.url.parse().map_err(|_| malformed())?;
+        let authority = uri.authority().filter(|one| !one.as_str().contains('@'));
+        let authority = authority.filter(|_| uri.path_and_query().is_none_or(|path| path == "/"));
+        let authority = authority.ok_or_else(malformed)?;
+        let host = authority.host().trim_matches(['[', ']']).to_owned();
+        // Pings replace a connection whose peer vanished without closing it.
+        let endpoint = Endpoint::from_shared(format!("http://{authority}"))
+            .map_err(|_| malformed())?
+            .connect_timeout(self.timeout)
+            .http2_keep_alive_interval(Duration::from_secs(300));
+        match uri.scheme_str() {
+            Some("http") if self.authorities.is_some() => Err(SettingsError::NotEncrypted(self.url.clone())),
+            Some("http") if self.token_file.is_some() && !is_loopback(&host) => {
+                Err(SettingsError::TokenExposed(self.url.clone()))
+            }
+            Some("http") => Ok(endpoint.connect_lazy()),
+            Some("https") => {
+                let web = Web::believing(self.authorities.as_deref())?.speaking_http2();
+                let port = authority.port_u16().unwrap_or(443);
+                let dial = tower::service_fn(move |_: Uri| {
+                    let (web, host) = (web.clone(), host.clone());
+                    async move { web.dial(&host, port).await.map(TokioIo::new) }
+                });
+                Ok(endpoint.origin(uri.clone()).connect_with_connector_lazy(dial))
+            }
+            _ => Err(malformed()),
+        }
+    }
+}
+
+fn is_loopback(host: &str) -> bool {
+    host == "localhost"
+        || host
+            .parse()
+            .is_ok_and(|address: std::net::IpAddr| address.is_loopback())
+}
+
+impl Client {
+    /// Checks the settings and their files. Needs a Tokio runtime, and does not connect yet.
+    ///
+    /// # Errors
+    /// When the URL, the CA file or the token file is unusable.
+    pub fn new(settings: Settings) -> Result<Self, SettingsError> {
+        let channel = settings.channel()?;
+        settings.token()?;
+        let slots = settings.concurrency.max(1);
+        Ok(Self {
+            channel,
+            running: Arc::new(Semaphore::new(slots)),
+            admitted: Arc::new(Semaphore::new(slots * (1 + WAITING_PER_SLOT))),
+            settings: Arc::new(settings),
+        })
+    }
+
+    /// Asks whether the server is ready, and has some version of each of these models.
+    ///
+    /// # Errors
+    /// When it is not or has not, or does not answer within the timeout.
+    pub async fn serves(&self, models: &[String]) -> Result<(), Failure> {
+        self.within_timeout(async {
+            for name in models {
+                let request = ModelRequest {
+                    name: name.clone(),
+                    ..ModelRequest::default()
+                };
+                let _: ModelMetadataResponse = self.call(protocol::MODEL_METADATA, request).await?;
+            }
+            let ReadyResponse { ready } = self.call(protocol::SERVER_READY, ()).await?;
+            ready
+                .then_some(())
+                .ok_or_else(|| Cause::ServerError.because("the server is not ready"))
+        })
+        .await
+    }
+
+    /// Asks whether this version of the model is loaded.
+    ///
+    /// # Errors
+    /// When it is not, or the server does not answer within the timeout.
+    pub async fn ready(&self, model: &Model) -> Result<(), Failure> {
+        self.within_timeout(async {
+            // Servers report an unknown model more clearly here than in ModelReady.
+            let _: ModelMetadataResponse = self.call(protocol::MODEL_METADATA, about(model)).await?;
+            let ReadyResponse { ready } = self.call(protocol::MODEL_READY, about(model)).await?;
+            ready
+                .then_some(())
+                .ok_or_else(|| Cause::ServerError.because("the model is not ready"))
+        })
+        .await
+    }
+
+    /// Has the model score an input. Returns within the timeout.
+    ///
+    /// # Errors
+    /// Whenever there is no valid result from this version of the model.
+    pub async fn infer(&self, model: &Model, input: &Input) -> Result<Output, Failure> {
+        let overloaded = || Cause::Overloaded.because("too many requests are waiting for the model server");
+        let _admitted = self.admitted.try_acquire().map_err(|_| overloaded())?;
+        self.within_timeout(Box::pin(async {
+            let _running = self.running.acquire().await.map_err(|_| overloaded())?;
+            // A retry is safe, and gets past a connection that a restarted server has closed.
+            match self.attempt(model, input).await {
+                Err(failure) if failure.cause == Cause::Unreachable => self.attempt(model, input).await,
+                result => result,
+            }
+        }))
+        .await
+    }
+
+    async fn attempt(&self, model: &Model, input: &Input) -> Result<Output, Failure> {
+        let metadata: ModelMetadataResponse = self.call(protocol::MODEL_METADATA, about(model)).await?;
+        let request = tensors::request(model, &metadata.inputs, input)?;
+        let response = self.call(protocol::MODEL_INFER, request).await?;
+        tensors::output(model, &response, input)
+    }
+
+    async fn within_timeout<T>(&self, work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+        let timeout = self.settings.timeout;
+        let late = |_| Cause::Timeout.because(format!("no response within {} ms", timeout.as_millis()));
+        tokio::time::timeout(timeout, work).await.map_err(late)?
+    }
+
+    async fn call<Q, A>(&self, method: &'static str, message: Q) -> Result<A, Failure>
+    where
+        Q: Message + 'static,
+        A: Message + Default + 'static,
+    {
+        let mut request = Request::new(message);
+        let token = self.settings.token();
+        if let Some(token) = token.map_err(|error| Cause::Unauthorized.because(error.to_string()))? {
+            request.metadata_mut().insert("authorization", token);
+        }
+        let mut grpc = Grpc::new(self.channel.clone()).max_decoding_message_size(RESPONSE_BYTES_MAX);
+        let ready = grpc.ready().await;
+        ready.map_err(|error| Cause::Unreachable.because(root_cause(&error)))?;
+        let response = grpc
+            .unary(request, PathAndQuery::from_static(method), ProstCodec::default())
+            .await;
+        response
+            .map(tonic::Response::into_inner)
+            .map_err(|status| failure(&status))
+    }
+}
+
+fn about(model: &Model) -> ModelRequest {
+    ModelRequest {
+        name: model.name.clone(),
+        version: model.version.clone(),
+    }
+}
+
+fn failure(status: &Status) -> Failure {
+    // Only a status that was made on this side has a source.
+    if let Some(source) = status.source() {
+        return Cause::Unreachable.because(format!(
+            "{}; check that the server runs, and that the URL has its gRPC port and scheme",
+            root_cause(source)
+        ));
+    }
+    let (cause, hint) = match status.code() {
+        Code::Unavailable => (Cause::Unreachable, ""),
+        Code::DeadlineExceeded => (Cause::Timeout, ""),
+        Code::Unauthenticated | Code::PermissionDenied => (Cause::Unauthorized, ""),
+        Code::NotFound => (Cause::WrongModel, ""),
+        Code::InvalidArgument => (Cause::BadInput, ""),
+        Code::OutOfRange => (Cause::BadOutput, ""),
+        Code::ResourceExhausted => (Cause::ServerError, "; check the server's message size limit"),
+        Code::Unimplemented => (Cause::ServerError, "; check that it speaks the Open Inference Protocol"),
+        _ => (Cause::ServerError, ""),
+    };
+    let message: String = status.message().chars().take(140).collect();
+    cause.because(format!("{message} ({:?}){hint}", status.code()))
+}
+
+fn root_cause(error: &(dyn Error + 'static)) -> String {
+    let causes = std::iter::successors(Some(error), |error| (*error).source());
+    causes.last().unwrap_or(error).to_string()
+}

@@ -1,0 +1,87 @@
+//! The fields of package `inference` that this client uses, with their numbers in the Open Inference Protocol v2.
+//!
+//! They are declared here and not in `proto/`, which is the API that nodes serve and list by reflection.
+
+use bytes::Bytes;
+
+pub(crate) const SERVER_READY: &str = "/inference.GRPCInferenceService/ServerReady";
+pub(crate) const MODEL_READY: &str = "/inference.GRPCInferenceService/ModelReady";
+pub(crate) const MODEL_METADATA: &str = "/inference.GRPCInferenceService/ModelMetadata";
+pub(crate) const MODEL_INFER: &str = "/inference.GRPCInferenceService/ModelInfer";
+
+/// `ModelReadyRequest` and `ModelMetadataRequest`.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct ModelRequest {
+    #[prost(string, tag = "1")]
+    pub(crate) name: String,
+    #[prost(string, tag = "2")]
+    pub(crate) version: String,
+}
+
+/// `ServerReadyResponse` and `ModelReadyResponse`.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct ReadyResponse {
+    #[prost(bool, tag = "1")]
+    pub(crate) ready: bool,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct ModelMetadataResponse {
+    #[prost(message, repeated, tag = "4")]
+    pub(crate) inputs: Vec<TensorMetadata>,
+}
+
+/// `TensorMetadata`, and `InferInputTensor` with raw contents.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct TensorMetadata {
+    #[prost(string, tag = "1")]
+    pub(crate) name: String,
+    #[prost(string, tag = "2")]
+    pub(crate) datatype: String,
+    #[prost(int64, repeated, tag = "3")]
+    pub(crate) shape: Vec<i64>,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct ModelInferRequest {
+    #[prost(string, tag = "1")]
+    pub(crate) model_name: String,
+    #[prost(string, tag = "2")]
+    pub(crate) model_version: String,
+    #[prost(message, repeated, tag = "5")]
+    pub(crate) inputs: Vec<TensorMetadata>,
+    #[prost(bytes = "bytes", repeated, tag = "7")]
+    pub(crate) raw_input_contents: Vec<Bytes>,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct ModelInferResponse {
+    #[prost(string, tag = "1")]
+    pub(crate) model_name: String,
+    #[prost(string, tag = "2")]
+    pub(crate) model_version: String,
+    #[prost(message, repeated, tag = "5")]
+    pub(crate) outputs: Vec<InferOutputTensor>,
+    #[prost(bytes = "bytes", repeated, tag = "6")]
+    pub(crate) raw_output_contents: Vec<Bytes>,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct InferOutputTensor {
+    #[prost(string, tag = "1")]
+    pub(crate) name: String,
+    #[prost(string, tag = "2")]
+    pub(crate) datatype: String,
+    #[prost(int64, repeated, tag = "3")]
+    pub(crate) shape: Vec<i64>,
+    #[prost(message, optional, tag = "5")]
+    pub(crate) contents: Option<InferTensorContents>,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct InferTensorContents {
+    #[prost(float, repeated, tag = "6")]
+    pub(crate) fp32_contents: Vec<f32>,
+    #[prost(double, repeated, tag = "7")]
+    pub(crate) fp64_contents: Vec<f64>,
+}

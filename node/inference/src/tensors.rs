@@ -1,0 +1,223 @@
+//! Inputs to tensors, and tensors to a validated result. `docs/external-algorithms.md` has the contract.
+
+use bytes::Bytes;
+use portcullis_detectors::algorithm::{Cause, Failure, Image, Input, Model, Output, REGIONS_MAX, Region};
+use portcullis_domain::evidence::Score;
+use portcullis_domain::reading::TRANSMISSION_FULL;
+
+use crate::protocol::{ModelInferRequest, ModelInferResponse, TensorMetadata};
+
+/// Column, row, width, height and score.
+const REGION_VALUES: usize = 5;
+
+/// An input tensor.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Tensor {
+    /// Its name.
+    pub name: &'static str,
+    /// `UINT16`, `FP32` or `BYTES`.
+    pub datatype: &'static str,
+    /// Its dimensions.
+    pub shape: Vec<usize>,
+    /// Row-major and little-endian.
+    pub data: Bytes,
+}
+
+/// Every tensor of an input, the main one first.
+pub fn tensors(input: &Input) -> Vec<Tensor> {
+    match input {
+        Input::Image(image) => image_tensors(image),
+        Input::Readings(readings) => vec![strings("readings", readings)],
+    }
+}
+
+fn image_tensors(image: &Image) -> Vec<Tensor> {
+    let (energies, containers) = (image.energies_kev.len(), image.containers.len());
+    let pixels = Tensor {
+        name: "image",
+        datatype: "UINT16",
+        shape: vec![1, energies, image.rows, image.columns],
+        data: image.pixels.iter().flat_map(|pixel| pixel.to_le_bytes()).collect(),
+    };
+    // Some servers refuse an empty tensor.
+    let unlocated = [[0; 4]];
+    let boxes = if containers == 0 {
+        &unlocated[..]
+    } else {
+        &image.containers
+    };
+    let float = |value: &u32| *value as f32;
+    vec![
+        pixels,
+        floats(
+            "pixel_mm",
+            vec![1, 2],
+            image.pitch_um.iter().map(|um| float(um) / 1000.0),
+        ),
+        floats("energies_kev", vec![1, energies], image.energies_kev.iter().map(float)),
+        floats("containers", vec![1, boxes.len(), 4], boxes.iter().flatten().map(float)),
+    ]
+}
+
+fn floats(name: &'static str, shape: Vec<usize>, values: impl Iterator<Item = f32>) -> Tensor {
+    Tensor {
+        name,
+        datatype: "FP32",
+        shape,
+        data: values.flat_map(f32::to_le_bytes).collect(),
+    }
+}
+
+fn strings(name: &'static str, values: &[Vec<u8>]) -> Tensor {
+    let shape = vec![1, values.len()];
+    let mut data = Vec::new();
+    for value in values {
+        data.extend((value.len() as u32).to_le_bytes());
+        data.extend(value);
+    }
+    Tensor {
+        name,
+        datatype: "BYTES",
+        shape,
+        data: data.into(),
+    }
+}
+
+/// The request for a model that declares these inputs. One that declares none gets them all.
+pub(crate) fn request(model: &Model, declared: &[TensorMetadata], input: &Input) -> Result<ModelInferRequest, Failure> {
+    let mut sent = tensors(input);
+    if !declared.is_empty() {
+        let main = sent[0].name;
+        if declared.iter().all(|wanted| wanted.name != main) {
+            let names = Vec::from_iter(declared.iter().map(|wanted| wanted.name.as_str())).join(", ");
+            return Err(Cause::BadInput.because(format!("the model has no input `{main}`; it declares {names}")));
+        }
+        let chosen = declared.iter().map(|wanted| as_declared(wanted, &sent, input));
+        sent = chosen.collect::<Result<_, _>>()?;
+    }
+    let metadata = |tensor: &Tensor| TensorMetadata {
+        name: tensor.name.to_owned(),
+        datatype: tensor.datatype.to_owned(),
+        shape: tensor.shape.iter().map(|size| *size as i64).collect(),
+    };
+    Ok(ModelInferRequest {
+        model_name: model.name.clone(),
+        model_version: model.version.clone(),
+        inputs: sent.iter().map(metadata).collect(),
+        raw_input_contents: sent.into_iter().map(|tensor| tensor.data).collect(),
+    })
+}
+
+fn as_declared(wanted: &TensorMetadata, offered: &[Tensor], input: &Input) -> Result<Tensor, Failure> {
+    let TensorMetadata { name, datatype, shape } = wanted;
+    let Some(tensor) = offered.iter().find(|tensor| tensor.name == name) else {
+        let names = Vec::from_iter(offered.iter().map(|tensor| tensor.name)).join(", ");
+        return Err(Cause::BadInput.because(format!("the model declares input `{name}`; available are {names}")));
+    };
+    let tensor = match input {
+        Input::Image(image) if name == "image" && datatype == "FP32" => {
+            let transmission = |pixel: &u16| f32::from(*pixel) / f32::from(TRANSMISSION_FULL);
+            floats("image", tensor.shape.clone(), image.pixels.iter().map(transmission))
+        }
+        _ => tensor.clone(),
+    };
+    let fits = |(wanted, size): (&i64, &usize)| *wanted < 0 || *wanted == *size as i64;
+    let shape_fits = shape.len() == tensor.shape.len() && shape.iter().zip(&tensor.shape).all(fits);
+    if tensor.datatype != datatype || !shape_fits {
+        return Err(Cause::BadInput.because(format!(
+            "the model declares `{name}` as {datatype} {shape:?}, but it is {} {:?}",
+            tensor.datatype, tensor.shape
+        )));
+    }
+    Ok(tensor)
+}
+
+/// The result in a response. Regions are clipped to the image, and only read for an image.
+pub(crate) fn output(model: &Model, response: &ModelInferResponse, input: &Input) -> Result<Output, Failure> {
+    // The protocol lets a server leave the version out.
+    let (name, version) = (&response.model_name, &response.model_version);
+    if *name != model.name || (!version.is_empty() && *version != model.version) {
+        return Err(Cause::WrongModel.because(format!("the response is from model `{name}`, version `{version}`")));
+    }
+    let bad = |why: String| Cause::BadOutput.because(why);
+    let score = match values(response, "score").map_err(bad)?.as_deref() {
+        Some([score]) => *score,
+        Some(values) => return Err(bad(format!("`score` has {} values; expected 1", values.len()))),
+        None => return Err(bad("the response has no output `score`".to_owned())),
+    };
+    Score::from_f64(score).map_err(|_| bad(format!("`score` is {score:e}; the limit is 1e9")))?;
+    let mut regions = Vec::new();
+    if let Input::Image(image) = input {
+        let values = values(response, "regions").map_err(bad)?.unwrap_or_default();
+        for row in values.as_chunks().0 {
+            regions.extend(region(row, image).map_err(bad)?);
+        }
+        regions.sort_by(|a, b| b.score.total_cmp(&a.score));
+        regions.truncate(REGIONS_MAX);
+    }
+    Ok(Output { score, regions })
+}
+
+/// The finite values of an output; none if the response lacks it.
+fn values(response: &ModelInferResponse, name: &str) -> Result<Option<Vec<f64>>, String> {
+    let mut named = response.outputs.iter().enumerate().filter(|(_, one)| one.name == name);
+    let Some((index, tensor)) = named.next() else {
+        return Ok(None);
+    };
+    if named.next().is_some() {
+        return Err(format!("the response has `{name}` twice"));
+    }
+    let (raw, typed) = (response.raw_output_contents.get(index), tensor.contents.as_ref());
+    let (values, rest): (Vec<f64>, &[u8]) = match (tensor.datatype.as_str(), raw, typed) {
+        ("FP32", Some(raw), _) => {
+            let (values, rest) = raw.as_chunks();
+            (values.iter().map(|one| f32::from_le_bytes(*one).into()).collect(), rest)
+        }
+        ("FP64", Some(raw), _) => {
+            let (values, rest) = raw.as_chunks();
+            (values.iter().map(|one| f64::from_le_bytes(*one)).collect(), rest)
+        }
+        ("FP32", None, Some(typed)) => (typed.fp32_contents.iter().map(|one| f64::from(*one)).collect(), &[]),
+        ("FP64", None, Some(typed)) => (typed.fp64_contents.clone(), &[]),
+        ("FP32" | "FP64", None, None) => (Vec::new(), &[]),
+        (other, ..) => return Err(format!("`{name}` is {other}; expected FP32 or FP64")),
+    };
+    let shape = &tensor.shape;
+    let size = shape
+        .iter()
+        .try_fold(1_usize, |size, next| size.checked_mul(usize::try_from(*next).ok()?));
+    if size != Some(values.len()) || !rest.is_empty() {
+        return Err(format!("the data of `{name}` does not match its shape {shape:?}"));
+    }
+    if name == "regions" && !values.is_empty() && shape.last() != Some(&(REGION_VALUES as i64)) {
+        return Err(format!("`regions` has shape {shape:?}; expected [N, {REGION_VALUES}]"));
+    }
+    match values.iter().find(|value| !value.is_finite()) {
+        Some(value) => Err(format!("`{name}` contains {value}")),
+        None => Ok(Some(values)),
+    }
+}
+
+/// None for a row without area, with which models pad an output of fixed size.
+fn region(
+    &[column, row, width, height, score]: &[f64; REGION_VALUES],
+    image: &Image,
+) -> Result<Option<Region>, String> {
+    if width == 0.0 || height == 0.0 {
+        return Ok(None);
+    }
+    let clip = |first: f64, size: f64, limit: usize| {
+        let (first, end) = (first.floor().max(0.0), (first + size).ceil().min(limit as f64));
+        (size > 0.0 && first < end).then_some((first as u32, (end - first) as u32))
+    };
+    match (clip(column, width, image.columns), clip(row, height, image.rows)) {
+        (Some((column, width)), Some((row, height))) => Ok(Some(Region {
+            bounds: [column, row, width, height],
+            score,
+        })),
+        _ => Err(format!(
+            "the region at {column:e}, {row:e} of size {width:e} x {height:e} is outside the image of {} x {} pixels",
+            image.columns, image.rows
+        )),
+    }
+}
