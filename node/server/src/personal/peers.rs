@@ -12,7 +12,7 @@ use portcullis_domain::id::{ClusterId, Digest, NodeId};
 use portcullis_personal::{Lookup, Record};
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::personal_records_client::PersonalRecordsClient;
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Request, Status};
@@ -26,6 +26,8 @@ pub(super) const CLUSTER: &str = "portcullis-cluster";
 pub(super) const IDS_MAX: usize = 1024;
 /// Writes in flight to one node.
 const WRITES_MAX: usize = 256;
+/// A larger write gets a call of its own.
+const BATCHED_BYTES_MAX: usize = 16 << 10;
 /// How long a node may take to send the next record, if it is up and if it seems down.
 const RECORD_WITHIN: Duration = Duration::from_secs(10);
 const DOWN_WITHIN: Duration = Duration::from_millis(500);
@@ -36,6 +38,56 @@ struct Peer {
     address: String,
     client: PersonalRecordsClient<Channel>,
     writes: Arc<Semaphore>,
+    batch: Arc<Batch>,
+}
+
+type Queued = (Vec<Arc<Record>>, oneshot::Sender<Result<(), Status>>);
+
+/// Small writes to one node. Those that arrive while a call is in flight share the next call.
+#[derive(Default)]
+struct Batch {
+    queued: Mutex<Vec<Queued>>,
+    in_flight: tokio::sync::Mutex<()>,
+}
+
+impl Peer {
+    async fn put(&self, cluster: ClusterId, records: Vec<Arc<Record>>) -> Result<(), Status> {
+        let _permit = self.writes.acquire().await;
+        // A photo or a watch list must not delay announcements.
+        if records.iter().map(|record| record.bytes().len()).sum::<usize>() > BATCHED_BYTES_MAX {
+            return self.send(cluster, records).await;
+        }
+        let queued = || self.batch.queued.lock().unwrap_or_else(PoisonError::into_inner);
+        let (done, mut result) = oneshot::channel();
+        queued().push((records, done));
+        let interrupted = |_| Err(Status::aborted("the write was interrupted"));
+        let _in_flight = tokio::select! {
+            biased;
+            result = &mut result => return result.unwrap_or_else(interrupted),
+            turn = self.batch.in_flight.lock() => turn,
+        };
+        let (records, waiting): (Vec<_>, Vec<_>) = queued().drain(..).unzip();
+        if !waiting.is_empty() {
+            let sent = self.send(cluster, records.concat()).await;
+            for done in waiting {
+                let _ = done.send(sent.clone());
+            }
+        }
+        result.await.unwrap_or_else(interrupted)
+    }
+
+    async fn send(&self, cluster: ClusterId, records: Vec<Arc<Record>>) -> Result<(), Status> {
+        let pieces = stream::iter(records.into_iter().flat_map(pieces::split));
+        self.client.clone().put(request(cluster, pieces)).await.map(drop)
+    }
+}
+
+fn request<T>(cluster: ClusterId, message: T) -> Request<T> {
+    let mut request = Request::new(message);
+    if let Ok(cluster) = cluster.to_string().parse() {
+        request.metadata_mut().insert(CLUSTER, cluster);
+    }
+    request
 }
 
 pub(super) struct Peers {
@@ -69,6 +121,7 @@ impl Peers {
                 client: PersonalRecordsClient::new((self.connector)(&member.address, Some(node))),
                 address: member.address,
                 writes: Arc::new(Semaphore::new(WRITES_MAX)),
+                batch: Arc::default(),
             });
         }
         let mut all: Vec<Peer> = known.values().cloned().collect();
@@ -76,31 +129,18 @@ impl Peers {
         all
     }
 
-    fn request<T>(&self, message: T) -> Request<T> {
-        let mut request = Request::new(message);
-        if let Ok(cluster) = self.cluster.to_string().parse() {
-            request.metadata_mut().insert(CLUSTER, cluster);
-        }
-        request
-    }
-
     /// Sends records to every member, and returns once they and this node are a quorum. The other writes go on until `within`.
     pub(super) async fn replicate(&self, records: &[Arc<Record>], within: Duration) -> Result<(), String> {
         let voters: Vec<u64> = self.consensus.membership().borrow().voters.keys().copied().collect();
         let peers = self.all();
         let (done, mut results) = mpsc::channel(peers.len().max(1));
-        for mut peer in peers {
-            let request = self.request(stream::iter(Vec::from(records).into_iter().flat_map(pieces::split)));
+        for peer in peers {
             // Writes do not queue up for a node that is down: it fetches what it lacks when it returns.
             let skip = peer.writes.available_permits() == 0 && !self.heartbeats.is_up(peer.node);
             if !skip {
-                let done = done.clone();
+                let (done, cluster, records) = (done.clone(), self.cluster, records.to_vec());
                 tokio::spawn(async move {
-                    let put = async {
-                        let _permit = peer.writes.acquire().await;
-                        peer.client.put(request).await.map(drop)
-                    };
-                    let result = timeout(within, put).await;
+                    let result = timeout(within, peer.put(cluster, records)).await;
                     let result = result.unwrap_or_else(|_| Err(Status::deadline_exceeded("timed out")));
                     let _ = done.try_send((peer.node, result));
                 });
@@ -139,7 +179,7 @@ impl Peers {
             } else {
                 DOWN_WITHIN
             };
-            let call = peer.client.get(self.request(pb::GetPersonalRequest { ids }));
+            let call = peer.client.get(request(self.cluster, pb::GetPersonalRequest { ids }));
             let Ok(Ok(response)) = timeout(within, call).await else {
                 responded = false;
                 continue;
@@ -166,7 +206,7 @@ impl Peers {
         let asked = self.all().into_iter().map(|mut peer| async move {
             let call = peer
                 .client
-                .confirm_erasure(self.request(pb::ConfirmErasureRequest { log_size }));
+                .confirm_erasure(request(self.cluster, pb::ConfirmErasureRequest { log_size }));
             (!matches!(timeout(within, call).await, Ok(Ok(_)))).then_some(peer.node)
         });
         join_all(asked).await.into_iter().flatten().collect()
@@ -176,7 +216,12 @@ impl Peers {
     pub(super) async fn refill(&self, log_size: u64, within: Duration) -> Vec<(NodeId, Option<u64>)> {
         let up = self.all().into_iter().filter(|peer| self.heartbeats.is_up(peer.node));
         let asked = up.map(|mut peer| async move {
-            let response = timeout(within, peer.client.refill(self.request(pb::RefillRequest { log_size }))).await;
+            let response = timeout(
+                within,
+                peer.client
+                    .refill(request(self.cluster, pb::RefillRequest { log_size })),
+            )
+            .await;
             (
                 peer.node,
                 response
