@@ -1,4 +1,6 @@
-//! `portcullis alarm ls`, `ack` and `shelve`.
+//! `portcullis alarm ls`, `ack`, `shelve` and `instruction`.
+
+use std::path::PathBuf;
 
 use clap::Subcommand;
 use portcullis_proto::v1;
@@ -6,6 +8,7 @@ use serde_json::json;
 
 use super::announce::port_time;
 use super::args::RequestOptions;
+use super::files::read_text;
 use super::json::to_json;
 use super::request::{context, encode, report};
 use crate::client::Cluster;
@@ -53,6 +56,19 @@ Example:
         #[command(flatten)]
         options: RequestOptions,
     },
+    /// Show or set the port's safety instruction, which officers see with every radiation alarm.
+    #[command(after_help = "\
+Examples:
+  portcullis alarm instruction
+  portcullis alarm instruction --set radiation-safety.txt")]
+    Instruction {
+        /// A plain text file of at most 4,000 bytes. It stays in the log, so name posts rather than people.
+        #[arg(long, value_name = "FILE")]
+        set: Option<PathBuf>,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCommand) -> Result<Exit, Failure> {
@@ -66,6 +82,38 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCo
             output.document(
                 || to_json("ListAlarmsResponse", &list),
                 |screen| text(&list.alarms, screen),
+            )?;
+            Ok(Exit::Ok)
+        }
+        AlarmCommand::Instruction {
+            set: Some(file),
+            options,
+        } => {
+            let context = context(&options, None)?;
+            let request = v1::SetSafetyInstructionRequest {
+                context: encode(&context),
+                text: read_text(&file)?,
+            };
+            let applied = cluster.ask(&request).await?.applied;
+            report(
+                output,
+                applied,
+                &context,
+                json!({}),
+                "The radiation safety instruction is set",
+            )
+        }
+        AlarmCommand::Instruction { set: None, .. } => {
+            let request = v1::GetSafetyInstructionRequest {
+                consistency: v1::Consistency::Quorum.into(),
+            };
+            let instruction = cluster.ask(&request).await?;
+            output.document(
+                || to_json("GetSafetyInstructionResponse", &instruction),
+                |screen| match instruction.text.as_str() {
+                    "" => "No radiation safety instruction is set; set one with --set FILE.".to_owned(),
+                    text => Vec::from_iter(text.lines().map(|line| screen.paragraph(line))).join("\n"),
+                },
             )?;
             Ok(Exit::Ok)
         }

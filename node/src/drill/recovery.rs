@@ -64,11 +64,13 @@ pub(super) async fn alarms(members: &Members) -> Vec<v1::Alarm> {
     Vec::new()
 }
 
-/// Those that have been raised since, for the first time or again.
+/// Those that have been raised since, for the first time or again. Radiation alarms come from cargo, not from a drill.
 pub(super) async fn new_alarms(members: &Members, before: &Alarms) -> Vec<v1::Alarm> {
     let now = alarms(members).await.into_iter();
     let raised = |alarm: &v1::Alarm| before.get(&alarm.name).is_none_or(|times| alarm.times > *times);
-    now.filter(raised).collect()
+    now.filter(raised)
+        .filter(|alarm| !alarm.name.starts_with("radiation:"))
+        .collect()
 }
 
 async fn missing(members: &Members, entry: u64) -> Option<String> {

@@ -25,6 +25,35 @@ async fn outcomes(port: &Port) -> Value {
     by(port, "person-ben", "policy outcomes").await.good()["outcomes"].clone()
 }
 
+/// A senior officer reassigns the case, which has a note that only customs can read.
+async fn hand_over(port: &Port) {
+    let (ana, ben, tos) = ("person-ana", "person-ben", "system-tos-1");
+    let note = format!("inspection note {CONTAINER} broker-calls-back --request-id note-1");
+    let entry = by(port, ben, &note).await.good()["entry"].clone();
+    assert_eq!(
+        by(port, ben, &note).await.good()["entry"],
+        entry,
+        "a retry adds nothing"
+    );
+    let notes = format!("inspection notes {CONTAINER}");
+    assert_eq!(
+        by(port, ana, &notes).await.good()["notes"][0]["text"],
+        "broker-calls-back"
+    );
+    failed(&by(port, tos, &notes).await, "NOT_PERMITTED");
+    let foreign = format!("inspection note {CONTAINER} other-terminal");
+    failed(&by(port, "person-eve", &foreign).await, "NOT_PERMITTED");
+
+    let reassign = |to: &str| format!("inspection reassign {CONTAINER} --to person/{to}");
+    failed(&by(port, ben, &reassign("ana")).await, "NOT_PERMITTED");
+    port.grant("person/ana", "senior-officer", &[]).await;
+    failed(&by(port, ana, &reassign("eve")).await, "no officer at T1");
+    by(port, ana, &reassign("ben")).await.good();
+    let seize = format!("inspection adjudicate {CONTAINER} seize --reason test");
+    failed(&by(port, ana, &seize).await, "RESERVED");
+    by(port, ana, &format!("inspection reassign {CONTAINER}")).await.good();
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_examination_is_recorded_and_corrected_after_departure_and_outcomes_follow() {
     let port = Port::found().await;
@@ -55,6 +84,7 @@ async fn an_examination_is_recorded_and_corrected_after_departure_and_outcomes_f
         (referred.code == Some(0)).then_some(()).ok_or(referred.stderr)
     })
     .await;
+    hand_over(&port).await;
     let adjudicate = |ruling: &str| format!("inspection adjudicate {CONTAINER} {ruling} --reason examined");
     failed(&by(&port, ben, &adjudicate("release")).await, "CONTROL_OUTSTANDING");
 

@@ -1,0 +1,153 @@
+//! Notes, reassignment, and the response to radiation.
+
+use super::refuse;
+use crate::auth::access::{Name, Role};
+use crate::base::id::{Digest, EntryNo, InspectionNo, Principal};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
+use crate::cluster::alarm::AlarmKey;
+use crate::ledger::{Decision, Ledger, Scope};
+use crate::log::course::Spot;
+use crate::log::event::Event;
+use crate::log::outcome::Answer;
+use crate::screening::casework::{ImageMark, NOTE_BYTES_MAX, NOTES_MAX};
+use crate::screening::inspection::Stage;
+use crate::screening::ruling::RESERVED_MAX_MS;
+
+const OFFICERS: &[Role] = &[Role::Officer, Role::SeniorOfficer];
+
+impl Ledger {
+    /// The instruction that officers see with a radiation alarm; empty if the port has set none.
+    pub fn safety_instruction(&self) -> &str {
+        &self.targets.safety_instruction
+    }
+
+    pub(super) fn add_note(
+        &self,
+        no: InspectionNo,
+        text: Option<Digest>,
+        mark: Option<ImageMark>,
+    ) -> Result<Decision, Refusal> {
+        let case = self.known_inspection(no)?;
+        match mark {
+            None if text.is_none() => return refuse(RefusalReason::InvalidArgument, "text", "give a text or a mark"),
+            None => {}
+            Some(mark) => {
+                mark.check()?;
+                if !case.evidence.iter().any(|one| one.evidence.modality == mark.view) {
+                    let why = format!("{no} has no {} image to mark", mark.view);
+                    return refuse(RefusalReason::WrongStage, "mark.view", why);
+                }
+            }
+        }
+        if case.targeting.notes.len() >= NOTES_MAX {
+            let why = format!("{no} has {NOTES_MAX} notes, which is the limit");
+            return refuse(RefusalReason::TooMany, "inspection", why);
+        }
+        Decision::event(Event::NoteAdded {
+            inspection: no,
+            equipment: case.equipment.clone(),
+            text,
+            mark,
+        })
+    }
+
+    pub(super) fn retract_note(&self, by: &Principal, no: InspectionNo, note: EntryNo) -> Result<Decision, Refusal> {
+        let case = self.known_inspection(no)?;
+        match case.targeting.notes.iter().find(|one| one.entry == note) {
+            None => {
+                let why = format!("{no} has no note {}; `inspection notes` lists them", note.0);
+                refuse(RefusalReason::InvalidArgument, "note", why)
+            }
+            Some(one) if one.by != *by => {
+                let why = format!("only its author, {}, can retract it; add a note of your own", one.by);
+                refuse(RefusalReason::InvalidArgument, "note", why)
+            }
+            Some(one) if one.retracted => Decision::nothing_new(Answer::Done),
+            Some(_) => Decision::event(Event::NoteRetracted {
+                inspection: no,
+                equipment: case.equipment.clone(),
+                note,
+            }),
+        }
+    }
+
+    pub(super) fn reassign(
+        &self,
+        by: &Principal,
+        no: InspectionNo,
+        to: Option<Principal>,
+    ) -> Result<Decision, Refusal> {
+        let case = self.known_inspection(no)?;
+        match &to {
+            None if case.reserved(self.now).is_none() => return Decision::nothing_new(Answer::Done),
+            None => {}
+            Some(_) if !matches!(case.stage, Stage::UnderReview | Stage::Held) => {
+                let why = format!("{no} is {} and awaits no officer", case.stage);
+                return refuse(RefusalReason::WrongStage, "inspection", why);
+            }
+            Some(to) if case.awaited(self.now).is_some_and(|awaited| awaited.has(to)) => {
+                let why = format!("{to} has already decided on {no}; choose another officer");
+                return refuse(RefusalReason::OwnRuling, "to", why);
+            }
+            Some(to) => {
+                let terminal = Scope::Terminal(case.terminal.clone());
+                let is_officer = |who: &Principal| {
+                    let name = who.as_str().parse::<Name>();
+                    name.is_ok_and(|name| self.grant_for(&name, OFFICERS, Some(&terminal)).is_some())
+                };
+                // Without TLS names are only claimed, and nobody needs a role.
+                if is_officer(by) && !is_officer(to) {
+                    let why = format!(
+                        "{to} is no officer at {}; give a name such as person/ana",
+                        case.terminal
+                    );
+                    return refuse(RefusalReason::InvalidArgument, "to", why);
+                }
+            }
+        }
+        Decision::event(Event::Reassigned {
+            inspection: no,
+            equipment: case.equipment.clone(),
+            to,
+            ends: self.now.plus_millis(RESERVED_MAX_MS),
+        })
+    }
+
+    pub(super) fn set_safety_instruction(&self, text: String) -> Result<Decision, Refusal> {
+        if text.trim().is_empty() || text.len() > NOTE_BYTES_MAX {
+            let why = format!("give an instruction of 1 to {NOTE_BYTES_MAX} bytes");
+            return refuse(RefusalReason::InvalidArgument, "text", why);
+        }
+        match text == self.targets.safety_instruction {
+            true => Decision::nothing_new(Answer::Done),
+            false => Decision::event(Event::SafetyInstructionSet { text }),
+        }
+    }
+
+    /// An exercise raises none: it must not start a real response.
+    pub(in crate::ledger) fn raise_radiation_alarm(&mut self, spot: Spot, no: InspectionNo) {
+        let stopped = self
+            .cases
+            .get(no)
+            .filter(|case| matches!(case.stage, Stage::UnderReview | Stage::Held | Stage::Observed));
+        if let Some(case) = stopped.filter(|case| self.holds(Rule::RadiationRaisesAlarm) && !case.is_simulated())
+            && let Some(alarm) = case.radiation_alarm()
+        {
+            let detail = format!("the radiation portal detected {alarm} in {}", case.equipment);
+            let key = AlarmKey::Radiation(case.equipment.clone());
+            self.alarms.raise(key, spot.entry, spot.at, detail);
+        }
+    }
+
+    /// Releasing or seizing the container resolves its alarm.
+    pub(in crate::ledger) fn settle_radiation_alarm(&mut self, no: InspectionNo) {
+        if let Some(case) = self
+            .cases
+            .get(no)
+            .filter(|case| matches!(case.stage, Stage::Released | Stage::Seized))
+        {
+            self.alarms.forget(&AlarmKey::Radiation(case.equipment.clone()));
+        }
+    }
+}

@@ -1,0 +1,74 @@
+//! Officers' notes and image marks on a case. The texts are in the personal data store.
+
+use crate::base::codec::canonical;
+use crate::base::id::{Digest, EntryNo, Principal, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::sensing::evidence::Modality;
+
+/// The most notes of one inspection, including retracted ones.
+pub const NOTES_MAX: usize = 200;
+/// The longest note, and the longest safety instruction, in bytes.
+pub const NOTE_BYTES_MAX: usize = 4000;
+/// The width and the height of an image in the coordinates of a mark.
+pub const IMAGE_EXTENT: u32 = 10_000;
+
+/// A rectangle on an X-ray image, in ten-thousandths of its width and height from the top left.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ImageMark {
+    /// The image.
+    pub view: Modality,
+    /// Left edge.
+    pub left: u32,
+    /// Top edge.
+    pub top: u32,
+    /// Right edge.
+    pub right: u32,
+    /// Bottom edge.
+    pub bottom: u32,
+}
+
+canonical!(struct ImageMark { view, left, top, right, bottom });
+
+/// An officer's note.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Note {
+    /// The log entry that added it, which identifies it.
+    pub entry: EntryNo,
+    /// The author.
+    pub by: Principal,
+    /// When it was added.
+    pub at: Timestamp,
+    /// The commitment to its text; none for a mark without text.
+    pub text: Option<Digest>,
+    /// The place that it is about.
+    pub mark: Option<ImageMark>,
+    /// Its author has retracted it.
+    pub retracted: bool,
+}
+
+canonical!(struct Note { entry, by, at, text, mark, retracted });
+
+impl ImageMark {
+    /// Checks that it is a rectangle within an X-ray image.
+    ///
+    /// # Errors
+    /// Names the field that is out of range.
+    pub fn check(&self) -> Result<(), Refusal> {
+        let refuse = |field: &str, why: String| Err(Refusal::new(RefusalReason::InvalidArgument, field, why));
+        if !matches!(self.view, Modality::Radiography | Modality::RadiographyAbove) {
+            return refuse("mark.view", format!("{} has no image; mark an X-ray view", self.view));
+        }
+        for (field, start, end) in [
+            ("mark.right", self.left, self.right),
+            ("mark.bottom", self.top, self.bottom),
+        ] {
+            if start >= end || end > IMAGE_EXTENT {
+                return refuse(
+                    field,
+                    format!("it is {end}; it must be above {start} and at most {IMAGE_EXTENT}"),
+                );
+            }
+        }
+        Ok(())
+    }
+}

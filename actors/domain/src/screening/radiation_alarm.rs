@@ -1,0 +1,72 @@
+//! Which cases need a radiation response. A dense object on an X-ray image alone does not.
+
+use std::fmt;
+
+use crate::base::finding::{Finding, FindingCode};
+use crate::screening::fusion::Reason;
+use crate::screening::inspection::Inspection;
+use crate::sensing::evidence::{Modality, ThreatFamily};
+
+/// What the radiation portal has detected.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RadiationAlarm {
+    /// The identified nuclides, such as `Cs-137`.
+    pub nuclides: Vec<String>,
+    /// Neutrons were detected.
+    pub neutrons: bool,
+}
+
+impl Inspection {
+    /// Some if the portal detected neutrons, unexplained gamma rays, or gamma rays with a nuclear score above its threshold.
+    pub fn radiation_alarm(&self) -> Option<RadiationAlarm> {
+        let reasons = &self.conclusion.as_ref()?.verdict.reasons;
+        let evidence = self.evidence.iter().map(|recorded| &recorded.evidence);
+        let portal = evidence.filter(|one| one.modality == Modality::Radiation);
+        let findings = portal.flat_map(|one| &one.findings).map(|noted| &noted.finding);
+        let has = |code| findings.clone().any(|finding| finding.code == code);
+        let is_nuclear = |reason: &Reason| {
+            matches!(
+                reason,
+                Reason::Score {
+                    family: ThreatFamily::Nuclear,
+                    ..
+                }
+            )
+        };
+        let neutrons = has(FindingCode::NeutronAlarm);
+        let gamma =
+            has(FindingCode::GammaUnexplained) || has(FindingCode::GammaAlarm) && reasons.iter().any(is_nuclear);
+        (neutrons || gamma).then(|| RadiationAlarm {
+            nuclides: nuclides(findings),
+            neutrons,
+        })
+    }
+}
+
+/// The nuclides that findings name, as in `Cs137 5120 counts, K40 310 counts`: each once, and with a hyphen.
+pub(crate) fn nuclides<'a>(findings: impl Iterator<Item = &'a Finding>) -> Vec<String> {
+    let found = findings.filter(|one| one.code == FindingCode::NuclideFound);
+    let parts = found.flat_map(|one| one.detail.split(", "));
+    let mut names = Vec::new();
+    for (name, _) in parts.filter_map(|part| part.strip_suffix(" counts")?.rsplit_once(' ')) {
+        let name = match name.find(|c: char| c.is_ascii_digit()) {
+            Some(at @ 1..=2) if !name.contains('-') => format!("{}-{}", &name[..at], &name[at..]),
+            _ => name.to_owned(),
+        };
+        if !names.contains(&name) {
+            names.push(name);
+        }
+    }
+    names
+}
+
+impl fmt::Display for RadiationAlarm {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (self.nuclides.join(", ").as_str(), self.neutrons) {
+            ("", true) => f.write_str("neutrons"),
+            ("", false) => f.write_str("an unidentified gamma source"),
+            (nuclides, true) => write!(f, "{nuclides} and neutrons"),
+            (nuclides, false) => f.write_str(nuclides),
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! Notes, reassignment and radiation alarms.
+
+use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::casework::{ImageMark, NOTES_MAX};
+use portcullis_domain::codec::to_bytes;
+use portcullis_domain::command::{ExternalBody, TargetingCommand as T};
+use portcullis_domain::evidence::{Evidence, Modality, Noted, ThreatFamily, Weights};
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::id::SampleNo;
+use portcullis_domain::inspection::{Ruling, Stage};
+use portcullis_domain::outcome::RefusalReason;
+
+use super::BOX;
+use super::port::{NOTE, Port, SCANNING, id};
+use crate::golden::compare;
+
+/// A port with one scanned container, of which one modality has these findings and this nuclear weight.
+fn scanned(modality: Modality, weight: i32, findings: &[(FindingCode, &str)]) -> Port {
+    let mut port = Port::new(None);
+    port.announce(BOX, "DE");
+    let change = |evidence: &mut Evidence| {
+        if evidence.modality == modality {
+            evidence.steps[0].weights = Weights::ZERO.with(ThreatFamily::Nuclear, weight);
+            evidence.findings.extend(findings.iter().map(|(code, detail)| Noted {
+                sample: SampleNo(1),
+                finding: Finding::new(*code, "gamma", *detail),
+            }));
+        }
+    };
+    port.pass_with(BOX, SCANNING, change).unwrap();
+    port
+}
+
+fn with_source() -> Port {
+    let named = (FindingCode::NuclideFound, "Cs137 5200 counts, Co60 310 counts");
+    scanned(Modality::Radiation, 40_000, &[(FindingCode::GammaAlarm, ""), named])
+}
+
+#[test]
+fn a_source_raises_an_alarm_that_names_its_nuclides_until_the_container_is_seized() {
+    let mut port = with_source();
+    let key = AlarmKey::Radiation(id(BOX));
+    let detail = &port.ledger.alarms().get(&key).unwrap().detail;
+    assert!(detail.contains(BOX) && detail.contains("Cs-137, Co-60"), "{detail}");
+    port.rule(BOX, Ruling::Seize).unwrap();
+    assert_eq!(port.ledger.alarms().get(&key), None);
+    assert!(port.case(BOX).radiation_alarm().is_some(), "the case still shows it");
+    port.check();
+}
+
+#[test]
+fn harmless_radiation_and_dense_objects_raise_no_radiation_alarm() {
+    let potash = [
+        (FindingCode::GammaAlarm, ""),
+        (FindingCode::NuclideFound, "K40 900 counts"),
+    ];
+    for (port, stage) in [
+        (scanned(Modality::Radiation, -3000, &potash), Stage::Released),
+        (scanned(Modality::Radiography, 40_000, &[]), Stage::Held),
+    ] {
+        assert_eq!((port.stage(BOX), port.case(BOX).radiation_alarm()), (stage, None));
+        assert_eq!(port.ledger.alarms().get(&AlarmKey::Radiation(id(BOX))), None);
+    }
+}
+
+#[test]
+fn a_case_is_handed_over_with_notes_and_the_bytes_are_pinned() {
+    let mut port = with_source();
+    let (inspection, facts) = (port.case(BOX).no, port.case(BOX).facts());
+    let reserve = ExternalBody::Reserve {
+        inspection,
+        lasts_ms: 60_000,
+    };
+    port.external("ben", reserve).unwrap();
+    let (commands, leaves) = (port.commands.len(), port.leaves.len());
+
+    let mark = ImageMark {
+        view: Modality::Radiography,
+        left: 10,
+        top: 20,
+        right: 30,
+        bottom: 40,
+    };
+    let add = |text, mark| T::AddNote { inspection, text, mark };
+    port.targeting("ben", add(Some(NOTE), Some(mark))).unwrap();
+    let note = port.case(BOX).targeting.notes[0].entry;
+    port.targeting("ben", T::RetractNote { inspection, note }).unwrap();
+    let to = Some("ana".parse().unwrap());
+    port.targeting("sam", T::Reassign { inspection, to }).unwrap();
+    port.targeting("sam", T::SetSafetyInstruction("Keep 30 m away.".to_owned()))
+        .unwrap();
+    let kinds = port.leaves[leaves..].iter().map(|leaf| leaf.event.kind().to_owned());
+    compare(
+        "casework-commands.hex",
+        &Vec::from_iter(kinds.clone().zip(port.commands[commands..].to_vec())),
+    );
+    compare(
+        "casework-leaves.hex",
+        &Vec::from_iter(kinds.zip(port.leaves[leaves..].to_vec())),
+    );
+
+    let case = port.case(BOX);
+    assert!(case.targeting.notes[0].retracted);
+    assert_eq!(case.reserved(port.ledger.now()).unwrap().by.as_str(), "ana");
+    assert_eq!(case.facts(), facts, "a note does not invalidate an open decision form");
+    assert_eq!(to_bytes(&port.rebuilt(inspection).targeting), to_bytes(&case.targeting));
+    assert_eq!(port.ledger.safety_instruction(), "Keep 30 m away.");
+
+    for (command, reason) in [
+        (T::RetractNote { inspection, note }, RefusalReason::InvalidArgument),
+        (add(None, None), RefusalReason::InvalidArgument),
+        (
+            add(None, Some(ImageMark { right: 10, ..mark })),
+            RefusalReason::InvalidArgument,
+        ),
+        (
+            add(None, Some(ImageMark { bottom: 10_001, ..mark })),
+            RefusalReason::InvalidArgument,
+        ),
+        (
+            add(
+                None,
+                Some(ImageMark {
+                    view: Modality::RadiographyAbove,
+                    ..mark
+                }),
+            ),
+            RefusalReason::WrongStage,
+        ),
+        (T::SetSafetyInstruction(" ".to_owned()), RefusalReason::InvalidArgument),
+    ] {
+        assert_eq!(port.targeting("ana", command.clone()), Err(reason), "{command:?}");
+    }
+    for _ in 1..NOTES_MAX {
+        port.targeting("ana", add(None, Some(mark))).unwrap();
+    }
+    assert_eq!(
+        port.targeting("ana", add(Some(NOTE), None)),
+        Err(RefusalReason::TooMany)
+    );
+    port.check();
+}

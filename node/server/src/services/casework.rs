@@ -1,0 +1,107 @@
+//! Notes, reassignment and the radiation safety instruction.
+
+use portcullis_domain::command::{ExternalBody, TargetingCommand};
+use portcullis_domain::id::InspectionNo;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::casework_service_server::CaseworkService;
+use portcullis_wire::casework::{
+    decode_note, decode_reassign, decode_retract_note, decode_safety_instruction, encode_note, encode_radiation_alarm,
+};
+use portcullis_wire::status;
+use portcullis_wire::write::encode_applied;
+use tonic::{Request, Response, Status};
+
+use super::examinations::find;
+use super::{Asked, Gateway, Viewed};
+use crate::personal::Kind;
+
+#[tonic::async_trait]
+impl CaseworkService for Gateway {
+    async fn add_note(&self, request: Request<pb::AddNoteRequest>) -> Result<Response<pb::AddNoteResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let mut request = request.into_inner();
+        let context = asked.context(&mut request.context)?;
+        let (text, mark) = decode_note(&request).map_err(|invalid| status::invalid(&invalid))?;
+        let text = match text {
+            Some(text) => Some(self.core.personal.put(Kind::Note, text.into()).await?),
+            None => None,
+        };
+        let inspection = InspectionNo(request.inspection);
+        let command = context.command(ExternalBody::Targeting(TargetingCommand::AddNote {
+            inspection,
+            text,
+            mark,
+        }));
+        let applied = Some(encode_applied(&self.core.write(command, &asked).await?));
+        Ok(Response::new(pb::AddNoteResponse { applied }))
+    }
+
+    async fn retract_note(
+        &self,
+        request: Request<pb::RetractNoteRequest>,
+    ) -> Result<Response<pb::RetractNoteResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let command = decode_retract_note(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
+        let applied = Some(encode_applied(&self.core.write(command, &asked).await?));
+        Ok(Response::new(pb::RetractNoteResponse { applied }))
+    }
+
+    async fn get_casework(
+        &self,
+        request: Request<pb::GetCaseworkRequest>,
+    ) -> Result<Response<pb::GetCaseworkResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let request = request.into_inner();
+        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
+        let case = find(&self.core, &view, request.inspection).await?;
+        if !case.targeting.notes.is_empty() {
+            self.access_log
+                .record_look(&asked.caller, "notes", case.no.0, case.equipment.to_string())
+                .await?;
+        }
+        let mut notes = Vec::new();
+        for note in &case.targeting.notes {
+            notes.push(encode_note(note, self.core.personal.text(note.text).await?));
+        }
+        let radiation = case.radiation_alarm().map(encode_radiation_alarm);
+        let instruction = radiation.as_ref().map(|_| view.ledger.safety_instruction().to_owned());
+        Ok(Response::new(pb::GetCaseworkResponse {
+            notes,
+            radiation,
+            safety_instruction: instruction.unwrap_or_default(),
+            read_point: Some(read_point),
+        }))
+    }
+
+    async fn reassign_inspection(
+        &self,
+        request: Request<pb::ReassignInspectionRequest>,
+    ) -> Result<Response<pb::ReassignInspectionResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let command = decode_reassign(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
+        let applied = Some(encode_applied(&self.core.write(command, &asked).await?));
+        Ok(Response::new(pb::ReassignInspectionResponse { applied }))
+    }
+
+    async fn set_safety_instruction(
+        &self,
+        request: Request<pb::SetSafetyInstructionRequest>,
+    ) -> Result<Response<pb::SetSafetyInstructionResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let command = decode_safety_instruction(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
+        let applied = Some(encode_applied(&self.core.write(command, &asked).await?));
+        Ok(Response::new(pb::SetSafetyInstructionResponse { applied }))
+    }
+
+    async fn get_safety_instruction(
+        &self,
+        request: Request<pb::GetSafetyInstructionRequest>,
+    ) -> Result<Response<pb::GetSafetyInstructionResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let Viewed { view, read_point } = self.core.view(request.get_ref().consistency, &asked).await?;
+        Ok(Response::new(pb::GetSafetyInstructionResponse {
+            text: view.ledger.safety_instruction().to_owned(),
+            read_point: Some(read_point),
+        }))
+    }
+}

@@ -1,0 +1,154 @@
+//! `portcullis inspection note`, `notes`, `retract-note` and `reassign`.
+
+use clap::Subcommand;
+use portcullis_proto::v1;
+use serde_json::json;
+
+use super::args::RequestOptions;
+use super::examination::TargetArg;
+use super::json::to_json;
+use super::request::{context, encode, report};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen};
+
+/// The subcommands of `portcullis inspection` for handing a case over.
+#[derive(Debug, Clone, Subcommand)]
+pub enum CaseworkCommand {
+    /// Add a note for other officers to an open inspection.
+    #[command(after_help = "\
+Example:
+  portcullis inspection note 126 \"the broker sends the packing list at 14:00\"")]
+    Note {
+        /// The inspection.
+        #[command(flatten)]
+        target: TargetArg,
+        /// The note. It is kept in the personal data store; terminal systems do not see it.
+        text: String,
+        /// Request options; the principal is the officer.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// List the notes and image marks of an inspection.
+    #[command(after_help = "\
+Example:
+  portcullis inspection notes 126")]
+    Notes {
+        /// The inspection.
+        #[command(flatten)]
+        target: TargetArg,
+    },
+    /// Retract one of your own notes. It stays in the record, flagged as retracted.
+    #[command(after_help = "\
+Example:
+  portcullis inspection retract-note 126 1450")]
+    RetractNote {
+        /// The inspection.
+        #[command(flatten)]
+        target: TargetArg,
+        /// The note's number, as `inspection notes` lists it.
+        note: u64,
+        /// Request options; the principal is the officer.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Reserve a case for another officer for an hour, whoever has it now. For senior officers.
+    #[command(after_help = "\
+Example:
+  portcullis inspection reassign 126 --to person/ana")]
+    Reassign {
+        /// The inspection.
+        #[command(flatten)]
+        target: TargetArg,
+        /// The officer. Without it, the case returns to the queue.
+        #[arg(long, value_name = "NAME")]
+        to: Option<String>,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+}
+
+pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: CaseworkCommand) -> Result<Exit, Failure> {
+    match command {
+        CaseworkCommand::Note { target, text, options } => {
+            let (context, inspection) = (context(&options, None)?, target.number(cluster).await?);
+            let request = v1::AddNoteRequest {
+                context: encode(&context),
+                inspection,
+                text,
+                mark: None,
+            };
+            let applied = cluster.ask(&request).await?.applied;
+            let done = format!("The note is added to insp-{inspection}");
+            report(output, applied, &context, json!({ "inspection": inspection }), &done)
+        }
+        CaseworkCommand::Notes { target } => {
+            let request = v1::GetCaseworkRequest {
+                inspection: target.number(cluster).await?,
+                consistency: v1::Consistency::Quorum.into(),
+            };
+            let casework = cluster.ask(&request).await?;
+            output.document(
+                || to_json("GetCaseworkResponse", &casework),
+                |screen| table(&casework.notes, screen),
+            )?;
+            Ok(Exit::Ok)
+        }
+        CaseworkCommand::RetractNote { target, note, options } => {
+            let (context, inspection) = (context(&options, None)?, target.number(cluster).await?);
+            let request = v1::RetractNoteRequest {
+                context: encode(&context),
+                inspection,
+                note,
+            };
+            let applied = cluster.ask(&request).await?.applied;
+            let more = json!({ "inspection": inspection, "note": note });
+            report(output, applied, &context, more, &format!("Note {note} is retracted"))
+        }
+        CaseworkCommand::Reassign { target, to, options } => {
+            let (context, inspection) = (context(&options, None)?, target.number(cluster).await?);
+            let request = v1::ReassignInspectionRequest {
+                context: encode(&context),
+                inspection,
+                to: to.clone().unwrap_or_default(),
+            };
+            let applied = cluster.ask(&request).await?.applied;
+            let done = match request.to.trim() {
+                "" => format!("insp-{inspection} is back in the queue"),
+                to => format!("insp-{inspection} is reserved for {to}"),
+            };
+            report(
+                output,
+                applied,
+                &context,
+                json!({ "inspection": inspection, "to": to }),
+                &done,
+            )
+        }
+    }
+}
+
+fn table(notes: &[v1::CaseNote], screen: Screen) -> String {
+    const COLUMNS: [Column<'_>; 4] = [
+        Column::key("NOTE").number(),
+        Column::main("TIME"),
+        Column::key("OFFICER"),
+        Column::key("TEXT").prose(),
+    ];
+    if notes.is_empty() {
+        return "No notes.".to_owned();
+    }
+    let rows = notes.iter().map(|note| {
+        let retracted = if note.retracted { "(retracted) " } else { "" };
+        let mark = if note.mark.is_some() {
+            "(mark on the X-ray image) "
+        } else {
+            ""
+        };
+        let text = format!("{retracted}{mark}{}", note.text);
+        vec![note.entry.to_string(), screen.time(note.at_ms), note.by.clone(), text]
+    });
+    screen.table(&COLUMNS, rows.collect())
+}

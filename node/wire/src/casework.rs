@@ -1,0 +1,101 @@
+//! Notes, image marks and radiation alarms.
+
+use portcullis_domain::casework::{ImageMark, NOTE_BYTES_MAX, Note};
+use portcullis_domain::command::{ExternalBody, ExternalCommand, TargetingCommand};
+use portcullis_domain::id::{EntryNo, InspectionNo};
+use portcullis_domain::radiation_alarm::RadiationAlarm;
+use portcullis_proto::v1 as pb;
+
+use crate::context::decode_context;
+use crate::invalid::{self, InvalidField};
+use crate::vocabulary::{decode_modality, encode_modality};
+
+/// Reads the text and the mark of a note. A blank text is none.
+///
+/// # Errors
+/// Names the invalid field.
+pub fn decode_note(request: &pb::AddNoteRequest) -> Result<(Option<&str>, Option<ImageMark>), InvalidField> {
+    let text = request.text.trim();
+    if text.len() > NOTE_BYTES_MAX {
+        let why = format!(
+            "it has {} bytes; split it into notes of at most {NOTE_BYTES_MAX}",
+            text.len()
+        );
+        return Err(InvalidField::new("text", why));
+    }
+    let mark = match &request.mark {
+        None => None,
+        Some(mark) => Some(ImageMark {
+            view: decode_modality("mark.view", mark.view)?,
+            left: mark.left,
+            top: mark.top,
+            right: mark.right,
+            bottom: mark.bottom,
+        }),
+    };
+    Ok(((!text.is_empty()).then_some(text), mark))
+}
+
+/// Reads the retraction of a note.
+///
+/// # Errors
+/// Names the invalid field.
+pub fn decode_retract_note(request: pb::RetractNoteRequest) -> Result<ExternalCommand, InvalidField> {
+    let command = TargetingCommand::RetractNote {
+        inspection: InspectionNo(request.inspection),
+        note: EntryNo(request.note),
+    };
+    Ok(decode_context(request.context)?.command(ExternalBody::Targeting(command)))
+}
+
+/// Reads a reassignment.
+///
+/// # Errors
+/// Names the invalid field.
+pub fn decode_reassign(request: pb::ReassignInspectionRequest) -> Result<ExternalCommand, InvalidField> {
+    let to = request.to.trim();
+    let command = TargetingCommand::Reassign {
+        inspection: InspectionNo(request.inspection),
+        to: (!to.is_empty()).then(|| invalid::parse("to", to)).transpose()?,
+    };
+    Ok(decode_context(request.context)?.command(ExternalBody::Targeting(command)))
+}
+
+/// Reads a safety instruction, with line breaks as line feeds.
+///
+/// # Errors
+/// Names the invalid field.
+pub fn decode_safety_instruction(request: pb::SetSafetyInstructionRequest) -> Result<ExternalCommand, InvalidField> {
+    let command = TargetingCommand::SetSafetyInstruction(request.text.trim().replace("\r\n", "\n"));
+    Ok(decode_context(request.context)?.command(ExternalBody::Targeting(command)))
+}
+
+/// Writes a note with its text from the personal data store.
+pub fn encode_note(note: &Note, text: String) -> pb::CaseNote {
+    pb::CaseNote {
+        entry: note.entry.0,
+        by: note.by.to_string(),
+        at_ms: note.at.0,
+        text,
+        mark: note.mark.map(encode_mark),
+        retracted: note.retracted,
+    }
+}
+
+pub(crate) fn encode_mark(mark: ImageMark) -> pb::ImageMark {
+    pb::ImageMark {
+        view: encode_modality(mark.view).into(),
+        left: mark.left,
+        top: mark.top,
+        right: mark.right,
+        bottom: mark.bottom,
+    }
+}
+
+/// Writes a radiation alarm.
+pub fn encode_radiation_alarm(alarm: RadiationAlarm) -> pb::RadiationAlarm {
+    pb::RadiationAlarm {
+        nuclides: alarm.nuclides,
+        neutrons: alarm.neutrons,
+    }
+}
