@@ -41,6 +41,8 @@ pub(crate) struct Pass {
     pub(crate) sources: BTreeMap<DeviceId, Source>,
     pub(crate) stop_sent: bool,
     pub(crate) phase: Phase,
+    /// It waits for external algorithms. Their timeout applies meanwhile, and not that of the pass.
+    pub(crate) scoring: bool,
     /// Readings that are being kept while others still come.
     pub(crate) on_their_way: Vec<JoinHandle<Result<(), Elapsed>>>,
     /// About the whole pass, such as sensors that were not there.

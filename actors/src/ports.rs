@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use portcullis_detectors::algorithm::{Failure, Input, Model, Output};
 use portcullis_domain::command::CommandBody;
 use portcullis_domain::id::{Digest, InspectionNo, NodeId, Timestamp};
 use portcullis_domain::ledger::Ledger;
@@ -111,6 +112,12 @@ pub trait ReadingDecoder: Send + Sync + 'static {
     fn decode(&self, body: &[u8]) -> Result<Reading, String>;
 }
 
+/// Runs external algorithms.
+pub trait Algorithms: Send + Sync + 'static {
+    /// Has a model score an input. A result or a failure within a deadline is the implementation's duty.
+    fn score<'a>(&'a self, model: &'a Model, input: &'a Input) -> BoxFuture<'a, Result<Output, Failure>>;
+}
+
 /// Everything that the actors need.
 #[derive(Clone)]
 pub struct Ports {
@@ -128,6 +135,8 @@ pub struct Ports {
     pub quorum: Arc<dyn Quorum>,
     /// Reads readings.
     pub decoder: Arc<dyn ReadingDecoder>,
+    /// The model servers.
+    pub algorithms: Arc<dyn Algorithms>,
 }
 
 impl std::fmt::Debug for Ports {

@@ -5,6 +5,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use portcullis_detectors::algorithm::{self, Algorithm, Input};
 use portcullis_detectors::radiography::ImageWeighing;
 use portcullis_detectors::{Declared, Interpretation, Interpreter, Trajectory};
 use portcullis_domain::codec::to_bytes;
@@ -13,8 +14,10 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo, Timestamp};
 use portcullis_domain::ledger::DeviceMark;
 use portcullis_domain::message::{DeviceReason, PassReport, RefusedReadings};
+use portcullis_domain::policy::Policy;
 use portcullis_domain::reading::{RadiationSample, Reading, ReadingContent, SignedReading, Untaken};
 
+use crate::algorithms::Readings;
 use crate::block_in_place::{block_in_place, block_in_place_if};
 
 /// All evidence of a pass goes into one entry of the decision log, which has a limit (64 KiB): so many steps of 29 bytes
@@ -112,6 +115,9 @@ pub(crate) struct Source {
     doubted: bool,
     taken: u32,
     refused: Vec<RefusedReadings>,
+    /// The external algorithms that read this sensor, and the readings that they will get.
+    algorithms: Vec<Algorithm>,
+    input: Vec<ReadingContent>,
 }
 
 impl Source {
@@ -137,6 +143,8 @@ impl Source {
             doubted: false,
             taken: 0,
             refused: Vec::new(),
+            algorithms: Vec::new(),
+            input: Vec::new(),
         };
         for reading in prelude.take() {
             source.take_prelude(reading);
@@ -151,6 +159,24 @@ impl Source {
     pub(crate) fn weighing_images(mut self, weighing: &ImageWeighing) -> Self {
         self.interpreter = self.interpreter.weighing_images(weighing.clone());
         self
+    }
+
+    /// Keeps the readings that the policy's external algorithms need.
+    pub(crate) fn keeping_input_for(mut self, policy: &Policy) -> Self {
+        self.algorithms = algorithm::of(policy).filter(|one| one.input == self.modality).collect();
+        self
+    }
+
+    /// What its algorithms are to score; none without an algorithm or without evidence. Call it after [`Self::take_readings`].
+    pub(crate) fn take_input(&mut self) -> Option<Readings> {
+        if self.algorithms.is_empty() {
+            return None;
+        }
+        Some(Readings {
+            sensor: self.evidence()?,
+            algorithms: std::mem::take(&mut self.algorithms),
+            contents: std::mem::take(&mut self.input),
+        })
     }
 
     /// Bytes of the readings so far.
@@ -211,6 +237,15 @@ impl Source {
             self.choose_backgrounds(prelude);
             self.interpreter.push(content, declared)
         });
+        let is_input = !self.algorithms.is_empty() && Input::takes(content);
+        // Opaque readings mean nothing yet. This step carries their quality until the algorithm's evidence replaces it.
+        let is_first_opaque = is_input && self.modality.custom().is_some() && self.known.latest().is_none();
+        let known = known.or(is_first_opaque.then_some(Interpretation {
+            weights: Weights::ZERO,
+            ability: Ability::Clear,
+            findings: Vec::new(),
+        }));
+        self.input.extend(is_input.then(|| content.clone()));
         self.keep(reading);
         if let Some(known) = known {
             self.learn(sample, known);
@@ -372,6 +407,7 @@ impl Source {
             // Before the readings are kept nobody looks at it.
             digest: self.kept_under.unwrap_or(Digest([0; 32])),
             interpreter: self.interpreter.version().to_owned(),
+            score: self.interpreter.score(),
             captured_at: self.captured_at,
             findings: self.known.findings().to_vec(),
             steps: self.known.steps().to_vec(),

@@ -16,6 +16,7 @@ mod file;
 mod load;
 mod login;
 mod merge;
+mod model_server;
 mod node_config;
 mod origin;
 mod overlay;
@@ -37,6 +38,7 @@ pub use drill::{
 pub use error::{ConfigError, Problem};
 pub use load::{Loaded, lanes_of};
 pub use login::{LoginSection, ProviderSection};
+pub use model_server::ModelServerSection;
 pub use node_config::{
     ArchiveSection, ClusterSection, LimitsSection, LivenessSection, LogFormat, LogSection, NodeConfig, NodeSection,
     Peer, RaftSection, TlsSection,

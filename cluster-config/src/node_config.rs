@@ -10,6 +10,7 @@ use portcullis_domain::lane::LaneSpec;
 
 use crate::clock::PortClock;
 use crate::login::LoginSection;
+use crate::model_server::ModelServerSection;
 use crate::peer_address::PeerAddress;
 use crate::telemetry::TelemetrySection;
 
@@ -42,6 +43,8 @@ pub struct NodeConfig {
     pub login: LoginSection,
     /// The port's archive, if it has one.
     pub archive: Option<ArchiveSection>,
+    /// The servers of external algorithms.
+    pub model_servers: Vec<ModelServerSection>,
     /// The lanes, ids ascending.
     pub lanes: Vec<LaneSpec>,
 }

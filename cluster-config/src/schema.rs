@@ -65,7 +65,7 @@ impl Table {
     pub(crate) fn heading(&self) -> String {
         match self.path {
             "" => "the file".to_owned(),
-            "cluster.peers" | "lanes" | "lanes.devices" | "tls.names" => format!("[[{}]]", self.path),
+            "cluster.peers" | "lanes" | "lanes.devices" | "model_servers" | "tls.names" => format!("[[{}]]", self.path),
             path => format!("[{path}]"),
         }
     }
@@ -130,7 +130,6 @@ const fn key(name: &'static str, kind: Kind, preset: Preset, about: &'static str
 }
 
 use Preset::{Absent, Required, Value};
-use portcullis_domain::lane::DeviceKind;
 
 /// An hour is longer than any timer of the cluster should be; a slip of units is found by it.
 const TIMER_MAX_MS: i64 = 3_600_000;
@@ -154,6 +153,12 @@ pub(crate) static FILE: Table = Table {
         key("access", Kind::Table(&ACCESS), Absent(""), ""),
         key("login", Kind::Table(&LOGIN), Absent(""), ""),
         key("archive", Kind::Table(&ARCHIVE), Absent(""), ""),
+        key(
+            "model_servers",
+            Kind::Tables(&MODEL_SERVERS),
+            Absent("no external algorithms"),
+            "",
+        ),
         key("lanes", Kind::Tables(&LANES), Absent("no lanes"), ""),
     ],
 };
@@ -500,6 +505,51 @@ static TELEMETRY: Table = Table {
     ],
 };
 
+static MODEL_SERVERS: Table = Table {
+    path: "model_servers",
+    about: "A server of external algorithms that speaks the Open Inference Protocol v2 over gRPC. A policy names a \
+            model and its version; only this file says where it runs. Needed on every node that can run a lane.",
+    keys: &[
+        key(
+            "url",
+            Kind::Text,
+            Required,
+            "Its gRPC port, such as `http://127.0.0.1:8081` or `https://models.port.example:443`.",
+        ),
+        key(
+            "models",
+            Kind::Texts,
+            Absent("every model that no other server lists"),
+            "Names of the models that it serves.",
+        ),
+        key(
+            "authorities",
+            Kind::Text,
+            Absent("the system trust store"),
+            "PEM file with the CA certificates that verify the server.",
+        ),
+        key(
+            "token_file",
+            Kind::Text,
+            Absent("no token"),
+            "File with a bearer token, readable only by its owner. It is read for each request. Needs `https://`, \
+             unless the server is on this machine.",
+        ),
+        key(
+            "timeout_ms",
+            Kind::Integer(10, 120_000),
+            Value("10000"),
+            "Deadline of one inference, including the wait for a free slot. A lane waits at most this long.",
+        ),
+        key(
+            "concurrency",
+            Kind::Integer(1, 256),
+            Value("4"),
+            "Requests in flight from this node. Up to 16 times as many wait; further ones fail at once.",
+        ),
+    ],
+};
+
 static TLS: Table = Table {
     path: "tls",
     about: "Mutual TLS (mTLS). With a certificate, the node may listen on any address, accepts only TLS 1.3, and \
@@ -729,9 +779,6 @@ static LANES: Table = Table {
     ],
 };
 
-/// The words for a device's kind: the controller, and every modality that a device can measure.
-pub(crate) const DEVICE_KINDS: &[&str] = &DeviceKind::WORDS;
-
 static DEVICES: Table = Table {
     path: "lanes.devices",
     about: "The devices of the preceding lane, one table each.",
@@ -744,10 +791,11 @@ static DEVICES: Table = Table {
         ),
         key(
             "kind",
-            Kind::Word(DEVICE_KINDS),
+            Kind::Text,
             Required,
-            "The modality that it measures, or `controller` for the device that shows the call-up, reports the truck \
-             and moves the barrier.",
+            "The modality that it measures: `radiography`, `radiation`, `magnetometer`, `nqr`, `trace`, `weighbridge`, \
+             `ocr`, `radiography_above`, or `custom:NAME` for a sensor kind that the policy defines. Or `controller`, for \
+             the device that shows the call-up, reports the truck and moves the barrier.",
         ),
         key(
             "public_key",
@@ -760,21 +808,15 @@ static DEVICES: Table = Table {
 
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::evidence::Modality;
 
     use super::*;
 
     #[test]
-    fn a_device_may_be_a_controller_or_measure_anything_but_the_manifest() {
-        let words: Vec<_> = std::iter::once("controller")
-            .chain(
-                Modality::ALL
-                    .into_iter()
-                    .filter(|m| *m != Modality::Manifest)
-                    .map(Modality::as_str),
-            )
-            .collect();
-        assert_eq!(DEVICE_KINDS, words);
+    fn the_reference_names_every_kind_of_device() {
+        let kind = DEVICES.keys.iter().find(|key| key.name == "kind").unwrap();
+        for word in portcullis_domain::lane::DeviceKind::WORDS {
+            assert!(kind.about.contains(&format!("`{word}`")), "{word}");
+        }
     }
 
     #[test]

@@ -3,11 +3,12 @@
 use std::path::PathBuf;
 
 use portcullis_domain::id::NodeId;
-use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
+use portcullis_domain::lane::{DeviceSpec, LaneSpec};
 use serde::{Deserialize, Serialize};
 
 use crate::clock::PortClock;
 use crate::login::LoginShape;
+use crate::model_server::ModelServerShape;
 use crate::node_config::{LogFormat, NodeConfig, Peer, TlsSection};
 use crate::telemetry::TelemetryShape;
 
@@ -31,6 +32,8 @@ pub(crate) struct Shape {
     pub(crate) login: LoginShape,
     #[serde(default, skip_serializing_if = "ArchiveShape::is_empty")]
     pub(crate) archive: ArchiveShape,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) model_servers: Vec<ModelServerShape>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) lanes: Vec<LaneShape>,
 }
@@ -239,6 +242,7 @@ impl From<&NodeConfig> for Shape {
             administrator,
             login,
             archive,
+            model_servers,
             lanes,
         } = config;
         Self {
@@ -300,6 +304,7 @@ impl From<&NodeConfig> for Shape {
                 administrator: administrator.as_ref().map(ToString::to_string),
             },
             login: LoginShape::from(login),
+            model_servers: model_servers.iter().map(ModelServerShape::from).collect(),
             archive: archive
                 .as_ref()
                 .map_or_else(ArchiveShape::default, |archive| ArchiveShape {
@@ -368,10 +373,7 @@ impl From<&DeviceSpec> for DeviceShape {
     fn from(device: &DeviceSpec) -> Self {
         Self {
             id: device.id.to_string(),
-            kind: match device.kind {
-                DeviceKind::Controller => "controller".to_owned(),
-                DeviceKind::Sensor(modality) => modality.to_string(),
-            },
+            kind: device.kind.to_string(),
             public_key: hex::encode(device.public_key),
         }
     }

@@ -6,7 +6,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use portcullis_domain::access::{Name, NameKind};
-use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{ClusterId, DeviceId, InvalidId, LABEL_MAX, LaneId, NodeId, TerminalId, Timestamp};
 use portcullis_domain::keeping::check_zone;
 use portcullis_domain::lane::{DEVICES_MAX, DeviceKind, DeviceSpec, LaneSpec};
@@ -50,6 +49,10 @@ pub(crate) fn validate(shape: Shape, settings: &[Setting]) -> Result<NodeConfig,
         checks.refuse(key, why);
         LoginSection::default()
     });
+    let model_servers = crate::model_server::check(shape.model_servers).unwrap_or_else(|(key, why)| {
+        checks.refuse(&key, why);
+        Vec::new()
+    });
     match (cluster, node) {
         (Some(cluster), Some(node)) if checks.problems.is_empty() => Ok(NodeConfig {
             cluster,
@@ -65,6 +68,7 @@ pub(crate) fn validate(shape: Shape, settings: &[Setting]) -> Result<NodeConfig,
             administrator,
             login,
             archive,
+            model_servers,
             lanes,
         }),
         _ => Err(checks.problems),
@@ -518,10 +522,7 @@ impl Checks<'_> {
 
     fn device(&mut self, key: &str, shape: &DeviceShape) -> Option<DeviceSpec> {
         let id = self.take(&format!("{key}.id"), DeviceId::new(shape.id.as_str()));
-        let kind = match shape.kind.as_str() {
-            "controller" => Some(DeviceKind::Controller),
-            word => self.take(&format!("{key}.kind"), word.parse::<Modality>().map(DeviceKind::Sensor)),
-        };
+        let kind = self.take(&format!("{key}.kind"), shape.kind.parse::<DeviceKind>());
         let mut public_key = [0; 32];
         if hex::decode_to_slice(&shape.public_key, &mut public_key).is_err() {
             self.refuse(

@@ -100,6 +100,15 @@ tests:
   - interval: 1m
     input_series:
       - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_alarms{about="radiation",instance="a:7401",job="portcullis"}', values: '1x400' }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="PortcullisRadiation",alertstate="firing",severity="critical"}', value: 1 }
+  - interval: 1m
+    input_series:
+      - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
       - { series: 'portcullis_alarms{about="list",instance="a:7401",job="portcullis"}', values: '1x400' }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
@@ -115,6 +124,24 @@ tests:
         eval_time: 2m
         exp_samples:
           - { labels: 'ALERTS{alertname="PortcullisDrawChanged",alertstate="firing",severity="warning"}', value: 1 }
+  - interval: 1m
+    input_series:
+      - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_algorithm_up{model="m",version="1",instance="a:7401",job="portcullis"}', values: '0x400' }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="PortcullisAlgorithmDown",alertstate="firing",model="m",severity="warning",version="1"}', value: 1 }
+  - interval: 1m
+    input_series:
+      - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_alarms{about="rollout",instance="a:7401",job="portcullis"}', values: '1x400' }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="PortcullisRollout",alertstate="firing",severity="warning"}', value: 1 }
   - interval: 1m
     input_series:
       - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }

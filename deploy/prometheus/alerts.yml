@@ -83,6 +83,15 @@ groups:
           summary: "A container left without clearance"
           description: "Containers that passed a gate without a release: {{ $value }}."
           runbook_url: docs/runbook.md#portculliscontainerleft
+      - alert: PortcullisRadiation
+        expr: max(portcullis_alarms{about="radiation"}) > 0
+        for: 0m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A radiation portal has stopped a container"
+          description: "Unacknowledged radiation alarms: {{ $value }}."
+          runbook_url: docs/runbook.md#portcullisradiation
       - alert: PortcullisDecidedAlone
         expr: max(portcullis_alarms{about="alone"}) > 0
         for: 0m
@@ -101,6 +110,15 @@ groups:
           summary: "Waiting times for a lane are long"
           description: "The oldest queued container has waited {{ $value | humanizeDuration }}."
           runbook_url: docs/runbook.md#portcullisqueueold
+      - alert: PortcullisAlgorithmDown
+        expr: min by (model, version) (portcullis_algorithm_up) == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The external algorithm {{ $labels.model }}:{{ $labels.version }} is unavailable"
+          description: "Containers that require it are held."
+          runbook_url: docs/runbook.md#portcullisalgorithmdown
       - alert: PortcullisWatchListStale
         expr: max(portcullis_alarms{about="list"}) > 0
         for: 0m
@@ -119,6 +137,15 @@ groups:
           summary: "The random draw has a new key, or a policy selects fewer containers"
           description: "A second person has to confirm the change."
           runbook_url: docs/runbook.md#portcullisdrawchanged
+      - alert: PortcullisRollout
+        expr: max(portcullis_alarms{about=~"rollout|observe"}) > 0
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A canary was rolled back, a checkpoint was lowered, or a lane stopped enforcing"
+          description: "Such changes awaiting review: {{ $value }}."
+          runbook_url: docs/runbook.md#portcullisrollout
       - alert: PortcullisDrift
         expr: max(portcullis_alarms{about="drift"}) > 0
         for: 30m

@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_domain::command::AbortCause;
+use portcullis_domain::evidence::Evidence;
 use portcullis_domain::id::{DeviceId, InspectionNo, LaneId, PassNo, Timestamp};
 use portcullis_domain::ledger::DeviceMark;
 use portcullis_domain::message::{DeviceReason, LaneLoad, Steer, ToDevice};
@@ -58,8 +59,12 @@ pub(crate) enum LaneMessage {
     },
     /// Fusion says whether enough is known.
     Steer(Steer),
-    /// The readings of a pass are kept.
-    Kept { inspection: InspectionNo, pass: PassNo },
+    /// The readings of a pass are kept, and its external algorithms have answered or failed.
+    Kept {
+        inspection: InspectionNo,
+        pass: PassNo,
+        scored: Vec<Evidence>,
+    },
     /// They could not be kept in time.
     NotKept { inspection: InspectionNo, pass: PassNo },
 }
@@ -154,7 +159,11 @@ impl Role for LaneActor {
             LaneMessage::Detach { device, port } => self.detach(&device, port, DeviceReason::DeviceGone),
             LaneMessage::Input { device, port, input } => self.take_input(&device, port, input),
             LaneMessage::Steer(steer) => self.steer(steer),
-            LaneMessage::Kept { inspection, pass } => self.record(inspection, pass),
+            LaneMessage::Kept {
+                inspection,
+                pass,
+                scored,
+            } => self.record(inspection, pass, scored),
             LaneMessage::NotKept { inspection, pass } => self.not_kept(inspection, pass),
         }
         self.follow_ledger();

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use portcullis_detectors::Declared;
+use portcullis_detectors::{Declared, algorithm};
 use portcullis_domain::command::{AbortCause, ActorBody};
-use portcullis_domain::evidence::Modality;
+use portcullis_domain::evidence::{Evidence, Modality};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo};
 use portcullis_domain::inspection::{Inspection, Stage};
@@ -18,6 +18,7 @@ use tokio::time::Instant;
 use tracing::{debug, info, warn};
 
 use super::{LaneActor, LaneMessage, LaneTicket};
+use crate::algorithms::evaluate;
 use crate::pass::{Pass, Phase};
 use crate::ports::Blobs;
 use crate::source::Source;
@@ -51,17 +52,24 @@ impl LaneActor {
             .sensors()
             .map(|(id, device, modality)| (id.clone(), device.boot, modality))
             .collect();
-        let count = present.len();
+        let policy = ledger.policy().map(|(_, policy)| &**policy);
+        // The evidence of algorithms shares the log entry with that of the sensors.
+        let readers = |modality: Modality| {
+            let algorithms = policy.into_iter().flat_map(algorithm::of);
+            algorithms.filter(|one| one.input == modality).count()
+        };
+        let count = present.iter().map(|(_, _, modality)| 1 + readers(*modality)).sum();
         let images = &self.models.of(ledger).images;
         for (id, boot, modality) in present {
             let prelude = self.preludes.entry(id.clone()).or_default();
             if let Some(used) = ledger.device_mark(&id) {
                 prelude.forget_used(used);
             }
-            sources.insert(
-                id.clone(),
-                Source::new(id, boot, modality, count, prelude).weighing_images(images),
-            );
+            let mut source = Source::new(id.clone(), boot, modality, count, prelude).weighing_images(images);
+            if let Some(policy) = policy {
+                source = source.keeping_input_for(policy);
+            }
+            sources.insert(id, source);
         }
         let lost = sources.is_empty() || wanted.iter().any(|id| !sources.contains_key(id));
         let absent = lane
@@ -97,6 +105,7 @@ impl LaneActor {
             sources,
             stop_sent: false,
             phase: Phase::Measuring,
+            scoring: false,
             on_their_way: Vec::new(),
             findings,
         });
@@ -120,6 +129,7 @@ impl LaneActor {
                 Phase::Measuring | Phase::Recording => None,
             };
             let late = aborting.is_none()
+                && !pass.scoring
                 && !self.is_pending(&[LaneTicket::Record])
                 && self.is_past(
                     pass.started_at,
@@ -235,15 +245,24 @@ impl LaneActor {
         let on_their_way = std::mem::take(&mut pass.on_their_way);
         debug!(%inspection, pass = no.0, sources = readings.len(), "storing readings");
         let blobs = Arc::clone(&self.context.ports.blobs);
+        let inputs = Vec::from_iter(pass.sources.values_mut().filter_map(Source::take_input));
+        pass.scoring = !inputs.is_empty();
+        let (servers, case) = (Arc::clone(&self.context.ports.algorithms), Arc::clone(&pass.case));
         self.context.later(async move {
-            let mut kept = tokio::time::timeout(KEEP_WITHIN, keep(blobs, inspection, readings))
-                .await
-                .is_ok();
+            let (kept, scored) = tokio::join!(
+                tokio::time::timeout(KEEP_WITHIN, keep(blobs, inspection, readings)),
+                evaluate(&*servers, &case.manifest, inputs),
+            );
+            let mut kept = kept.is_ok();
             for large in on_their_way {
                 kept &= matches!(large.await, Ok(Ok(())));
             }
             match kept {
-                true => LaneMessage::Kept { inspection, pass: no },
+                true => LaneMessage::Kept {
+                    inspection,
+                    pass: no,
+                    scored,
+                },
                 false => LaneMessage::NotKept { inspection, pass: no },
             }
         });
@@ -260,14 +279,16 @@ impl LaneActor {
         }
     }
 
-    pub(super) fn record(&mut self, inspection: InspectionNo, no: PassNo) {
+    pub(super) fn record(&mut self, inspection: InspectionNo, no: PassNo, scored: Vec<Evidence>) {
         let Some(pass) = self.pass.as_mut().filter(|pass| pass.phase == Phase::Recording) else {
             return;
         };
         if (pass.inspection, pass.pass) != (inspection, no) {
             return;
         }
-        let evidence = pass.evidence();
+        pass.scoring = false;
+        let mut evidence = pass.evidence();
+        algorithm::merge(&mut evidence, scored);
         if evidence.is_empty() && pass.sources.values().any(|source| !source.all_refused().is_empty()) {
             // Nothing is known of the container but that somebody spoke in the name of its sensors.
             return self.break_off(AbortCause::DeviceLost);

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use ed25519_dalek::{Signer as _, SigningKey};
+use portcullis_detectors::algorithm::{Cause, Failure, Input, Model, Output};
 use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Event;
@@ -31,8 +32,8 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
 use crate::{
-    Attachment, BlobError, Blobs, BoxFuture, Clock, DevicePort, Host, HostConfig, Identity, LedgerView, Link,
-    LinkError, Ports, ProposeError, Proposer, Quorum, ReadingDecoder,
+    Algorithms, Attachment, BlobError, Blobs, BoxFuture, Clock, DevicePort, Host, HostConfig, Identity, LedgerView,
+    Link, LinkError, Ports, ProposeError, Proposer, Quorum, ReadingDecoder,
 };
 
 pub(super) const LANE: LaneId = LaneId(1);
@@ -168,6 +169,24 @@ impl Quorum for Shared {
     }
     fn changes(&self) -> watch::Receiver<bool> {
         self.0.quorum.subscribe()
+    }
+}
+
+/// The model's name says what it does. `length` scores opaque readings by their total length.
+impl Algorithms for Shared {
+    fn score<'a>(&'a self, model: &'a Model, input: &'a Input) -> BoxFuture<'a, Result<Output, Failure>> {
+        Box::pin(async move {
+            match (model.name.as_str(), input) {
+                ("length", Input::Readings(readings)) => Ok(Output {
+                    score: readings.concat().len() as f64,
+                    regions: Vec::new(),
+                }),
+                _ => {
+                    tokio::time::sleep(Duration::from_secs(60)).await;
+                    Err(Cause::Timeout.because("no response"))
+                }
+            }
+        })
     }
 }
 
@@ -323,6 +342,7 @@ impl Port {
             blobs: shared.clone(),
             clock: shared.clone(),
             quorum: shared.clone(),
+            algorithms: shared.clone(),
             decoder: shared,
         };
         let mut config = HostConfig::new(identity);

@@ -1,6 +1,7 @@
 //! `portcullis doctor`: whether a machine and its configuration are fit for a node, before it starts and while it runs.
 
 mod machine;
+mod model_servers;
 mod network;
 
 use std::path::PathBuf;
@@ -79,6 +80,7 @@ pub(super) async fn run(output: &mut Output, args: &DoctorArgs) -> Result<Exit, 
                 found.push(network::certificate(&mut config, &args.config));
             }
             found.extend(network::look(&config).await);
+            found.extend(model_servers::look(&config).await);
         }
         Err(error) => {
             let failure = config::failure(&error, &args.config).to_string().replace('\n', " ");

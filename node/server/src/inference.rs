@@ -1,0 +1,213 @@
+//! This node's model servers: routing, metrics, a circuit breaker, and the alarm about them.
+
+mod health;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use anyhow::Context;
+use futures::future::{BoxFuture, join_all};
+use portcullis_actors::Algorithms;
+use portcullis_config::ModelServerSection;
+use portcullis_consensus::Consensus;
+use portcullis_detectors::algorithm::{self, Cause, Failure, Input, Model, Output};
+use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::id::NodeId;
+use portcullis_domain::ledger::Ledger;
+use portcullis_inference::{Client, Settings};
+use tokio::sync::Semaphore;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use self::health::Health;
+use crate::actor_ports::unstamped;
+use crate::seldom::Seldom;
+use crate::telemetry::figure::{Figure, Kind};
+
+const PROBE_EVERY: Duration = Duration::from_secs(2);
+const WARN_EVERY: Duration = Duration::from_secs(60);
+
+/// The model servers of this node. Clones share everything.
+#[derive(Debug, Clone)]
+pub struct Inference {
+    shared: Arc<Shared>,
+    background: bool,
+}
+
+#[derive(Debug)]
+struct Shared {
+    /// Each server with the models that it lists.
+    servers: Vec<(Vec<String>, Client)>,
+    health: Mutex<BTreeMap<Model, Health>>,
+    background_slot: Semaphore,
+    warned: Seldom,
+}
+
+/// The client settings of a configured server.
+pub fn settings(section: &ModelServerSection) -> Settings {
+    Settings {
+        url: section.url.clone(),
+        authorities: section.authorities.clone(),
+        token_file: section.token_file.clone(),
+        timeout: section.timeout,
+        concurrency: section.concurrency,
+    }
+}
+
+impl Inference {
+    /// Does not connect yet, so a node starts while its model servers are down.
+    ///
+    /// # Errors
+    /// When a URL, a CA file or a token file is unusable.
+    pub fn new(sections: &[ModelServerSection]) -> anyhow::Result<Self> {
+        let servers = sections.iter().enumerate().map(|(index, section)| {
+            let client = Client::new(settings(section)).with_context(|| format!("model_servers[{index}]"))?;
+            Ok((section.models.clone(), client))
+        });
+        let shared = Shared {
+            servers: servers.collect::<anyhow::Result<_>>()?,
+            health: Mutex::default(),
+            background_slot: Semaphore::new(1),
+            warned: Seldom::every(WARN_EVERY),
+        };
+        Ok(Self {
+            shared: Arc::new(shared),
+            background: false,
+        })
+    }
+
+    /// The same servers for work that no lane waits for. It sends one request at a time.
+    #[must_use]
+    pub fn background(&self) -> Self {
+        Self {
+            background: true,
+            ..self.clone()
+        }
+    }
+
+    fn client(&self, model: &Model) -> Result<&Client, Failure> {
+        let servers = || self.shared.servers.iter();
+        let listed = servers().find(|(models, _)| models.contains(&model.name));
+        let server = listed.or_else(|| servers().find(|(models, _)| models.is_empty()));
+        server
+            .map(|(_, client)| client)
+            .ok_or_else(|| Cause::NotConfigured.because("the node has no entry for this model in [[model_servers]]"))
+    }
+
+    fn health(&self) -> MutexGuard<'_, BTreeMap<Model, Health>> {
+        self.shared.health.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    async fn request(&self, model: &Model, input: &Input) -> Result<Output, Failure> {
+        if self.health().get(model).is_some_and(Health::is_stalled) {
+            return Err(Cause::Timeout.because("not sent, because the server's health checks time out"));
+        }
+        self.client(model)?.infer(model, input).await
+    }
+
+    /// Probes the models that policies name, and raises or clears this node's alarm, until `stop`.
+    pub async fn watch(self, node: NodeId, consensus: Consensus, stop: CancellationToken) {
+        let watching = async {
+            loop {
+                tokio::time::sleep(PROBE_EVERY).await;
+                let models = consensus.peek(|ledger| models_for(ledger, node));
+                let problems = self.probe(&models).await;
+                if let Some(command) = consensus.peek(|ledger| alarm_change(ledger, node, &problems)) {
+                    // The next round repeats a proposal that fails.
+                    let command = unstamped(CommandBody::Cluster(command), String::new());
+                    consensus.propose(vec![command]).await;
+                }
+            }
+        };
+        stop.run_until_cancelled(watching).await;
+    }
+
+    /// The models that are out of order, with the reason.
+    async fn probe(&self, models: &BTreeSet<Model>) -> Vec<(Model, Failure)> {
+        let probes = models
+            .iter()
+            .map(|model| async move { self.client(model)?.ready(model).await });
+        let results = join_all(probes).await;
+        let mut health = self.health();
+        for (model, unused) in health.iter_mut() {
+            if !models.contains(model) {
+                unused.retire();
+            }
+        }
+        let problems = models.iter().zip(results).filter_map(|(model, result)| {
+            let health = health.entry(model.clone()).or_default();
+            health.probed(result.err());
+            Some((model.clone(), health.problem()?.clone()))
+        });
+        problems.collect()
+    }
+
+    /// The metrics of every model that was named since the process started.
+    pub fn figures(&self) -> [Figure; 3] {
+        let mut up = Figure::gauge(
+            "portcullis_algorithm_up",
+            "1 if this node can use an external algorithm.",
+        );
+        let help = "Requests to an external algorithm, by outcome.";
+        let mut requests = Figure::counter("portcullis_algorithm_requests", help);
+        let help = "Latency of successful requests to an external algorithm.";
+        let mut latency =
+            Figure::new("portcullis_algorithm_duration_seconds", Kind::Histogram, help).in_unit("seconds");
+        for (model, health) in self.health().iter() {
+            let labels = || vec![("model", model.name.clone()), ("version", model.version.clone())];
+            if health.in_use {
+                up = up.at(labels(), f64::from(u8::from(health.problem().is_none())));
+            }
+            for (outcome, count) in &health.outcomes {
+                let labels = [labels(), vec![("outcome", (*outcome).to_owned())]].concat();
+                requests = requests.at(labels, *count as f64);
+            }
+            latency = latency.spread(labels(), health.latency.clone());
+        }
+        [up, requests, latency]
+    }
+}
+
+impl Algorithms for Inference {
+    fn score<'a>(&'a self, model: &'a Model, input: &'a Input) -> BoxFuture<'a, Result<Output, Failure>> {
+        Box::pin(async move {
+            let _slot = match self.background {
+                true => self.shared.background_slot.acquire().await.ok(),
+                false => None,
+            };
+            let began = Instant::now();
+            let result = self.request(model, input).await;
+            if let Err(failure) = &result
+                && let Some(more) = self.shared.warned.now()
+            {
+                tracing::warn!(%model, %failure, more, "an external algorithm gave no result");
+            }
+            let outcome = result.as_ref().map(|_| began.elapsed());
+            self.health().entry(model.clone()).or_default().requested(outcome);
+            result
+        })
+    }
+}
+
+/// The models that this node may be asked for. A node without capacity runs no lane, but as leader it assesses a candidate.
+fn models_for(ledger: &Ledger, node: NodeId) -> BTreeSet<Model> {
+    let runs_lanes = ledger.nodes().any(|(id, record)| id == node && record.capacity > 0);
+    let active = ledger.policy().map(|(_, policy)| policy).filter(|_| runs_lanes);
+    let candidate = ledger.rollout().running().and_then(|run| ledger.policy_of(&run.policy));
+    let algorithms = active.into_iter().chain(candidate).flat_map(|policy| algorithm::of(policy));
+    algorithms.map(|algorithm| algorithm.model).collect()
+}
+
+fn alarm_change(ledger: &Ledger, node: NodeId, problems: &[(Model, Failure)]) -> Option<ClusterCommand> {
+    let alarm = AlarmKey::Algorithm(node);
+    match (problems.first(), ledger.alarms().stands(&alarm)) {
+        (Some((model, failure)), false) if !ledger.alarms().is_full() => Some(ClusterCommand::RaiseAlarm {
+            alarm,
+            detail: format!("{node} cannot use the external algorithm {model}: {failure}"),
+        }),
+        (None, true) => Some(ClusterCommand::ClearAlarm { alarm }),
+        _ => None,
+    }
+}

@@ -1,0 +1,81 @@
+//! The options with which offline commands reach a model server.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use portcullis_detectors::algorithm::{self, Model};
+use portcullis_domain::policy::Policy;
+use portcullis_inference::{Blocking, Settings};
+
+use super::span::parse_span;
+use crate::failure::{Exit, Failure};
+
+const OPTION: &str = "--model-server";
+
+/// Where external algorithms run.
+#[derive(Debug, Clone, Default, clap::Args)]
+pub struct ModelServerArgs {
+    /// gRPC URL of the server that runs external algorithms, such as http://127.0.0.1:8081.
+    #[arg(long, value_name = "URL")]
+    pub model_server: Option<String>,
+    /// PEM file with the CA certificates that verify the model server; by default the system trust store.
+    #[arg(long, value_name = "FILE", requires = "model_server")]
+    pub model_server_ca: Option<PathBuf>,
+    /// File with a bearer token for the model server.
+    #[arg(long, value_name = "FILE", requires = "model_server")]
+    pub model_server_token_file: Option<PathBuf>,
+    /// Deadline of one inference; 60s by default.
+    #[arg(long, value_name = "TIME", requires = "model_server", value_parser = parse_span)]
+    pub model_server_timeout: Option<Duration>,
+}
+
+impl ModelServerArgs {
+    /// The client, if a server was given.
+    pub(crate) fn connect(&self) -> Result<Option<Blocking>, Failure> {
+        let client = self.model_server.as_ref().map(|url| {
+            Blocking::new(Settings {
+                authorities: self.model_server_ca.clone(),
+                token_file: self.model_server_token_file.clone(),
+                timeout: self.model_server_timeout.unwrap_or(Duration::from_secs(60)),
+                concurrency: std::thread::available_parallelism().map_or(1, usize::from),
+                ..Settings::new(url)
+            })
+        });
+        client
+            .transpose()
+            .map_err(|error| Failure::usage(OPTION, error.to_string()))
+    }
+
+    /// The client of a server that has every one of these models ready; none if there are no models.
+    pub(crate) fn for_models(&self, models: &[Model]) -> Result<Option<Blocking>, Failure> {
+        let client = match (self.connect()?, models.first()) {
+            (None, None) => return Ok(None),
+            (Some(client), Some(_)) => client,
+            (Some(_), None) => {
+                return Err(Failure::usage(
+                    OPTION,
+                    "no external algorithm is named, so it has no effect",
+                ));
+            }
+            (None, Some(model)) => {
+                return Err(
+                    Failure::usage(OPTION, format!("the external algorithm {model} needs a server"))
+                        .next("start its model server and add --model-server http://HOST:PORT"),
+                );
+            }
+        };
+        for model in models {
+            client.ready(model).map_err(|failure| {
+                let url = self.model_server.as_deref().unwrap_or_default();
+                Failure::new(Exit::Precondition, format!("cannot use {model} at {url}: {failure}"))
+                    .next("see docs/external-algorithms.md, under Failures")
+            })?;
+        }
+        Ok(Some(client))
+    }
+
+    /// The same for the algorithms that a policy names.
+    pub(crate) fn for_policy(&self, policy: &Policy) -> Result<Option<Blocking>, Failure> {
+        self.for_models(&Vec::from_iter(algorithm::of(policy).map(|algorithm| algorithm.model)))
+    }
+}
