@@ -42,6 +42,10 @@
 //! check_from = 9000                  # milli-decibans above the base rate; likewise scan_from and examine_from
 //! find_rate = 10.0                   # percent of examinations that find something
 //! history = 1000                     # thousandths of the weight of a trader's history that count
+//! [sensor_kinds.bio_agent]           # a custom modality; it needs a coefficient. May be left out
+//! families = ["biological"]          # built in, or defined as [families.biological]
+//! calibration = [{ score = 0.1, weight = -5000 }, { score = 0.9, weight = 40000 }]
+//! algorithm = { model = "bio", version = "1", input = "opaque" }   # without it, the devices send scores
 //! [watch]                            # for drift; may be left out. Micro-nats are millionths of a natural logarithm of odds
 //! shift_permille = 250               # of a deviation
 //! limit = 14150000                   # micro-nats
@@ -66,6 +70,7 @@
 mod exchange_rates;
 mod look_again;
 mod selection;
+mod sensor_kind;
 mod watch;
 
 use std::collections::BTreeMap;
@@ -76,7 +81,7 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::inspection::Ruling;
 use portcullis_domain::policy::{
     CalibrationPoint, Coefficient, FamilyRule, FindingRule, ManifestModel, MaximumAge, Policy, Requirement, Scope,
-    Stopping, Tier,
+    SensorKind, Stopping, Tier,
 };
 use portcullis_domain::ruling::TwoOfficers;
 use portcullis_domain::text_file::{self, NotText};
@@ -87,6 +92,7 @@ use exchange_rates::RatesEntry;
 use look_again::LookAgainEntry;
 use selection::SelectionEntry;
 pub use selection::percent_to_ppm;
+use sensor_kind::KindEntry;
 use watch::WatchEntry;
 
 /// What a scope that names a commodity begins with.
@@ -127,6 +133,16 @@ pub enum PolicyFileError {
     Contradiction(String),
 }
 
+impl PolicyFileError {
+    /// Adds an alternative to the expected words.
+    fn or(mut self, alternative: &str) -> Self {
+        if let Self::Word { expected, .. } = &mut self {
+            *expected = format!("{expected}, or {alternative}");
+        }
+        self
+    }
+}
+
 /// A policy in the shape of its file.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -159,6 +175,8 @@ pub struct PolicyFile {
     exchange_rates: Option<RatesEntry>,
     #[serde(skip_serializing_if = "Option::is_none")]
     selection: Option<SelectionEntry>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    sensor_kinds: BTreeMap<String, KindEntry>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -214,35 +232,39 @@ struct StoppingEntry {
 pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, PolicyFileError> {
     let text = text_file::decode(text.as_ref()).map_err(PolicyFileError::Text)?;
     let file: PolicyFile = toml::from_str(&text).map_err(|error| PolicyFileError::Shape(error.to_string()))?;
-    // Refused here, because a word that is not a modality would otherwise be left out silently.
-    for key in file.coefficients.keys() {
-        modality(&format!("coefficients.{key}"), key)?;
-    }
-    for key in file.maximum_ages.keys() {
-        modality(&format!("maximum_ages.{key}"), key)?;
-    }
-    for key in file.families.keys() {
-        family(&format!("families.{key}"), key)?;
-    }
+    let kinds = file.sensor_kinds.iter().map(|(key, entry)| entry.read(key));
+    let kinds: Vec<SensorKind> = kinds.collect::<Result<_, _>>()?;
+    // Refused here, because a word that is not a family would otherwise be left out silently.
     for key in file.manifest_models.keys() {
         family(&format!("manifest_models.{key}"), key)?;
     }
-    let coefficients = Modality::ALL.into_iter().filter_map(|modality| {
-        let permille = *file.coefficients.get(modality.as_str())?;
-        Some(Coefficient { modality, permille })
+    let coefficients = file.coefficients.iter().map(|(key, &permille)| {
+        let modality = any_modality(&format!("coefficients.{key}"), key, &kinds)?;
+        Ok(Coefficient { modality, permille })
     });
-    let families = ThreatFamily::ALL.into_iter().filter_map(|family| {
-        let FamilyEntry { prior, review, exam } = *file.families.get(family.as_str())?;
-        Some(FamilyRule {
+    let families = file.families.iter().map(|(key, entry)| {
+        let FamilyEntry { prior, review, exam } = *entry;
+        let path = format!("families.{key}");
+        let listed = kinds
+            .iter()
+            .flat_map(|kind| &kind.families)
+            .find(|one| one.name() == key);
+        let family = match listed {
+            Some(listed) => *listed,
+            None => family(&path, key).map_err(|error| error.or("a family that a sensor kind lists"))?,
+        };
+        Ok(FamilyRule {
             family,
             prior,
             review,
             exam,
         })
     });
-    let maximum_ages = Modality::ALL.into_iter().filter_map(|modality| {
-        let seconds = *file.maximum_ages.get(modality.as_str())?;
-        Some(MaximumAge { modality, seconds })
+    let families: Vec<FamilyRule> = families.collect::<Result<_, PolicyFileError>>()?;
+    let (custom_families, families) = families.into_iter().partition(|rule| rule.family.custom().is_some());
+    let maximum_ages = file.maximum_ages.iter().map(|(key, &seconds)| {
+        let modality = any_modality(&format!("maximum_ages.{key}"), key, &kinds)?;
+        Ok(MaximumAge { modality, seconds })
     });
     let manifest_models = ThreatFamily::ALL.into_iter().filter_map(|family| {
         let model = digest(
@@ -253,7 +275,7 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
     });
     let required = file.required.iter().enumerate().map(|(at, entry)| {
         Ok(Requirement {
-            modality: modality(&format!("required[{at}].modality"), &entry.modality)?,
+            modality: any_modality(&format!("required[{at}].modality"), &entry.modality, &kinds)?,
             scope: scope(&format!("required[{at}].scope"), &entry.scope)?,
             degraded_is_enough: entry.degraded_is_enough,
             otherwise: tier(&format!("required[{at}].otherwise"), &entry.otherwise)?,
@@ -276,11 +298,12 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
     } = file.stopping;
     let policy = Policy {
         algorithm: file.algorithm,
-        coefficients: coefficients.collect(),
-        families: families.collect(),
+        coefficients: coefficients.collect::<Result<_, _>>()?,
+        families,
+        custom_families,
         required: required.collect::<Result<_, _>>()?,
         findings: findings.collect::<Result<_, _>>()?,
-        maximum_ages: maximum_ages.collect(),
+        maximum_ages: maximum_ages.collect::<Result<_, _>>()?,
         stopping: Stopping {
             least_samples,
             release_margin,
@@ -296,7 +319,7 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
             })
             .collect(),
         manifest_models: manifest_models.collect::<Result<_, _>>()?,
-        watch: file.watch.as_ref().map(WatchEntry::read).transpose()?,
+        watch: file.watch.as_ref().map(|watch| watch.read(&kinds)).transpose()?,
         two_officers: file
             .two_officers
             .iter()
@@ -317,7 +340,9 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
         exchange_rates: file.exchange_rates.as_ref().map(RatesEntry::read).transpose()?,
         selection: file.selection.as_ref().map(SelectionEntry::read).transpose()?,
         name: file.name,
-    };
+        sensor_kinds: kinds,
+    }
+    .in_order();
     policy
         .check()
         .map_err(|error| PolicyFileError::Contradiction(error.to_string()))?;
@@ -364,6 +389,11 @@ impl From<&Policy> for PolicyFile {
             image_model: policy.image_model.map(|model| model.to_string()),
             exchange_rates: policy.exchange_rates.as_ref().map(RatesEntry::from),
             selection: policy.selection.as_ref().map(SelectionEntry::from),
+            sensor_kinds: policy
+                .sensor_kinds
+                .iter()
+                .map(|kind| (kind.name.to_string(), kind.into()))
+                .collect(),
             look_again: policy.look_again.map(LookAgainEntry::from),
             required: policy
                 .required
@@ -401,8 +431,7 @@ impl From<&Policy> for PolicyFile {
                 .map(|one| (one.modality.to_string(), one.permille))
                 .collect(),
             families: policy
-                .families
-                .iter()
+                .family_rules()
                 .map(|rule| {
                     let FamilyRule {
                         family,
@@ -444,6 +473,14 @@ impl From<&Policy> for PolicyFile {
 fn modality(key: &str, word: &str) -> Result<Modality, PolicyFileError> {
     let found = Modality::ALL.into_iter().find(|modality| modality.as_str() == word);
     found.ok_or_else(|| unknown(key, word, Modality::ALL.map(Modality::as_str)))
+}
+
+/// A built-in modality, or one of the file's own sensor kinds.
+fn any_modality(key: &str, word: &str, kinds: &[SensorKind]) -> Result<Modality, PolicyFileError> {
+    match kinds.iter().find(|kind| kind.name.as_str() == word) {
+        Some(kind) => Ok(kind.modality()),
+        None => modality(key, word).map_err(|error| error.or("a name under [sensor_kinds]")),
+    }
 }
 
 fn family(key: &str, word: &str) -> Result<ThreatFamily, PolicyFileError> {

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use portcullis_domain::evidence::Modality;
-use portcullis_domain::policy::{Share, ShareReference, Watch, WeightReference};
+use portcullis_domain::policy::{SensorKind, Share, ShareReference, Watch, WeightReference};
 use serde::{Deserialize, Serialize};
 
-use super::{PolicyFileError, modality, tier, unknown};
+use super::{PolicyFileError, any_modality, tier, unknown};
 
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -41,10 +40,7 @@ struct ShareEntry {
 }
 
 impl WatchEntry {
-    pub(super) fn read(&self) -> Result<Watch, PolicyFileError> {
-        for key in self.weights.keys() {
-            modality(&format!("watch.weights.{key}"), key)?;
-        }
+    pub(super) fn read(&self, kinds: &[SensorKind]) -> Result<Watch, PolicyFileError> {
         for key in self.shares.keys() {
             if !Share::ALL.iter().any(|share| share.as_str() == key) {
                 return Err(unknown(
@@ -54,10 +50,9 @@ impl WatchEntry {
                 ));
             }
         }
-        let weights = Modality::ALL.into_iter().filter_map(|modality| {
-            let entry = self.weights.get(modality.as_str())?;
-            Some(WeightReference {
-                modality,
+        let weights = self.weights.iter().map(|(key, entry)| {
+            Ok(WeightReference {
+                modality: any_modality(&format!("watch.weights.{key}"), key, kinds)?,
                 low: entry.low,
                 high: entry.high,
                 mean: entry.mean,
@@ -73,7 +68,7 @@ impl WatchEntry {
         Ok(Watch {
             shift_permille: self.shift_permille,
             limit: self.limit,
-            weights: weights.collect(),
+            weights: weights.collect::<Result<_, _>>()?,
             shares: shares.collect(),
             device_tier: tier("watch.device_tier", &self.device_tier)?,
             port_tier: tier("watch.port_tier", &self.port_tier)?,
@@ -111,6 +106,7 @@ impl From<&Watch> for WatchEntry {
 
 #[cfg(test)]
 mod tests {
+    use portcullis_domain::evidence::Modality;
     use portcullis_domain::policy::{Policy, Tier};
 
     use super::super::{policy_from_toml, policy_to_toml};

@@ -451,7 +451,7 @@ fn lanes_and_devices_are_checked_across_the_cluster() {
         ),
         (
             lane(1, &device("d", "manifest", KEY)),
-            "kind = \"manifest\": expected one of \"controller\", \"radiography\"",
+            "kind = \"manifest\": expected one of controller, radiography",
         ),
         (
             lane(1, &device("d", "ocr", "12")),

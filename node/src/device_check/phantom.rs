@@ -67,6 +67,7 @@ impl Phantom {
             Modality::Weighbridge => Some(Self::Weighbridge),
             Modality::Ocr => Some(Self::Ocr),
             Modality::Manifest
+            | Modality::Custom(_)
             | Modality::Magnetometer
             | Modality::Nqr
             | Modality::Trace

@@ -3,7 +3,7 @@
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_proto::v1;
-use portcullis_wire::vocabulary::encode_family;
+use portcullis_wire::vocabulary::{encode_custom_family, encode_family};
 
 use crate::failure::Failure;
 
@@ -12,7 +12,7 @@ const OPTIONS: [(&str, &str, &str); 7] = [
     (
         "found",
         "FAMILY",
-        "A find: narcotics, explosives, nuclear, weapons, people or undeclared. Repeatable",
+        "A find: narcotics, explosives, nuclear, weapons, people, undeclared or custom:NAME. Repeatable",
     ),
     ("goods", "TEXT", "The goods that were found; required for each find"),
     ("quantity", "NUMBER", "Their quantity, such as 12.5; with --unit"),
@@ -87,9 +87,12 @@ fn find(
     let mut families = ThreatFamily::ALL.into_iter();
     let family = families
         .find(|family| family.as_str().eq_ignore_ascii_case(found))
+        .or_else(|| Some(ThreatFamily::named(found.strip_prefix("custom:")?.parse().ok()?)))
         .ok_or_else(|| {
             let known = ThreatFamily::ALL.map(ThreatFamily::as_str).join(", ");
-            Failure::usage("--found", format!("{found:?} is not a threat family")).next(format!("use one of: {known}"))
+            Failure::usage("--found", format!("{found:?} is not a threat family")).next(format!(
+                "use one of: {known}; or custom:NAME for a family of the policy"
+            ))
         })?;
     let lacks = |option: &str| {
         Failure::usage(option, format!("the find of {family} lacks {option}"))
@@ -112,6 +115,7 @@ fn find(
     };
     Ok(v1::ExaminationFind {
         family: encode_family(family).into(),
+        custom_family: encode_custom_family(family),
         goods: goods.ok_or_else(|| lacks("--goods"))?.to_owned(),
         quantity_thousandths,
         unit: unit.to_owned(),

@@ -114,7 +114,9 @@ pub(in crate::cli) fn table(outcomes: &[v1::ExaminationOutcome], screen: Screen)
 
 /// The families that were found.
 pub(in crate::cli) fn found(outcome: &v1::ExaminationOutcome) -> Vec<String> {
-    outcome.found.iter().map(|family| words::family(*family)).collect()
+    let built_in = outcome.found().filter(|family| *family != v1::ThreatFamily::Custom);
+    let built_in = built_in.map(|family| words::family(family.into()));
+    built_in.chain(outcome.custom_found.iter().cloned()).collect()
 }
 
 /// How it was selected, in the words of an outcomes file.

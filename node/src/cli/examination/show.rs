@@ -122,7 +122,11 @@ fn record_text(record: &v1::ExaminationVersion, screen: Screen) -> String {
 }
 
 fn find_text(find: &v1::ExaminationFind) -> String {
-    let mut text = format!("{}: {}", words::family(find.family), find.goods);
+    let mut text = format!(
+        "{}: {}",
+        words::any_family(find.family, &find.custom_family),
+        find.goods
+    );
     if let Some(thousandths) = find.quantity_thousandths {
         let number = format!("{}.{:03}", thousandths / 1000, thousandths % 1000);
         text += &format!(", {} {}", number.trim_end_matches('0').trim_end_matches('.'), find.unit);

@@ -27,7 +27,7 @@ pub struct AddArgs {
     /// Terminal of the lane.
     #[arg(long)]
     terminal: TerminalId,
-    /// Device ID and kind, such as l1-radiation=radiation. Repeatable.
+    /// Device ID and kind, such as l1-radiation=radiation or l1-bio=custom:NAME. Repeatable.
     #[arg(long = "device", value_name = "ID=KIND", required = true, value_parser = parse_device)]
     devices: Vec<(DeviceId, DeviceKind)>,
     /// Exclude the lane from scheduling; trucks arrive without a call-up.

@@ -6,7 +6,6 @@ use std::str::FromStr;
 use ed25519_dalek::VerifyingKey;
 use ed25519_dalek::pkcs8::DecodePublicKey as _;
 use portcullis_config::{lanes_of, lanes_to_toml};
-use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{DeviceId, LaneId, RequestId};
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
 use portcullis_proto::v1;
@@ -56,13 +55,7 @@ impl FromStr for DeviceKindArg {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let sensors = Modality::ALL.iter().copied().map(DeviceKind::Sensor);
-        let mut kinds = sensors.chain([DeviceKind::Controller]);
-        let known = |kind: &DeviceKind| DeviceKind::WORDS.contains(&text) && kind.as_str() == text;
-        kinds
-            .find(known)
-            .map(Self)
-            .ok_or_else(|| format!("expected one of {}", DeviceKind::WORDS.join(", ")))
+        text.parse().map(Self).map_err(|error| error.why)
     }
 }
 
@@ -164,7 +157,7 @@ pub(super) async fn set_device(
         None => {
             let kind = kind.ok_or_else(|| {
                 let what = format!("{id} has no {device} yet; specify its kind");
-                Failure::usage("--kind", what).next(format!("one of {}", DeviceKind::WORDS.join(", ")))
+                Failure::usage("--kind", what).next(format!("one of {}, or custom:NAME", DeviceKind::WORDS.join(", ")))
             })?;
             spec.devices.push(DeviceSpec {
                 id: device.clone(),
@@ -223,6 +216,8 @@ pub(super) async fn send(
 
 #[cfg(test)]
 mod tests {
+    use portcullis_domain::evidence::Modality;
+
     use super::*;
 
     #[test]

@@ -91,7 +91,7 @@ fn recorded(outcome: &v1::ExaminationOutcome) -> Map<String, Value> {
     let fields = [
         ("selection", json!(selection(outcome))),
         ("sampling_probability", json!(probability(outcome.examination_ppm))),
-        ("content", json!(found(outcome))),
+        ("content", json!(built_in_finds(outcome))),
     ];
     fields
         .into_iter()
@@ -158,6 +158,13 @@ fn listed(line: &str) -> Result<(u64, Map<String, Value>), String> {
     Ok((inspection, fields))
 }
 
+/// Training fits only the built-in families.
+fn built_in_finds(outcome: &v1::ExaminationOutcome) -> Vec<String> {
+    let mut families = found(outcome);
+    families.retain(|family| !outcome.custom_found.contains(family));
+    families
+}
+
 /// What was found, with what the log has about the container: the manifest's evidence and that of the last pass.
 fn join(mut line: Map<String, Value>, inspection: &v1::Inspection) -> Result<Value, String> {
     let Some(conclusion) = &inspection.conclusion else {
@@ -180,6 +187,8 @@ fn join(mut line: Map<String, Value>, inspection: &v1::Inspection) -> Result<Val
         .evidence
         .iter()
         .filter(|one| one.pass == 0 || one.pass == last)
+        // Training fits the built-in modalities and keeps the custom ones as they are.
+        .filter(|one| one.sensor_kind.is_empty())
         .filter_map(piece)
         .collect();
     line.insert("container".to_owned(), json!(inspection.equipment_id));

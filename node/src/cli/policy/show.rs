@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_config::PolicyFile;
-use portcullis_domain::policy::{Policy, Scope};
+use portcullis_domain::evidence::ThreatFamily;
+use portcullis_domain::policy::{Policy, Scope, SensorKind};
 use portcullis_proto::v1;
 use serde_json::{Value, json};
 
@@ -135,6 +136,7 @@ pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, Str
             shares(policy, screen)
         }),
         screen.section("Required evidence", |_| required),
+        screen.section("Custom sensor kinds", |screen| sensor_kinds(policy, screen)),
         screen.section("Manifest models", |_| models),
         screen.section("X-ray image model", |_| images),
         screen.section("Rescans before referral to an officer", |screen| {
@@ -183,11 +185,31 @@ fn thresholds(policy: &Policy, screen: Screen) -> String {
         Column::key("REVIEW").number(),
         Column::key("EXAM").number(),
     ];
-    let rows = policy.families.iter().map(|rule| {
+    let rows = policy.family_rules().map(|rule| {
         let thresholds = [rule.prior, rule.review, rule.exam].map(thousandths);
         [rule.family.to_string()].into_iter().chain(thresholds).collect()
     });
     screen.table(&COLUMNS, rows.collect())
+}
+
+fn sensor_kinds(policy: &Policy, screen: Screen) -> String {
+    let describe = |kind: &SensorKind| {
+        let source = match &kind.algorithm {
+            None => "scores from its devices".to_owned(),
+            Some(one) if one.input == kind.modality() => format!("model {} on opaque readings", one.interpreter()),
+            Some(one) => format!("model {} on {}", one.interpreter(), one.input),
+        };
+        let families: Vec<&str> = kind.families.iter().map(ThreatFamily::name).collect();
+        let points = kind.calibration.iter();
+        let points = points.map(|point| format!("{} is {} dB", point.score, thousandths(point.weight)));
+        screen.paragraph(&format!(
+            "{}: {source}, for {}. Calibration: {}",
+            kind.name,
+            families.join(", "),
+            points.collect::<Vec<_>>().join(", ")
+        ))
+    };
+    policy.sensor_kinds.iter().map(describe).collect::<Vec<_>>().join("\n")
 }
 
 fn shares(policy: &Policy, screen: Screen) -> String {

@@ -1,0 +1,139 @@
+//! The `[sensor_kinds.NAME]` tables of a policy file.
+
+use portcullis_domain::evidence::{CustomName, Modality, Score, ThreatFamily};
+use portcullis_domain::id::InvalidId;
+use portcullis_domain::policy::{Algorithm, ScorePoint, SensorKind};
+use serde::{Deserialize, Serialize};
+
+use super::{PolicyFileError, unknown};
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct KindEntry {
+    families: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    algorithm: Option<AlgorithmEntry>,
+    calibration: Vec<PointEntry>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct AlgorithmEntry {
+    model: String,
+    version: String,
+    input: String,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct PointEntry {
+    score: f64,
+    weight: i32,
+}
+
+/// An algorithm's input that stands for the readings of the kind's own devices.
+const OPAQUE: &str = "opaque";
+
+fn name(key: &str, text: &str) -> Result<CustomName, PolicyFileError> {
+    text.parse().map_err(|error| invalid(key, &error))
+}
+
+fn invalid(key: &str, error: &InvalidId) -> PolicyFileError {
+    PolicyFileError::Shape(format!("{key}: {error}"))
+}
+
+impl KindEntry {
+    pub(super) fn read(&self, key: &str) -> Result<SensorKind, PolicyFileError> {
+        let path = format!("sensor_kinds.{key}");
+        let own = name(&path, key)?;
+        let algorithm = self.algorithm.as_ref().map(|entry| {
+            let input = match entry.input.parse() {
+                Ok(images @ (Modality::Radiography | Modality::RadiographyAbove)) => images,
+                _ if entry.input == OPAQUE => Modality::Custom(own),
+                _ => {
+                    let inputs = ["radiography", "radiography_above", OPAQUE];
+                    return Err(unknown(&format!("{path}.algorithm.input"), &entry.input, inputs));
+                }
+            };
+            Ok(Algorithm {
+                model: entry.model.clone(),
+                version: entry.version.clone(),
+                input,
+            })
+        });
+        let families = self.families.iter();
+        let families = families.map(|family| name(&format!("{path}.families"), family).map(ThreatFamily::named));
+        let calibration = self.calibration.iter().enumerate().map(|(at, point)| {
+            let score = Score::from_f64(point.score);
+            Ok(ScorePoint {
+                score: score.map_err(|error| invalid(&format!("{path}.calibration[{at}].score"), &error))?,
+                weight: point.weight,
+            })
+        });
+        Ok(SensorKind {
+            name: own,
+            algorithm: algorithm.transpose()?,
+            families: families.collect::<Result<_, _>>()?,
+            calibration: calibration.collect::<Result<_, _>>()?,
+        })
+    }
+}
+
+impl From<&SensorKind> for KindEntry {
+    fn from(kind: &SensorKind) -> Self {
+        let point = |point: &ScorePoint| PointEntry {
+            score: point.score.to_f64(),
+            weight: point.weight,
+        };
+        Self {
+            families: kind.families.iter().map(ToString::to_string).collect(),
+            algorithm: kind.algorithm.as_ref().map(|one| AlgorithmEntry {
+                model: one.model.clone(),
+                version: one.version.clone(),
+                input: one.input.custom().map_or(one.input.as_str(), |_| OPAQUE).to_owned(),
+            }),
+            calibration: kind.calibration.iter().map(point).collect(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{policy_from_toml, policy_to_toml};
+
+    const EXAMPLE: &str = include_str!("../../policies/bio-agent.toml");
+    const FAMILIES: &str = r#"families = ["biological"]"#;
+
+    fn with_input(input: &str) -> String {
+        format!(
+            r#"algorithm = {{ model = "net", version = "2", input = "{input}" }}{}{FAMILIES}"#,
+            '\n'
+        )
+    }
+
+    #[test]
+    fn sensor_kinds_round_trip_with_each_source() {
+        for source in [FAMILIES.to_owned(), with_input("opaque"), with_input("radiography")] {
+            let policy = policy_from_toml(&EXAMPLE.replace(FAMILIES, &source)).unwrap();
+            assert_eq!(policy.sensor_kinds[0].algorithm.is_some(), source != FAMILIES);
+            assert_eq!(policy_from_toml(&policy_to_toml(&policy).unwrap()), Ok(policy));
+        }
+    }
+
+    #[test]
+    fn a_mistake_is_refused_with_its_key() {
+        for (from, to, expected) in [
+            (r#"= "bio_agent""#, r#"= "bio_agnet""#, "required[0].modality"),
+            ("bio_agent = 1000", "bio = 1000", "or a name under [sensor_kinds]"),
+            ("bio_agent = 1000", "", "coefficients.bio_agent"),
+            ("biological = {", "biologic = {", "families.biologic"),
+            ("sensor_kinds.bio_agent", "sensor_kinds.Bio-Agent", "a-z, 0-9 and _"),
+            ("score = 0.5", "score = nan", "calibration[1].score"),
+            ("score = 0.5", "score = 1", "calibration[2]: scores must ascend"),
+            (FAMILIES, &with_input("trace"), "algorithm.input"),
+        ] {
+            let error = policy_from_toml(&EXAMPLE.replace(from, to)).unwrap_err().to_string();
+            assert!(error.contains(expected), "{to}: {error}");
+        }
+    }
+}
