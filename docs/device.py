@@ -22,6 +22,7 @@ import queue
 import sys
 import threading
 import time
+from abc import ABC, abstractmethod
 from collections.abc import Iterable
 from typing import Any
 
@@ -40,8 +41,8 @@ SILENCE = 2.5
 # Readings that may wait to be sent, and lines and messages that may wait to be looked at.
 WAITING = 64
 
-# Seconds, gamma counts, neutron counts, and when it was counted on the port's clock.
-Counted = tuple[float, float, float, int]
+# The content of a ReadingBody, and its capture time on the port's clock.
+Measured = tuple[dict[str, Any], int]
 
 
 class BarrierGuard:
@@ -57,7 +58,7 @@ class BarrierGuard:
         return None if stands_here else "the container of the order does not stand before the barrier"
 
 
-class Portal:
+class Device(ABC):
     """A device from its start on. Lines and messages of the lane come through one queue, so nothing here is shared."""
     def __init__(self, channel: grpc.Channel, args: argparse.Namespace) -> None:
         self.args = args
@@ -65,16 +66,16 @@ class Portal:
         self.barrier = BarrierGuard()
         self.lane = Service(channel, "portcullis.v1.LaneService")
         self.key = key_in(args.key)
-        status = Service(channel, "portcullis.v1.ClusterService").call("GetStatus", 5)
+        others, at_ms, speed_permille = nodes_and_clock(channel)
         # Any node will do to begin with, so all are known from the start.
-        self.nodes, self.turn = [args.endpoint, *(node.address for node in status.nodes)], 0
+        self.nodes, self.turn = [args.endpoint, *others], 0
         # Readings carry the port's clock. That of a demo is faster than the one on the wall.
-        self.clock = status.port_time_ms, status.port_speed_permille, time.monotonic()
+        self.clock = at_ms, speed_permille, time.monotonic()
         # The start counts up for ever, the sequence since the start: so nothing can be played twice.
         self.boot, self.sequence = time.time_ns() // 1_000_000, 0
-        # Sums before the container came, and the slices since: seconds, gamma, neutrons, when it was counted.
-        self.background: Counted | None = None
-        self.slices: list[Counted] = []
+        # What was measured before the container came, and since.
+        self.background: Measured | None = None
+        self.slices: list[Measured] = []
         self.arrived = self.left = False
         # The pass that is measured, and how many slices the lane was told of it.
         self.measuring: dict[str, int] | None = None
@@ -83,6 +84,10 @@ class Portal:
         self.why: str | None = None
         self.attach(args.endpoint)
         threading.Thread(target=self.listen, args=(sys.stdin, "line", "left"), daemon=True).start()
+
+    @abstractmethod
+    def take(self, line: str, at_ms: int) -> None:
+        """Turns a line of input into the background, or into one more slice of the pass."""
 
     def listen(self, source: Iterable[Any], kind: str, end: str) -> None:
         """Passes on what a source says, and that it ended, with the error if there was one."""
@@ -139,18 +144,13 @@ class Portal:
     def say(self, **message: Any) -> None:
         self.to_lane.put(message)
 
-    def read(self, counted: Counted, of: dict[str, int] | None = None, sample: int = 0) -> None:
+    def read(self, measured: Measured, of: dict[str, int] | None = None, sample: int = 0) -> None:
         """Signs and sends a reading: a sample of a pass, which is named by inspection and number, or a background."""
         self.sequence += 1
-        seconds, *counts, captured_at_ms = counted
-        length_us = round(seconds * 1e6)
-        content = {"real_time_us": length_us, "detectors": [
-            {"name": kind, "kind": f"RADIATION_KIND_{kind.upper()}", "live_time_us": length_us, "counts": round(count)}
-            for kind, count in zip(("gamma", "neutron"), counts)]}
+        content, captured_at_ms = measured
         body = self.lane.message("ReadingBody")(
             device=self.args.device, boot=self.boot, sequence=self.sequence, captured_at_ms=captured_at_ms,
-            equipment_id=self.args.container, sample=sample, **(of or {}),
-            **{"radiation" if of else "radiation_background": content}).SerializeToString()
+            equipment_id=self.args.container, sample=sample, **(of or {}), **content).SerializeToString()
         digest = hashlib.sha256(b"portcullis.reading.v1\0" + body).digest()
         self.say(reading={"body": body, "signature": self.key.sign(digest)})
 
@@ -175,23 +175,14 @@ class Portal:
         self.measuring = None
 
     def count(self, line: str) -> None:
-        """Takes a line of counts."""
+        """Takes a line of input. The first empty one says that the container has arrived."""
         if not line.strip():
             if not self.arrived:
                 self.arrived = True
                 self.present()
             return
         at_ms, speed_permille, since = self.clock
-        try:
-            seconds, gamma, neutron = map(float, line.split())
-        except ValueError:
-            sys.exit(f"a line is seconds, gamma counts and neutron counts, not {line.strip()!r}")
-        counted = seconds, gamma, neutron, at_ms + round((time.monotonic() - since) * speed_permille)
-        if self.arrived:
-            self.slices.append(counted)
-        else:
-            before = self.background or (0, 0, 0, 0)
-            self.background = before[0] + seconds, before[1] + gamma, before[2] + neutron, counted[3]
+        self.take(line, at_ms + round((time.monotonic() - since) * speed_permille))
 
     def hear(self, message: Any) -> dict[str, Any] | None:
         """Takes a message of the lane. Gives the order to the barrier, when that is it."""
@@ -255,6 +246,43 @@ class Portal:
         return None
 
 
+class Portal(Device):
+    """A radiation portal. Counts before the container arrives add up to one background."""
+    empty = (0.0, 0.0, 0.0)
+
+    def take(self, line: str, at_ms: int) -> None:
+        try:
+            seconds, gamma, neutron = map(float, line.split())
+        except ValueError:
+            sys.exit(f"a line is seconds, gamma counts and neutron counts, not {line.strip()!r}")
+        if self.arrived:
+            self.slices.append(({"radiation": counts(seconds, gamma, neutron)}, at_ms))
+        else:
+            self.empty = self.empty[0] + seconds, self.empty[1] + gamma, self.empty[2] + neutron
+            self.background = {"radiation_background": counts(*self.empty)}, at_ms
+
+
+def counts(seconds: float, gamma: float, neutron: float) -> dict[str, Any]:
+    """A RadiationSample."""
+    length_us = round(seconds * 1e6)
+    return {"real_time_us": length_us, "detectors": [
+        {"name": kind, "kind": f"RADIATION_KIND_{kind.upper()}", "live_time_us": length_us, "counts": round(count)}
+        for kind, count in (("gamma", gamma), ("neutron", neutron))]}
+
+
+def nodes_and_clock(channel: grpc.Channel) -> tuple[list[str], int, int]:
+    """The addresses of the nodes, the port's time in milliseconds, and its speed in thousandths."""
+    try:
+        status = Service(channel, "portcullis.v1.ClusterService").call("GetStatus", 5)
+    except grpc.RpcError as error:
+        if error.code() != grpc.StatusCode.PERMISSION_DENIED:
+            raise
+        # A device's own certificate has no role that may read the status. A real port runs on UTC.
+        print("no role to read the cluster's status: using this machine's clock and only --endpoint", file=sys.stderr)
+        return [], time.time_ns() // 1_000_000, 1000
+    return [node.address for node in status.nodes], status.port_time_ms, status.port_speed_permille
+
+
 def key_in(file: str) -> Ed25519PrivateKey:
     """The key of the device."""
     try:
@@ -275,8 +303,8 @@ def home_of(error: grpc.RpcError | None) -> str | None:
     return None
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+def main(device: type[Device], description: str | None) -> int:
+    parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--endpoint", default="127.0.0.1:7401", help="host:port of any node")
     parser.add_argument("--identity", help="file with certificate and key, where the cluster wants one")
     parser.add_argument("--lane", type=int, required=True)
@@ -287,7 +315,7 @@ def main() -> int:
     args = parser.parse_args()
 
     def measure(channel: grpc.Channel, end: float) -> int:
-        order = Portal(channel, args).run(end)
+        order = device(channel, args).run(end)
         if order is None:
             print(f"no order to the barrier within {args.timeout:.0f} s", file=sys.stderr)
             return 3
@@ -298,4 +326,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(Portal, __doc__))

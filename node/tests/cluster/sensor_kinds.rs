@@ -1,0 +1,127 @@
+//! A biological-agent detector, added as docs/sensor-kinds.md says: by configuration and a Python driver.
+
+use std::path::Path;
+use std::time::Duration;
+
+use futures::future::join_all;
+use portcullis_proto::v1 as pb;
+
+use crate::python_client::{Script, interpreter};
+use crate::support::{Cluster, Finished, announce, portcullis};
+
+const PAGE: &str = include_str!("../../../docs/sensor-kinds.md");
+
+async fn run(cluster: &Cluster, line: &str, more: &[&str]) -> Finished {
+    let endpoint = cluster.endpoint(1);
+    let mut arguments = vec!["--endpoint", &endpoint, "--timeout", "30s"];
+    arguments.extend(line.split(' ').chain(more.iter().copied()));
+    portcullis(&arguments, Duration::from_secs(60)).await
+}
+
+fn documented(line: &str) -> &str {
+    assert!(PAGE.contains(&format!("portcullis {line}")), "the page lacks {line}");
+    line
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_closed() {
+    let Some(python) = interpreter("grpc, grpc_reflection, grpc_status, cryptography").await else {
+        return;
+    };
+    let mut cluster = Cluster::start(1, Vec::new()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let keys = ["--keys", dir.path().to_str().unwrap()];
+    let add = documented("lane add 20 --terminal T1 --device bio-20=custom:bio_agent --unscheduled");
+    run(&cluster, add, &keys).await.good();
+    let add = "lane add 21 --terminal T1 --device bio-21=custom:bio_agent --device rpm-21=radiation --unscheduled";
+    run(&cluster, add, &keys).await.good();
+    let policy = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster-config/policies/bio-agent.toml");
+    documented("policy activate cluster-config/policies/bio-agent.toml");
+    run(&cluster, "policy activate", &[policy.to_str().unwrap()])
+        .await
+        .good();
+
+    let address = cluster.nodes[&1].address.to_string();
+    let drive = async |container: &str, &(script, lane, device, lines): &(&str, u32, &str, &str)| {
+        let key = dir.path().join(format!("{device}.key"));
+        let line = format!("--endpoint {address} --lane {lane} --device {device} --container {container} --key");
+        let arguments: Vec<&str> = line.split(' ').chain(key.to_str()).collect();
+        let mut driver = Script::start(&python, script, &arguments);
+        driver.hear(lines).await;
+        driver.end().await.pop().unwrap()
+    };
+    let pass = async |container: &str, drivers: &[(&str, u32, &str, &str)]| {
+        let number = cluster.announce(&announce(container, container, "T1")).await.inspection;
+        let orders = join_all(drivers.iter().map(|driver| drive(container, driver))).await;
+        let case = cluster.inspection(1, number).await.inspection.unwrap();
+        let conclusion = case.conclusion.as_ref().unwrap();
+        assert_eq!(orders[0]["barrier"] == "open", conclusion.tier() == pb::Tier::Release);
+        (conclusion.reasons[0].clone(), case)
+    };
+    let bio = |lines| [("score_device.py", 20, "bio-20", lines)];
+
+    let (reason, held) = pass("CSQU3054383", &bio("0.2\n0.93\n0.1\n")).await;
+    assert_eq!(
+        (reason.tier(), reason.custom_family.as_str()),
+        (pb::Tier::Exam, "biological")
+    );
+    let evidence = held.evidence.iter().find(|one| one.sensor_kind == "bio_agent");
+    assert_eq!(evidence.unwrap().score_millionths, Some(930_000));
+    let explanation = held.explanation.as_ref().unwrap();
+    let worst = &explanation.families[0];
+    assert_eq!(
+        (worst.custom_family.as_str(), worst.score_milli_decibans),
+        ("biological", -5_000)
+    );
+    assert!(explanation.sentence.contains("biological"), "{}", explanation.sentence);
+
+    let (reason, _) = pass("MSKU1234565", &bio("0.02\n")).await;
+    assert_eq!(reason.tier(), pb::Tier::Release);
+
+    let (reason, _) = pass("MSKU7654328", &bio("fault\n")).await;
+    assert!(
+        matches!(reason.reason, Some(pb::reason::Reason::NotSeen(_))),
+        "{reason:?}"
+    );
+
+    let counts = format!("{}\n{}", "0.5 400 1\n".repeat(20), "0.2 150 0\n".repeat(10));
+    // The detector is attached, and ends the pass without a reading.
+    let drivers = [
+        ("device.py", 21, "rpm-21", counts.as_str()),
+        ("score_device.py", 21, "bio-21", "\n"),
+    ];
+    let (reason, _) = pass("TEMU3412100", &drivers).await;
+    assert!(
+        matches!(reason.reason, Some(pb::reason::Reason::Missing(_))),
+        "{reason:?}"
+    );
+    assert_eq!(
+        (reason.tier(), reason.sensor_kind.as_str()),
+        (pb::Tier::Review, "bio_agent")
+    );
+
+    let examine = "inspection examine CSQU3054383 --method sampling --found";
+    let refused = run(&cluster, examine, &["custom:biologic", "--goods", "cultures"]).await;
+    assert!(refused.stderr.contains("no policy defines"), "{refused:?}");
+    run(&cluster, examine, &["custom:biological", "--goods", "cultures"])
+        .await
+        .good();
+    for (line, shown) in [
+        (documented("inspection show CSQU3054383"), "biological"),
+        ("lane ls", "bio_agent"),
+        ("lane show", "custom:bio_agent"),
+        ("inspection examination CSQU3054383", "biological: cultures"),
+    ] {
+        let done = run(&cluster, line, &["-o", "table"]).await;
+        assert!(done.code == Some(0) && done.stdout.contains(shown), "{done:?}");
+    }
+
+    cluster.node(1).kill().await;
+    cluster.node(1).start();
+    cluster.ready().await;
+    let replayed = cluster.inspection(1, held.number).await.inspection.unwrap();
+    assert_eq!(
+        replayed.conclusion, held.conclusion,
+        "replaying the log derives it again"
+    );
+}
