@@ -67,11 +67,11 @@ async fn the_report_shows_the_marked_image_and_the_spectrum_and_keeps_declared_t
     ])
     .await;
     assert_ne!(screened["tier"], "release");
-    assert!(sentence(&screened["inspection"]).contains("Cs137"), "{screened}");
+    assert!(sentence(&screened["inspection"]).contains("Cs-137"), "{screened}");
     let page = std::fs::read_to_string(&report).unwrap();
     for part in [
         "data:image/png;base64,",
-        r#"<g id="m1">"#,
+        r#"<g id="m1""#,
         "Gamma spectrum",
         "Cs137",
         "&lt;script&gt;",
@@ -219,7 +219,7 @@ async fn a_lane_and_screen_name_the_cobalt_in_real_files_with_or_without_a_price
         let (on_lane, offline) = (&played["inspection"], &screened["inspection"]);
         for case in [on_lane, offline] {
             assert_ne!(case["conclusion"]["tier"], "release");
-            assert!(sentence(case).contains("Co60"), "{}", sentence(case));
+            assert!(sentence(case).contains("Co-60"), "{}", sentence(case));
             assert_ne!(evidence(case, "radiography")["total"]["ability"], "shielded", "{case}");
         }
         let weights = |case| evidence(case, "radiation")["total"]["weights"].clone();

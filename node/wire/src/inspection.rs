@@ -1,7 +1,11 @@
 //! Inspections as clients see them.
 
-use portcullis_domain::evidence::Evidence;
-use portcullis_domain::explanation::{Explanation, Sum, Term, explain, explain_verdict, why_again};
+mod headline;
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::evidence::{Evidence, Modality};
+use portcullis_domain::explanation::{Explanation, Headline, Sum, Term, explain, explain_verdict, why_again};
 use portcullis_domain::finding::{Exercise, Finding, FindingCode};
 use portcullis_domain::fusion::{Reason, Verdict, required_of};
 use portcullis_domain::id::{Digest, EntryNo, PassNo, Timestamp};
@@ -16,9 +20,11 @@ use crate::announcement::{encode_digest, encode_exercise, encode_manifest};
 use crate::audience::Audience;
 use crate::selection::{encode_channel, encode_examination_result, encode_sensors};
 use crate::vocabulary::{
-    encode_ability, encode_family, encode_finding, encode_modality, encode_ruling, encode_stage, encode_tier,
-    encode_weights,
+    encode_ability, encode_custom_family, encode_family, encode_finding, encode_modality, encode_ruling,
+    encode_sensor_kind, encode_stage, encode_tier, encode_weights,
 };
+
+pub use headline::encode_headline;
 
 /// How much of an inspection is wanted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,7 +64,16 @@ pub fn encode_inspection_for(
     now: Timestamp,
 ) -> pb::Inspection {
     let full = view == InspectionView::Full;
+    // A terminal system must not act on the proposal of an observe-only lane.
+    let concluded = audience == Audience::Customs || !inspection.rollout.observed;
     let exercise = shown_exercise(inspection);
+    let explanation = policy
+        .filter(|_| full && concluded)
+        .and_then(|policy| explain(policy, inspection));
+    let required = policy
+        .into_iter()
+        .flat_map(|policy| required_sensors(inspection, policy));
+    let (custom, built_in): (BTreeSet<_>, BTreeSet<_>) = required.partition(|one| one.custom().is_some());
     let shown = |finding: &&Finding| match finding.code {
         FindingCode::HiddenInExercise => false,
         FindingCode::Simulated => exercise.is_some(),
@@ -89,17 +104,19 @@ pub fn encode_inspection_for(
         } else {
             Vec::new()
         },
-        conclusion: inspection.conclusion.as_deref().map(encode_conclusion),
+        conclusion: inspection
+            .conclusion
+            .as_deref()
+            .filter(|_| concluded)
+            .map(encode_conclusion),
         adjudications: inspection
             .adjudications
             .iter()
             .map(|one| shown_adjudication(one, audience))
             .collect(),
         departed_at_ms: inspection.departed_at.map(|at| at.0),
-        explanation: policy
-            .filter(|_| full)
-            .and_then(|policy| explain(policy, inspection))
-            .map(|explanation| encode_explanation(&explanation)),
+        headline: full.then(|| encode_headline(audience, inspection, explanation.as_ref())),
+        explanation: explanation.as_ref().map(encode_explanation),
         declarations: inspection
             .declarations
             .iter()
@@ -118,21 +135,20 @@ pub fn encode_inspection_for(
             .targeting
             .channel()
             .map_or(0, |channel| encode_channel(channel).into()),
-        required_sensors: policy
-            .map(|policy| required_sensors(inspection, policy))
-            .unwrap_or_default(),
+        required_sensor_kinds: custom.into_iter().map(encode_sensor_kind).collect(),
+        required_sensors: encode_sensors(built_in),
         on_hold: inspection.targeting.hold.is_some(),
         examination: encode_examination_result(inspection, audience).into(),
     }
 }
 
-fn required_sensors(inspection: &Inspection, policy: &Policy) -> Vec<i32> {
+fn required_sensors(inspection: &Inspection, policy: &Policy) -> Vec<Modality> {
     if inspection.targeting.selection.is_none() {
         return Vec::new();
     }
     let policy = inspection.policy_for(policy);
     let required = required_of(&policy, &inspection.manifest).map(|one| one.modality);
-    encode_sensors(required.filter(|modality| modality.is_measured()))
+    required.filter(|modality| modality.is_measured()).collect()
 }
 
 /// The reversal of a seizure stands among the rulings, but its reason belongs to an approval.
@@ -175,6 +191,7 @@ pub fn encode_verdict(
         evidence: evidence.iter().map(encoded).collect(),
         conclusion: Some(encode_conclusion(&conclusion)),
         explanation: Some(encode_explanation(&explanation)),
+        headline: Some(headline::encode(&Headline::of_verdict(verdict.tier, explanation.cause))),
         ..pb::Inspection::default()
     }
 }
@@ -227,6 +244,7 @@ pub(crate) fn encode_evidence(evidence: &Evidence, entry: EntryNo, pass: PassNo,
         pass: pass.0,
         recorded_at_ms: at.0,
         modality: encode_modality(evidence.modality) as i32,
+        sensor_kind: encode_sensor_kind(evidence.modality),
         readings: evidence.readings.as_ref().map(|range| pb::ReadingRange {
             device: range.device.to_string(),
             boot: range.boot,
@@ -249,6 +267,7 @@ pub(crate) fn encode_evidence(evidence: &Evidence, entry: EntryNo, pass: PassNo,
             ability: encode_ability(step.ability) as i32,
             weights: Some(encode_weights(step.weights)),
         }),
+        score_millionths: evidence.score.map(|score| score.0),
         step_count: u32::try_from(evidence.steps.len()).unwrap_or(u32::MAX),
     }
 }
@@ -299,6 +318,16 @@ pub(crate) fn encode_reason(reason: &Reason) -> pb::Reason {
     pb::Reason {
         tier: encode_tier(reason.tier()) as i32,
         reason: Some(kind),
+        sensor_kind: match reason {
+            Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } | Reason::Stale { modality, .. } => {
+                encode_sensor_kind(*modality)
+            }
+            _ => String::new(),
+        },
+        custom_family: match reason {
+            Reason::Score { family, .. } => encode_custom_family(*family),
+            _ => String::new(),
+        },
         meaning: match reason {
             Reason::Found { code, .. } => code.meaning().to_owned(),
             _ => String::new(),
@@ -320,11 +349,13 @@ pub fn encode_sum(sum: &Sum) -> pb::FamilyExplanation {
     let contribution = |term: &Term| pb::Contribution {
         source: term.source.clone(),
         modality: encode_modality(term.modality) as i32,
+        sensor_kind: encode_sensor_kind(term.modality),
         ability: encode_ability(term.ability) as i32,
         adds_milli_decibans: term.adds,
     };
     pb::FamilyExplanation {
         family: encode_family(sum.family) as i32,
+        custom_family: encode_custom_family(sum.family),
         prior_milli_decibans: sum.prior,
         contributions: sum.terms.iter().map(contribution).collect(),
         score_milli_decibans: sum.score,
@@ -348,6 +379,7 @@ fn encode_explanation(explanation: &Explanation) -> pb::Explanation {
             .map(|view| pb::SourceView {
                 source: view.source.clone(),
                 modality: encode_modality(view.modality) as i32,
+                sensor_kind: encode_sensor_kind(view.modality),
                 ability: encode_ability(view.ability) as i32,
                 says: view.says(),
             })
@@ -429,6 +461,7 @@ mod tests {
         let mut expected = all.clone();
         expected.set_examination(ExaminationResult::Unspecified);
         expected.adjudications[0].reason = "seizure reversed".to_owned();
+        assert!(all.headline.as_ref().unwrap().sentence.contains("hold"));
         assert_ne!(expected.adjudications, all.adjudications);
         assert_eq!(public, expected);
 

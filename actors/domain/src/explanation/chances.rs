@@ -11,8 +11,19 @@ const RATIOS: [u64; 11] = [
     1_000_000, 794_328, 630_957, 501_187, 398_107, 316_228, 251_189, 199_526, 158_489, 125_893, 100_000,
 ];
 
+/// Probability of a family in millionths if it had this score. The calibration table covers only the built-in families, so
+/// the score of a custom one is taken as the odds that it stands for.
+pub(super) fn at(policy: &Policy, scores: &Weights, family: ThreatFamily, score: i32) -> u32 {
+    if family.custom().is_none() {
+        return of_family(policy, &scores.with(family, score), family);
+    }
+    let (whole, odds) = (RATIOS[0], ratio(i64::from(score)));
+    let share = if score < 0 { odds } else { whole };
+    u32::try_from(whole * share / (whole + odds)).unwrap_or(0)
+}
+
 /// Probability of a family in millionths, given the scores of all families in milli-decibans.
-pub(super) fn of_family(policy: &Policy, scores: &Weights, family: ThreatFamily) -> u32 {
+fn of_family(policy: &Policy, scores: &Weights, family: ThreatFamily) -> u32 {
     let highest = scores.0.into_iter().max().unwrap_or(0);
     let parts = scores.0.map(|score| ratio(i64::from(highest) - i64::from(score)));
     let all: u64 = parts.iter().sum();

@@ -2,26 +2,32 @@
 //! changed the tier.
 
 mod chances;
-mod waiting;
+mod decisive;
+mod headline;
+mod place;
 mod words;
 
 use crate::drift::ChartKey;
 use crate::evidence::{Ability, Evidence, Modality, ThreatFamily, Weights};
-use crate::finding::Finding;
-use crate::fusion::{Reason, Verdict, contributions, priors, required_of};
+use crate::finding::{Finding, FindingCode};
+use crate::fusion::{Reason, Verdict, contributions, family_scores, required_of};
 use crate::inspection::Inspection;
 use crate::manifest::Manifest;
 use crate::policy::{Policy, Tier};
 use crate::second_look::SecondLook;
 
-pub use waiting::{why_waiting, why_waiting_in_public};
+pub use decisive::{Cause, Decisive, Observed};
+pub use headline::{Control, Headline, Reader, Status, headline};
+pub use place::{Appearance, Place};
 pub use words::{chance, threat};
 
 /// Why a conclusion is what it is.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Explanation {
-    /// One sentence for the officer.
+    /// The verdict and its cause in English. For the current status of a case, see [`headline`].
     pub sentence: String,
+    /// The reason that decided, and the evidence behind it.
+    pub cause: Cause,
     /// What each source saw, in the order of the terms of each sum.
     pub views: Vec<View>,
     /// The sum of each family, worst distance to a threshold first.
@@ -96,7 +102,6 @@ pub fn explain(policy: &Policy, inspection: &Inspection) -> Option<Explanation> 
 /// Explains the verdict that a policy gave on this evidence.
 pub fn explain_verdict(policy: &Policy, manifest: &Manifest, evidence: &[&Evidence], verdict: &Verdict) -> Explanation {
     let terms = contributions(policy, evidence, verdict.at_sample);
-    let prior = priors(policy);
     let looks_again = policy.look_again.filter(|again| again.is_among(evidence));
     let lowers = looks_again.map_or(0, |again| again.lowers);
 
@@ -107,10 +112,8 @@ pub fn explain_verdict(policy: &Policy, manifest: &Manifest, evidence: &[&Eviden
             Some(words::view(source, term.ability, verdict.at_sample))
         })
         .collect();
-    let mut sums: Vec<Sum> = policy
-        .families
-        .iter()
-        .map(|rule| {
+    let mut sums: Vec<Sum> = family_scores(policy, &terms)
+        .map(|(rule, fused)| {
             let family = rule.family;
             let terms = terms
                 .iter()
@@ -120,17 +123,18 @@ pub fn explain_verdict(policy: &Policy, manifest: &Manifest, evidence: &[&Eviden
                         .map_or_else(|| term.modality.to_string(), |one| words::source_of(one)),
                     modality: term.modality,
                     ability: term.ability,
-                    adds: term.adds.of(family),
+                    adds: term.adds_to(family),
                 })
                 .collect();
-            let score = verdict.scores.of(family);
-            let at = |threshold| chances::of_family(policy, &verdict.scores.with(family, threshold), family);
+            // A verdict records the scores of the built-in families only.
+            let score = family.custom().map_or(verdict.scores.of(family), |_| fused);
+            let at = |threshold| chances::at(policy, &verdict.scores, family, threshold);
             Sum {
                 family,
-                prior: prior.of(family),
+                prior: rule.prior,
                 terms,
                 score,
-                probability_ppm: chances::of_family(policy, &verdict.scores, family),
+                probability_ppm: at(score),
                 review: rule.review.saturating_sub(lowers),
                 exam: rule.exam,
                 review_ppm: at(rule.review.saturating_sub(lowers)),
@@ -149,14 +153,16 @@ pub fn explain_verdict(policy: &Policy, manifest: &Manifest, evidence: &[&Eviden
                 .map(|requirement| {
                     format!(
                         "{} gave no evidence, which the policy requires",
-                        requirement.modality.instrument()
+                        requirement.modality.describe()
                     )
                 }),
         )
         .collect();
 
+    let cause = Cause::of(verdict, &sums, &views);
     Explanation {
-        sentence: words::sentence(verdict, &sums, &views),
+        sentence: Headline::of_verdict(verdict.tier, cause.clone()).sentence(),
+        cause,
         would_change: would_change(policy, verdict, &sums),
         views,
         sums,
@@ -169,13 +175,15 @@ pub fn why_again(look: &SecondLook) -> String {
     let families = ThreatFamily::ALL.into_iter();
     let likeliest = families.max_by_key(|family| look.verdict.scores.of(*family));
     let why = match (look.verdict.reasons.first(), likeliest) {
-        (Some(Reason::NotSeen { modality, .. }), _) => format!("{} could not see", modality.instrument()),
-        (Some(Reason::Missing { modality, .. }), _) => format!("{} gave no evidence", modality.instrument()),
-        (Some(Reason::Score { family, .. }), _) => format!("{} could not be ruled out", words::threat(*family)),
-        (_, Some(family)) => format!("{} could not be ruled out", words::threat(family)),
-        (_, None) => "the first look left doubts".to_owned(),
+        (Some(Reason::NotSeen { modality, .. }), _) => format!("{} was inconclusive", modality.describe()),
+        (Some(Reason::Missing { modality, .. }), _) => format!("{} gave no evidence", modality.describe()),
+        (Some(Reason::Score { family, .. }), _) => {
+            format!("the score for {} was borderline", words::family_name(*family))
+        }
+        (_, Some(family)) => format!("the score for {} was borderline", words::family_name(family)),
+        (_, None) => "the first scan was inconclusive".to_owned(),
     };
-    format!("Looked at again by {}, because {why}.", look.with.instrument())
+    format!("Rescan with {}, because {why}.", look.with.describe())
 }
 
 /// A reason in words.
@@ -202,8 +210,9 @@ pub fn describe(reason: &Reason) -> String {
         Reason::PassesExhausted { passes } => format!("{passes} passes broke off"),
         Reason::NothingAgainst => "nothing speaks against it".to_owned(),
         Reason::Drifting { chart, .. } => match chart {
-            ChartKey::Device(device) => format!("{device} has drifted from what the policy was learned from"),
-            ChartKey::Declarations => "declarations have drifted from what the policy was learned from".to_owned(),
+            ChartKey::Device(device) => format!("{device} has drifted from the training data of the policy"),
+            ChartKey::Declarations => "declarations have drifted from the training data of the policy".to_owned(),
+            ChartKey::Algorithm(name) => format!("the algorithm {name} has drifted from its calibration"),
             ChartKey::Share(share) => format!("more containers are {share} than when the policy was learned"),
         },
     }
@@ -220,12 +229,8 @@ fn would_change(policy: &Policy, verdict: &Verdict, sums: &[Sum]) -> Vec<String>
                 format!(
                     "{} dB more for {} would mean a review ({} instead of {})",
                     decibans(distance),
-                    words::threat(sum.family),
-                    words::chance(chances::of_family(
-                        policy,
-                        &verdict.scores.with(sum.family, sum.review),
-                        sum.family
-                    )),
+                    words::family_name(sum.family),
+                    words::chance(chances::at(policy, &verdict.scores, sum.family, sum.review)),
                     words::chance(sum.probability_ppm)
                 )
             })
@@ -251,33 +256,33 @@ fn would_take_away(policy: &Policy, verdict: &Verdict, reason: &Reason, sums: &[
             let without = if sources.is_empty() {
                 String::new()
             } else {
-                format!("; without what {} adds it would be so", sources.join(" or "))
+                format!("; decisive evidence: {}", sources.join(" or "))
             };
             format!(
-                "{} dB less for {} would take this reason away: it begins at {}{without}",
+                "the score for {1} is {0} dB past its threshold of {2}{without}",
                 decibans(over),
-                words::threat(*family),
-                words::chance(chances::of_family(
-                    policy,
-                    &verdict.scores.with(*family, *threshold),
-                    *family
-                ))
+                words::family_name(*family),
+                words::chance(chances::at(policy, &verdict.scores, *family, *threshold))
             )
         }
         Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } | Reason::Stale { modality, .. } => {
             format!(
-                "a fresh and clear look of {} would take this reason away",
-                modality.instrument()
+                "a new, conclusive reading from {} would clear this reason",
+                modality.describe()
             )
         }
-        Reason::Found { code, .. } => match waiting::of_finding(*code) {
-            Some((_, remedy)) => remedy.to_owned(),
-            None => format!("without the finding {code} this reason falls away"),
+        Reason::Found { code, .. } => match code {
+            FindingCode::SelectedForCheck => "an officer's release completes the document check".to_owned(),
+            FindingCode::SelectedForExamination => {
+                "an examination record, or a waiver by two officers, allows a release".to_owned()
+            }
+            FindingCode::OnHold => "two officers have to lift the hold before a release".to_owned(),
+            _ => format!("the finding {code} leads to this tier by itself"),
         },
-        Reason::PassesExhausted { .. } => "a complete pass would take this reason away".to_owned(),
+        Reason::PassesExhausted { .. } => "a complete pass would clear this reason".to_owned(),
         Reason::NothingAgainst => String::new(),
         Reason::Drifting { chart, .. } => {
-            format!("checking the source and resetting the drift chart {chart} would take this reason away")
+            format!("checking the source and resetting the drift chart {chart} would clear this reason")
         }
     }
 }

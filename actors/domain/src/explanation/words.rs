@@ -1,18 +1,21 @@
-//! Explanations in words, for somebody who knows the port and not the program.
+//! Explanations in plain customs English.
 
-use super::{Sum, Term, View, decibans};
-use crate::evidence::{Ability, Evidence, ThreatFamily};
+use super::decisive::{Cause, Observed};
+use super::headline::{Control, Headline, Status};
+use super::place::Appearance;
+use super::{Term, View};
+use crate::evidence::{Ability, Evidence, Modality, ThreatFamily};
 use crate::finding::{Finding, FindingCode};
-use crate::fusion::{Reason, Verdict};
+use crate::fusion::Reason;
 use crate::id::SampleNo;
-use crate::policy::Tier;
+use crate::reading::SCORE_INTERPRETER;
 
 /// Findings of one source that are put into words; the others are listed with the evidence.
 const FINDINGS_SHOWN: usize = 3;
 /// Between two things that a source says.
 const PART: &str = "; ";
 /// What a source says that saw well and found nothing.
-const NOTHING_UNUSUAL: &str = "noticed nothing unusual";
+const NOTHING_UNUSUAL: &str = "no findings";
 
 /// What people call what a family stands for.
 pub fn threat(family: ThreatFamily) -> &'static str {
@@ -21,6 +24,13 @@ pub fn threat(family: ThreatFamily) -> &'static str {
         ThreatFamily::Undeclared => "undeclared goods",
         other => other.as_str(),
     }
+}
+
+/// The same as [`threat`], with the name of a custom family.
+pub(super) fn family_name(family: ThreatFamily) -> String {
+    family
+        .custom()
+        .map_or_else(|| threat(family).to_owned(), |name| format!("{name} threat"))
 }
 
 /// Millionths as odds that people can picture.
@@ -47,8 +57,14 @@ fn grouped(number: u32) -> String {
 
 /// What a source saw up to a sample.
 pub(super) fn view(evidence: &Evidence, ability: Ability, at: SampleNo) -> View {
-    let known = evidence.findings.iter().filter(|noted| noted.sample <= at);
+    // A load signature is for the similarity search, not for people.
+    let known = evidence.findings.iter();
+    let known = known.filter(|noted| noted.sample <= at && noted.finding.code != FindingCode::LoadSignature);
     let mut findings: Vec<Finding> = known.map(|noted| noted.finding.clone()).collect();
+    // An external algorithm reports its score as a finding itself.
+    if let Some(score) = evidence.score.filter(|_| evidence.interpreter == SCORE_INTERPRETER) {
+        findings.push(Finding::new(FindingCode::SensorScored, "score", score.to_string()));
+    }
     findings.sort_by_key(|finding| {
         (
             finding.code != FindingCode::NuclideFound,
@@ -78,15 +94,8 @@ impl View {
         parts.join(PART)
     }
 
-    /// Its first finding that bears on a family, else how well it saw. Models report each family under its name.
-    fn foremost(&self, family: ThreatFamily) -> String {
-        let about_another = |finding: &Finding| {
-            ThreatFamily::ALL
-                .iter()
-                .any(|other| *other != family && finding.field == other.as_str())
-        };
-        let found = self.findings.iter().find(|finding| !about_another(finding)).map(said);
-        found.unwrap_or_else(|| self.limits().unwrap_or(NOTHING_UNUSUAL).to_owned())
+    pub(super) fn finding(&self, code: FindingCode) -> Option<&Finding> {
+        self.findings.iter().find(|finding| finding.code == code)
     }
 
     /// That it could not see, and why, as far as it knows.
@@ -99,7 +108,7 @@ impl View {
         let says: Vec<String> = std::iter::once(limits.to_owned()).chain(why).collect();
         Some(format!(
             "{} ({}): {}",
-            self.modality.instrument(),
+            self.modality.describe(),
             self.source,
             says.join(PART)
         ))
@@ -108,8 +117,8 @@ impl View {
     fn limits(&self) -> Option<&'static str> {
         match self.ability {
             Ability::Clear => None,
-            Ability::Degraded => Some("saw only in part"),
-            Ability::Shielded => Some("could not see"),
+            Ability::Degraded => Some("incomplete"),
+            Ability::Shielded => Some("inconclusive"),
         }
     }
 }
@@ -131,130 +140,154 @@ fn said(finding: &Finding) -> String {
     }
 }
 
-/// The whole in one sentence, or two.
-pub(super) fn sentence(verdict: &Verdict, sums: &[Sum], views: &[View]) -> String {
-    let outcome = match verdict.tier {
-        Tier::Release => "Released",
-        Tier::Review => "Held for an officer's review",
-        Tier::Exam => "Held for an exam",
-    };
-    let decisive: Vec<&Reason> = verdict
-        .reasons
-        .iter()
-        .filter(|reason| reason.tier() == verdict.tier)
-        .collect();
-    // Radiation comes first: it decides how the container may be approached.
-    let nuclear = decisive.iter().find(|reason| {
-        matches!(
-            reason,
-            Reason::Score {
-                family: ThreatFamily::Nuclear,
-                ..
-            } | Reason::Found {
-                code: FindingCode::GammaUnexplained | FindingCode::NeutronAlarm,
-                ..
-            }
-        )
-    });
-    let why = nuclear.or(decisive.first()).map_or_else(
-        || "no reason was recorded".to_owned(),
-        |reason| plain(reason, sums, views),
-    );
-    let more = match decisive.len() {
-        0 | 1 => String::new(),
-        2 => " There is one more reason.".to_owned(),
-        count => format!(" There are {} more reasons.", count - 1),
-    };
-    let nearest = sums.first().filter(|_| verdict.tier == Tier::Release).map(|sum| {
-        let distance = i64::from(sum.review) - i64::from(sum.score);
-        format!(
-            " Nearest to a review is {}: {}, {} dB below where one begins.",
-            threat(sum.family),
-            chance(sum.probability_ppm),
-            decibans(distance)
-        )
-    });
-    let early = if verdict.stopped {
-        format!(" Enough was known after sample {}.", verdict.at_sample)
-    } else {
-        String::new()
-    };
-    let mut findings = views.iter().flat_map(|view| &view.findings);
-    let nuclide = findings
-        .find(|finding| finding.code == FindingCode::NuclideFound)
-        .map(said);
-    let nuclide = nuclide
-        .filter(|said| !why.contains(said))
-        .map(|said| format!(" {said}."))
-        .unwrap_or_default();
-    format!("{outcome}: {why}.{nuclide}{more}{}{early}", nearest.unwrap_or_default())
+pub(super) fn status(status: Status) -> &'static str {
+    match status {
+        Status::Announced => "Announced",
+        Status::AwaitingScan => "Awaiting scan",
+        Status::Scanning => "Being scanned",
+        Status::Released => "Released",
+        Status::ReleasedByOfficer => "Released by an officer",
+        Status::Review => "Held for review",
+        Status::Examination => "Held for examination",
+        Status::Examined => "Held after examination",
+        Status::OnHold => "On hold",
+        Status::Seized => "Seized",
+        Status::Departed => "Departed",
+        Status::Withdrawn => "Withdrawn",
+        Status::Observed => "Observed only, neither released nor held",
+    }
 }
 
-fn plain(reason: &Reason, sums: &[Sum], views: &[View]) -> String {
-    match reason {
-        Reason::Score { family, .. } => {
-            let Some(sum) = sums.iter().find(|sum| sum.family == *family) else {
-                return super::describe(reason);
+/// The sentences after the status. Evidence that disagrees with the status is labelled as the screening result.
+pub(super) fn reason(headline: &Headline) -> String {
+    let control = headline.control.map(|one| control(one, &headline.grounds));
+    let Some(cause) = &headline.cause else {
+        return control.unwrap_or_default();
+    };
+    let flagged = cause.reason != Reason::NothingAgainst;
+    let cleared = matches!(
+        headline.status,
+        Status::Released | Status::ReleasedByOfficer | Status::Departed
+    );
+    let mut parts = vec![match flagged == cleared || headline.status == Status::Observed {
+        true => format!("Screening result: {}", evidence(cause)),
+        false => evidence(cause),
+    }];
+    if let Some(control) = control {
+        parts.insert(usize::from(flagged), control);
+    }
+    if !cause.nuclides.is_empty() {
+        parts.push(format!("{} identified.", cause.nuclides.join(", ")));
+    }
+    if !cause.also.is_empty() {
+        let families: Vec<_> = cause.also.iter().map(|family| family_name(*family)).collect();
+        parts.push(format!("Also flagged: {}.", families.join(", ")));
+    }
+    parts.join(" ")
+}
+
+fn control(control: Control, grounds: &[&str]) -> String {
+    let text = match control {
+        Control::Hold => "An officer placed a hold",
+        Control::Examination => "Selected for examination",
+        Control::DocumentCheck => "Selected for a document check",
+        Control::Found => "The examination made a find",
+        Control::NothingFound => "The examination found nothing",
+        Control::Referred => "An officer referred it for examination",
+        Control::GoodsChanged => "The declared goods changed",
+        Control::Ended => "It was stopped earlier and still needs a decision",
+        Control::NotScanned => "No scan was required",
+    };
+    let names = grounds.iter().map(|kind| match *kind {
+        "rule" => "targeting rule",
+        "rule_unknown" => "data missing for a targeting rule",
+        "list" => "watch-list hit",
+        "unscreened" => "watch lists not checked",
+        "random" => "random sample",
+        "risk" => "declaration risk score",
+        "referral" => "officer's referral",
+        "carried" => "earlier announcement",
+        other => other,
+    });
+    match grounds {
+        [] => format!("{text}."),
+        _ => format!("{text} ({}).", names.collect::<Vec<_>>().join(", ")),
+    }
+}
+
+/// A source's name without its article.
+fn name(modality: Modality) -> String {
+    match modality.custom() {
+        Some(name) => name.to_string(),
+        None => modality.instrument().trim_start_matches("the ").to_owned(),
+    }
+}
+
+fn evidence(cause: &Cause) -> String {
+    let seen = cause.decisive.as_ref();
+    let seen = seen.map(|one| format!("{} ({})", observed(&one.observed), name(one.modality)));
+    match (&cause.reason, seen) {
+        (Reason::Score { family, .. }, seen) => {
+            let seen = seen.unwrap_or_else(|| observed(&Observed::Score));
+            format!("{seen}: possible {}.", suspicion(*family))
+        }
+        (Reason::Found { .. }, Some(seen)) => format!("{seen}."),
+        (Reason::Found { code, .. }, None) => code.meaning().to_owned(),
+        (Reason::Missing { modality, .. }, _) => format!("Required evidence is missing ({}).", name(*modality)),
+        (Reason::NotSeen { modality, ability, .. }, _) => match ability {
+            Ability::Shielded => format!("Required evidence is inconclusive ({}).", name(*modality)),
+            Ability::Degraded | Ability::Clear => format!("Required evidence is incomplete ({}).", name(*modality)),
+        },
+        (Reason::Stale { modality, .. }, _) => format!("Required evidence is too old ({}).", name(*modality)),
+        (Reason::PassesExhausted { passes }, _) => format!("The scan was aborted {passes} times."),
+        (Reason::NothingAgainst, _) => "No risk indicators.".to_owned(),
+        (Reason::Drifting { chart, .. }, _) => format!("A drift alarm affects the evidence ({chart})."),
+    }
+}
+
+/// A family after the word "possible".
+fn suspicion(family: ThreatFamily) -> String {
+    match family {
+        ThreatFamily::Nuclear => "nuclear or radioactive material".to_owned(),
+        ThreatFamily::People => "concealed people".to_owned(),
+        other => family_name(other),
+    }
+}
+
+fn observed(observed: &Observed) -> String {
+    match observed {
+        Observed::Object(place) => {
+            let object = match place.appearance {
+                Appearance::Dense => "Dense object",
+                Appearance::Opaque => "Impenetrable object",
+                Appearance::Denser => "Denser area",
+                Appearance::Lighter => "Lighter area",
+                Appearance::Person => "Human shape",
+                Appearance::Load => "Undeclared load",
+                Appearance::InReeferUnit => "Object in the reefer unit",
+                Appearance::Other => "Anomaly",
             };
-            let strongest = sum
-                .terms
-                .iter()
-                .zip(views)
-                .filter(|(term, _)| term.adds > 0)
-                .max_by_key(|(term, _)| term.adds);
-            let mostly = strongest.map(|(term, view)| {
-                format!(
-                    ", mostly because of {}: {}",
-                    term.modality.instrument(),
-                    view.foremost(*family)
-                )
-            });
-            format!(
-                "{} cannot be ruled out, {}{}",
-                threat(*family),
-                chance(sum.probability_ppm),
-                mostly.unwrap_or_default()
-            )
+            let tenths = place.from_front_mm.saturating_add(50) / 100;
+            format!("{object} {}.{} m from the front", tenths / 10, tenths % 10)
         }
-        Reason::Missing { modality, .. } => {
-            format!("{} gave no evidence, and the policy requires it", modality.instrument())
+        Observed::ExcessMass(kg) => {
+            let way = if *kg < 0 { "lighter" } else { "heavier" };
+            format!("{} kg {way} than declared", grouped(kg.unsigned_abs()))
         }
-        Reason::NotSeen { modality, ability, .. } => format!(
-            "{} {}, and the policy requires a clear look",
-            modality.instrument(),
-            match ability {
-                Ability::Shielded => "could not see",
-                Ability::Degraded | Ability::Clear => "saw only in part",
-            }
-        ),
-        Reason::Stale { modality, age_s, .. } => format!(
-            "what {} saw is {} s old, and the policy wants it fresher",
-            modality.instrument(),
-            age_s
-        ),
-        Reason::Found { code, .. } => {
-            if let Some((why, _)) = super::waiting::of_finding(*code) {
-                return why.to_owned();
-            }
-            let meaning = code.meaning().trim_end_matches('.');
-            let found = |view: &&View| view.findings.iter().any(|finding| finding.code == *code);
-            let by = views.iter().find(found);
-            let by = by.map(|view| format!(", according to {}", view.modality.instrument()));
-            format!("\"{meaning}\"{}", by.unwrap_or_default())
-        }
-        Reason::PassesExhausted { passes } => format!("{passes} passes broke off, and no more are tried"),
-        Reason::NothingAgainst => "nothing speaks against it".to_owned(),
-        Reason::Drifting { .. } => format!("{}, so people have to look", super::describe(reason)),
+        Observed::Nuclides(names) => format!("{} identified", names.join(", ")),
+        Observed::Substances(names) => format!("Signs of {}", names.join(", ")),
+        Observed::Finding(code) => code.meaning().trim_end_matches('.').to_owned(),
+        Observed::Score => "High risk score".to_owned(),
     }
 }
 
 /// Sources whose contribution alone makes the difference between a score and what lies below a threshold.
-pub(super) fn decisive_sources(terms: &[Term], score: i32, threshold: i32) -> Vec<&'static str> {
+pub(super) fn decisive_sources(terms: &[Term], score: i32, threshold: i32) -> Vec<String> {
     let over = i64::from(score) - i64::from(threshold);
-    let mut names: Vec<&'static str> = terms
+    let mut names: Vec<String> = terms
         .iter()
         .filter(|term| i64::from(term.adds) > over)
-        .map(|term| term.modality.instrument())
+        .map(|term| term.modality.describe())
         .collect();
     names.dedup();
     names
@@ -263,7 +296,7 @@ pub(super) fn decisive_sources(terms: &[Term], score: i32, threshold: i32) -> Ve
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::evidence::{Modality, Noted};
+    use crate::evidence::Noted;
     use crate::id::{Digest, Timestamp};
 
     #[test]
@@ -295,26 +328,18 @@ mod tests {
             readings: None,
             digest: Digest::of(b"swab"),
             interpreter: "test/1".to_owned(),
+            score: None,
             captured_at: Timestamp::ZERO,
             findings: findings.into(),
             steps: Vec::new(),
         };
         let seen = view(&evidence, Ability::Degraded, SampleNo(1));
-        assert_eq!(
-            seen.foremost(ThreatFamily::Explosives),
-            "The drift time of a peak matches a known substance (TNT)"
-        );
+        let found = "The drift time of a peak matches a known substance (TNT)";
         let missing = "An element required by the standard is missing (one sign only)";
-        assert_eq!(
-            seen.says(),
-            format!(
-                "saw only in part; {}; {missing}",
-                seen.foremost(ThreatFamily::Explosives)
-            )
-        );
+        assert_eq!(seen.says(), format!("incomplete; {found}; {missing}"));
         assert_eq!(
             seen.unseen().unwrap(),
-            format!("the trace detector (trace): saw only in part; {missing}")
+            format!("the trace detector (trace): incomplete; {missing}")
         );
         assert_eq!(view(&evidence, Ability::Clear, SampleNo(1)).unseen(), None);
         assert_eq!(view(&evidence, Ability::Clear, SampleNo(0)).says(), NOTHING_UNUSUAL);

@@ -23,8 +23,8 @@ pub(super) fn text(answer: &v1::GetInspectionResponse, parties: &[v1::NamedParty
     let of_evidence = "Findings about the evidence";
     [
         header,
-        screen.section("Selection", |screen| selection::text(&inspection, screen)),
         screen.section("Why", |screen| why::text(&inspection, screen)),
+        screen.section("Selection", |screen| selection::text(&inspection, screen)),
         screen.section("Second look", |screen| second_look(&inspection, screen)),
         screen.section("Goods", |screen| goods(&inspection, screen)),
         screen.section("Parties", |screen| selection::parties(parties, screen)),
@@ -270,7 +270,7 @@ fn evidence(evidence: &[v1::Evidence], screen: Screen) -> String {
             index.to_string(),
             readings.map_or_else(|| words::modality(one.modality), |range| range.device.clone()),
             words::ability(total.ability),
-            words::modality(one.modality),
+            words::any_modality(one.modality, &one.sensor_kind),
             one.findings.len().to_string(),
             screen.time(one.captured_at_ms),
             one.interpreter.clone(),
@@ -294,7 +294,9 @@ fn evidence_findings(evidence: &[v1::Evidence], screen: Screen) -> String {
         Column::extra("FROM SAMPLE").number(),
     ];
     let noted = |(index, one): (usize, &v1::Evidence)| -> Vec<Vec<String>> {
-        let rows = one.findings.iter().map(|noted| {
+        let for_people =
+            |noted: &&v1::NotedFinding| noted.finding.as_ref().is_none_or(|one| one.code != "LOAD_SIGNATURE");
+        let rows = one.findings.iter().filter(for_people).map(|noted| {
             let finding = noted.finding.clone().unwrap_or_default();
             vec![
                 index.to_string(),
@@ -317,7 +319,10 @@ fn sums(inspection: &v1::Inspection, screen: Screen) -> String {
         return String::new();
     };
     let families = &explanation.families;
-    let names: Vec<String> = families.iter().map(|family| words::family(family.family)).collect();
+    let names: Vec<String> = families
+        .iter()
+        .map(|family| words::any_family(family.family, &family.custom_family))
+        .collect();
     let mut columns = vec![Column::key("")];
     columns.extend(names.iter().enumerate().map(|(at, name)| match at {
         0 => Column::key(name).number(),
@@ -363,15 +368,23 @@ fn sums(inspection: &v1::Inspection, screen: Screen) -> String {
     some_table(&columns, rows, screen)
 }
 
+/// The device, with the sensor kind if the port defines it: an algorithm shares its device with the scanner.
+fn source(one: &v1::Contribution) -> String {
+    match one.sensor_kind.as_str() {
+        "" => one.source.clone(),
+        kind => format!("{kind} on {}", one.source),
+    }
+}
+
 /// Contributions with their source and how many times it occurred before.
 fn numbered(contributions: &[v1::Contribution]) -> impl Iterator<Item = ((String, usize), i32)> {
     contributions.iter().enumerate().map(|(index, one)| {
         let before = contributions
             .iter()
             .take(index)
-            .filter(|other| other.source == one.source)
+            .filter(|other| source(other) == source(one))
             .count();
-        ((one.source.clone(), before), one.adds_milli_decibans)
+        ((source(one), before), one.adds_milli_decibans)
     })
 }
 
@@ -392,11 +405,12 @@ pub(super) fn check_sums(inspection: &v1::Inspection) -> Vec<String> {
     let scores = inspection.conclusion.as_ref().and_then(|conclusion| conclusion.scores);
     let mut troubles = Vec::new();
     for family in &explanation.families {
-        let name = words::family(family.family);
+        let name = words::any_family(family.family, &family.custom_family);
         if !adds_up(family) {
             troubles.push(format!("the sum of {name} does not add up"));
         }
-        if scores.is_some_and(|scores| score_of(&scores, family.family) != family.score_milli_decibans) {
+        let concluded = scores.and_then(|scores| score_of(&scores, family.family()));
+        if concluded.is_some_and(|score| score != family.score_milli_decibans) {
             troubles.push(format!(
                 "the score of {name} is not the one that the conclusion is based on"
             ));
@@ -405,16 +419,17 @@ pub(super) fn check_sums(inspection: &v1::Inspection) -> Vec<String> {
     troubles
 }
 
-fn score_of(scores: &v1::MilliDecibans, family: i32) -> i32 {
-    match v1::ThreatFamily::try_from(family) {
-        Ok(v1::ThreatFamily::Narcotics) => scores.narcotics,
-        Ok(v1::ThreatFamily::Explosives) => scores.explosives,
-        Ok(v1::ThreatFamily::Nuclear) => scores.nuclear,
-        Ok(v1::ThreatFamily::Weapons) => scores.weapons,
-        Ok(v1::ThreatFamily::People) => scores.people,
-        Ok(v1::ThreatFamily::Undeclared) => scores.undeclared,
-        Ok(v1::ThreatFamily::Unspecified) | Err(_) => 0,
-    }
+/// A conclusion records the scores of the built-in families only.
+fn score_of(scores: &v1::MilliDecibans, family: v1::ThreatFamily) -> Option<i32> {
+    Some(match family {
+        v1::ThreatFamily::Narcotics => scores.narcotics,
+        v1::ThreatFamily::Explosives => scores.explosives,
+        v1::ThreatFamily::Nuclear => scores.nuclear,
+        v1::ThreatFamily::Weapons => scores.weapons,
+        v1::ThreatFamily::People => scores.people,
+        v1::ThreatFamily::Undeclared => scores.undeclared,
+        v1::ThreatFamily::Custom | v1::ThreatFamily::Unspecified => return None,
+    })
 }
 
 /// The conclusion in a few lines; where the inspection stands if there is none yet.
@@ -454,30 +469,27 @@ pub(super) fn conclusion(inspection: &v1::Inspection, screen: Screen) -> String 
 fn reason(reason: &v1::Reason) -> String {
     use v1::reason::Reason as Why;
     let tier = words::tier(reason.tier);
+    let source = |modality| words::any_modality(modality, &reason.sensor_kind);
     let why = match &reason.reason {
         Some(Why::ScoreReached(score)) => format!(
             "{} reached {} dB (threshold {} dB)",
-            words::family(score.family),
+            words::any_family(score.family, &reason.custom_family),
             decibans(i64::from(score.score_milli_decibans)),
             decibans(i64::from(score.threshold_milli_decibans))
         ),
-        Some(Why::Missing(modality)) => format!("required {} evidence is missing", words::modality(*modality)),
+        Some(Why::Missing(modality)) => format!("required {} evidence is missing", source(*modality)),
         Some(Why::NotSeen(seen)) => format!(
             "required {} evidence is {}",
-            words::modality(seen.modality),
+            source(seen.modality),
             words::ability(seen.ability)
         ),
         Some(Why::Stale(stale)) => {
-            format!(
-                "{} evidence is too old ({} s)",
-                words::modality(stale.modality),
-                stale.age_s
-            )
+            format!("{} evidence is too old ({} s)", source(stale.modality), stale.age_s)
         }
         Some(Why::Found(code)) => format!("finding {code}"),
         Some(Why::PassesExhausted(passes)) => format!("{passes} passes broke off"),
-        Some(Why::NothingAgainst(_)) => "nothing speaks against it".to_owned(),
-        Some(Why::Drifting(chart)) => format!("{chart} is adrift"),
+        Some(Why::NothingAgainst(_)) => "no risk indicators".to_owned(),
+        Some(Why::Drifting(chart)) => format!("{chart} has drifted"),
         None => "a reason that this version of the program does not know".to_owned(),
     };
     format!("{tier}: {why}")

@@ -24,6 +24,7 @@ pub(super) fn text(inspection: &v1::Inspection, screen: Screen) -> String {
         .iter()
         .copied()
         .map(words::modality)
+        .chain(inspection.required_sensor_kinds.iter().cloned())
         .collect();
     // Only callers with a customs role are told about examinations.
     let customs = inspection.examination() != ExaminationResult::Unspecified;

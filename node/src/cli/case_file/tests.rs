@@ -4,6 +4,7 @@ use super::*;
 
 fn contribution(source: &str, modality: v1::Modality, adds: i32) -> v1::Contribution {
     v1::Contribution {
+        sensor_kind: String::new(),
         source: source.to_owned(),
         modality: modality as i32,
         ability: v1::Ability::Clear as i32,
@@ -13,6 +14,7 @@ fn contribution(source: &str, modality: v1::Modality, adds: i32) -> v1::Contribu
 
 fn view(source: &str, modality: v1::Modality, says: &str) -> v1::SourceView {
     v1::SourceView {
+        sensor_kind: String::new(),
         source: source.to_owned(),
         modality: modality as i32,
         ability: v1::Ability::Clear as i32,

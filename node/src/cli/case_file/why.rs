@@ -5,21 +5,34 @@ use portcullis_domain::explanation::{chance, decibans, threat};
 use portcullis_proto::v1;
 
 use super::super::words;
-use super::{signed, some_table};
+use super::{signed, some_table, source};
 use crate::failure::plain;
 use crate::screen::{Column, Screen};
 
-/// The explanation for somebody who knows nothing of the program: a sentence, the sum of the family that matters most
-/// with what each source saw, what could not be seen, and what would change it. Empty without a conclusion.
+/// The headline, then the sum of its family with what each source saw, the limits of the evidence, and what would change
+/// the result.
 pub(super) fn text(inspection: &v1::Inspection, screen: Screen) -> String {
+    let headline = inspection.headline.as_ref();
+    // Nodes of 0.2.0 send no headline.
+    let sentence = headline.map(|one| &one.sentence);
+    let sentence = sentence.or(inspection.explanation.as_ref().map(|one| &one.sentence));
+    let sentence = sentence.map(|one| screen.paragraph(&plain(one))).unwrap_or_default();
     let Some(explanation) = &inspection.explanation else {
-        return String::new();
+        return sentence;
     };
-    let mut parts = vec![screen.paragraph(&plain(&explanation.sentence)) + "\n"];
-    if let Some(family) = explanation.families.first() {
+    let mut parts = vec![sentence + "\n"];
+    let cause = headline.and_then(|one| one.cause.as_ref());
+    let leads = |sum: &&v1::FamilyExplanation| {
+        cause.is_some_and(|cause| {
+            let named =
+                matches!(&cause.reason, Some(v1::reason::Reason::ScoreReached(score)) if score.family == sum.family);
+            named && cause.custom_family == sum.custom_family
+        })
+    };
+    if let Some(family) = explanation.families.iter().find(leads).or(explanation.families.first()) {
         let title = format!(
             "How {} comes to {} (10 dB more means ten times as likely):",
-            threat_words(family.family),
+            threat_words(family),
             chance(family.probability_ppm),
         );
         let ladder = ladder(family, &explanation.sources, screen);
@@ -52,7 +65,7 @@ fn ladder(family: &v1::FamilyExplanation, sources: &[v1::SourceView], screen: Sc
     for (index, one) in family.contributions.iter().enumerate() {
         let view = sources.get(index).filter(|view| view.source == one.source);
         let says = view.map(|view| view.says.clone()).unwrap_or_default();
-        rows.push(line(&one.source, signed(one.adds_milli_decibans), says));
+        rows.push(line(&source(one), signed(one.adds_milli_decibans), says));
     }
     let compared = [
         ("= score", family.score_milli_decibans, chance(family.probability_ppm)),
@@ -63,8 +76,8 @@ fn ladder(family: &v1::FamilyExplanation, sources: &[v1::SourceView], screen: Sc
     some_table(&COLUMNS, rows, screen)
 }
 
-fn threat_words(family: i32) -> String {
-    let word = words::family(family);
+fn threat_words(sum: &v1::FamilyExplanation) -> String {
+    let word = words::any_family(sum.family, &sum.custom_family);
     let known = ThreatFamily::ALL.into_iter().find(|known| known.as_str() == word);
     known.map_or(word, |family| threat(family).to_owned())
 }

@@ -1,0 +1,214 @@
+//! The headline of a case: its current status, and why. The console, the queue, the command line and the printed record all
+//! take their reason from [`headline`].
+
+use super::decisive::Cause;
+use super::{Explanation, words};
+use crate::finding::FindingCode;
+use crate::fusion::Reason;
+use crate::inspection::{Inspection, Ruling, Stage};
+use crate::policy::Tier;
+use crate::selection::{Channel, Ground};
+
+/// The status of a case and the reason for it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Headline {
+    /// Where the case stands now.
+    pub status: Status,
+    /// What the evidence says; none without a conclusion.
+    pub cause: Option<Cause>,
+    /// What applies besides the evidence.
+    pub control: Option<Control>,
+    /// The kinds of grounds for a selection that is still due, such as `rule`; empty for [`Reader::Public`].
+    pub grounds: Vec<&'static str>,
+}
+
+/// Where a case stands, in an officer's terms.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Status {
+    /// Announced, and not due yet.
+    Announced,
+    /// Queued or called up for a scan.
+    AwaitingScan,
+    /// On a lane.
+    Scanning,
+    /// Released without an officer.
+    Released,
+    /// Released by a ruling.
+    ReleasedByOfficer,
+    /// Awaits an officer's review.
+    Review,
+    /// Held for an examination.
+    Examination,
+    /// Examined, and awaits a ruling.
+    Examined,
+    /// Stopped by a hold.
+    OnHold,
+    /// Seized.
+    Seized,
+    /// Left the port.
+    Departed,
+    /// Never arrived.
+    Withdrawn,
+    /// Scanned on an observe-only lane, which neither releases nor holds.
+    Observed,
+}
+
+/// What applies to a case besides its evidence.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Control {
+    /// An officer placed a hold.
+    Hold,
+    /// An examination is due.
+    Examination,
+    /// A document check is due.
+    DocumentCheck,
+    /// The examination found something.
+    Found,
+    /// The examination found nothing.
+    NothingFound,
+    /// An officer ruled that it be examined.
+    Referred,
+    /// Other goods were declared after the assessment.
+    GoodsChanged,
+    /// Whatever stopped it has ended, and a ruling is still needed.
+    Ended,
+    /// It was released on its documents.
+    NotScanned,
+}
+
+/// Who reads a headline.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reader {
+    /// May know grounds and examination results.
+    Customs,
+    /// Learns only the channel and the hold.
+    Public,
+}
+
+/// The headline of a case. `explanation` is that of its conclusion; without it, the reason names no source.
+pub fn headline(case: &Inspection, explanation: Option<&Explanation>, reader: Reader) -> Headline {
+    // A terminal system must not act on the proposal of an observe-only lane.
+    let disclosed = reader == Reader::Customs || !case.rollout.observed;
+    let cause = case
+        .conclusion
+        .as_ref()
+        .filter(|_| disclosed)
+        .map(|concluded| match explanation {
+            Some(explanation) => explanation.cause.clone(),
+            None => Cause::of(&concluded.verdict, &[], &[]),
+        });
+    let flagged = cause.as_ref().is_some_and(|one| one.reason != Reason::NothingAgainst);
+    let control = control(case, reader, flagged);
+    let selected = matches!(control, Some(Control::Examination | Control::DocumentCheck));
+    Headline {
+        status: status(case, control),
+        cause,
+        control,
+        grounds: match selected && reader == Reader::Customs {
+            true => grounds(case),
+            false => Vec::new(),
+        },
+    }
+}
+
+impl Headline {
+    /// The headline of a verdict by itself, before any officer has acted.
+    pub fn of_verdict(tier: Tier, cause: Cause) -> Self {
+        let flagged = cause.reason != Reason::NothingAgainst;
+        let (status, control) = match tier {
+            Tier::Release => (Status::Released, None),
+            Tier::Review => (Status::Review, (!flagged).then_some(Control::DocumentCheck)),
+            Tier::Exam => (Status::Examination, None),
+        };
+        Self {
+            status,
+            cause: Some(cause),
+            control,
+            grounds: Vec::new(),
+        }
+    }
+
+    /// The reason in English, without the status; empty if there is none yet.
+    pub fn reason(&self) -> String {
+        words::reason(self)
+    }
+
+    /// Status and reason in English.
+    pub fn sentence(&self) -> String {
+        format!("{}. {}", words::status(self.status), self.reason())
+            .trim_end()
+            .to_owned()
+    }
+}
+
+fn last_ruling(case: &Inspection) -> Option<Ruling> {
+    case.adjudications.last().map(|one| one.ruling)
+}
+
+fn status(case: &Inspection, control: Option<Control>) -> Status {
+    match (case.stage, control) {
+        (Stage::Announced | Stage::Profiled, _) => Status::Announced,
+        (Stage::Queued | Stage::Assigned { .. }, _) => Status::AwaitingScan,
+        (Stage::InPass { .. }, _) => Status::Scanning,
+        (Stage::Released, _) if last_ruling(case) == Some(Ruling::Release) => Status::ReleasedByOfficer,
+        (Stage::Released, _) => Status::Released,
+        (Stage::UnderReview | Stage::Held, Some(Control::Hold)) => Status::OnHold,
+        (Stage::UnderReview, _) => Status::Review,
+        (Stage::Held, Some(Control::Found | Control::NothingFound)) => Status::Examined,
+        (Stage::Held, _) => Status::Examination,
+        (Stage::Seized, _) => Status::Seized,
+        (Stage::Departed, _) => Status::Departed,
+        (Stage::Withdrawn, _) => Status::Withdrawn,
+        (Stage::Observed, _) => Status::Observed,
+    }
+}
+
+fn control(case: &Inspection, reader: Reader, flagged: bool) -> Option<Control> {
+    let targeting = &case.targeting;
+    let cleared = matches!(case.stage, Stage::Released | Stage::Departed);
+    let pending = !cleared && !matches!(case.stage, Stage::Seized | Stage::Withdrawn);
+    let waits = matches!(case.stage, Stage::UnderReview | Stage::Held);
+    let (examination, check, found) = match reader {
+        Reader::Customs => (targeting.examination_due, targeting.review_due, targeting.found()),
+        Reader::Public => {
+            let channel = targeting.channel();
+            let is = |wanted| channel == Some(wanted);
+            (is(Channel::Examination), is(Channel::DocumentCheck), None)
+        }
+    };
+    let disputed = [FindingCode::GoodsDiffer, FindingCode::GoodsLate];
+    Some(match found {
+        _ if pending && targeting.hold.is_some() => Control::Hold,
+        _ if pending && examination => Control::Examination,
+        Some(true) => Control::Found,
+        _ if pending && check => Control::DocumentCheck,
+        Some(false) => Control::NothingFound,
+        None if case.stage == Stage::Held && last_ruling(case) == Some(Ruling::Hold) => Control::Referred,
+        None if waits && case.findings.iter().any(|one| disputed.contains(&one.code)) => Control::GoodsChanged,
+        None if waits && !flagged => Control::Ended,
+        None if cleared && case.conclusion.is_none() && case.adjudications.is_empty() => Control::NotScanned,
+        None => return None,
+    })
+}
+
+fn grounds(case: &Inspection) -> Vec<&'static str> {
+    let mut kinds = Vec::new();
+    for ground in case.targeting.selection.iter().flat_map(|one| &one.grounds) {
+        let kind = match ground {
+            Ground::Everything | Ground::Budget => continue,
+            Ground::Rule(_) => "rule",
+            Ground::RuleUnknown(_) => "rule_unknown",
+            Ground::List(_) => "list",
+            Ground::Unscreened => "unscreened",
+            Ground::Hold => "hold",
+            Ground::Random(_) => "random",
+            Ground::Risk(_) | Ground::Manifest => "risk",
+            Ground::Referral(_) => "referral",
+            Ground::Carried(_) => "carried",
+        };
+        if !kinds.contains(&kind) {
+            kinds.push(kind);
+        }
+    }
+    kinds
+}
