@@ -13,9 +13,10 @@ use crate::freight::manifest::packed::PackedManifest;
 use crate::screening::drift::ChartKey;
 use crate::screening::fusion::{Case, FusionRule, Verdict, required_of};
 use crate::screening::policy::Policy;
+use crate::screening::rollout::CaseRollout;
 use crate::screening::ruling::{Attention, Awaited, Reservation};
 use crate::screening::second_look::SecondLook;
-use crate::screening::selection::Targeting;
+use crate::screening::selection::{Channel, Ground, Targeting};
 use crate::sensing::evidence::{Evidence, Modality};
 
 pub use crate::screening::adjudication::{Adjudication, Ruling};
@@ -56,11 +57,13 @@ pub enum Stage {
     Departed,
     /// It never came: whoever announced it took the announcement back.
     Withdrawn,
+    /// Scanned on an observe-only lane. Its conclusion is a proposal, which neither releases nor holds it.
+    Observed,
 }
 
 canonical!(enum Stage {
     1 => Announced, 2 => Profiled, 3 => Queued, 4 => Assigned { lane }, 5 => InPass { lane },
-    6 => Released, 7 => UnderReview, 8 => Held, 9 => Seized, 10 => Departed, 11 => Withdrawn
+    6 => Released, 7 => UnderReview, 8 => Held, 9 => Seized, 10 => Departed, 11 => Withdrawn, 12 => Observed
 });
 
 impl Stage {
@@ -78,6 +81,7 @@ impl Stage {
             Self::Seized => "seized",
             Self::Departed => "departed",
             Self::Withdrawn => "withdrawn",
+            Self::Observed => "observed",
         }
     }
 
@@ -182,12 +186,14 @@ pub struct Inspection {
     pub second_look: Option<SecondLook>,
     /// Its selection, hold and examinations.
     pub targeting: Targeting,
+    /// What an observe-only lane or a canary made of it.
+    pub rollout: CaseRollout,
 }
 
 canonical!(struct Inspection {
     no, version, equipment, terminal, source, other_sources, announced_at, ready_at, due_at, priority, manifest,
     findings, stage, passes, pass_epoch, pass_complete, evidence, conclusion, adjudications, departed_at
-} besides { declarations, attention, second_look, targeting });
+} besides { declarations, attention, second_look, rollout, targeting });
 
 impl Inspection {
     /// Positions of the evidence that counts for a conclusion: the manifest's, as it was weighed last, that of the pass that
@@ -239,7 +245,9 @@ impl Inspection {
             return vec![look.with];
         }
         let policy = self.policy_for(policy);
-        let mut needs: Vec<Modality> = required_of(&policy, &self.manifest).map(|one| one.modality).collect();
+        let mut needs: Vec<Modality> = required_of(&policy, &self.manifest)
+            .map(|one| policy.sensor_for(one.modality))
+            .collect();
         needs.sort_unstable();
         needs.dedup();
         needs
@@ -276,7 +284,7 @@ impl Inspection {
     pub fn is_undecided(&self) -> bool {
         let over = matches!(
             self.stage,
-            Stage::Released | Stage::Seized | Stage::Departed | Stage::Withdrawn
+            Stage::Released | Stage::Observed | Stage::Seized | Stage::Departed | Stage::Withdrawn
         );
         !over && self.adjudications.is_empty()
     }
@@ -324,9 +332,21 @@ impl Inspection {
         self.attention.reservation.as_ref().filter(|one| now < one.ends)
     }
 
-    /// When an officer should have decided. None where one has decided that it is to be opened: that takes as long as it takes.
+    /// The deadline for an officer's ruling. None from an officer's hold or referral until the examination is recorded.
     pub fn decide_by(&self) -> Option<Timestamp> {
-        if self.stage == Stage::Held && !self.adjudications.is_empty() {
+        let targeting = &self.targeting;
+        let referral = Ground::Referral(Channel::Examination);
+        let referred = targeting
+            .selection
+            .as_ref()
+            .is_some_and(|one| one.grounds.contains(&referral));
+        let ruled = self.adjudications.last().map(|one| one.at);
+        let examined = targeting.examinations.last().map(|one| one.at);
+        let awaits_examination = match targeting.examination_due {
+            true => referred || ruled.is_some(),
+            false => ruled.is_some() && examined.is_none() && !targeting.waived,
+        };
+        if self.stage == Stage::Held && awaits_examination {
             return None;
         }
         // What came in later gives officers something new to look at.
@@ -334,7 +354,10 @@ impl Inspection {
         let selected = self.targeting.selected.map(|(_, at)| at);
         let selected = selected.filter(|_| matches!(self.stage, Stage::UnderReview | Stage::Held));
         let asked = self.conclusion.as_ref().map(|conclusion| conclusion.at).max(selected)?;
-        let told = told.chain([asked]).max()?;
+        let told = told
+            .chain([asked])
+            .chain(examined.map(|at| at.max(ruled.unwrap_or(at))))
+            .max()?;
         let after = told.plus_millis(AFTER_CONCLUSION_MS);
         let before = self
             .due_at

@@ -1,6 +1,7 @@
 //! Selection, holds, four-eyes approval and examination records.
 
-mod port;
+mod casework;
+pub(crate) mod port;
 
 use std::collections::BTreeMap;
 
@@ -215,6 +216,18 @@ fn a_find_cannot_be_withdrawn_or_released_alone_by_way_of_a_scan() {
     assert_eq!(port.withdraw(BOX), Err(RefusalReason::WrongStage));
     assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::UnderReview));
     assert!(port.rule(BOX, Ruling::Release).is_err());
+}
+
+#[test]
+fn a_referred_case_has_no_deadline_until_its_examination_is_recorded() {
+    let mut port = Port::without_budget();
+    port.announce(BOX, "DE");
+    port.refer(BOX, Channel::Examination).unwrap();
+    assert_eq!((port.stage(BOX), port.case(BOX).decide_by()), (Stage::Held, None));
+    port.examine(BOX, false).unwrap();
+    let case = port.case(BOX);
+    let recorded = case.targeting.examinations[0].at;
+    assert_eq!(case.decide_by(), Some(recorded.plus_millis(3_600_000)));
 }
 
 #[test]
