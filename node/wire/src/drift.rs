@@ -4,12 +4,12 @@ use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::drift::{Chart, ChartKey, Standing, Trend};
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::policy::{Share, ShareReference, Watch, WeightReference};
+use portcullis_domain::policy::{SENSOR_KINDS_MAX, Share, ShareReference, Watch, WeightReference};
 use portcullis_proto::v1 as pb;
 
 use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
-use crate::vocabulary::{decode_modality, decode_tier, encode_modality, encode_tier};
+use crate::vocabulary::{decode_any_modality, decode_tier, encode_modality, encode_sensor_kind, encode_tier};
 
 /// Reads a request to reset a chart.
 ///
@@ -32,17 +32,22 @@ pub fn decode_watch(watch: pb::PolicyWatch) -> Result<Watch, InvalidField> {
     Ok(Watch {
         shift_permille: watch.shift_permille,
         limit: watch.limit_micro_nats,
-        weights: invalid::list("weights", watch.weights, Modality::ALL.len(), |one| {
-            Ok(WeightReference {
-                modality: decode_modality("modality", one.modality)?,
-                low: one.low_milli_decibans,
-                high: one.high_milli_decibans,
-                mean: one.mean_milli_decibans,
-                deviation: one.deviation_milli_decibans,
-                rise_toll: one.rise_toll_micro_nats,
-                fall_toll: one.fall_toll_micro_nats,
-            })
-        })?,
+        weights: invalid::list(
+            "weights",
+            watch.weights,
+            Modality::ALL.len() + SENSOR_KINDS_MAX,
+            |one| {
+                Ok(WeightReference {
+                    modality: decode_any_modality(one.modality, &one.sensor_kind)?,
+                    low: one.low_milli_decibans,
+                    high: one.high_milli_decibans,
+                    mean: one.mean_milli_decibans,
+                    deviation: one.deviation_milli_decibans,
+                    rise_toll: one.rise_toll_micro_nats,
+                    fall_toll: one.fall_toll_micro_nats,
+                })
+            },
+        )?,
         shares: invalid::list("shares", watch.shares, Share::ALL.len(), |one| {
             Ok(ShareReference {
                 share: decode_share("share", one.share)?,
@@ -60,6 +65,7 @@ pub fn decode_watch(watch: pb::PolicyWatch) -> Result<Watch, InvalidField> {
 pub fn encode_watch(watch: &Watch) -> pb::PolicyWatch {
     let weight = |one: &WeightReference| pb::PolicyWeightReference {
         modality: encode_modality(one.modality).into(),
+        sensor_kind: encode_sensor_kind(one.modality),
         low_milli_decibans: one.low,
         high_milli_decibans: one.high,
         mean_milli_decibans: one.mean,
@@ -116,8 +122,19 @@ pub fn encode_charts(ledger: &Ledger) -> Vec<pb::DriftChart> {
     let charts = ledger.charts();
     charts
         .iter()
-        .map(|(key, chart)| encode_chart(watch, key, chart, charts.standing(key)))
+        .map(|(key, chart)| pb::DriftChart {
+            lane: lane_of(ledger, key),
+            ..encode_chart(watch, key, chart, charts.standing(key))
+        })
         .collect()
+}
+
+/// The lane that has a chart's device. The chart itself has the lane of the last conclusion, which after a rescan is another one.
+fn lane_of(ledger: &Ledger, key: &ChartKey) -> Option<u32> {
+    let ChartKey::Device(device) = key else { return None };
+    let mut lanes = ledger.lanes();
+    let found = lanes.find(|(_, lane)| lane.spec.device(device).is_some());
+    found.map(|(id, _)| id.0)
 }
 
 fn encode_chart(watch: Option<&Watch>, key: &ChartKey, chart: &Chart, standing: Option<&Standing>) -> pb::DriftChart {
@@ -125,6 +142,7 @@ fn encode_chart(watch: Option<&Watch>, key: &ChartKey, chart: &Chart, standing: 
         chart: key.to_string(),
         lane: chart.lane.map(|lane| lane.0),
         modality: chart.modality.map_or(0, |modality| encode_modality(modality).into()),
+        sensor_kind: chart.modality.map(encode_sensor_kind).unwrap_or_default(),
         seen: chart.seen,
         rises_micro_nats: chart.rises.nats,
         falls_micro_nats: chart.falls.nats,
