@@ -230,6 +230,35 @@ pub(super) async fn depart(
     )
 }
 
+/// The exit of an unknown container raises an alarm, so an inspection number must not be taken for a container's.
+async fn refuse_inspection_number(cluster: &Cluster, text: &str) -> Result<(), Failure> {
+    let Target::Inspection(number) = target(text, false)? else {
+        return Ok(());
+    };
+    let find = async |target| {
+        let request = v1::GetInspectionRequest {
+            target: Some(target),
+            view: v1::InspectionView::Basic.into(),
+            ..Default::default()
+        };
+        match cluster.ask(&request).await {
+            Ok(found) => Ok(found.inspection),
+            Err(failure) if failure.exit == Exit::NotFound => Ok(None),
+            Err(failure) => Err(failure),
+        }
+    };
+    if find(target(text, true)?).await?.is_some() {
+        return Ok(());
+    }
+    let Some(case) = find(Target::Inspection(number)).await? else {
+        return Ok(());
+    };
+    let what = format!("{text} is an inspection number; an exit is reported by container");
+    Err(Failure::new(Exit::Error, what)
+        .field("equipment_id")
+        .next(format!("portcullis inspection exit {}", case.equipment_id)))
+}
+
 pub(super) async fn exit(
     cluster: &Cluster,
     output: &mut Output,
@@ -239,6 +268,7 @@ pub(super) async fn exit(
 ) -> Result<Exit, Failure> {
     let context = context(options, None)?;
     let equipment = equipment(container)?;
+    refuse_inspection_number(cluster, container).await?;
     let request = v1::RecordExitRequest {
         context: encode(&context),
         equipment_id: equipment.to_string(),

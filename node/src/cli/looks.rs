@@ -1,4 +1,4 @@
-//! `portcullis access looks`: who has looked at what.
+//! `portcullis access looks`: the access log.
 
 use portcullis_domain::access::Name;
 use portcullis_proto::v1;
@@ -10,7 +10,7 @@ use crate::output::{Output, remark};
 use crate::screen::{Column, Screen};
 use crate::time;
 
-/// Whose looks, and at what.
+/// Filters for the access log.
 #[derive(Debug, Clone, clap::Args)]
 pub struct LooksArgs {
     /// Only this name, such as person/ana.

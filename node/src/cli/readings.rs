@@ -61,11 +61,21 @@ pub(super) async fn save(cluster: &Cluster, output: &mut Output, target: Target,
     std::fs::create_dir_all(to).map_err(|error| files::failure(to, format!("cannot create the directory: {error}")))?;
     let (mut saved, mut missing) = (Vec::new(), Vec::new());
     let mut names = BTreeSet::new();
-    for (evidence, range) in measured {
+    for (at, &(evidence, range)) in measured.iter().enumerate() {
         let Ok(digest) = <[u8; 32]>::try_from(&evidence.digest[..]).map(Digest) else {
             continue;
         };
-        let readings = match get(cluster, digest).await {
+        // Requested by source, the read is logged under its inspection. A source names only a device's last evidence of a pass.
+        let mut later = measured[at + 1..].iter();
+        let target = match later.any(|(one, other)| one.pass == evidence.pass && other.device == range.device) {
+            true => by_digest(digest),
+            false => ReadingTarget::Source(v1::ReadingSource {
+                inspection: inspection.number,
+                device: range.device.clone(),
+                pass: evidence.pass,
+            }),
+        };
+        let readings = match get(cluster, &target).await {
             Ok(readings) => readings,
             Err(status) if status.code() == Code::NotFound => {
                 missing.push(range.device.clone());
@@ -158,14 +168,18 @@ fn free_name(pass: u32, device: &str, taken: &mut BTreeSet<String>) -> String {
     free
 }
 
-/// The readings with a digest, from the first node that gives them.
-async fn get(cluster: &Cluster, digest: Digest) -> Result<Vec<v1::SignedReading>, Status> {
+fn by_digest(digest: Digest) -> ReadingTarget {
+    ReadingTarget::Digest(digest.0.to_vec().into())
+}
+
+/// Readings, from the first node that returns them.
+async fn get(cluster: &Cluster, target: &ReadingTarget) -> Result<Vec<v1::SignedReading>, Status> {
     let mut last = Status::unavailable("no node was queried");
     for number in 0..cluster.size() {
         let asked = async {
             let (channel, _) = cluster.connect(number).await?;
             let request = v1::GetReadingRequest {
-                target: Some(ReadingTarget::Digest(digest.0.to_vec().into())),
+                target: Some(target.clone()),
                 here: false,
             };
             let mut answers = ReadingServiceClient::new(channel)
@@ -193,7 +207,7 @@ async fn get(cluster: &Cluster, digest: Digest) -> Result<Vec<v1::SignedReading>
 
 /// The readings with a digest as they are kept, for a backup; `None` if no node has them.
 pub(super) async fn from_elsewhere(cluster: &Cluster, digest: Digest) -> anyhow::Result<Option<Bytes>> {
-    match get(cluster, digest).await {
+    match get(cluster, &by_digest(digest)).await {
         Ok(readings) => {
             let kept = Bytes::from(decode_kept(&readings));
             anyhow::ensure!(Digest::of(&kept) == digest, "a node returned different data");
