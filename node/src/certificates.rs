@@ -4,11 +4,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
-use portcullis_client::identity::Speaker;
+use portcullis_client::call::call;
+use portcullis_client::channel::endpoint;
+use portcullis_client::identity::{Speaker, connect_as};
 use portcullis_client::nodes::Nodes;
 use portcullis_config::{NodeConfig, TlsSection};
 use portcullis_domain::access::{Name, Role};
 use portcullis_identity::authority::{Authority, replace};
+use portcullis_identity::{Files, Identity};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::access::encode_role;
 use portcullis_wire::login::encode_secret;
@@ -45,7 +48,9 @@ impl Certificates {
         let authority = Authority::found(&folder.join("authority"), "demo")?;
         let certificates = Self(folder.to_owned());
         let nodes = nodes.into_iter().map(|node| format!("node/{node}"));
-        let people = PEOPLE.iter().map(|(id, _)| format!("person/{id}"));
+        let people = PEOPLE
+            .iter()
+            .flat_map(|(id, _)| [format!("person/{id}"), link_maker(id)]);
         for name in nodes.chain(people).chain([OWN.to_owned()]) {
             let name: Name = name.parse()?;
             let issued = authority.issue(&name, &["127.0.0.1".to_owned(), "localhost".to_owned()], LIVE)?;
@@ -79,7 +84,9 @@ impl Certificates {
     /// Gives everybody their roles, as soon as the cluster has any.
     pub(crate) async fn grant(&self, addresses: &[String]) -> anyhow::Result<()> {
         let nodes = Nodes::new(addresses.iter().map(String::as_str), Duration::from_secs(3))?;
-        let people = PEOPLE.iter().map(|(id, role)| (format!("person/{id}"), *role));
+        let people = PEOPLE
+            .iter()
+            .flat_map(|(id, role)| [(format!("person/{id}"), *role), (link_maker(id), Role::Administrator)]);
         let own = OWN_ROLES.iter().map(|role| (OWN.to_owned(), *role));
         let end = Instant::now() + GRANTED_WITHIN;
         for (name, role) in own.chain(people) {
@@ -109,7 +116,6 @@ impl Certificates {
 
     /// How people come in, a line each: a link for a browser on this machine, and a certificate for commands.
     pub(crate) async fn people(&self, address: &str) -> anyhow::Result<Vec<String>> {
-        let nodes = Nodes::new([address], Duration::from_secs(3))?;
         let mut lines = Vec::new();
         for (id, role) in PEOPLE {
             let secret = encode_secret(rand::random());
@@ -120,9 +126,16 @@ impl Certificates {
                 reason: "part of the demo".to_owned(),
                 secret: secret.clone(),
             };
-            let made = nodes.ask(&request).await;
-            made.map_err(|unanswered| unanswered.status)
-                .with_context(|| format!("creating a login link for {id}"))?;
+            let maker = Identity::read(Files::one(&self.file(&link_maker(id).parse()?)), Vec::new())?;
+            let node = connect_as(&endpoint(address)?, maker).await?;
+            // This node may not have applied the maker's grant yet.
+            let end = Instant::now() + GRANTED_WITHIN;
+            while let Err(status) = call(&node, &request, Duration::from_secs(3)).await {
+                if Instant::now() > end {
+                    return Err(status).with_context(|| format!("creating a login link for {id}"));
+                }
+                sleep(Duration::from_millis(200)).await;
+            }
             let file = self.0.join(format!("person-{id}.pem"));
             // Without encryption, which nobody needs on this machine and whose authority no browser knows.
             lines.push(format!(
@@ -132,6 +145,12 @@ impl Certificates {
         }
         Ok(lines)
     }
+}
+
+/// The administrator who creates a person's login link. Each person has their own, because people whose links have one maker count
+/// as one person in a four-eyes approval.
+fn link_maker(person: &str) -> String {
+    format!("system/admin-of-{person}")
 }
 
 fn context(request: &str) -> pb::RequestContext {

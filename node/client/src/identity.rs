@@ -134,6 +134,21 @@ pub async fn connect(endpoint: &Endpoint) -> Result<Channel, Error> {
     }
 }
 
+/// Connects now, with another certificate than that of the process.
+///
+/// # Errors
+/// As [`connect`].
+pub async fn connect_as(endpoint: &Endpoint, identity: Identity) -> Result<Channel, Error> {
+    let dial = move |uri: Uri| {
+        let identity = identity.clone();
+        async move {
+            let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(0));
+            identity.dial(host, port, Expected::AnyNode).await.map(TokioIo::new)
+        }
+    };
+    endpoint.connect_with_connector(tower::service_fn(dial)).await
+}
+
 /// Connects when it is used.
 pub fn connect_lazy(endpoint: &Endpoint) -> Channel {
     match is_encrypted() {
