@@ -2,6 +2,27 @@
 const form = document.querySelector('form[data-decide]');
 const dialog = document.getElementById('sign');
 
+/** Leaves only the reasons and options that fit the chosen decision. */
+function narrow() {
+  const chosen = form.querySelector('[name=ruling]:checked')?.value;
+  for (const part of form.querySelectorAll('[data-for]')) {
+    const fits = part.dataset.for.split(' ').includes(chosen);
+    if (part instanceof HTMLOptionElement) {
+      part.hidden = part.disabled = Boolean(chosen) && !fits;
+      if (part.disabled && part.selected) form.elements.code.value = '';
+    } else {
+      part.hidden = !fits;
+      if (!fits) form.elements.alone.checked = false;
+    }
+  }
+}
+if (form) {
+  form.addEventListener('change', narrow);
+  // Going back in the history restores the form, which must be signed anew.
+  window.addEventListener('pageshow', () => { form.elements.signed?.remove(); narrow(); });
+  narrow();
+}
+
 /** Shows what is about to be signed, and resolves with whether it is. */
 function ask(chosen) {
   for (const [name, value] of Object.entries(chosen)) dialog.querySelector(`[data-of=${name}]`).textContent = value;
@@ -15,19 +36,9 @@ form?.addEventListener('submit', async (event) => {
   if (form.elements.signed) return;
   event.preventDefault();
   const { code, reason } = form.elements;
-  const ruling = form.querySelector('[name=ruling]:checked').closest('label').querySelector('span').textContent;
-  if (!(await ask({ ruling, code: code.selectedOptions[0].textContent, reason: reason.value }))) return;
+  const chosen = form.querySelector('[name=ruling]:checked');
+  const ruling = chosen.closest('label').querySelector('span').textContent;
+  if (!(await ask({ ruling, effect: chosen.dataset.effect, code: code.selectedOptions[0].textContent, reason: reason.value }))) return;
   form.append(Object.assign(document.createElement('input'), { type: 'hidden', name: 'signed', value: '1' }));
   form.requestSubmit();
 });
-
-// To look for similar cases takes longer than to make the page, so it is done for those who come that far.
-const similar = document.getElementById('similar');
-const near = new IntersectionObserver(async (seen) => {
-  if (!seen.some((one) => one.isIntersecting)) return;
-  near.disconnect();
-  const answer = await fetch(similar.dataset.from).catch(() => undefined);
-  const found = answer?.ok && new DOMParser().parseFromString(await answer.text(), 'text/html').getElementById('similar');
-  if (found) similar.replaceWith(found);
-}, { rootMargin: '200px' });
-if (similar?.dataset.from) near.observe(similar);

@@ -4,11 +4,11 @@ const peek = document.getElementById('peek');
 const off = () => localStorage.getItem('keys') === 'off';
 let chosen = document.querySelector('[data-row][aria-selected=true]')?.id;
 
-function select(row) {
+function select(row, scroll = true) {
   if (!row) return;
   chosen = row.id;
   for (const other of rows()) other.setAttribute('aria-selected', other === row);
-  row.scrollIntoView({ block: 'nearest' });
+  if (scroll) row.scrollIntoView({ block: 'nearest' });
   const content = row.querySelector('template')?.content;
   if (peek && content) peek.replaceChildren(content.cloneNode(true));
 }
@@ -20,7 +20,17 @@ const move = (by) => {
 const row = () => document.getElementById(chosen);
 document.addEventListener('click', (event) => { if (!event.target.closest('a, button')) select(event.target.closest('[data-row]')); });
 document.addEventListener('focusin', (event) => select(event.target.closest('[data-row]')));
-document.addEventListener('swapped', () => row()?.setAttribute('aria-selected', 'true'));
+
+// The queue always has a selected case, so that Enter opens the one in the preview.
+function keepSelection() {
+  if (peek && !row()) select(rows()[0], false);
+  else row()?.setAttribute('aria-selected', 'true');
+}
+document.addEventListener('swapped', keepSelection);
+keepSelection();
+
+const menu = document.querySelector('.bar .menu');
+document.addEventListener('click', (event) => { if (menu && !menu.contains(event.target)) menu.open = false; });
 
 const help = document.getElementById('keys');
 const toggle = help.querySelector('[data-do=letters]');
@@ -31,13 +41,15 @@ help.querySelector('[data-do=close]').addEventListener('click', () => help.close
 
 let before = '';
 document.addEventListener('keydown', (event) => {
+  if (event.key === 'Escape' && menu) menu.open = false;
+  if (event.defaultPrevented) return;
   const typing = event.target.matches?.('input:not([type=radio]), select, textarea');
   if (typing || event.ctrlKey || event.metaKey || event.altKey || document.querySelector('dialog[open]')) return;
   if (event.key === '?') return help.showModal();
   if (event.key === 'Enter' && event.target === document.body) return row()?.querySelector('a').click();
   if (off()) return;
   const ruling = document.querySelector(`[data-key="${CSS.escape(event.key)}"]`);
-  const page = before === 'g' && { l: 'lanes', q: 'queue', c: 'cluster' }[event.key];
+  const page = before === 'g' && { q: 'queue', e: 'examinations', t: 'targeting', l: 'lanes', a: 'alarms', c: 'cluster' }[event.key];
   before = event.key;
   if (page) location.href = `/${page}`;
   else if (event.key === 'j') move(1);
@@ -45,5 +57,7 @@ document.addEventListener('keydown', (event) => {
   else if (event.key === 'c') row()?.querySelector('button')?.click();
   else if (event.key === 'p') document.getElementById('pause')?.click();
   else if (event.key === 'x') document.querySelector('.film')?.focus();
-  else if (ruling) { ruling.checked = true; ruling.focus(); }
+  else if (event.key === 'n') document.getElementById('next')?.click();
+  else if (event.key === '/') { event.preventDefault(); document.querySelector('.seek input')?.focus(); }
+  else if (ruling?.checkVisibility()) { ruling.click(); ruling.focus(); }
 });

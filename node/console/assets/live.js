@@ -1,9 +1,16 @@
-// Keeps a page up to date: the server sends the parts that change, each an element with an id, and this puts them in place. What has the
-// focus, or is being read while updates are paused, is left alone until it is not.
-const source = document.querySelector('meta[name=live]')?.content;
+// Keeps a page up to date: the server sends the parts that change, each an element with an id, and this puts them in place. An element
+// that has the focus is left alone. A page without live content of its own still polls its frame, to notice when its node is lost.
+const content = document.querySelector('meta[name=live]')?.content;
+const source = content ?? '/live/frame';
+const INTERVAL_MS = content ? 1000 : 3000;
+const TIMEOUT_MS = 4000;
+// One failed poll is an election or a hiccup.
+const FAILURES_UNTIL_LOST = 2;
+
 const pause = document.getElementById('pause');
 const paused = () => pause?.getAttribute('aria-pressed') === 'true';
-let heard = Date.now();
+let updated = Date.now();
+let failures = 0;
 
 pause?.addEventListener('click', () => {
   pause.setAttribute('aria-pressed', !paused());
@@ -19,26 +26,32 @@ function swap(html) {
     const busy = focused || old?.querySelector('details.switch[open]');
     if (old && !busy && !old.isEqualNode(fresh)) old.replaceWith(fresh);
   }
+  updated = Date.now();
   document.dispatchEvent(new Event('swapped'));
 }
 
-async function follow() {
-  if (!paused() && !document.hidden) {
-    try {
-      const answer = await fetch(source, { signal: AbortSignal.timeout(4000) });
-      if (answer.redirected) location.reload();
-      if (answer.ok) {
-        swap(await answer.text());
-        heard = Date.now();
-      }
-    } catch {
-      // The node is away: the age of the page says so.
-    }
+async function poll() {
+  try {
+    const answer = await fetch(source, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const ended = answer.redirected || answer.status === 403;
+    // A reload would discard what an officer has typed into a form.
+    if (ended && content) return location.reload();
+    document.getElementById('logged-out').hidden = !ended;
+    if (answer.ok && !ended && !paused()) swap(await answer.text());
+    failures = answer.ok || ended ? 0 : failures + 1;
+  } catch {
+    failures += 1;
   }
-  const seconds = Math.round((Date.now() - heard) / 1000);
-  const stamp = document.getElementById('stamp');
-  stamp?.classList.toggle('late', seconds > 5);
-  if (stamp) stamp.dataset.age = seconds > 5 ? stamp.dataset.old.replace('%', seconds) : '';
-  setTimeout(follow, 1000);
 }
-if (source) setTimeout(follow, 1000);
+
+async function follow() {
+  if (!document.hidden) await poll();
+  document.getElementById('offline').hidden = failures < FAILURES_UNTIL_LOST;
+  const seconds = Math.round((Date.now() - updated) / 1000);
+  const stamp = document.getElementById('stamp');
+  const stale = seconds * 1000 > INTERVAL_MS + TIMEOUT_MS;
+  stamp.classList.toggle('late', stale);
+  stamp.dataset.age = stale ? stamp.dataset.old.replace('%', seconds) : '';
+  setTimeout(follow, failures ? 1000 : INTERVAL_MS);
+}
+setTimeout(follow, INTERVAL_MS);

@@ -7,22 +7,51 @@ use portcullis_proto::v1 as pb;
 
 use crate::asking::Asking;
 use crate::form::Fields;
-use crate::frame::{Frame, View, happened, priority, refused, remedy, request_field};
+use crate::frame::{Frame, View, happened, priority, refused, remedy, request_field, said, sentence, subject};
 use crate::language::say;
-use crate::words::{person, time};
+use crate::words::{container, person, time};
 
 /// Whoever cannot do anything about an alarm for now has it out of sight for so long, milliseconds.
 const SHELVED_MS: u64 = 8 * 3_600_000;
 
-pub(crate) async fn page(frame: Frame) -> Response {
-    frame.page(View::Other, &say!("alarms"), "", &list(&frame))
+pub(crate) async fn page(asking: Asking, frame: Frame) -> Response {
+    let mut instruction = None;
+    if frame.may("CaseworkService/GetSafetyInstruction") && frame.status.cluster_version >= 3 {
+        let request = pb::GetSafetyInstructionRequest::default();
+        instruction = Some(
+            asking
+                .casework()
+                .get_safety_instruction(request)
+                .await
+                .map(|found| found.into_inner().text),
+        );
+    }
+    let content = html! {
+        h1 { (say!("how-many-alarms", count = frame.alarms().len())) }
+        @for alarm in frame.alarms() { (one(&frame, alarm, instruction.as_ref().and_then(|text| text.as_deref().ok()))) }
+        @if let Some(instruction) = &instruction { (safety(&frame, instruction)) }
+    };
+    frame.page(View::Alarms, &say!("alarms"), "", &content)
+}
+
+/// Sets the radiation safety instruction.
+pub(crate) async fn instruct(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+    let sent = Fields(sent);
+    let request = pb::SetSafetyInstructionRequest {
+        context: frame.context(sent.get("request"), sent.get("officer")),
+        text: sent.get("text").replace("\r\n", "\n"),
+    };
+    match asking.casework().set_safety_instruction(request).await {
+        Ok(_) => Redirect::to("/alarms#instruction").into_response(),
+        Err(status) => refused(&status, "/alarms"),
+    }
 }
 
 /// Somebody has seen to an alarm, or has it wait.
 pub(crate) async fn answer(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let sent = Fields(sent);
     let (alarm, reason) = (sent.get("alarm").to_owned(), sent.get("reason").to_owned());
-    let context = frame.context(sent.get("request"), "");
+    let context = frame.context(sent.get("request"), sent.get("officer"));
     let mut alarms = asking.alarms();
     let done = match sent.get("what") {
         "shelve" => {
@@ -46,23 +75,60 @@ pub(crate) async fn answer(asking: Asking, frame: Frame, Form(sent): Form<Vec<(S
     }
 }
 
-fn list(frame: &Frame) -> Markup {
+fn one(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> Markup {
     let now = frame.now();
+    let (kind, about) = subject(alarm);
+    let (title, detail) = (happened(alarm), sentence(&alarm.detail));
     html! {
-        h1 { (say!("how-many-alarms", count = frame.alarms().len())) }
-        @for alarm in frame.alarms() {
-            section.rule id=(alarm.name) {
-                header { (priority(alarm)) h2 { (happened(alarm)) } span.s.m { (say!("since")) " " (time(alarm.raised_at_ms, now)) } }
-                p { (remedy(alarm)) @if alarm.returned_at_ms.is_some() { " " (say!("cause-is-gone")) } }
-                @if let Some(seen) = &alarm.acknowledged {
-                    p.m { (say!("has-seen-to-it", who = person(&seen.by), reason = &seen.reason)) }
-                } @else if frame.may("AlarmService/AcknowledgeAlarm") {
-                    form.answer.gap method="post" {
-                        (request_field())
-                        input type="hidden" name="alarm" value=(alarm.name);
-                        label { span { (say!("what-was-done")) } input name="reason" maxlength="512" required; }
-                        button name="what" value="acknowledge" { (say!("acknowledge")) }
-                        button name="what" value="shelve" { (say!("shelve")) }
+        section.rule.alarm id=(alarm.name) {
+            header {
+                (priority(alarm)) h2 { (title) }
+                span.s.m.nw {
+                    (time(alarm.raised_at_ms, now))
+                    @if let Some(returned) = alarm.returned_at_ms { " – " (time(returned, now)) }
+                }
+            }
+            @if kind != "node" && !title.contains(&detail) { p.m lang="en" { (detail) } }
+            p {
+                (remedy(alarm))
+                @if matches!(kind, "radiation" | "exit" | "alone") { " " a href=(format!("/log?find={about}")) { (say!("open-the-case")) " " (container(about)) } }
+            }
+            @if let Some(text) = instruction.filter(|text| kind == "radiation" && !text.is_empty()) { p.instruction { (text) } }
+            @if let Some(seen) = &alarm.acknowledged {
+                p.m { (say!("has-seen-to-it", who = person(&seen.by), reason = &seen.reason)) }
+            } @else if frame.may("AlarmService/AcknowledgeAlarm") {
+                form.answer.gap method="post" action="/alarms" {
+                    (request_field())
+                    input type="hidden" name="alarm" value=(alarm.name);
+                    label { span { (say!("what-was-done")) } input name="reason" maxlength="512" required; }
+                    (frame.name_field())
+                    button name="what" value="acknowledge" { (say!("acknowledge")) }
+                    @if alarm.returned_at_ms.is_none() { button name="what" value="shelve" { (say!("shelve")) } }
+                }
+            }
+        }
+    }
+}
+
+/// The port's radiation safety instruction, with a form for those who may change it.
+fn safety(frame: &Frame, instruction: &Result<String, tonic::Status>) -> Markup {
+    html! {
+        section.rule.out #instruction {
+            header { h2 { (say!("port-instruction")) } }
+            @match instruction {
+                Err(status) => p { (said(status)) },
+                Ok(text) => {
+                    @if text.is_empty() { p.m { (say!("port-instruction-none")) } } @else { p.lines { (text) } }
+                    @if frame.may("CaseworkService/SetSafetyInstruction") {
+                        details.gap {
+                            summary { (say!("change")) }
+                            form.fields method="post" action="/alarms/instruction" {
+                                (request_field())
+                                label { span { (say!("port-instruction-hint")) } textarea name="text" rows="6" maxlength="4000" required { (text) } }
+                                (frame.name_field())
+                                button { (say!("port-instruction-save")) }
+                            }
+                        }
                     }
                 }
             }

@@ -8,7 +8,9 @@ use axum::extract::{FromRef, FromRequestParts};
 use axum::http::request::Parts;
 use axum::http::{Extensions, HeaderValue};
 use portcullis_proto::v1::alarm_service_client::AlarmServiceClient;
+use portcullis_proto::v1::casework_service_client::CaseworkServiceClient;
 use portcullis_proto::v1::cluster_service_client::ClusterServiceClient;
+use portcullis_proto::v1::examination_service_client::ExaminationServiceClient;
 use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
 use portcullis_proto::v1::lane_service_client::LaneServiceClient;
 use portcullis_proto::v1::log_service_client::LogServiceClient;
@@ -16,6 +18,8 @@ use portcullis_proto::v1::login_service_client::LoginServiceClient;
 use portcullis_proto::v1::policy_service_client::PolicyServiceClient;
 use portcullis_proto::v1::privacy_service_client::PrivacyServiceClient;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
+use portcullis_proto::v1::search_service_client::SearchServiceClient;
+use portcullis_proto::v1::targeting_service_client::TargetingServiceClient;
 use tokio::time::{Instant, sleep};
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
@@ -82,6 +86,22 @@ impl Asking {
 
     pub(crate) fn privacy(&self) -> PrivacyServiceClient<Self> {
         PrivacyServiceClient::new(self.clone())
+    }
+
+    pub(crate) fn casework(&self) -> CaseworkServiceClient<Self> {
+        CaseworkServiceClient::new(self.clone())
+    }
+
+    pub(crate) fn examinations(&self) -> ExaminationServiceClient<Self> {
+        ExaminationServiceClient::new(self.clone())
+    }
+
+    pub(crate) fn search(&self) -> SearchServiceClient<Self> {
+        SearchServiceClient::new(self.clone())
+    }
+
+    pub(crate) fn targeting(&self) -> TargetingServiceClient<Self> {
+        TargetingServiceClient::new(self.clone())
     }
 
     pub(crate) fn log(&self) -> LogServiceClient<Self> {

@@ -150,7 +150,7 @@ fn nodes(frame: &Frame) -> Markup {
                 @match status.leader { Some(leader) => (say!("node-leads", node = leader)), None => (say!("nobody-leads")) }
                 " " (say!("cluster-version", number = status.cluster_version))
             }
-            section.wide.gap {
+            section.wide.gap tabindex="0" aria-label=(say!("cluster")) {
                 table.cmp aria-label=(say!("nodes-side-by-side")) {
                     thead {
                         tr {

@@ -1,42 +1,34 @@
-//! What an officer may decide about a case, and the signature under it.
+//! The decision panel of a case: what has been decided, what is outstanding, and the form to sign.
 
-use axum::extract::{Form, Path};
-use axum::response::{IntoResponse, Redirect, Response};
+mod actions;
+mod signing;
+
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::inspection::ExaminationResult;
 
+use self::actions::{Action, examination_due, offered, reasons, reasons_for};
+pub(crate) use self::signing::decide;
 use crate::asking::Asking;
-use crate::form::Fields;
-use crate::frame::{Frame, View, refused, request_field};
+use crate::frame::{Frame, request_field};
+use crate::handover::{self, awaited, has_ruled, reservation};
 use crate::language::{phrase, say};
 use crate::selection::counts_as;
-use crate::words::{capital, person, ruling, span, stage};
+use crate::words::{person, ruling, span, stage};
 
-/// The longest reason in words, as the contract has it with the chosen one.
+/// The longest text that fits into the API's reason beside a standard one.
 const WORDS_MAX: usize = 440;
 
-/// What officers choose from: as it stands in the log, and as they read it. The words are theirs.
-fn reasons() -> [(&'static str, String); 6] {
-    [
-        ("Explained by the declared goods", say!("reason-goods")),
-        ("Explained by papers or seal", say!("reason-papers")),
-        ("Detector gave a false alarm", say!("reason-false-alarm")),
-        ("Suspicion not cleared", say!("reason-not-cleared")),
-        ("Prohibited goods found", say!("reason-found")),
-        ("Other, see text", say!("reason-other")),
-    ]
-}
-
-/// A reason as it stands in the log, with the chosen part in the reader's language.
-fn reason(text: &str) -> String {
+/// A logged reason, with its standard part in the reader's language.
+pub(crate) fn reason(text: &str) -> String {
     let (chosen, words) = text.split_once(": ").unwrap_or(("", text));
-    match reasons().into_iter().find(|(known, _)| *known == chosen) {
-        Some((_, chosen)) => format!("{chosen}: {words}"),
+    match reasons().into_iter().find(|known| known.code == chosen) {
+        Some(known) => format!("{}: {words}", known.shown),
         None => text.to_owned(),
     }
 }
 
-/// What a person has decided.
+/// An officer's ruling as a sentence.
 pub(crate) fn decided(one: &pb::Adjudication) -> Markup {
     let who = html! { b { (person(&one.by)) } };
     phrase!(
@@ -48,30 +40,42 @@ pub(crate) fn decided(one: &pb::Adjudication) -> Markup {
 }
 
 /// What the officer may decide, or why there is nothing to decide.
-pub(crate) fn panel(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy) -> Markup {
+pub(crate) async fn panel(asking: &Asking, frame: &Frame, case: &pb::Inspection, policy: &pb::Policy) -> Markup {
+    let mut selection = pb::GetSelectionResponse::default();
+    if frame.may("TargetingService/GetSelection") && frame.status.cluster_version >= 3 {
+        let request = pb::GetSelectionRequest {
+            inspection: case.number,
+            ..pb::GetSelectionRequest::default()
+        };
+        // Without it the form offers more than applies, and the ledger refuses that.
+        if let Ok(found) = asking.targeting().get_selection(request).await {
+            selection = found.into_inner();
+        }
+    }
     let now = frame.now();
-    let awaited = case.awaited.as_ref().filter(|one| one.ends_at_ms > now);
-    let reserved = case.reservation.as_ref().filter(|one| one.ends_at_ms > now);
-    let mine = |by: &str| !frame.name.is_empty() && by == frame.name;
-    let choices: &[(pb::Ruling, &str)] = match case.stage() {
-        pb::Stage::UnderReview => &[(pb::Ruling::Release, "r"), (pb::Ruling::Hold, "h")],
-        pb::Stage::Held => &[(pb::Ruling::Release, "r"), (pb::Ruling::Seize, "s")],
-        pb::Stage::Released => &[(pb::Ruling::Hold, "h")],
-        _ => &[],
+    let awaited = awaited(case, now);
+    let reserved = reservation(case, now);
+    let may = frame.may("InspectionService/Adjudicate") && frame.decides_at(&case.terminal);
+    let waits = matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held);
+    let actions = offered(frame, case, &selection);
+    let ruled = has_ruled(frame, case);
+    let sealed = awaited.is_some_and(|awaited| awaited.adjudications.is_empty());
+    let taken = reserved.filter(|reserved| !frame.is_me(&reserved.by));
+    // The rulings that the policy reserves for two officers, unless the reader is the second or third.
+    let takes_two = |action: &Action| {
+        let mut rules = policy.two_officers.iter();
+        (awaited.is_none() || ruled)
+            && rules.any(|one| counts_as(case, one.concluded()) && action.ruling() == Some(one.ruling()))
     };
-    // What needs a second officer, unless one has decided already.
-    let mut two = policy.two_officers.clone();
-    two.retain(|one| counts_as(case, one.concluded()) && choices.iter().any(|(ruling, _)| *ruling == one.ruling()));
-    let mut two: Vec<_> = two.iter().map(|one| ruling(one.ruling())).collect();
-    two.dedup();
-    let has_decided = awaited.is_some_and(|awaited| awaited.by.iter().any(|by| mine(by)));
-    let may = frame.may("InspectionService/Adjudicate");
-    let taken = reserved.filter(|reserved| !frame.name.is_empty() && !mine(&reserved.by));
+    let two: Vec<_> = actions.iter().copied().filter(takes_two).collect();
+    let form = || form(frame, case, &actions, &two, &selection.approvals);
+    let signed = signed(frame, case);
     let title = match awaited {
-        Some(_) if has_decided || !may => say!("waits-for-another-officer"),
-        Some(awaited) if awaited.adjudications.is_empty() => say!("your-decision-as-second"),
+        Some(_) if ruled || !may => say!("waits-for-another-officer"),
+        Some(_) if sealed => say!("your-decision-as-second"),
         Some(_) => say!("your-decision-settles-it"),
-        None if choices.is_empty() => say!("nothing-to-decide"),
+        None if !waits => say!("nothing-to-decide"),
+        None if examination_due(&selection) => say!("awaiting-examination"),
         None if !may => say!("waits-for-an-officer"),
         None => say!("your-decision"),
     };
@@ -79,37 +83,90 @@ pub(crate) fn panel(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy) -
         div.panel #decide {
             header {
                 h2 { (title) }
-                @if let Some(reserved) = reserved.filter(|reserved| mine(&reserved.by)) {
+                @if let Some(reserved) = reserved.filter(|reserved| frame.is_me(&reserved.by)) {
                     span.s.m { (say!("yours-for", time = span(reserved.ends_at_ms - now))) }
                 }
             }
-            @if let Some(exercise) = &case.exercise { (revealed(exercise, !case.adjudications.is_empty())) }
-            @for one in &case.adjudications { p { (decided(one)) } }
-            @if let Some(awaited) = awaited {
-                @if awaited.adjudications.is_empty() && !has_decided {
-                    p { (say!("first-has-decided", who = person(awaited.by.first().map_or("", String::as_str)))) }
-                }
-                @if !awaited.adjudications.is_empty() { p { (say!("two-differ")) } }
-                @for one in &awaited.adjudications { p { (decided(one)) } }
-            }
-            @if has_decided {
-                p.m { (say!("not-second-on-own-case")) }
-                @if taken.is_none() && awaited.is_some_and(|awaited| awaited.adjudications.is_empty()) {
-                    details {
-                        summary { (say!("decide-otherwise")) }
-                        (form(frame, case, choices, &two))
-                    }
-                }
+            @if let Some(signed) = &signed { (signed) }
+            (history(frame, case, &selection))
+            @if may && waits { (outstanding(frame, case, &selection)) }
+            @if ruled {
+                p.m { (say!("not-second-on-own-case")) (change_officer(frame, case)) }
+                @if taken.is_none() && sealed { details { summary { (say!("decide-otherwise")) } (form()) } }
             } @else if let Some(reserved) = taken {
-                p { (phrase!("works-on-it", who = html! { b { (person(&reserved.by)) } }, time = span(reserved.ends_at_ms - now))) }
-            } @else if !choices.is_empty() && !may {
+                p {
+                    (phrase!("works-on-it", who = html! { b { (person(&reserved.by)) } }, time = span(reserved.ends_at_ms - now)))
+                    (change_officer(frame, case))
+                }
+            } @else if waits && !may {
                 p.m { (say!("role-does-not-decide")) }
-            } @else if !choices.is_empty() {
-                (form(frame, case, choices, if awaited.is_none() { &two } else { &[] }))
+            } @else if waits && signed.is_none() {
+                (form())
             } @else {
-                p.m { (say!("stands", stage = stage(case.stage()))) }
+                @if !waits { p.m { (say!("stands", stage = stage(case.stage()))) } }
+                @if may && !actions.is_empty() {
+                    @let to_approve = actions.iter().any(|one| is_requested(&selection.approvals, *one));
+                    details #further open[to_approve] { summary { (say!("further-actions")) } (form()) }
+                }
+            }
+            @if may { (handover::controls(frame, case)) }
+            script type="module" src="/decide.js" {}
+        }
+    }
+}
+
+fn is_requested(approvals: &[pb::PendingApproval], action: Action) -> bool {
+    approvals.iter().any(|one| one.action == action.value())
+}
+
+/// The confirmation after signing, with the way to the next case.
+fn signed(frame: &Frame, case: &pb::Inspection) -> Option<Markup> {
+    let text = match frame.parameter("signed") {
+        "done" => say!("signed-done"),
+        "awaits" => say!("signed-awaits"),
+        "held" => say!("signed-held"),
+        _ => return None,
+    };
+    Some(html! { p.signed role="status" { (text) } (handover::next_button(frame, case.number, true)) })
+}
+
+/// Without authentication, one browser can stand in for several officers.
+fn change_officer(frame: &Frame, case: &pb::Inspection) -> Markup {
+    html! { @if frame.name.is_empty() { " " a href=(format!("/me?back=/case/{}", case.number)) { (say!("change-officer")) } } }
+}
+
+/// The rulings so far, and the requests that wait for a second officer.
+fn history(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectionResponse) -> Markup {
+    html! {
+        @if let Some(exercise) = &case.exercise { (revealed(exercise, !case.adjudications.is_empty())) }
+        @for one in &case.adjudications { p { (decided(one)) } }
+        @if let Some(awaited) = awaited(case, frame.now()) {
+            @if !awaited.adjudications.is_empty() { p { (say!("two-differ")) } }
+            @else if !has_ruled(frame, case) {
+                p { (say!("first-has-decided", who = person(awaited.by.first().map_or("", String::as_str)))) }
+            }
+            @for one in &awaited.adjudications { p { (decided(one)) } }
+        }
+        @for request in &selection.approvals {
+            @if let Some(action) = Action::of(&request.action) {
+                p.pending {
+                    (phrase!("approval-is-pending", who = html! { b { (person(&request.requested_by)) } }, action = action.label(), reason = reason(&request.reason)))
+                    @if frame.is_me(&request.requested_by) { (change_officer(frame, case)) }
+                }
             }
         }
+    }
+}
+
+/// What prevents a release, and the way to the examination.
+fn outstanding(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectionResponse) -> Markup {
+    let due = examination_due(selection);
+    let held = case.stage() == pb::Stage::Held && !case.adjudications.is_empty() && case.exercise.is_none();
+    let examinable =
+        due || (held && case.examination() == ExaminationResult::None && frame.status.cluster_version >= 3);
+    html! {
+        @if due { p.m { (say!("release-needs-examination")) } } @else if case.on_hold { p.m { (say!("release-needs-lifting")) } }
+        @if examinable { p { a.btn href=(format!("/examinations/{}", case.number)) { (say!("to-the-examination")) } } }
     }
 }
 
@@ -128,31 +185,47 @@ fn revealed(exercise: &pb::Exercise, decided: bool) -> Markup {
     }
 }
 
-/// `two` are the choices that need another officer after this one.
-fn form(frame: &Frame, case: &pb::Inspection, choices: &[(pb::Ruling, &str)], two: &[String]) -> Markup {
+/// `two` are the rulings that need another officer after this one.
+fn form(
+    frame: &Frame,
+    case: &pb::Inspection,
+    actions: &[Action],
+    two: &[Action],
+    approvals: &[pb::PendingApproval],
+) -> Markup {
+    let values = |actions: &[Action]| actions.iter().map(|one| one.value()).collect::<Vec<_>>().join(" ");
     html! {
         form method="post" action=(format!("/case/{}/decision", case.number)) data-decide="" {
             (request_field())
             input type="hidden" name="facts" value=(case.facts);
-            @if frame.name.is_empty() {
-                label { span { (say!("your-name")) } input name="officer" autocomplete="username" maxlength="64" required; }
-            }
-            fieldset.choose.gap {
+            fieldset.choose {
                 legend.vh { (say!("what-happens-to-it")) }
-                @for (one, key) in choices {
-                    label { input type="radio" name="ruling" value=(*one as i32) required data-key=(key); span { (capital(&ruling(*one))) } kbd { (key) } }
+                @for one in actions {
+                    label {
+                        input type="radio" name="ruling" value=(one.value()) required data-key=[one.key()] data-effect=(one.consequence());
+                        span { (one.label()) }
+                        @if is_requested(approvals, *one) { small { (say!("you-approve")) } }
+                        @else if one.needs_approval() || two.contains(one) { small { (say!("two-officers")) } }
+                        @if let Some(key) = one.key() { kbd aria-hidden="true" { (key) } }
+                    }
                 }
             }
-            label.gap {
+            label {
                 span { (say!("reason")) }
-                select name="code" required { option value="" { (say!("choose-one")) } @for (code, shown) in reasons() { option value=(code) { (shown) } } }
+                select name="code" required {
+                    option value="" { (say!("choose-one")) }
+                    @for one in reasons_for(case, actions) { option value=(one.code) data-for=(values(one.fits)) { (one.shown) } }
+                }
             }
-            label.gap { span { (say!("in-your-words")) } textarea name="reason" maxlength=(WORDS_MAX) required {} }
+            label { span { (say!("in-your-words")) } textarea name="reason" maxlength=(WORDS_MAX) required {} }
+            (frame.name_field())
             @if !two.is_empty() {
-                label.gap.s.m { input type="checkbox" name="alone" value="1"; " " (say!("emergency-means")) }
+                div.s.m data-for=(values(two)) {
+                    p { (say!("takes-two")) }
+                    label { input type="checkbox" name="alone" value="1"; " " (say!("emergency-means")) }
+                }
             }
-            button.go.gap { (say!("check-and-sign")) }
-            @if !two.is_empty() { p.s.m.gap { (say!("takes-two", rulings = two.join(", "))) } }
+            button.go { (say!("check-and-sign")) }
         }
         (signature(&case.equipment_id))
     }
@@ -167,87 +240,12 @@ fn signature(container: &str) -> Markup {
                 dt { (say!("container")) } dd { (container) }
                 dt { (say!("decision")) } dd data-of="ruling" {}
                 dt { (say!("reason")) } dd data-of="code" {}
-                dt { (say!("text")) } dd data-of="reason" {}
+                dt { (say!("in-your-words")) } dd data-of="reason" {}
                 dt data-if="alone" { (say!("emergency")) } dd data-if="alone" { (say!("without-second")) }
             }
+            p data-of="effect" {}
             p.s.m { (say!("signing-means")) }
             form.row method="dialog" { button value="no" { (say!("back")) } button.go value="yes" { (say!("sign")) } }
-        }
-    }
-}
-
-/// What the form says, read.
-struct Decision {
-    ruling: pb::Ruling,
-    reason: String,
-    facts: u64,
-    alone: bool,
-}
-
-impl Decision {
-    fn of(sent: &Fields) -> Self {
-        let ruling = sent
-            .get("ruling")
-            .parse()
-            .ok()
-            .and_then(|number: i32| pb::Ruling::try_from(number).ok());
-        let (code, words) = (sent.get("code"), sent.get("reason"));
-        Self {
-            ruling: ruling.unwrap_or_default(),
-            reason: if code.is_empty() {
-                words.to_owned()
-            } else {
-                format!("{code}: {words}")
-            },
-            facts: sent.get("facts").parse().unwrap_or(0),
-            alone: !sent.get("alone").is_empty(),
-        }
-    }
-}
-
-/// Shows what is about to be signed, and signs it when that was seen.
-pub(crate) async fn decide(
-    asking: Asking,
-    frame: Frame,
-    Path(inspection): Path<u64>,
-    Form(sent): Form<Vec<(String, String)>>,
-) -> Response {
-    let sent = Fields(sent);
-    let decision = Decision::of(&sent);
-    let back = format!("/case/{inspection}");
-    if sent.get("signed").is_empty() {
-        let content = summary(&back, &decision, &sent);
-        return frame.page(View::Queue, &say!("sign"), "", &content);
-    }
-    let request = pb::AdjudicateRequest {
-        context: frame.context(sent.get("request"), sent.get("officer")),
-        inspection,
-        ruling: decision.ruling.into(),
-        reason: decision.reason,
-        facts: decision.facts,
-        alone: decision.alone,
-    };
-    match asking.inspections().adjudicate(request).await {
-        Ok(_) => Redirect::to(&back).into_response(),
-        Err(status) => refused(&status, &back),
-    }
-}
-
-fn summary(back: &str, decision: &Decision, sent: &Fields) -> Markup {
-    html! {
-        div.alone {
-            h1 { (say!("sign-this")) }
-            dl.kv {
-                dt { (say!("decision")) } dd { (ruling(decision.ruling)) @if decision.alone { ", " (say!("without-second")) } }
-                dt { (say!("reason")) } dd { (reason(&decision.reason)) }
-            }
-            p.s.m.gap { (say!("signing-means")) }
-            form.gap method="post" {
-                @for (name, value) in &sent.0 { input type="hidden" name=(name) value=(value); }
-                input type="hidden" name="signed" value="1";
-                button.go { (say!("sign")) }
-            }
-            p.gap { a href=(back) { (say!("back")) } }
         }
     }
 }
@@ -258,24 +256,9 @@ mod tests {
     use crate::language::in_german;
 
     #[test]
-    fn what_people_type_stays_text() {
-        let sent = [
-            ("ruling", "1"),
-            ("code", "Other, see text"),
-            ("reason", "<script>alert(1)</script>"),
-        ];
-        let sent = Fields(sent.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec());
-        let shown = summary("/case/1", &Decision::of(&sent), &sent).into_string();
-        assert!(
-            !shown.contains("<script>") && shown.contains("&lt;script&gt;"),
-            "{shown}"
-        );
-    }
-
-    #[test]
     fn a_reason_is_read_in_any_language_and_kept_in_one() {
         let kept = "Explained by papers or seal: Lieferschein 7: seen";
-        assert_eq!(reason(kept), kept);
+        assert_eq!(reason(kept), "Explained by documents or seal: Lieferschein 7: seen");
         let there = in_german(|| reason(kept));
         assert!(
             there.ends_with(": Lieferschein 7: seen") && !there.starts_with("Explained"),

@@ -1,6 +1,7 @@
 //! What a browser sends with a form.
 
 /// Fields and their values, as they came. What is missing is empty.
+#[derive(Debug, Default)]
 pub(crate) struct Fields(pub(crate) Vec<(String, String)>);
 
 impl Fields {

@@ -1,17 +1,24 @@
-//! What all pages have in common: who looks, where the port stands, and what is wrong.
+//! What all pages have in common: the reader, the top bar, the notices, and error pages.
 
-use axum::extract::{FromRef, FromRequestParts};
+mod banners;
+pub(crate) mod claimed;
+mod navigation;
+
+use axum::extract::{FromRef, FromRequestParts, Query};
 use axum::http::request::Parts;
-use axum::http::{Method, StatusCode};
+use axum::http::{Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{DOCTYPE, Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
+pub(crate) use self::banners::{happened, priority, remedy, subject};
+pub(crate) use self::navigation::View;
 use crate::Backend;
 use crate::asking::{Asking, may_have_happened};
+use crate::form::Fields;
 use crate::language::{Language, language, of_code, phrase, say};
-use crate::words::{capital, chart_name, day, moment, number, person, seconds, span, zone_name};
+use crate::words::{capital, day, moment, number, person, seconds, zone_name};
 
 /// The style sheet of all pages.
 pub(crate) const STYLE: &str = concat!(
@@ -20,23 +27,13 @@ pub(crate) const STYLE: &str = concat!(
     include_str!("../assets/desk.css"),
 );
 
-/// The views that the bar leads to.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum View {
-    Lanes,
-    Queue,
-    Cluster,
-    Policies,
-    Log,
-    /// Reached from elsewhere.
-    Other,
-}
-
 /// What every page shows around its content.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Frame {
     /// The proved name; empty where everybody may do everything.
     pub(crate) name: String,
+    /// Without authentication, the name that the reader last typed; else empty.
+    claimed: String,
     /// The roles of that name.
     pub(crate) grants: Vec<pb::Grant>,
     /// What it may call.
@@ -46,11 +43,14 @@ pub(crate) struct Frame {
     alarms: Vec<pb::Alarm>,
     /// The page that was asked for.
     address: String,
+    /// Its query string, and the same decoded.
+    query: String,
+    parameters: Fields,
 }
 
 impl Frame {
     /// Asks the node; a response where there is no page for whoever asks.
-    async fn load(asking: &Asking, address: String) -> Result<Self, Response> {
+    async fn load(asking: &Asking, request: &Parts) -> Result<Self, Response> {
         let about = asking.login().get_login(pb::GetLoginRequest {}).await;
         let about = about.map_err(|status| failed(&status))?.into_inner();
         if about.name.is_empty() && !about.claimed {
@@ -61,20 +61,92 @@ impl Frame {
         crate::language::at(&status.time_zone);
         // A cluster of version 1 has none, and not everybody may see them.
         let alarms = asking.alarms().list_alarms(pb::ListAlarmsRequest::default()).await;
+        let mut alarms = alarms.map(|alarms| alarms.into_inner().alarms).unwrap_or_default();
+        banners::sort(&mut alarms);
+        // The response to a form cannot be opened again.
+        let uri = match request.method {
+            Method::GET => request.uri.clone(),
+            _ => Uri::default(),
+        };
+        let (name, claimed) = match about.claimed {
+            true => (String::new(), claimed::remembered(&request.headers)),
+            false => (about.name, String::new()),
+        };
         Ok(Self {
-            name: if about.claimed { String::new() } else { about.name },
+            name,
+            claimed,
             grants: about.grants,
             methods: about.methods,
             can_leave: about.ends_at_ms > 0,
             status,
-            alarms: alarms.map(|alarms| alarms.into_inner().alarms).unwrap_or_default(),
-            address,
+            alarms,
+            address: uri.path().to_owned(),
+            query: uri.query().unwrap_or_default().to_owned(),
+            parameters: Fields(Query::try_from_uri(&uri).map(|Query(pairs)| pairs).unwrap_or_default()),
         })
+    }
+
+    /// A reader with these permissions, in a cluster of version 3.
+    #[cfg(test)]
+    pub(crate) fn of(name: &str, methods: &[&str]) -> Self {
+        Self {
+            name: name.to_owned(),
+            methods: methods.iter().map(ToString::to_string).collect(),
+            status: pb::GetStatusResponse {
+                cluster_version: 3,
+                ..pb::GetStatusResponse::default()
+            },
+            ..Self::default()
+        }
+    }
+
+    /// The reader's name, authenticated or claimed; empty if it is not known yet.
+    pub(crate) fn officer(&self) -> &str {
+        if self.name.is_empty() {
+            &self.claimed
+        } else {
+            &self.name
+        }
+    }
+
+    /// Whether a principal in the log is the reader.
+    pub(crate) fn is_me(&self, by: &str) -> bool {
+        // The node prefixes a claimed name that looks like an authenticated one.
+        let claimed = by.strip_prefix("claimed/").filter(|_| self.name.is_empty());
+        !by.is_empty() && (by == self.officer() || claimed == Some(self.officer()))
+    }
+
+    /// The form field `officer`, which only a node without authentication needs.
+    pub(crate) fn name_field(&self) -> Markup {
+        html! { @if self.name.is_empty() { (claimed::field(&self.claimed)) } }
+    }
+
+    /// A parameter in the page's address; empty if it is absent.
+    pub(crate) fn parameter(&self, name: &str) -> &str {
+        self.parameters.get(name)
+    }
+
+    /// The page's path and query; for an update, the path of the page that it updates.
+    fn here(&self) -> String {
+        match self.query.as_str() {
+            _ if self.address == "/live/frame" => "/".to_owned(),
+            "" => self.address.trim_start_matches("/live").to_owned(),
+            query => format!("{}?{query}", self.address),
+        }
     }
 
     /// Whether to offer what this method of the contract does.
     pub(crate) fn may(&self, method: &str) -> bool {
         self.methods.iter().any(|one| one == method)
+    }
+
+    /// Whether the reader's officer roles cover a terminal.
+    pub(crate) fn decides_at(&self, terminal: &str) -> bool {
+        let covers = |grant: &pb::Grant| {
+            matches!(grant.role(), pb::Role::Officer | pb::Role::SeniorOfficer)
+                && (grant.terminal.is_empty() || grant.terminal == terminal)
+        };
+        self.name.is_empty() || self.grants.iter().any(covers)
     }
 
     /// The port's clock.
@@ -90,45 +162,33 @@ impl Frame {
 
     /// A page. `live` is where its parts come from that change while it is open.
     pub(crate) fn page(&self, view: View, title: &str, live: &str, content: &Markup) -> Response {
-        let waiting = self.count(&[pb::Stage::UnderReview, pb::Stage::Held]);
-        let views = [
-            (View::Lanes, "/lanes", say!("lanes"), String::new()),
-            (View::Queue, "/queue", say!("queue"), number(waiting)),
-            (View::Cluster, "/cluster", say!("cluster"), String::new()),
-            (View::Policies, "/policies", say!("policies"), String::new()),
-            (View::Log, "/log", say!("log"), String::new()),
-        ];
+        let sought = if view == View::Search { self.parameter("q") } else { "" };
         let content = html! {
             a.skip href="#main" { (say!("to-the-content")) }
             header.bar {
-                a.brand href="/" { (gate(18)) "Portcullis" }
-                nav aria-label=(say!("views")) {
-                    @for (one, address, name, count) in &views {
-                        a href=(address) aria-current=[(*one == view).then_some("page")] {
-                            (name)
-                            @if !count.is_empty() { b { (count) } }
-                        }
-                    }
-                }
+                a.brand href="/" aria-label="Portcullis" { (gate(18)) span.roomy { "Portcullis" } }
+                (navigation::bar(&self.methods, view, |view| self.badge(view)))
+                @if self.may("SearchService/SearchInspections") { (navigation::search(sought)) }
                 div.state {
-                    @if self.status.port_speed_permille != 1000 {
-                        span.sim.opt title=(say!("simulated-port-means")) { (say!("simulated-port")) }
-                    }
                     (self.stamp())
-                    button.flat.opt #pause aria-pressed="false" title=(say!("pause-means")) data-other=(say!("paused")) { (say!("pause")) }
-                    @if !self.name.is_empty() { a href="/me" { (person(&self.name)) } }
+                    a.who href="/me" { @if self.officer().is_empty() { (say!("set-name")) } @else { (person(self.officer())) } }
                     @if self.can_leave {
                         form method="post" action="/logout" { button.flat { (say!("log-out")) } }
                     }
                 }
             }
-            (self.trouble())
+            (banners::lost(self))
+            (banners::trouble(self))
             main id="main" { (content) }
             footer.foot {
                 span { (say!("answered-by", node = self.status.answering_node)) }
+                @if self.status.port_speed_permille != 1000 {
+                    span.sim title=(say!("simulated-port-means")) { (say!("simulated-port")) }
+                }
+                button.link #pause aria-pressed="false" data-other=(say!("paused")) { (say!("pause")) }
                 span.opt { (phrase!("press-for-keys", key = html! { kbd { "?" } })) }
                 @if let Some(policy) = &self.status.active_policy { span { (say!("policy-is", name = &policy.name)) } }
-                (languages(&self.address))
+                (languages(&self.here()))
             }
             (keys())
             script type="module" src="/live.js" {}
@@ -139,59 +199,24 @@ impl Frame {
 
     /// What changes on every page.
     pub(crate) fn live(&self) -> Markup {
-        html! { (self.stamp()) (self.trouble()) }
+        html! { (self.stamp()) (self.badge(View::Queue)) (self.badge(View::Alarms)) (banners::trouble(self)) }
+    }
+
+    /// The number behind a view's name.
+    fn badge(&self, view: View) -> Markup {
+        let (id, count) = match view {
+            View::Queue => ("queue-count", self.count(&[pb::Stage::UnderReview, pb::Stage::Held])),
+            View::Alarms => ("alarm-count", self.alarms.len() as u64),
+            _ => return Markup::default(),
+        };
+        html! { b id=(id) { @if count > 0 { (number(count)) } } }
     }
 
     fn stamp(&self) -> Markup {
         let now = self.now();
         html! {
-            span #stamp data-old=(say!("page-is-old")) {
-                span.opt { (day(now)) " " } (moment(now, &seconds(now))) " " (zone_name(now))
-            }
-        }
-    }
-
-    /// What stops the port, and alarms that want an answer.
-    fn trouble(&self) -> Markup {
-        let silent = self.status.nodes.iter().filter(|node| !node.up).count();
-        let answer = match self.may("AlarmService/AcknowledgeAlarm") {
-            true => say!("answer"),
-            false => say!("see"),
-        };
-        html! {
-            div #trouble {
-                @if !self.status.has_quorum || self.status.leader.is_none() {
-                    div.banner.stop role="alert" {
-                        b { (say!("nothing-is-released")) }
-                        a href="/cluster" { (say!("see-which")) }
-                    }
-                } @else if silent > 0 {
-                    div.banner role="alert" {
-                        b { (say!("nodes-are-silent", count = silent)) }
-                        " " (say!("others-carry-on"))
-                        a href="/cluster" { (say!("see-which")) }
-                    }
-                }
-                @if let Some(drill) = &self.status.drill {
-                    div.banner.practice role="status" {
-                        b { (say!("drill-under-way", name = &drill.name, who = person(&drill.by))) }
-                        " " (say!("drill-means"))
-                    }
-                }
-                @if !self.alarms.is_empty() {
-                    section.alarms role="status" aria-label=(say!("alarms")) {
-                        ul {
-                            @for alarm in self.alarms.iter().filter(|alarm| alarm.acknowledged.is_none()).take(4) {
-                                li {
-                                    (priority(alarm))
-                                    span { b { (happened(alarm)) } " " (remedy(alarm)) }
-                                    span.m.nw { (say!("for-so-long", time = span(self.now().saturating_sub(alarm.raised_at_ms)))) }
-                                    a.btn href=(format!("/alarms#{}", alarm.name)) { (answer) }
-                                }
-                            }
-                        }
-                    }
-                }
+            span.roomy #stamp data-old=(say!("page-is-old")) {
+                span.date { (day(now)) " " } (moment(now, &seconds(now))) " " (zone_name(now))
             }
         }
     }
@@ -203,8 +228,12 @@ impl Frame {
     /// Who asks for a change. `request` is what the form came with, so that sending it twice does it once.
     pub(crate) fn context(&self, request: &str, claimed: &str) -> Option<pb::RequestContext> {
         let principal = match (self.name.as_str(), claimed.trim()) {
-            ("", "") => "console",
-            ("", claimed) => claimed,
+            ("", "") if self.claimed.is_empty() => "console",
+            ("", "") => &self.claimed,
+            ("", typed) => {
+                claimed::remember(typed);
+                typed
+            }
             (proved, _) => proved,
         };
         Some(pb::RequestContext {
@@ -224,59 +253,27 @@ where
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Response> {
         let Ok(asking) = Asking::from_request_parts(parts, state).await;
-        // What a form has asked for cannot be opened again.
-        let address = if parts.method == Method::GET {
-            parts.uri.path()
-        } else {
-            "/"
-        };
-        Self::load(&asking.once(), address.to_owned()).await
+        Self::load(&asking.once(), parts).await
     }
+}
+
+/// Redirects to the view that the reader's roles work with.
+pub(crate) async fn home(asking: Asking) -> Redirect {
+    let about = asking.once().login().get_login(pb::GetLoginRequest {}).await;
+    Redirect::to(navigation::home(
+        &about.map(|about| about.into_inner().methods).unwrap_or_default(),
+    ))
+}
+
+/// The parts of the frame that change, for pages that have no live content of their own.
+pub(crate) async fn live(frame: Frame) -> Markup {
+    frame.live()
 }
 
 /// What makes a form's request one of its own.
 pub(crate) fn request_field() -> Markup {
     let id = rand::random::<u128>();
     html! { input type="hidden" name="request" value=(format!("{id:032x}")); }
-}
-
-/// How urgent an alarm is, as shape, figure and colour.
-pub(crate) fn priority(alarm: &pb::Alarm) -> Markup {
-    let (class, number) = match alarm.name.split(':').next() {
-        Some("exit") => ("pri p1", "1"),
-        Some("drift") => ("pri p3", "3"),
-        _ => ("pri p2", "2"),
-    };
-    html! { span class=(class) { (number) } }
-}
-
-/// What happened, as the alarm's name says it, else in the words of whoever raised it.
-pub(crate) fn happened(alarm: &pb::Alarm) -> String {
-    let (kind, about) = alarm.name.split_once(':').unwrap_or((&alarm.name, ""));
-    let about = match kind {
-        "drift" => &chart_name(about),
-        _ => about,
-    };
-    of_code("alarm", kind, about).unwrap_or_else(|| sentence(&alarm.detail))
-}
-
-/// What to do about it.
-pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
-    match alarm.name.split(':').next() {
-        Some("exit") => say!("remedy-exit"),
-        Some("drift") => say!("remedy-drift"),
-        Some("node") => say!("remedy-node"),
-        Some("clock") => say!("remedy-clock"),
-        Some("disk") => say!("remedy-disk"),
-        Some("lane") => say!("remedy-lane"),
-        Some("alone") => say!("remedy-alone"),
-        Some("lost") => say!("remedy-lost"),
-        Some("archive") => say!("remedy-archive"),
-        Some("security") => say!("remedy-security"),
-        Some("list") => say!("remedy-list"),
-        Some("draw") => say!("remedy-draw"),
-        _ => String::new(),
-    }
 }
 
 /// What the port's own programs say, as a sentence.
@@ -306,9 +303,11 @@ fn keys() -> Markup {
         ("j k", say!("key-move")),
         ("Enter", say!("key-open")),
         ("c", say!("key-take")),
+        ("n", say!("key-next")),
         ("r h s", say!("key-rule")),
         ("x", say!("key-image")),
-        ("g l", say!("key-go")),
+        ("/", say!("seek")),
+        ("g q", say!("key-go")),
         ("p", say!("key-pause")),
         ("?", say!("key-help")),
     ];
@@ -331,7 +330,7 @@ fn page(title: &str, live: &str, content: &Markup) -> Markup {
         html lang=(language().code()) {
             head {
                 meta charset="utf-8";
-                meta name="viewport" content="width=device-width";
+                meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (title) " · Portcullis" }
                 @if !live.is_empty() { meta name="live" content=(live); }
                 link rel="icon" href="/icon.svg";
@@ -401,6 +400,7 @@ pub(crate) fn refused(status: &Status, back: &str) -> Response {
             let why = html! { (say!("not-confirmed-means")) };
             (StatusCode::SERVICE_UNAVAILABLE, say!("not-confirmed"), why)
         }
+        Code::InvalidArgument => (StatusCode::BAD_REQUEST, say!("not-done"), said(status)),
         _ => (StatusCode::CONFLICT, say!("not-done"), said(status)),
     };
     let content = html! {

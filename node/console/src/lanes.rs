@@ -150,17 +150,18 @@ fn none_yet() -> Markup {
     }
 }
 
-/// What a lane measures with, in the order of its devices.
-fn detectors(lane: &pb::Lane) -> Vec<pb::Modality> {
+/// The short names of a lane's detectors, in the order of its devices.
+fn detectors(lane: &pb::Lane) -> Vec<String> {
     let devices = lane.definition.iter().flat_map(|definition| &definition.devices);
-    let sensors = devices.filter_map(|device| match device.kind {
-        Some(Kind::Sensor(modality)) => pb::Modality::try_from(modality).ok(),
+    let sensors = devices.filter_map(|device| match &device.kind {
+        Some(Kind::Sensor(modality)) => pb::Modality::try_from(*modality).ok().map(short_source),
+        Some(Kind::SensorKind(name)) => Some(name.clone()),
         _ => None,
     });
     sensors.collect()
 }
 
-fn row(frame: &Frame, lane: &pb::Lane, alike: &[pb::Modality], near: &BTreeMap<u64, String>) -> Markup {
+fn row(frame: &Frame, lane: &pb::Lane, alike: &[String], near: &BTreeMap<u64, String>) -> Markup {
     let definition = lane.definition.clone().unwrap_or_default();
     let devices = detectors(lane);
     let usual = u64::from(definition.usual_pass_s.max(1)) * 1000;
@@ -177,11 +178,12 @@ fn row(frame: &Frame, lane: &pb::Lane, alike: &[pb::Modality], near: &BTreeMap<u
     html! {
         tr id=(format!("lane-{}", definition.lane)) {
             td.no { (definition.lane) }
-            td.nw {
+            td.nw.status {
                 @if lane.node.is_none() { b.late { (state) } } @else { (state) }
+                @if lane.observe_only { " " span.sim title=(say!("lane-observes-means")) { (say!("lane-observes")) } }
                 br; span.s.m { (definition.terminal) @if let Some(node) = lane.node { ", " (say!("on-node", node = node)) } }
             }
-            td {
+            td.box {
                 @if let Some(inspection) = lane.current_inspection {
                     a href=(format!("/case/{inspection}")) { (container(name(inspection))) } br;
                     span.s.m.nw {
@@ -194,13 +196,13 @@ fn row(frame: &Frame, lane: &pb::Lane, alike: &[pb::Modality], near: &BTreeMap<u
             }
             td.lane { (drawing(&devices, devices != alike, scanned)) }
             td.nw.opt { @if let Some(inspection) = lane.next_inspection { a href=(format!("/case/{inspection}")) { (container(name(inspection))) } } }
-            td.nw { (lane.scanned) @if planned > 0 { " " span.s.m { (say!("of", count = planned)) } (share(lane.scanned, planned)) } }
-            td.s {
+            td.nw.rate { (lane.scanned) @if planned > 0 { " " span.s.m { (say!("of", count = planned)) } (share(lane.scanned, planned)) } }
+            td.s.health {
                 @if lane.node.is_none() { "–" } @else if lane.absent.is_empty() && lane.adrift.is_empty() { span.m { (say!("all-fine")) } }
                 @if !lane.absent.is_empty() { span class=(if definition.scheduled { "late" } else { "m" }) { (say!("missing", devices = called(&definition, &lane.absent))) } " " }
                 @if !lane.adrift.is_empty() { b.soon { (say!("drifts", devices = called(&definition, &lane.adrift))) } }
             }
-            td { @if frame.may("LaneService/OpenLane") { (switch_form(frame, lane, definition.lane)) } }
+            td.act { @if frame.may("LaneService/OpenLane") { (switch_form(frame, lane, definition.lane)) } }
         }
     }
 }
@@ -208,8 +210,9 @@ fn row(frame: &Frame, lane: &pb::Lane, alike: &[pb::Modality], near: &BTreeMap<u
 /// Devices by what they measure, which says more than their ids.
 fn called(definition: &pb::LaneDefinition, ids: &[String]) -> String {
     let devices = definition.devices.iter().filter(|device| ids.contains(&device.id));
-    let names = devices.map(|device| match device.kind {
-        Some(Kind::Sensor(modality)) => source(pb::Modality::try_from(modality).unwrap_or_default()),
+    let names = devices.map(|device| match &device.kind {
+        Some(Kind::Sensor(modality)) => source(pb::Modality::try_from(*modality).unwrap_or_default()),
+        Some(Kind::SensorKind(name)) => name.clone(),
         _ => say!("lane-controller"),
     });
     names.collect::<Vec<_>>().join(", ")
@@ -252,17 +255,26 @@ fn place(at: usize, of: usize) -> f64 {
     (at as f64 + 0.5) * WIDTH / of.max(1) as f64
 }
 
+/// A name cut to the room between two detectors. A port's own sensor kinds can have long ones.
+fn fitted(name: &str, detectors: usize) -> Markup {
+    const LETTER: f64 = 6.0;
+    let room = ((WIDTH / detectors.max(1) as f64 / LETTER) as usize).max(7);
+    html! {
+        @if name.chars().count() <= room { (name) } @else { title { (name) } (name.chars().take(room - 1).collect::<String>()) "…" }
+    }
+}
+
 /// What detectors are called, each where it stands.
-fn names(devices: &[pb::Modality], y: u32) -> Markup {
+fn names(devices: &[String], y: u32) -> Markup {
     html! {
         @for (at, device) in devices.iter().enumerate() {
-            text x=(format!("{:.0}", place(at, devices.len()))) y=(y) text-anchor="middle" { (short_source(*device)) }
+            text x=(format!("{:.0}", place(at, devices.len()))) y=(y) text-anchor="middle" { (fitted(device, devices.len())) }
         }
     }
 }
 
 /// Two edges, a tick for each detector, dark once it was passed, and the container where it should be by now.
-fn drawing(devices: &[pb::Modality], named: bool, scanned: Option<f64>) -> Markup {
+fn drawing(devices: &[String], named: bool, scanned: Option<f64>) -> Markup {
     let front = scanned.map(|share| share.clamp(0.02, 1.0) * (WIDTH - 30.0));
     let says = match scanned {
         Some(share) => say!("scanning-so-far", percent = (share * 100.0).min(100.0) as u64),

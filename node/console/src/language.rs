@@ -140,7 +140,7 @@ pub(crate) async fn choose(about: Extensions, Form(sent): Form<Vec<(String, Stri
 }
 
 /// An address of ours; the first page for any other.
-fn own_page(address: &str) -> &str {
+pub(crate) fn own_page(address: &str) -> &str {
     let ours = address
         .strip_prefix('/')
         .is_some_and(|rest| !rest.starts_with(['/', '\\']) && address.bytes().all(|byte| byte.is_ascii_graphic()));

@@ -10,13 +10,18 @@
 //! | `login` | logging in and out |
 //! | `language` | texts and times as whoever reads is used to them; `texts/` has a file for each language |
 //! | `lanes`, `queue`, `case`, `cluster`, `policies`, `log`, `alarms` | one view each |
+//! | `examinations`, `targeting`, `search`, `rollout` | one area each, with its own routes |
+//! | `controls`, `typed` | forms that keep their input; dates and numbers as people type them |
 //! | `me` | who I am, and what I may do |
 //! | `practice` | cases that are over, to practise on |
-//! | `verdict`, `sums` | why a case is what it is: in words, and as the sum |
+//! | `verdict`, `sums` | a case's headline in the reader's language, and its score breakdown |
+//! | `declaration`, `notes`, `history`, `compare` | a case's goods, notes and radiation alarm, record of decisions, and similar cargo |
 //! | `selection` | a case's channel, hold, examination result and parties |
-//! | `evidence`, `charts`, `readings` | what was measured, and the X-ray image |
+//! | `viewer`, `material` | the X-ray images with their marks; material colour from two energies |
+//! | `evidence`, `charts`, `readings` | what the other detectors measured, and the raw readings |
 //! | `report` | a case as one file, for `portcullis screen` |
 //! | `decision` | what an officer may decide, and signs |
+//! | `handover` | taking, giving back and reassigning a case, and the next one |
 //!
 //! Everything can be read and done without scripts. They add what a page cannot: it stays up to date, has keys, and an X-ray image gets contrast and
 //! zoom. What changes while a page is open comes from `/live/...`, asked for once a second: a browser has few connections to one
@@ -28,23 +33,36 @@ mod browser;
 mod case;
 mod charts;
 mod cluster;
+mod compare;
+mod controls;
 mod decision;
+mod declaration;
 mod evidence;
+mod examinations;
 mod form;
 mod frame;
+mod handover;
+mod history;
 mod lanes;
 mod language;
 mod log;
 mod login;
+mod material;
 mod me;
+mod notes;
 mod policies;
 mod practice;
 mod queue;
 mod readings;
 mod report;
+mod rollout;
+mod search;
 mod selection;
 mod sums;
+mod targeting;
+mod typed;
 mod verdict;
+mod viewer;
 mod words;
 
 use std::convert::Infallible;
@@ -52,7 +70,6 @@ use std::convert::Infallible;
 use axum::Router;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::middleware::from_fn;
-use axum::response::Redirect;
 use axum::routing::{get, post};
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
@@ -71,22 +88,24 @@ pub fn pages(backend: Backend) -> Router {
     };
     let script = |content| asset("text/javascript; charset=utf-8", content);
     Router::new()
-        .route("/", get(async || Redirect::to("/lanes")))
+        .route("/", get(frame::home))
+        .route("/live/frame", get(frame::live))
         .route("/lanes", get(lanes::page))
         .route("/lanes/{lane}/{what}", post(lanes::switch))
         .route("/live/lanes", get(lanes::live))
         .route("/queue", get(queue::page))
         .route("/live/queue", get(queue::live))
-        .route("/case/{inspection}", get(case::page))
-        .route("/case/{inspection}/image", get(evidence::image))
-        .route("/case/{inspection}/similar", get(case::similar))
-        .route("/case/{inspection}/reserve", post(queue::reserve))
+        .merge(case::routes())
+        .route("/case/{inspection}/reserve", post(handover::reserve))
+        .route("/case/{inspection}/reassign", post(handover::reassign))
+        .route("/queue/next", post(handover::next))
         .route("/case/{inspection}/decision", post(decision::decide))
         .route("/practice", get(practice::draw))
         .route("/practice/{inspection}", get(practice::page).post(practice::answer))
-        .route("/me", get(me::page))
+        .route("/me", get(me::page).post(me::rename))
         .route("/language", post(language::choose))
         .route("/alarms", get(alarms::page).post(alarms::answer))
+        .route("/alarms/instruction", post(alarms::instruct))
         .route("/policies", get(policies::page).post(policies::reset))
         .route("/policies/{digest}", get(policies::tried))
         .route("/cluster", get(cluster::page))
@@ -99,7 +118,12 @@ pub fn pages(backend: Backend) -> Router {
         .route("/login/provider", post(login::at_provider))
         .route("/login/done", get(login::from_provider))
         .route("/logout", post(login::out))
+        .merge(examinations::routes())
+        .merge(targeting::routes())
+        .merge(search::routes())
+        .merge(rollout::routes())
         .with_state(backend)
+        .layer(from_fn(frame::claimed::store))
         .layer(from_fn(language::speak))
         .layer(from_fn(browser::check))
         .route("/console.css", asset("text/css; charset=utf-8", frame::STYLE))
@@ -107,6 +131,7 @@ pub fn pages(backend: Backend) -> Router {
         .route("/live.js", script(include_str!("../assets/live.js")))
         .route("/keys.js", script(include_str!("../assets/keys.js")))
         .route("/xray.js", script(include_str!("../assets/xray.js")))
+        .route("/case.js", script(include_str!("../assets/case.js")))
         .route("/proof.js", script(include_str!("../assets/proof.js")))
         .route("/decide.js", script(include_str!("../assets/decide.js")))
 }

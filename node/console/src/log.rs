@@ -181,8 +181,8 @@ pub(crate) async fn proof(asking: Asking, Path(entry): Path<u64>) -> Response {
 fn table(entries: &[pb::GetEntryResponse], chosen: Option<u64>) -> Markup {
     html! {
         div.wide {
-            table.list aria-label=(say!("entries-newest-first")) {
-                thead { tr { th { (say!("entry")) } th { (say!("time")) } th { (say!("what")) } th { (say!("by")) } th.r { (say!("container")) } } }
+            table.list.stack.compact.entries aria-label=(say!("entries-newest-first")) {
+                thead { tr { th { (say!("entry")) } th { (say!("time")) } th { (say!("what")) } th.opt { (say!("by")) } th.r { (say!("container")) } } }
                 tbody {
                     @for one in entries {
                         @let said = one.event.clone().unwrap_or_default();
@@ -190,7 +190,7 @@ fn table(entries: &[pb::GetEntryResponse], chosen: Option<u64>) -> Markup {
                             td { a href=(format!("/log/{}", one.entry)) { (number(one.entry)) } }
                             td { (moment(said.at_ms, &seconds(said.at_ms))) }
                             td.why { (event(&said)) }
-                            td.m { (said.actor.as_ref().map(|actor| actor.text.clone()).unwrap_or_default()) }
+                            td.m.opt { (said.actor.as_ref().map(|actor| actor.text.clone()).unwrap_or_default()) }
                             td.r {
                                 @if !said.equipment_id.is_empty() { (container(&said.equipment_id)) }
                                 @else if let [inspection] = said.inspections[..] { a href=(format!("/case/{inspection}")) { (say!("inspection")) " " (inspection) } }

@@ -1,12 +1,14 @@
 //! Who I am here, and what I may do.
 
-use axum::response::Response;
+use axum::extract::Form;
+use axum::response::{IntoResponse as _, Redirect, Response};
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
 use crate::asking::Asking;
-use crate::frame::{Frame, View};
-use crate::language::{phrase, say};
+use crate::form::Fields;
+use crate::frame::{Frame, View, claimed, refused};
+use crate::language::{own_page, phrase, say};
 use crate::words::{capital, person, ruling, span};
 
 pub(crate) async fn page(asking: Asking, frame: Frame) -> Response {
@@ -20,8 +22,15 @@ pub(crate) async fn page(asking: Asking, frame: Frame) -> Response {
     let figures = figures.map(tonic::Response::into_inner);
     let content = html! {
         @if frame.name.is_empty() {
-            h1 { (say!("everybody")) }
-            p { (say!("everybody-means")) }
+            div.alone {
+                h1 { (say!("who-takes-it")) }
+                p.m { (say!("everybody-means")) }
+                form.gap method="post" action="/me" {
+                    input type="hidden" name="back" value=(frame.parameter("back"));
+                    (frame.name_field())
+                    button.go { (say!("go-on")) }
+                }
+            }
         } @else {
             h1 { (person(&frame.name)) }
             section.rule {
@@ -43,6 +52,19 @@ pub(crate) async fn page(asking: Asking, frame: Frame) -> Response {
         }
     };
     frame.page(View::Other, &say!("you"), "", &content)
+}
+
+/// Sets the name to work under on a node without authentication.
+pub(crate) async fn rename(frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+    let sent = Fields(sent);
+    if !frame.name.is_empty() {
+        return refused(&tonic::Status::invalid_argument(say!("name-is-fixed")), "/me");
+    }
+    if !claimed::is_name(sent.get("officer")) {
+        return refused(&tonic::Status::invalid_argument(say!("name-format")), "/me");
+    }
+    claimed::remember(sent.get("officer"));
+    Redirect::to(own_page(sent.get("back"))).into_response()
 }
 
 fn role(role: pb::Role) -> String {

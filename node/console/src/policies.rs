@@ -10,7 +10,7 @@ use crate::asking::Asking;
 use crate::form::Fields;
 use crate::frame::{Frame, View, failed, refused, request_field};
 use crate::language::{phrase, say};
-use crate::words::{chart_name, container, hex, number, person, source, tier, time};
+use crate::words::{chart_name, container, hex, number, person, source_named, tier, time};
 
 /// Charts that are shown at once.
 const SHOWN: usize = 12;
@@ -56,9 +56,9 @@ async fn content(asking: &Asking, frame: &Frame) -> Result<Markup, Status> {
             }
         }
         section.rule {
-            header { h2 { (say!("policies")) } span.s.m { (phrase!("policies-how", command = html! { code { "portcullis policy" } })) } }
+            header { h2 { (say!("policies")) } span.s.m { (phrase!("policies-how", command = html! { code { "portcullis policy" } })) @if frame.may("RolloutService/GetRollout") { " · " a href="/rollout" { (say!("view-rollout")) } } } }
             div.wide {
-                table {
+                table.stack {
                     thead { tr { th { (say!("name")) } th { (say!("since")) } th { (say!("by")) } th { (say!("because")) } th.r { "SHA-256" } } }
                     tbody {
                         @for policy in &policies {
@@ -69,8 +69,8 @@ async fn content(asking: &Asking, frame: &Frame) -> Result<Markup, Status> {
                                     @else if frame.may("PolicyService/TryPolicy") { a href=(format!("/policies/{}", hex(&policy.sha256))) title=(say!("what-it-would-change")) { (policy.name) } }
                                     @else { (policy.name) }
                                 }
-                                td { @if activation.at_ms > 0 { a href=(format!("/log/{}", activation.entry)) { (time(activation.at_ms, frame.now())) } } }
-                                td { (person(&activation.principal)) }
+                                td data-label=(say!("since")) { @if activation.at_ms > 0 { a href=(format!("/log/{}", activation.entry)) { (time(activation.at_ms, frame.now())) } } }
+                                td data-label=(say!("by")) { (person(&activation.principal)) }
                                 td { (activation.reason) }
                                 td.r { code { (hex(&policy.sha256[..policy.sha256.len().min(6)])) } }
                             }
@@ -85,7 +85,7 @@ async fn content(asking: &Asking, frame: &Frame) -> Result<Markup, Status> {
 fn table(frame: &Frame, charts: &[pb::DriftChart], limit: u32) -> Markup {
     html! {
         div.wide {
-            table.list {
+            table.list.stack.compact {
                 thead { tr { th { (say!("what")) } th { (say!("lane")) } th.r { (say!("containers")) } th { (say!("how-far")) } th { (say!("looked-into")) } } }
                 tbody { @for chart in charts { (row(frame, chart, limit)) } }
             }
@@ -99,9 +99,11 @@ fn row(frame: &Frame, chart: &pb::DriftChart, limit: u32) -> Markup {
     let name = chart_name(&chart.chart);
     html! {
         tr {
-            td { @if chart.modality() == pb::Modality::Unspecified { (name) } @else { (source(chart.modality())) " " span.m { (name) } } }
-            td { @if let Some(lane) = chart.lane { (lane) } }
-            td.r { (number(chart.seen)) }
+            td { @if chart.modality() == pb::Modality::Unspecified { (name) } @else {
+                (source_named(chart.modality(), &chart.sensor_kind)) " " span.m { (name) }
+            } }
+            td data-label=(say!("lane")) { @if let Some(lane) = chart.lane { (lane) } }
+            td.r data-label=(say!("containers")) { (number(chart.seen)) }
             td {
                 svg width="160" height="10" role="img" aria-label=(say!("way-to-an-alarm", percent = (share * 100.0) as u64)) {
                     rect class="f0" width="160" height="10" {}

@@ -36,11 +36,14 @@ async fn an_officer_decides_a_case_on_documents_and_the_terminal_sees_only_chann
     let case = &queue["cases"][0];
     assert_eq!(
         case["because"],
-        "Selected for a document check (risk of the declaration)."
+        "Held for review. Selected for a document check (declaration risk score)."
     );
     assert_eq!(queue["counts"][3], json!({ "tier": "unspecified", "count": 1 }));
     let public = port.by(TERMINAL, &["inspection", "queue"]).await.good();
-    assert_eq!(public["cases"][0]["because"], "Selected for a document check.");
+    assert_eq!(
+        public["cases"][0]["because"],
+        "Held for review. Selected for a document check."
+    );
 
     let show = ["inspection", "show", CONTAINER];
     let (all, public) = (

@@ -1,7 +1,7 @@
 # Deutsche Texte zu den Namen in en/shift.ftl. Dazu kommen Texte zu Kennungen, die die Schnittstelle auf Englisch erklärt:
 # `refusal-` zu Ablehnungen, `event-` zu Protokolleinträgen, `alarm-` zu Alarmen.
 
-## Die Wörter des Hafens
+## Rollen und Protokolleinträge
 
 role-viewer = Leserecht
 role-officer = Abfertigung
@@ -15,9 +15,9 @@ role-observer = Beobachtung
 role-analyst = Analyse
 role-administrator = Verwaltung
 role-privacy-officer = Datenschutz
-event-founded = Verbund gegründet
-event-node_up = Knoten ist da
-event-node_down = Knoten ist fort
+event-founded = Cluster eingerichtet
+event-node_up = Knoten erreichbar
+event-node_down = Knoten ausgefallen
 event-placed = Aufgabe einem Knoten gegeben
 event-version_activated = Neue Regeln gelten
 event-lane_defined = Spur festgelegt
@@ -30,24 +30,28 @@ event-policy_adopted = Richtlinie gilt
 event-model_added = Modell hinterlegt
 event-announced = Angekündigt
 event-announced_again = Noch einmal angekündigt
-event-profiled = Anmeldung gewichtet
+event-profiled = Anmeldung bewertet
 event-enqueued = An der Reihe für eine Spur
 event-assigned = Auf Spur { $about } gerufen
 event-pass_started = Auf Spur { $about } gefahren
 event-evidence_recorded = Messergebnisse der Detektoren
 event-aborted = Durchfahrt abgebrochen
-event-concluded = Vorschlag der Anlage
+event-concluded = Risikobewertung abgeschlossen
 event-drill_began = Übung des Betriebs beginnt
 event-drill_marked = Lebenszeichen einer Übung des Betriebs
 event-drill_approved = Übung des Betriebs ist genehmigt
 event-drill_rules_set = Die Regeln für Übungen des Betriebs ändern sich
 event-drill_ended = Übung des Betriebs ist zu Ende
-event-second_look_granted = Noch einmal anzusehen
+event-second_look_granted = Nachprüfung angeordnet
 event-evidence_after_conclusion = Späte Messwerte
 event-adjudicated = Entscheidung gefallen
-event-reserved = Fall übernommen
+event-reserved = Fall übernommen oder zurückgegeben
 event-ruling_sealed = Erste Entscheidung hinterlegt
 event-rulings_differ = Zweite Entscheidung weicht ab
+event-note_added = Notiz hinzugefügt
+event-note_retracted = Notiz zurückgezogen
+event-reassigned = Fall neu zugewiesen
+event-safety_instruction_set = Strahlenschutzanweisung festgelegt
 event-ruled = Zu zweit entschieden
 event-ruled_alone = Allein entschieden
 event-departed = Hat den Hafen verlassen
@@ -63,8 +67,8 @@ event-restored = Aus einer Sicherung fortgesetzt
 event-drift_alarmed = Abweichung bemerkt
 event-chart_reset = Abweichung geprüft
 event-alarm_raised = Alarm
-event-alarm_cleared = Ursache des Alarms ist fort
-event-alarm_acknowledged = Alarm bestätigt
+event-alarm_cleared = Ursache des Alarms behoben
+event-alarm_acknowledged = Alarm quittiert
 event-alarm_shelved = Alarm zurückgestellt
 event-retention_set = Aufbewahrung neu geregelt
 event-readings_deleted = Messwerte gelöscht
@@ -89,6 +93,17 @@ event-personal_data_erased = Personenbezogene Daten gelöscht
 event-legal_hold_set = Löschsperre geändert
 event-privacy_retention_set = Löschfristen geändert
 event-clearance_changed = Freigabestatus geändert
+event-lane_mode_set = Betriebsart von Spur { $about } geändert
+event-observed = Auf einer Beobachtungsspur durchleuchtet
+event-policy_proposed = Richtlinie vorgeschlagen
+event-policy_approved = Richtlinie genehmigt
+event-rollout_started = Einführung begonnen
+event-rollout_stopped = Einführung beendet
+event-shadow_compared = Mit der Schattenrichtlinie verglichen
+event-canary_assessed = Im Probebetrieb bewertet
+event-canary_rolled_back = Probebetrieb zurückgenommen
+event-rollout_requirements_set = Prüfpunkte der Einführung geändert
+event-removal_authorized = Abtransport genehmigt
 event-withheld = Vertraulicher Eintrag
 
 ## Auswahl, Sperren und Beteiligte
@@ -98,57 +113,65 @@ entry-redacted = Teile dieses Eintrags und sein Nachweis sind Zollrollen vorbeha
 
 ## Um jede Seite herum
 
-to-the-content = Zum Inhalt
+to-the-content = Zum Inhalt springen
+view-examinations = Beschau
+view-targeting = Risikoauswahl
+view-rollout = Einführung
+more-views = Mehr
+seek = Suchen
+seek-what = Container, Firma oder Ware
+set-name = Ihr Name
 views = Ansichten
 lanes = Spuren
 queue = Fälle
-cluster = Verbund
+cluster = Cluster
 policies = Richtlinien
 log = Protokoll
 simulated-port = Simulierter Hafen
 simulated-port-means = Lastwagen, Waren und Messwerte kommen aus dem Simulator
-pause = Anhalten
-paused = Angehalten
-pause-means = Beim Lesen nichts erneuern
+pause = Aktualisierung anhalten
+paused = Aktualisierung angehalten
 log-out = Abmelden
 answered-by = Von Knoten { $node }
-press-for-keys = Tasten: { $key }
+press-for-keys = Tastenkürzel: { $key }
 policy-is = Richtlinie { $name }
 page-is-old = { "" } · % s alt
-answer = Antworten
-see = Ansehen
-see-which = Welche?
-nothing-is-released = Kein Container wird freigegeben: Zu wenige Knoten antworten.
+see-which = Clusterstatus
+nothing-is-released = Freigaben sind ausgesetzt: Dieser Knoten hat kein Quorum.
 nodes-are-silent = { $count ->
     [one] Ein Knoten antwortet nicht.
    *[other] { $count } Knoten antworten nicht.
 }
-others-carry-on = Die anderen tun seine Arbeit.
+others-carry-on = Die anderen Knoten haben übernommen.
+node-is-lost = Knoten { $node } antwortet nicht. Diese Seite ist veraltet.
+continue-on = Weiter auf:
+session-ended = Ihre Sitzung ist beendet. Melden Sie sich neu an, bevor Sie etwas absenden.
 drill-under-way = Eine Übung des Betriebs läuft: { $name }, geleitet von { $who }.
 drill-means = Knoten können absichtlich ausfallen. Ihre Entscheidungen gelten wie immer.
 for-so-long = seit { $time }
-not-now = Gerade nicht
+not-now = Seite nicht verfügbar
 try-again = Noch einmal versuchen
 not-found = Nicht gefunden
-not-done = Nicht geschehen
+not-done = Nicht ausgeführt
 not-confirmed = Nicht bestätigt
-not-confirmed-means = Die anderen Knoten haben nicht rechtzeitig geantwortet; es kann trotzdem gelten. Gehen Sie zurück und sehen Sie nach, bevor Sie es wiederholen.
+not-confirmed-means = Die Anfrage wurde nicht rechtzeitig bestätigt, kann aber wirksam sein. Prüfen Sie das, bevor Sie sie wiederholen.
 reason = Grund
 
 ## Tasten
 
-keys = Tasten
-all-keys = alle Tasten
+keys = Tastenkürzel
+all-keys = alle Tastenkürzel
 key-move = nächster, voriger Fall
 key-open = Fall öffnen
 key-take = Fall übernehmen
-key-rule = freigeben, zur Beschau festhalten, beschlagnahmen; nichts wird gesendet, bevor Sie unterschreiben
-key-image = zum Röntgenbild. Dort: + − 0 ändern die Größe, Pfeiltasten verschieben das Bild, 1 bis 9 springen zu einer Marke, m blendet die Marken aus
-key-go = zu den Spuren; g q zu den Fällen, g c zum Verbund
-key-pause = nichts erneuern
+key-next = nächsten Fall übernehmen
+key-rule = freigeben, Beschau anordnen, beschlagnahmen; gesendet wird erst mit der Unterschrift
+key-image = zum Röntgenbild. Dort: + − 0 Zoom, Pfeiltasten verschieben, 1 bis 9 springen zu einer Markierung, m blendet Markierungen aus, f Vollbild, l lokaler Kontrast, u Lineal, a setzt eine Markierung
+key-go = zu den Fällen; g e Beschau, g t Risikoauswahl, g l Spuren, g a Alarme, g c Cluster
+key-pause = Aktualisierung anhalten
 key-help = diese Liste
-letters-off = Tastenkürzel aus einem Buchstaben ausschalten
-letters-on = Tastenkürzel aus einem Buchstaben einschalten
+letters-off = Einzeltasten ausschalten
+letters-on = Einzeltasten einschalten
 close = Schließen
 
 ## Alarme
@@ -159,27 +182,40 @@ how-many-alarms = { $count ->
     [one] Ein Alarm
    *[other] { $count } Alarme
 }
-since = seit
-cause-is-gone = Die Ursache ist fort.
-has-seen-to-it = { $who } hat sich gekümmert: { $reason }
-what-was-done = Was getan wurde, oder warum es warten muss
-acknowledge = Bestätigen
+since = Seit
+more-alarms = { $count } weitere
+node-recovered = Knoten { $node } ist wieder erreichbar.
+alarm-is-resolved = Behoben: { $cause }
+remedy-recovered = Quittieren Sie den Alarm, um ihn zu schließen.
+remedy-radiation = Befolgen Sie die Strahlenschutzanweisung des Hafens.
+port-instruction = Strahlenschutzanweisung
+port-instruction-none = Der Hafen hat keine festgelegt. Das können die Abfertigungsleitung und die Verwaltung.
+port-instruction-hint = Erscheint bei jedem Strahlungsalarm. Sie bleibt im Protokoll; nennen Sie Funktionen, keine Personen.
+port-instruction-save = Anweisung speichern
+has-seen-to-it = Quittiert von { $who }: { $reason }
+what-was-done = Maßnahme oder Grund der Zurückstellung
+acknowledge = Quittieren
 shelve = 8 h zurückstellen
-remedy-exit = Halten Sie ihn an, falls das noch geht, und schreiben Sie auf, was getan wurde.
-remedy-drift = Lassen Sie den Detektor prüfen oder die Richtlinie neu lernen.
-remedy-node = Starten oder ersetzen Sie ihn.
-remedy-clock = Stellen Sie seine Uhr.
-remedy-disk = Schaffen Sie Platz.
-remedy-lane = Sehen Sie nach, welcher Knoten sie betreiben soll.
+remedy-exit = Halten Sie den Container an, falls das noch geht, und vermerken Sie die Maßnahme.
+remedy-drift = Lassen Sie den Detektor prüfen oder die Richtlinie neu trainieren.
+remedy-node = Starten Sie den Knoten neu oder ersetzen Sie ihn.
+remedy-clock = Synchronisieren Sie die Uhr des Knotens.
+remedy-disk = Geben Sie Speicherplatz frei.
+remedy-lane = Prüfen Sie den Knoten, der die Spur betreiben soll.
 remedy-lost = Den Betrieb bitten, sie aus einer Sicherung oder von der Platte eines entfernten Knotens einzulesen.
 remedy-archive = Den Betrieb bitten, das Archiv zu prüfen, bevor die Platten voll sind.
 remedy-security = Die IT-Sicherheit verständigen. Die einzelnen Ereignisse stehen im Protokoll der Knoten.
-remedy-alone = Sehen Sie sich die Entscheidung noch einmal an.
+remedy-alone = Lassen Sie die Entscheidung von einer anderen Person prüfen.
+alarm-node = Knoten { $about } antwortet nicht.
 remedy-list = Lesen Sie eine aktuelle Fassung der Beobachtungsliste ein.
+remedy-algorithm = Prüfen Sie den Modellserver. Container, die seinen Algorithmus benötigen, werden bis dahin angehalten.
+remedy-second-person = Lassen Sie eine zweite Person prüfen, ob das beabsichtigt war.
+alarm-algorithm = Knoten { $about } kann einen externen Algorithmus nicht verwenden.
+alarm-observe = Spur { $about } beobachtet nur und hält keinen Container an.
 remedy-draw = Lassen Sie eine zweite Person prüfen, warum sich die Auswahl geändert hat.
+alarm-radiation = Strahlungsalarm bei { $about }.
 alarm-exit = { $about } hat den Hafen ohne Freigabe verlassen.
-alarm-drift = { $about } weicht von dem ab, woraus die Richtlinie gelernt wurde.
-alarm-node = Knoten { $about } antwortet nicht und wurde nicht abgemeldet.
+alarm-drift = { $about } weicht von den Trainingsdaten der Richtlinie ab.
 alarm-clock = Die Uhr von Knoten { $about } geht falsch.
 alarm-disk = Der Datenträger von Knoten { $about } ist fast voll.
 alarm-lane = Die offene Spur { $about } betreibt kein Knoten.
@@ -190,25 +226,25 @@ alarm-draw = Der Schlüssel der Zufallsauswahl wurde ersetzt, oder es wird wenig
 ## Spuren
 
 lane = Spur
-state = Zustand
+state = Status
 container = Container
 detectors = Detektoren
 detectors-in-order = Detektoren von der Einfahrt zur Ausfahrt
 next = Danach
 last-hour = Letzte Stunde
 change = Ändern
-wait-for-a-lane = Warten auf eine Spur
+wait-for-a-lane = Warten auf Durchleuchtung
 longest-wait = Längste Wartezeit
 usual-wait = Übliche Wartezeit, letzte Stunde
 scanned-last-hour = Durchleuchtet in der letzten Stunde
 of-planned = von { $count } geplanten
-wait-for-an-officer = Warten auf eine Entscheidung
+wait-for-an-officer = Warten auf Entscheidung
 no-lane-yet = Noch keine Spur
 define-a-lane = Legen Sie eine Spur fest
 define-a-lane-how = Nennen Sie ihre Detektoren und von jedem den öffentlichen Schlüssel.
 announce-the-first = Kündigen Sie den ersten Container an
 announce-the-first-how = Aus einer Zollanmeldung, oder schließen Sie das System des Terminals an.
-no-node-runs-it = Kein Knoten betreibt sie
+no-node-runs-it = Offline
 scanning = Wird durchleuchtet
 closed = Geschlossen
 free = Frei
@@ -216,93 +252,141 @@ on-node = Knoten { $node }
 longer-than-usual = { $time }, sonst { $usual }
 of-about = { $time } von etwa { $usual }
 says-why = { $who }: { $reason }
-takes-what-stands-there = Nimmt, was davor steht
+takes-what-stands-there = Durchfahrt ohne Aufruf
 of = von { $count }
 all-fine = Alles in Ordnung
 missing = Nicht verbunden: { $devices }
-drifts = Weicht ab: { $devices }
+drifts = Drift: { $devices }
+lane-observes = Nur Beobachtung
+lane-observes-means = Diese Spur zeichnet auf und schlägt vor, hält aber keinen Container an
 lane-controller = Spursteuerung
 close-lane = Schließen
 close-lane-number = Spur { $lane } schließen
 open-lane = Öffnen
 open-lane-number = Spur { $lane } öffnen
-closing-means = Was darauf steht, wird zuerst fertig.
+closing-means = Eine laufende Durchleuchtung wird noch abgeschlossen.
 scanning-so-far = Wird durchleuchtet, { $percent } Prozent der üblichen Zeit
 nothing-on-the-lane = Die Spur ist leer
 
 ## Fälle
 
 cases-wait = { $count ->
-    [0] Nichts wartet auf eine Entscheidung
-    [one] Ein Container wartet auf eine Entscheidung
-   *[other] { $count } Container warten auf eine Entscheidung
+    [0] Keine offenen Fälle
+    [one] Ein offener Fall
+   *[other] { $count } offene Fälle
 }
-so-many-late = { $count } zu spät
-decide-by-means = Entscheiden Sie binnen einer Stunde nach der Durchleuchtung und zwei Stunden vor der Abfahrt
+so-many-late = { $count } überfällig
+decide-by-means = Fällig eine Stunde nach der Durchleuchtung oder zwei Stunden vor der Abfahrt
 cases-in-order = Fälle, die dringendsten zuerst
 decide-in = Frist
 because = Begründung
-officer = Wer
+officer = Bearbeitung
 more-due-later = Und { $count } weitere, die später an der Reihe sind.
-in-exam = in der Beschau
-late-by = { $time } zu spät
+in-exam = Zur Beschau
+late-by = { $time } überfällig
 you = Sie
-someone-other-than = jemand anderes als { $officers }
+someone-other-than = Von { $officers } entschieden; weitere Person nötig
 take = Übernehmen
 take-container = { $container } übernehmen
-nothing-waits = Nichts wartet.
+nothing-waits = Keine offenen Fälle.
 practise = An einem abgeschlossenen Fall üben
-together = zusammen
-exam-from = Beschau ab
 open-the-case = Fall öffnen
+queue-radiation = Strahlung
+take-next = Nächsten Fall übernehmen
+no-next-case = Kein weiterer Fall wartet auf Ihre Entscheidung.
+give-back = Zurückgeben
+reassign = Neu zuweisen
+reassign-to = Name der Person
+reassign-empty = Ohne Namen geht der Fall zurück in die Liste.
+reassign-case = Fall zuweisen
+who-takes-it = Geben Sie Ihren Namen ein
+who-takes-it-why = Dieser Knoten hat keine Anmeldung. Fälle werden unter diesem Namen reserviert und unterschrieben.
+name-format = Verwenden Sie 1 bis 64 Zeichen ohne Leerzeichen und Umlaute, etwa ana.silva
+name-is-fixed = Ihr Name stammt aus Ihrer Anmeldung. Melden Sie sich ab, um ihn zu wechseln
+change-officer = Als andere Person fortfahren
 
 ## Entscheiden
 
 decided-to = { $who } entschied: { $ruling }. { $reason }
 waits-for-another-officer = Eine zweite Entscheidung steht aus
 waits-for-an-officer = Eine Entscheidung steht aus
+awaiting-examination = Beschau steht aus
 your-decision = Ihre Entscheidung
 your-decision-as-second = Ihre Entscheidung als zweite Person
 your-decision-settles-it = Ihre Entscheidung gibt den Ausschlag
-nothing-to-decide = Nichts zu entscheiden
+nothing-to-decide = Keine Entscheidung nötig
 yours-for = noch { $time } für Sie reserviert
-first-has-decided = { $who } hat entschieden. Wie, zeigt sich nach der zweiten Entscheidung.
-two-differ = Zwei sehen es verschieden; eine dritte Entscheidung gibt den Ausschlag.
-not-second-on-own-case = Im eigenen Fall können Sie nicht auch als Zweite oder Zweiter entscheiden.
-decide-otherwise = Anders entscheiden, oder im Notfall allein
-works-on-it = { $who } arbeitet noch { $time } daran.
-role-does-not-decide = Ihre Rolle entscheidet keine Fälle.
-exercise-had = Darin war: { $truth }
+first-has-decided = { $who } hat entschieden. Die Entscheidung bleibt bis zur zweiten verborgen.
+two-differ = Zwei Entscheidungen weichen voneinander ab. Eine dritte Person entscheidet.
+not-second-on-own-case = Sie haben entschieden. Ihre eigene Entscheidung können Sie nicht bestätigen.
+decide-otherwise = Entscheidung ändern oder im Notfall allein entscheiden
+works-on-it = Noch { $time } von { $who } reserviert.
+role-does-not-decide = Ihre Rolle darf diesen Fall nicht entscheiden.
+exercise-had = Tatsächlicher Inhalt: { $truth }
 exercise-had-nothing = Darin war nichts versteckt.
-exercise-truth-unknown = Niemand hat gesagt, was darin war.
+exercise-truth-unknown = Der tatsächliche Inhalt ist nicht erfasst.
 your-name = Ihr Name
 choose-one = Bitte wählen
-in-your-words = In Ihren Worten
+in-your-words = Bemerkungen
 reason-goods = Durch die angemeldeten Waren erklärt
 reason-papers = Durch Papiere oder Verschluss erklärt
 reason-false-alarm = Fehlalarm eines Detektors
 reason-not-cleared = Verdacht nicht ausgeräumt
 reason-found = Verbotene Waren gefunden
-reason-other = Anderes, siehe Text
+reason-other = Sonstiges, siehe Bemerkungen
+reason-nothing-found = Beschau ohne Befund
+reason-intelligence = Erkenntnisse oder Hinweis
+reason-misdeclared = Nicht oder falsch angemeldete Waren
+reason-unconfirmed = Hinweis nicht bestätigt
+reason-in-error = Irrtümlich beschlagnahmt
+reason-order = Gerichtliche oder zollamtliche Anordnung
+action-refer = Beschau anordnen
+action-scan = Durchleuchtung anordnen
+action-lift-hold = Sperre aufheben
+action-waive = Auf Kontrolle verzichten
+action-reverse = Beschlagnahme aufheben
+action-removal = Abtransport genehmigen
+effect-release = Der Container darf abfahren. Bis zur Abfahrt kann er erneut festgehalten werden.
+effect-hold = Der Container bleibt, bis er freigegeben oder beschlagnahmt wird.
+effect-seize = Der Container wird beschlagnahmt. Nur zwei Personen gemeinsam können das aufheben.
+effect-refer = Eine Freigabe ist erst möglich, wenn die Beschau erfasst ist oder zwei Personen darauf verzichten.
+effect-scan = Eine Freigabe ist erst möglich, wenn er durchleuchtet ist oder zwei Personen darauf verzichten.
+effect-approval = Das gilt, sobald zwei Personen unterschrieben haben.
+effect-reverse = Das gilt, sobald zwei Personen unterschrieben haben. Ist der Container noch im Hafen, bleibt er festgehalten.
+effect-removal = Der beschlagnahmte Container darf den Hafen ohne Alarm verlassen. Die Beschlagnahme bleibt bestehen.
+release-needs-examination = Vor einer Freigabe muss die Beschau erfasst oder auf sie verzichtet werden.
+release-needs-lifting = Vor einer Freigabe müssen zwei Personen die Sperre aufheben.
+to-the-examination = Beschau erfassen
+further-actions = Weitere Maßnahmen
+two-officers = zu zweit
+you-approve = zustimmen
+approval-is-pending = { $who } bittet um Zustimmung einer zweiten Person: { $action }. { $reason }
+signed-done = Unterschrieben und protokolliert.
+signed-awaits = Unterschrieben. Es gilt, sobald eine weitere Person zustimmt.
+signed-held = Der Container ist festgehalten, aber die Beschauanordnung wurde nicht bestätigt. Steht sie noch unter „Weitere Maßnahmen“, unterschreiben Sie sie erneut.
+choose-a-decision = Wählen Sie eine Entscheidung.
+reason-is-missing = Geben Sie eine Bemerkung ein.
+reason-does-not-fit = Dieser Grund passt nicht zur Entscheidung „{ $decision }“. Wählen Sie einen anderen.
+reason-is-too-long = Kürzen Sie die Bemerkung um { $count } Zeichen oder schreiben Sie Einzelheiten in eine Notiz.
+emergency-does-not-apply = Die Notfallregel gilt nicht für „{ $decision }“. Entfernen Sie das Häkchen.
 emergency = Notfall
-emergency-means = Notfall: Keine zweite Person ist zu erreichen. Das löst einen Alarm aus.
+emergency-means = Notfall: allein entscheiden. Das löst einen Alarm aus.
 without-second = ohne zweite Entscheidung
-takes-two = Dies braucht eine zweite Entscheidung von jemandem, der Ihre nicht sieht: { $rulings }.
+takes-two = Eine zweite Person muss ebenso entscheiden.
 check-and-sign = Prüfen und unterschreiben
 sign-this = Diese Entscheidung unterschreiben?
-signing-means = Sie steht unter Ihrem Namen im Protokoll und lässt sich nicht löschen. Eine spätere Entscheidung kann sie ändern.
+signing-means = Ihre Entscheidung wird unter Ihrem Namen protokolliert und lässt sich nicht löschen.
 sign = Unterschreiben
-text = Text
 
-## Verbund
+## Cluster
 
 role = Rolle
 does-not-answer = Antwortet nicht
-leader = Führt
-follower = Folgt
+leader = Leader
+follower = Follower
 out-of-service = Außer Dienst
-term = Amtszeit { $number }
-last-heard = Zuletzt gehört
+term = Term { $number }
+last-heard = Letztes Lebenszeichen
 answers-this-page = liefert diese Seite
 so-long-ago = vor { $time }
 never = nie
@@ -311,87 +395,87 @@ log-entries = { $count ->
    *[other] { $count } Einträge
 }
 entries-behind = { $count } zurück
-root-of-the-log = Wurzel des Protokolls
-clock = Uhr
-so-much-off = { $time } daneben
-not-known = nicht bekannt
-runs-lanes = Betreibt Spuren
+root-of-the-log = Wurzel-Hash
+clock = Uhrabweichung
+so-much-off = { $time }
+not-known = unbekannt
+runs-lanes = Spuren
 actors = Aufgaben
 devices = Geräte
 memory = Speicher
 disk = Datenträger
 disk-free = frei
 all-nodes-work = { $count ->
-    [one] Der Knoten arbeitet
-   *[other] Alle { $count } Knoten arbeiten
+    [one] Der Knoten läuft
+   *[other] Alle { $count } Knoten laufen
 }
-some-nodes-work = { $up } von { $count } Knoten arbeiten
-node-leads = Knoten { $node } führt.
-nobody-leads = Niemand führt.
-cluster-version = Verbundversion { $number }.
+some-nodes-work = { $up } von { $count } Knoten laufen
+node-leads = Knoten { $node } ist Leader.
+nobody-leads = Es gibt keinen Leader.
+cluster-version = Clusterversion { $number }.
 nodes-side-by-side = Knoten nebeneinander
 node-number = Knoten { $node }
 put-into-service = In Dienst nehmen
 take-out-of-service = Außer Dienst nehmen
-make-leader = Führen lassen
+make-leader = Zum Leader machen
 
 ## Richtlinien
 
 things-adrift = { $count ->
-    [0] Die Richtlinie passt zu dem, was kommt
-    [one] Eines weicht von dem ab, woraus die Richtlinie gelernt wurde
-   *[other] { $count } Dinge weichen von dem ab, woraus die Richtlinie gelernt wurde
+    [0] Keine Drift erkannt
+    [one] Ein Driftalarm
+   *[other] { $count } Driftalarme
 }
-drift = Abweichung
-drift-means = am Ende des Balkens steht ein Alarm
-nothing-watched = Noch wird nichts beobachtet.
-policies-how = am Terminal gelernt, erprobt und in Kraft gesetzt: { $command }
+drift = Drift gegenüber den Trainingsdaten
+drift-means = ein voller Balken löst einen Alarm aus
+nothing-watched = Noch keine Driftstatistik.
+policies-how = Trainieren, testen und aktivieren mit { $command }
 name = Name
 by = Von
-active = gilt
-what-it-would-change = Was sie ändern würde
-what = Was
+active = aktiv
+what-it-would-change = Mit der aktiven Richtlinie vergleichen
+what = Gegenstand
 containers = Container
-how-far = Wie weit
-looked-into = Geprüft
-way-to-an-alarm = { $percent } Prozent des Wegs zu einem Alarm
+how-far = Stand
+looked-into = Maßnahme
+way-to-an-alarm = { $percent } % der Alarmschwelle
 checked-and-found = Was geprüft und was gefunden wurde
-what-was-found = Was gefunden wurde
-begin-anew = Neu beginnen
-none-concluded = Noch gibt es zu keinem Container einen Vorschlag
+what-was-found = Ergebnis der Prüfung
+begin-anew = Zurücksetzen
+none-concluded = Noch wurde kein Container bewertet
 others-with = { $count ->
     [0] Mit { $policy } würde sich nichts ändern
     [one] Mit { $policy } ginge ein Container anders aus
    *[other] Mit { $policy } gingen { $count } Container anders aus
 }
-judged-by-both = Von den letzten { $count }, nach beiden Richtlinien aus denselben Anzeichen beurteilt.
-by-the-active = Nach der geltenden
-which-ones = Welche
-last-ones-first = die letzten zuerst
-then = Dann
+judged-by-both = Die letzten { $count } Container, nach beiden Richtlinien mit denselben Messergebnissen bewertet.
+by-the-active = Aktive Richtlinie
+which-ones = Geänderte Ergebnisse
+last-ones-first = neueste zuerst
+then = Diese Richtlinie
 
 ## Protokoll
 
-around-it = Darum herum
-the-last-ones = Die letzten
+around-it = Benachbarte Einträge
+the-last-ones = Neueste Einträge
 entry-or-container = Eintrag oder Container
 go = Los
-root-over-all = Wurzel über alle { $count } Einträge
-keep-the-root = Heben Sie diese Zeile auf: Wer sie hat, kann später beweisen, dass davor nichts geändert wurde. { $command } prüft einen Eintrag.
+root-over-all = Wurzel-Hash aller { $count } Einträge
+keep-the-root = Bewahren Sie diesen Hash auf: Er bestätigt Nachweise für ein Protokoll dieser Größe. { $command } prüft einen Eintrag.
 entry-is = Eintrag { $number }: { $event }
 when = Wann
-what-it-says = Was er sagt
+what-it-says = Inhalt
 so-many-bytes = { $count } Bytes
-proof = Beweis, dass er im Protokoll steht
-so-many-joins = SHA-256, { $count } Verbindungen
-leads-to-the-root = Der Eintrag führt zur Wurzel über { $count } Einträge
+proof = Inklusionsnachweis
+so-many-joins = SHA-256, { $count } Schritte
+leads-to-the-root = Pfad zum Wurzel-Hash von { $count } Einträgen
 proof-good = In diesem Browser geprüft: Der Eintrag steht unverändert im Protokoll
 proof-bad = Dieser Eintrag führt nicht zur Wurzel. Heben Sie die Datei auf und sagen Sie der Revision Bescheid.
 hashes-to-the-root = Prüfsummen vom Eintrag bis zur Wurzel
 this-entry = dieser Eintrag
 root = Wurzel
-check-it-without = Ohne diese Seite prüfen
-or-with-a-shell = Oder allein mit einer Shell:
+check-it-without = Offline prüfen
+or-with-a-shell = Oder mit üblichen Shell-Werkzeugen:
 entries-newest-first = Einträge, die neuesten zuerst
 entry = Eintrag
 time = Uhrzeit
@@ -400,14 +484,13 @@ time = Uhrzeit
 
 log-in = Anmelden
 log-in-at = Anmelden bei { $provider }
-nobody-has-to-log-in = Dieser Knoten nimmt Namen, wie sie genannt werden. Niemand muss sich anmelden.
+nobody-has-to-log-in = Dieser Knoten verlangt keine Anmeldung.
 go-on = Weiter
 one-login = Dieser Link gilt für eine Anmeldung.
 link-or-code = Link oder Code von der Verwaltung
-under-your-name = Was Sie entscheiden, steht unter Ihrem Namen im Protokoll.
+under-your-name = Ihre Entscheidungen werden unter Ihrem Namen protokolliert.
 provider-says = Der Anmeldedienst sagt: { $what }.
-everybody = Alle
-everybody-means = Ohne Zertifikate darf auf diesem Rechner jeder alles.
+everybody-means = Die Anmeldung ist ausgeschaltet: Auf diesem Rechner darf jeder alles, unter dem hier eingegebenen Namen.
 your-roles = Ihre Rollen
 no-roles = Noch keine. Die Verwaltung vergibt sie: { $command }
 terminal = Terminal
@@ -415,15 +498,15 @@ all-terminals = alle
 your-decisions = Ihre Entscheidungen
 only-you-see-this = unter den letzten { $count } Containern; nur Sie sehen dies
 seized-afterwards = davon später beschlagnahmt
-another-decided-the-same = Jemand anderes entschied ebenso
+another-decided-the-same = Von einer anderen Person bestätigt
 exercises-judged = Übungen
 exercises-right = davon richtig beurteilt
-usual-time-to-decide = Übliche Zeit von der Durchleuchtung bis zu Ihrer Entscheidung
+usual-time-to-decide = Median der Zeit von der Durchleuchtung bis zu Ihrer Entscheidung
 
 ## Absagen
 
-refusal-NOT_FOUNDED = Der Verbund ist noch nicht gegründet.
-refusal-ALREADY_FOUNDED = Der Verbund ist schon gegründet.
+refusal-NOT_FOUNDED = Der Cluster ist noch nicht eingerichtet.
+refusal-ALREADY_FOUNDED = Der Cluster ist schon eingerichtet.
 refusal-INVALID_ARGUMENT = Ein Feld hat einen Wert, den es nicht haben darf.
 refusal-REQUEST_ID_REUSED = Diese Anfrage gab es schon mit anderem Inhalt.
 refusal-REQUEST_EXPIRED = Diese Anfrage ist zu alt.
@@ -453,7 +536,7 @@ refusal-TOO_MANY = Mehr davon darf es nicht geben.
 refusal-NODE_ID_USED = Diese Knotennummer gehört einem anderen Datenordner.
 refusal-NODE_REMOVED = Der Knoten wurde entfernt und kommt nicht zurück.
 refusal-QUORUM_AT_RISK = Ohne diesen Knoten blieben zu wenige Stimmen.
-refusal-LOG_AT_RISK = Der übrige Verbund hat noch nicht das ganze Protokoll.
+refusal-LOG_AT_RISK = Der übrige Cluster hat noch nicht das ganze Protokoll.
 refusal-UNKNOWN_CHART = Diese Abweichung wird nicht beobachtet.
 refusal-DRIFT_CHANGED = Inzwischen weicht anderes ab.
 refusal-UNKNOWN_MODEL = Dieses Modell gibt es nicht.
@@ -471,8 +554,10 @@ refusal-CONTROL_OUTSTANDING = Eine Sperre oder eine ausstehende Kontrolle verhin
 refusal-UNKNOWN_RULE = Diese Auswahlregel gibt es nicht.
 refusal-UNKNOWN_LIST = Diese Beobachtungsliste gibt es nicht.
 refusal-LEGAL_HOLD = Eine Löschsperre verhindert das Löschen.
-refusal-NO_LEADER = Gerade führt niemand den Verbund.
+refusal-NO_LEADER = Gerade führt niemand den Cluster.
 refusal-NO_QUORUM = Zu wenige Knoten antworten.
 refusal-PERMISSION_DENIED = Das darf Ihre Rolle nicht.
 refusal-OVERLOADED = Gerade wartet zu viel.
 refusal-OUTCOME_UNKNOWN = Ob es geschehen ist, ist nicht bekannt.
+refusal-ROLLOUT_RUNNING = Eine andere Richtlinie läuft bereits im Schatten- oder Probebetrieb.
+refusal-CHECKPOINT_UNMET = Die Richtlinie hat einen vorgeschriebenen Prüfpunkt noch nicht bestanden.

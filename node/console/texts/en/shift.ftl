@@ -1,7 +1,7 @@
 # English texts of the frame, the queue, decisions, lanes, alarms, policies, the cluster and the log, in Project Fluent syntax.
 # Another language is another directory with the same files and message names, and a line in `src/language.rs`.
 
-## The port's own words
+## Roles and log entries
 
 role-viewer = viewer
 role-officer = officer
@@ -18,24 +18,28 @@ role-privacy-officer = privacy officer
 # By the kind of an entry of the log; `{ $about }` is the lane. Others are named after their kind.
 event-announced = Announced
 event-announced_again = Announced again
-event-profiled = Declaration weighed
-event-enqueued = Due for a lane
-event-assigned = Called up to lane { $about }
-event-pass_started = Drove onto lane { $about }
-event-evidence_recorded = Detectors gave evidence
-event-aborted = Pass broken off
-event-concluded = Engine proposed
-event-drill_began = A drill begins
-event-drill_marked = Sign of life during a drill
-event-drill_approved = A drill is approved
-event-drill_rules_set = The rules for drills change
-event-drill_ended = A drill is over
-event-second_look_granted = To be looked at again
-event-evidence_after_conclusion = Evidence came late
+event-profiled = Declaration scored
+event-enqueued = Queued for a scan
+event-assigned = Called to lane { $about }
+event-pass_started = Entered lane { $about }
+event-evidence_recorded = Detector results recorded
+event-aborted = Scan aborted
+event-concluded = Risk assessment completed
+event-drill_began = Drill started
+event-drill_marked = Drill heartbeat
+event-drill_approved = Drill approved
+event-drill_rules_set = Drill rules changed
+event-drill_ended = Drill ended
+event-second_look_granted = Rescan ordered
+event-evidence_after_conclusion = Late detector results
 event-adjudicated = Officer decided
-event-reserved = Officer took the case
+event-reserved = Case taken or given back
 event-ruling_sealed = First officer decided
-event-rulings_differ = Second officer decided otherwise
+event-rulings_differ = Second officer disagreed
+event-note_added = Note added
+event-note_retracted = Note retracted
+event-reassigned = Case reassigned
+event-safety_instruction_set = Radiation safety instruction set
 event-ruled = Two officers decided
 event-ruled_alone = One officer decided alone
 event-departed = Left the port
@@ -57,6 +61,17 @@ event-personal_data_erased = Personal data erased
 event-legal_hold_set = Legal hold changed
 event-privacy_retention_set = Retention of personal data changed
 event-clearance_changed = Clearance changed
+event-lane_mode_set = Mode of lane { $about } changed
+event-observed = Scanned on an observe-only lane
+event-policy_proposed = Policy proposed
+event-policy_approved = Policy approved
+event-rollout_started = Rollout started
+event-rollout_stopped = Rollout stopped
+event-shadow_compared = Compared with the shadow policy
+event-canary_assessed = Assessed in the canary run
+event-canary_rolled_back = Canary rolled back
+event-rollout_requirements_set = Rollout checkpoints changed
+event-removal_authorized = Removal authorised
 event-withheld = Confidential entry
 
 ## Selection, holds and parties
@@ -66,7 +81,14 @@ entry-redacted = Parts of this entry, and its proof, need a customs role.
 
 ## Around every page
 
-to-the-content = To the content
+to-the-content = Skip to content
+view-examinations = Examinations
+view-targeting = Targeting
+view-rollout = Rollout
+more-views = More
+seek = Search
+seek-what = Container, trader or goods
+set-name = Your name
 views = Views
 lanes = Lanes
 queue = Queue
@@ -75,49 +97,50 @@ policies = Policies
 log = Log
 simulated-port = Simulated port
 simulated-port-means = Trucks, goods and readings come from the simulator
-pause = Pause
-paused = Paused
-pause-means = Stop updates while you read
+pause = Pause updates
+paused = Updates paused
 log-out = Log out
-answered-by = Answered by node { $node }
-press-for-keys = Press { $key } for keys
+answered-by = Served by node { $node }
+press-for-keys = Keyboard shortcuts: { $key }
 policy-is = Policy { $name }
 # A script puts the seconds in place of the sign.
 page-is-old = { "" } · % s old
-answer = Answer
-see = See
-see-which = See which
-nothing-is-released = No container is released: too few nodes answer.
+see-which = Cluster status
+nothing-is-released = Releases are suspended: this node has no quorum.
 nodes-are-silent = { $count ->
-    [one] One node does not answer.
-   *[other] { $count } nodes do not answer.
+    [one] One node is not responding.
+   *[other] { $count } nodes are not responding.
 }
-others-carry-on = The others carry its work.
+others-carry-on = The other nodes have taken over.
+node-is-lost = Node { $node } is not responding. This page is out of date.
+continue-on = Continue on:
+session-ended = Your session has ended. Log in again before you submit anything.
 drill-under-way = A drill is under way: { $name }, led by { $who }.
-drill-means = Nodes may fail on purpose. Your decisions count as always.
+drill-means = Nodes may be stopped on purpose. Your decisions count as usual.
 for-so-long = for { $time }
-not-now = Not now
+not-now = Page unavailable
 try-again = Try again
 not-found = Not found
 not-done = Not done
 not-confirmed = Not confirmed
-not-confirmed-means = The other nodes did not answer in time, and it may still count. Go back and look before you do it again.
+not-confirmed-means = The request timed out and may still have taken effect. Go back and check before you repeat it.
 reason = Reason
 
 ## Keys
 
-keys = Keys
-all-keys = all keys
+keys = Keyboard shortcuts
+all-keys = all shortcuts
 key-move = next, previous case
 key-open = open the case
-key-take = take it
-key-rule = release, keep for an exam, seize; nothing is sent before you sign
-key-image = to the X-ray image. There: + − 0 zoom, arrows move, 1 to 9 go to a mark, m hides the marks
-key-go = to the lanes; g q to the queue, g c to the cluster
+key-take = take the case
+key-next = take the next case
+key-rule = release, refer for examination, seize; nothing is sent until you sign
+key-image = go to the X-ray image. There: + − 0 zoom, arrows pan, 1 to 9 jump to a mark, m hides the marks, f full screen, l local contrast, u ruler, a adds a mark
+key-go = go to the queue; g e examinations, g t targeting, g l lanes, g a alarms, g c cluster
 key-pause = pause updates
 key-help = this list
-letters-off = Switch single letters off
-letters-on = Switch single letters on
+letters-off = Turn single-key shortcuts off
+letters-on = Turn single-key shortcuts on
 close = Close
 
 ## Alarms
@@ -128,142 +151,201 @@ how-many-alarms = { $count ->
     [one] One alarm
    *[other] { $count } alarms
 }
-since = since
-cause-is-gone = Its cause is gone.
-has-seen-to-it = { $who } has seen to it: { $reason }
-what-was-done = What was done, or why it has to wait
+since = Since
+more-alarms = { $count } more
+node-recovered = Node { $node } has recovered.
+alarm-is-resolved = Resolved: { $cause }
+remedy-recovered = Acknowledge the alarm to close it.
+remedy-radiation = Follow the port's radiation safety instruction.
+port-instruction = Radiation safety instruction
+port-instruction-none = The port has not set one. A senior officer or an administrator can.
+port-instruction-hint = Shown with every radiation alarm. It stays in the log, so name posts, not people.
+port-instruction-save = Save instruction
+has-seen-to-it = Acknowledged by { $who }: { $reason }
+what-was-done = Action taken, or reason for shelving
 acknowledge = Acknowledge
 shelve = Shelve for 8 h
-remedy-exit = Stop it if that is still possible, and write down what was done.
-remedy-drift = Have the detector checked, or the policy learned anew.
-remedy-node = Start it, or replace it.
-remedy-clock = Set its clock.
-remedy-disk = Give it room.
-remedy-lane = See which node should run it.
+remedy-exit = Stop the container if you still can, and record the action taken.
+remedy-drift = Have the detector checked or the policy retrained.
+remedy-node = Restart or replace the node.
+remedy-clock = Synchronise the node's clock.
+remedy-disk = Free disk space.
+remedy-lane = Check the node that should run the lane.
 remedy-lost = Have an operator import them from a backup or from the disk of a removed node.
 remedy-archive = Have an operator check the archive before the disks fill up.
-remedy-security = Tell the security team. The log of the nodes has the single events.
-remedy-alone = Look at the decision once more.
+remedy-security = Notify the security team. The nodes' logs have the individual events.
+remedy-alone = Have another officer review the decision.
+alarm-node = Node { $about } is not responding.
 remedy-list = Import a current copy of the watch list.
+remedy-algorithm = Check the model server. Containers that require its algorithm are held until it responds.
+remedy-second-person = Have a second person check that this was intended.
 remedy-draw = Have a second person check why the selection changed.
 
 ## Lanes
 
 lane = Lane
-state = State
+state = Status
 container = Container
 detectors = Detectors
 detectors-in-order = Detectors from entry to exit
 next = Next
 last-hour = Last hour
 change = Change
-wait-for-a-lane = Wait for a lane
+wait-for-a-lane = Awaiting scan
 longest-wait = Longest wait
-usual-wait = Usual wait, last hour
+usual-wait = Typical wait, last hour
 scanned-last-hour = Scanned in the last hour
 of-planned = of { $count } planned
-wait-for-an-officer = Wait for an officer
-no-lane-yet = No lane yet
+wait-for-an-officer = Awaiting decision
+no-lane-yet = No lanes yet
 define-a-lane = Define a lane
-define-a-lane-how = Name its detectors, and give the public key of each.
+define-a-lane-how = List its detectors and their public keys.
 announce-the-first = Announce the first container
-announce-the-first-how = From a customs declaration, or connect the terminal's own system.
-no-node-runs-it = No node runs it
+announce-the-first-how = Use a customs declaration, or connect the terminal operating system.
+no-node-runs-it = Offline
 scanning = Scanning
 closed = Closed
-free = Free
+free = Idle
 on-node = node { $node }
 longer-than-usual = { $time }, usually { $usual }
 of-about = { $time } of about { $usual }
 says-why = { $who }: { $reason }
-takes-what-stands-there = Takes what stands there
+takes-what-stands-there = Drive-through, no call-up
 of = of { $count }
-all-fine = All fine
-missing = Not attached: { $devices }
-drifts = Drifts: { $devices }
+all-fine = All OK
+missing = Not connected: { $devices }
+drifts = Drifting: { $devices }
+lane-observes = Observe-only
+lane-observes-means = This lane records and proposes, but stops no container
 lane-controller = Lane controller
 close-lane = Close
 close-lane-number = Close lane { $lane }
 open-lane = Open
 open-lane-number = Open lane { $lane }
-closing-means = What is on it is finished first.
+closing-means = A scan in progress is completed first.
 scanning-so-far = Scanning, { $percent } percent of the usual time
-nothing-on-the-lane = Nothing is on the lane
+nothing-on-the-lane = The lane is empty
 
 ## Queue
 
 cases-wait = { $count ->
-    [0] Nothing waits for a decision
-    [one] One container waits for a decision
-   *[other] { $count } containers wait for a decision
+    [0] No open cases
+    [one] One open case
+   *[other] { $count } open cases
 }
-so-many-late = { $count } late
-decide-by-means = Decide within an hour of the scan, and two hours before it leaves
-cases-in-order = Cases, oldest due first
-decide-in = Decide in
-because = Because
+so-many-late = { $count } overdue
+decide-by-means = Due one hour after the scan, or two hours before departure
+cases-in-order = Cases, most urgent first
+decide-in = Due in
+because = Reason
 officer = Officer
 more-due-later = And { $count } more, due later.
-in-exam = in exam
-late-by = { $time } late
-you = you
-someone-other-than = someone other than { $officers }
+in-exam = Referred
+late-by = { $time } overdue
+you = You
+someone-other-than = Decided by { $officers }; needs another officer
 take = Take
 take-container = Take { $container }
-nothing-waits = Nothing waits.
-practise = Practise on a case that is over
-together = together
-exam-from = Exam from
-open-the-case = Open the case
+nothing-waits = The queue is empty.
+practise = Practise on a closed case
+open-the-case = Open case
+queue-radiation = Radiation
+take-next = Take next case
+no-next-case = No other case is waiting for your decision.
+give-back = Give back
+reassign = Reassign
+reassign-to = Officer's name
+reassign-empty = Leave it empty to return the case to the queue.
+reassign-case = Reassign case
+who-takes-it = Enter your name
+who-takes-it-why = This node has no login. Cases are reserved and signed under the name you enter.
+name-format = Use 1 to 64 characters without spaces or accents, such as ana.silva
+name-is-fixed = Your name comes from your login. Log out to change it
+change-officer = Continue as another officer
 
 ## Deciding
 
 decided-to = { $who } decided to { $ruling }: { $reason }
-waits-for-another-officer = Waits for another officer
-waits-for-an-officer = Waits for an officer
+waits-for-another-officer = Awaiting another officer
+waits-for-an-officer = Awaiting an officer
+awaiting-examination = Awaiting examination
 your-decision = Your decision
 your-decision-as-second = Your decision, as second officer
-your-decision-settles-it = Your decision settles it
-nothing-to-decide = Nothing to decide
+your-decision-settles-it = Your decision, as third officer
+nothing-to-decide = No decision needed
 yours-for = yours for { $time }
-first-has-decided = { $who } has decided. What it was is shown when a second officer has decided too.
-two-differ = Two officers see it differently; a third one settles it.
-not-second-on-own-case = You cannot be the second officer on your own case.
-decide-otherwise = Decide otherwise, or alone in an emergency
-works-on-it = { $who } works on it for { $time }.
-role-does-not-decide = Your role does not decide cases.
-exercise-had = In it was: { $truth }
-exercise-had-nothing = Nothing was hidden in it.
-exercise-truth-unknown = Nobody has said what was in it.
+first-has-decided = { $who } has decided. That decision stays hidden until a second officer has decided.
+two-differ = Two officers disagree. A third officer decides.
+not-second-on-own-case = You have decided. You cannot approve your own decision.
+decide-otherwise = Change your decision, or decide alone in an emergency
+works-on-it = Reserved by { $who } for another { $time }.
+role-does-not-decide = Your role cannot decide this case.
+exercise-had = Actual contents: { $truth }
+exercise-had-nothing = Nothing was concealed.
+exercise-truth-unknown = The actual contents were not recorded.
 your-name = Your name
 choose-one = Choose one
-in-your-words = In your words
+in-your-words = Remarks
 reason-goods = Explained by the declared goods
-reason-papers = Explained by papers or seal
-reason-false-alarm = Detector gave a false alarm
-reason-not-cleared = Suspicion not cleared
+reason-papers = Explained by documents or seal
+reason-false-alarm = False alarm
+reason-not-cleared = Suspicion not resolved
 reason-found = Prohibited goods found
-reason-other = Other, see text
+reason-other = Other, see remarks
+reason-nothing-found = Examination found nothing
+reason-intelligence = Intelligence or tip-off
+reason-misdeclared = Undeclared or misdeclared goods
+reason-unconfirmed = Intelligence not confirmed
+reason-in-error = Seized in error
+reason-order = Court or customs order
+action-refer = Refer for examination
+action-scan = Refer for a scan
+action-lift-hold = Lift the hold
+action-waive = Waive the control
+action-reverse = Reverse the seizure
+action-removal = Authorise removal
+effect-release = The container may leave. It can be held again until it departs.
+effect-hold = The container stays until an officer releases or seizes it.
+effect-seize = The container is seized. Reversing a seizure takes two officers.
+effect-refer = The container cannot be released until the examination is recorded or two officers waive it.
+effect-scan = The container cannot be released until it is scanned or two officers waive the scan.
+effect-approval = This takes effect once two officers have signed it.
+effect-reverse = This takes effect once two officers have signed it. A container that is still in the port is then held.
+effect-removal = The seized container may leave the port without an alarm. The seizure stands.
+release-needs-examination = Before a release, the examination must be recorded or waived.
+release-needs-lifting = Before a release, two officers must lift the hold.
+to-the-examination = Record examination
+further-actions = Further actions
+two-officers = 2 officers
+you-approve = approve
+approval-is-pending = { $who } asks for a second officer's approval: { $action }. { $reason }
+signed-done = Signed and logged.
+signed-awaits = Signed. It takes effect when another officer agrees.
+signed-held = The container is held, but the referral was not confirmed. If it is still offered under Further actions, sign it again.
+choose-a-decision = Choose a decision.
+reason-is-missing = Enter your remarks.
+reason-does-not-fit = That reason does not fit the decision “{ $decision }”. Choose another.
+reason-is-too-long = Shorten your remarks by { $count } characters, or put the details in a note.
+emergency-does-not-apply = The emergency override does not apply to “{ $decision }”. Untick it.
 emergency = Emergency
-emergency-means = Emergency: no second officer can be reached. It raises an alarm.
+emergency-means = Emergency: decide alone. This raises an alarm.
 without-second = without a second officer
-takes-two = This takes a second officer, who does not see what you decide: { $rulings }.
+takes-two = A second officer must decide the same.
 check-and-sign = Check and sign
 sign-this = Sign this decision?
-signing-means = It is written to the log under your name and cannot be erased. A later decision can change it.
+signing-means = Your decision is logged under your name and cannot be deleted.
 sign = Sign
-text = Text
 
 ## Cluster
 
 role = Role
-does-not-answer = Does not answer
+does-not-answer = Not responding
 leader = Leader
 follower = Follower
 out-of-service = Out of service
 term = term { $number }
-last-heard = Last heard
-answers-this-page = answers this page
+last-heard = Last heartbeat
+answers-this-page = serves this page
 so-long-ago = { $time } ago
 never = never
 log-entries = { $count ->
@@ -271,23 +353,23 @@ log-entries = { $count ->
    *[other] { $count } entries
 }
 entries-behind = { $count } behind
-root-of-the-log = Root of the log
-clock = Clock
-so-much-off = { $time } off
-not-known = not known
-runs-lanes = Runs lanes
+root-of-the-log = Log root hash
+clock = Clock skew
+so-much-off = { $time }
+not-known = unknown
+runs-lanes = Lanes
 actors = Actors
 devices = Devices
 memory = Memory
 disk = Disk
 disk-free = free
 all-nodes-work = { $count ->
-    [one] The node works
-   *[other] All { $count } nodes work
+    [one] The node is up
+   *[other] All { $count } nodes are up
 }
-some-nodes-work = { $up } of { $count } nodes work
-node-leads = Node { $node } leads.
-nobody-leads = Nobody leads.
+some-nodes-work = { $up } of { $count } nodes are up
+node-leads = Node { $node } is the leader.
+nobody-leads = There is no leader.
 cluster-version = Cluster version { $number }.
 nodes-side-by-side = Nodes side by side
 node-number = Node { $node }
@@ -298,60 +380,60 @@ make-leader = Make leader
 ## Policies
 
 things-adrift = { $count ->
-    [0] The policy fits what comes
-    [one] One thing has drifted from what the policy was learned from
-   *[other] { $count } things have drifted from what the policy was learned from
+    [0] No drift detected
+    [one] One drift alarm
+   *[other] { $count } drift alarms
 }
-drift = Drift
-drift-means = at the end of the line there is an alarm
-nothing-watched = Nothing is watched yet.
-policies-how = learned, tried and activated from a terminal: { $command }
+drift = Drift from the training data
+drift-means = a full bar raises an alarm
+nothing-watched = No drift statistics yet.
+policies-how = Train, test and activate with { $command }
 name = Name
 by = By
 active = active
-what-it-would-change = What it would change
-what = What
+what-it-would-change = Compare with the active policy
+what = Subject
 containers = Containers
-how-far = How far
-looked-into = Looked into
-way-to-an-alarm = { $percent } per cent of the way to an alarm
+how-far = Level
+looked-into = Action
+way-to-an-alarm = { $percent }% of the alarm threshold
 checked-and-found = What was checked, and what was found
-what-was-found = What was found
-begin-anew = Begin anew
-none-concluded = No container has been concluded yet
+what-was-found = Result of the check
+begin-anew = Reset
+none-concluded = No container has been assessed yet
 others-with = { $count ->
-    [0] Nothing would change with { $policy }
-    [one] One container would come out otherwise with { $policy }
-   *[other] { $count } containers would come out otherwise with { $policy }
+    [0] { $policy } would change no result
+    [one] { $policy } would change one result
+   *[other] { $policy } would change { $count } results
 }
-judged-by-both = Of the last { $count }, judged by both policies from the same evidence.
-by-the-active = By the active policy
-which-ones = Which ones
-last-ones-first = the last ones first
-then = Then
+judged-by-both = The last { $count } containers, assessed by both policies on the same evidence.
+by-the-active = Active policy
+which-ones = Changed results
+last-ones-first = newest first
+then = This policy
 
 ## Log
 
-around-it = Around it
-the-last-ones = The last ones
+around-it = Neighbouring entries
+the-last-ones = Latest entries
 entry-or-container = Entry or container
 go = Go
-root-over-all = Root over all { $count } entries
-keep-the-root = Keep this line: whoever has it can prove later that nothing before it was changed. { $command } checks an entry.
+root-over-all = Root hash of all { $count } entries
+keep-the-root = Save this hash: it verifies the proofs of a log of this size. { $command } checks an entry.
 entry-is = Entry { $number }: { $event }
 when = When
-what-it-says = What it says
+what-it-says = Content
 so-many-bytes = { $count } bytes
-proof = Proof that it is in the log
-so-many-joins = SHA-256, { $count } joins
-leads-to-the-root = The entry leads to the root over { $count } entries
-proof-good = Checked in this browser: the entry is in the log, unchanged
-proof-bad = This entry does not lead to the root. Keep the file, and tell the auditor.
+proof = Inclusion proof
+so-many-joins = SHA-256, { $count } steps
+leads-to-the-root = Path to the root hash of { $count } entries
+proof-good = Verified in this browser: the entry is in the log, unchanged
+proof-bad = This entry does not match the root hash. Keep the file and notify the auditor.
 hashes-to-the-root = Hashes from the entry up to the root
 this-entry = this entry
 root = root
-check-it-without = Check it without this page
-or-with-a-shell = Or with nothing but a shell:
+check-it-without = Verify offline
+or-with-a-shell = Or with standard shell tools:
 entries-newest-first = Entries, newest first
 entry = Entry
 time = Time
@@ -360,22 +442,21 @@ time = Time
 
 log-in = Log in
 log-in-at = Log in at { $provider }
-nobody-has-to-log-in = This node takes names as they are claimed. Nobody has to log in.
-go-on = Go on
-one-login = This link is for one login.
+nobody-has-to-log-in = Authentication is off on this node, so no login is needed.
+go-on = Continue
+one-login = This link works once.
 link-or-code = Link or code from an administrator
-under-your-name = What you decide is written to the log under your name.
-provider-says = The identity provider says: { $what }.
-everybody = Everybody
-everybody-means = Without certificates everybody on this machine may do everything.
+under-your-name = Your decisions are logged under your name.
+provider-says = The identity provider reports: { $what }.
+everybody-means = Authentication is off: anyone on this machine can do everything, under the name they enter here.
 your-roles = Your roles
 no-roles = None yet. An administrator grants them: { $command }
 terminal = Terminal
 all-terminals = all
 your-decisions = Your decisions
 only-you-see-this = among the last { $count } containers; only you see this
-seized-afterwards = of these seized afterwards
-another-decided-the-same = Another officer decided the same
+seized-afterwards = of which later seized
+another-decided-the-same = Confirmed by another officer
 exercises-judged = Exercises
-exercises-right = of these judged right
-usual-time-to-decide = Usual time from the scan to your decision
+exercises-right = of which decided correctly
+usual-time-to-decide = Median time from scan to your decision

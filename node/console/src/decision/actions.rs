@@ -1,0 +1,270 @@
+//! What an officer can do with a case, and the reasons that fit each action.
+
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::inspection::ExaminationResult;
+
+use crate::frame::Frame;
+use crate::language::say;
+use crate::words::{capital, ruling};
+
+/// A choice on the decision form.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Action {
+    Release,
+    /// The ruling alone, where an examination cannot be recorded: in older clusters, and in exercises.
+    Hold,
+    Seize,
+    /// The referral of a case that takes no ruling to hold.
+    Refer,
+    /// That ruling, and then the referral.
+    HoldAndRefer,
+    Scan,
+    LiftHold,
+    Waive,
+    ReverseSeizure,
+    AuthorizeRemoval,
+}
+
+use Action::{AuthorizeRemoval, Hold, HoldAndRefer, LiftHold, Refer, Release, ReverseSeizure, Scan, Seize, Waive};
+
+impl Action {
+    #[rustfmt::skip]
+    const ALL: [Self; 10] = [Release, Hold, Seize, Refer, HoldAndRefer, Scan, LiftHold, Waive, ReverseSeizure, AuthorizeRemoval];
+
+    /// Its value in the form. A ruling has its number, and an approval its name in `PendingApproval.action`.
+    pub(super) fn value(self) -> &'static str {
+        match self {
+            Release => "1",
+            Hold => "2",
+            Seize => "3",
+            Refer => "refer",
+            HoldAndRefer => "hold_and_refer",
+            Scan => "scan",
+            LiftHold => "lift_hold",
+            Waive => "waive",
+            ReverseSeizure => "reverse_seizure",
+            AuthorizeRemoval => "authorize_removal",
+        }
+    }
+
+    pub(super) fn of(value: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|one| one.value() == value)
+    }
+
+    /// The ruling that it records, if any.
+    pub(super) fn ruling(self) -> Option<pb::Ruling> {
+        match self {
+            Release => Some(pb::Ruling::Release),
+            Hold | HoldAndRefer => Some(pb::Ruling::Hold),
+            Seize => Some(pb::Ruling::Seize),
+            _ => None,
+        }
+    }
+
+    /// Whether it always takes two officers.
+    pub(super) fn needs_approval(self) -> bool {
+        matches!(self, LiftHold | Waive | ReverseSeizure)
+    }
+
+    pub(super) fn label(self) -> String {
+        match self {
+            Release => capital(&ruling(pb::Ruling::Release)),
+            Hold => capital(&ruling(pb::Ruling::Hold)),
+            Seize => capital(&ruling(pb::Ruling::Seize)),
+            Refer | HoldAndRefer => say!("action-refer"),
+            Scan => say!("action-scan"),
+            LiftHold => say!("action-lift-hold"),
+            Waive => say!("action-waive"),
+            ReverseSeizure => say!("action-reverse"),
+            AuthorizeRemoval => say!("action-removal"),
+        }
+    }
+
+    /// What signing it does, and how that can be undone.
+    pub(super) fn consequence(self) -> String {
+        match self {
+            Release => say!("effect-release"),
+            Hold => say!("effect-hold"),
+            Seize => say!("effect-seize"),
+            Refer | HoldAndRefer => say!("effect-refer"),
+            Scan => say!("effect-scan"),
+            LiftHold | Waive => say!("effect-approval"),
+            ReverseSeizure => say!("effect-reverse"),
+            AuthorizeRemoval => say!("effect-removal"),
+        }
+    }
+
+    pub(super) fn key(self) -> Option<&'static str> {
+        match self {
+            Release => Some("r"),
+            Hold | Refer | HoldAndRefer => Some("h"),
+            Seize => Some("s"),
+            _ => None,
+        }
+    }
+}
+
+/// A standard reason.
+pub(super) struct Reason {
+    /// As it is logged, in English.
+    pub(super) code: &'static str,
+    pub(super) shown: String,
+    pub(super) fits: &'static [Action],
+}
+
+/// The reason that only a recorded examination without a find supports.
+const NOTHING_FOUND: &str = "Examination found nothing";
+
+pub(super) fn reasons() -> Vec<Reason> {
+    const CLEARS: &[Action] = &[Release, Waive];
+    const STOPS: &[Action] = &[Hold, Refer, HoldAndRefer, Scan];
+    #[rustfmt::skip]
+    let reasons: [(_, _, &'static [Action]); 12] = [
+        ("Explained by the declared goods", say!("reason-goods"), CLEARS),
+        ("Explained by papers or seal", say!("reason-papers"), &[Release, Waive, LiftHold, ReverseSeizure]),
+        ("Detector gave a false alarm", say!("reason-false-alarm"), CLEARS),
+        (NOTHING_FOUND, say!("reason-nothing-found"), &[Release, LiftHold]),
+        ("Suspicion not cleared", say!("reason-not-cleared"), STOPS),
+        ("Intelligence or tip-off", say!("reason-intelligence"), STOPS),
+        ("Prohibited goods found", say!("reason-found"), &[Seize]),
+        ("Undeclared or misdeclared goods", say!("reason-misdeclared"), &[Seize]),
+        ("Intelligence not confirmed", say!("reason-unconfirmed"), &[LiftHold, Waive]),
+        ("Seized in error", say!("reason-in-error"), &[ReverseSeizure]),
+        ("Court or customs order", say!("reason-order"), &[Seize, ReverseSeizure, AuthorizeRemoval]),
+        ("Other, see text", say!("reason-other"), &Action::ALL),
+    ];
+    reasons
+        .into_iter()
+        .map(|(code, shown, fits)| Reason { code, shown, fits })
+        .collect()
+}
+
+/// Whether an examination has to be recorded or waived before a release.
+pub(super) fn examination_due(selection: &pb::GetSelectionResponse) -> bool {
+    let mut outstanding = selection.selection.iter().flat_map(pb::SelectionRecord::outstanding);
+    outstanding.any(|one| one == pb::Channel::Examination)
+}
+
+/// Whether the last ruling on a case is a seizure, also after its departure.
+fn is_seized(case: &pb::Inspection) -> bool {
+    let last = case.adjudications.last().map(pb::Adjudication::ruling);
+    matches!(case.stage(), pb::Stage::Seized | pb::Stage::Departed) && last == Some(pb::Ruling::Seize)
+}
+
+/// The actions to offer the reader. The ledger has the last word; this only leaves out what it would refuse.
+pub(super) fn offered(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectionResponse) -> Vec<Action> {
+    use pb::Stage::{Assigned, Held, InPass, Observed, Profiled, Queued, Released, Seized, UnderReview};
+    let stage = case.stage();
+    let controls = frame.status.cluster_version >= 3 && case.exercise.is_none();
+    let due = examination_due(selection);
+    let before_lane = matches!(stage, Profiled | Queued);
+    let can_hold = matches!(stage, UnderReview | Released | Observed);
+    let unscanned =
+        case.conclusion.is_none() && matches!(case.channel(), pb::Channel::Release | pb::Channel::DocumentCheck);
+    let scan_waivable = selection.selection.as_ref().is_some_and(|one| {
+        one.outstanding().any(|one| one == pb::Channel::Scan)
+            && one.grounds.iter().all(|ground| ground.kind != "everything")
+    });
+    let seized_by_reader = case.adjudications.last().is_some_and(|one| frame.is_me(&one.by));
+    let actions = [
+        (Release, matches!(stage, UnderReview | Held) && !case.on_hold && !due),
+        (Hold, can_hold && !controls),
+        (HoldAndRefer, can_hold && controls),
+        (
+            Refer,
+            controls && !due && (before_lane || matches!(stage, Assigned | InPass | Held)),
+        ),
+        (
+            Scan,
+            controls && unscanned && (before_lane || can_hold || stage == Held),
+        ),
+        (Seize, stage == Held),
+        (LiftHold, case.on_hold && stage != Seized),
+        (
+            Waive,
+            (due && (before_lane || stage == Held)) || (scan_waivable && before_lane),
+        ),
+        (ReverseSeizure, controls && is_seized(case)),
+        (AuthorizeRemoval, controls && stage == Seized && !seized_by_reader),
+    ];
+    let requested = |action: Action| {
+        let mut approvals = selection.approvals.iter();
+        approvals.any(|one| one.action == action.value() && frame.is_me(&one.requested_by))
+    };
+    let actions = actions
+        .into_iter()
+        .filter(|(action, applies)| *applies && !requested(*action));
+    actions.map(|(action, _)| action).collect()
+}
+
+/// The standard reasons that fit one of these actions on this case.
+pub(super) fn reasons_for(case: &pb::Inspection, actions: &[Action]) -> Vec<Reason> {
+    let mut reasons = reasons();
+    reasons.retain(|one| one.code != NOTHING_FOUND || case.examination() == ExaminationResult::NothingFound);
+    reasons.retain(|one| one.fits.iter().any(|action| actions.contains(action)));
+    reasons
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(stage: pb::Stage) -> pb::Inspection {
+        pb::Inspection {
+            stage: stage.into(),
+            ..pb::Inspection::default()
+        }
+    }
+
+    #[test]
+    fn an_exam_proposal_can_be_confirmed_and_then_not_released_unexamined() {
+        let (ana, mut selection) = (Frame::of("person/ana", &[]), pb::GetSelectionResponse::default());
+        assert_eq!(
+            offered(&ana, &at(pb::Stage::UnderReview), &selection),
+            [Release, HoldAndRefer]
+        );
+        assert_eq!(offered(&ana, &at(pb::Stage::Held), &selection), [Release, Refer, Seize]);
+        selection.selection = Some(pb::SelectionRecord {
+            outstanding: vec![pb::Channel::Examination.into()],
+            ..pb::SelectionRecord::default()
+        });
+        assert_eq!(offered(&ana, &at(pb::Stage::Held), &selection), [Seize, Waive]);
+    }
+
+    #[test]
+    fn a_seizure_is_reversed_by_two_and_its_removal_authorized_by_another_officer() {
+        let mut case = at(pb::Stage::Seized);
+        case.adjudications.push(pb::Adjudication {
+            ruling: pb::Ruling::Seize.into(),
+            by: "person/ana".to_owned(),
+            ..pb::Adjudication::default()
+        });
+        let (ana, ben) = (Frame::of("person/ana", &[]), Frame::of("person/ben", &[]));
+        let mut selection = pb::GetSelectionResponse::default();
+        assert_eq!(offered(&ana, &case, &selection), [ReverseSeizure]);
+        selection.approvals.push(pb::PendingApproval {
+            action: "reverse_seizure".to_owned(),
+            requested_by: "person/ana".to_owned(),
+            ..pb::PendingApproval::default()
+        });
+        assert_eq!(offered(&ana, &case, &selection), []);
+        assert_eq!(offered(&ben, &case, &selection), [ReverseSeizure, AuthorizeRemoval]);
+    }
+
+    #[test]
+    fn a_case_without_a_scan_can_be_sent_to_one_and_an_older_cluster_is_offered_rulings_only() {
+        let (mut ana, selection) = (Frame::of("person/ana", &[]), pb::GetSelectionResponse::default());
+        let mut case = at(pb::Stage::UnderReview);
+        case.set_channel(pb::Channel::DocumentCheck);
+        assert_eq!(offered(&ana, &case, &selection), [Release, HoldAndRefer, Scan]);
+        ana.status.cluster_version = 2;
+        assert_eq!(offered(&ana, &case, &selection), [Release, Hold]);
+    }
+
+    #[test]
+    fn rulings_keep_the_numbers_that_forms_have_always_sent() {
+        for action in [Release, Hold, Seize] {
+            assert_eq!(action.value(), (action.ruling().unwrap() as i32).to_string());
+        }
+    }
+}

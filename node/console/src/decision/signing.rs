@@ -1,0 +1,248 @@
+//! The submitted decision form: validation, the confirmation page, and the calls that carry it out.
+
+use axum::extract::{Form, Path};
+use axum::response::{IntoResponse, Redirect, Response};
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use tonic::Status;
+
+use super::actions::{Action, reasons};
+use super::reason;
+use crate::asking::Asking;
+use crate::form::Fields;
+use crate::frame::{Frame, View, refused};
+use crate::handover::set_reservation;
+use crate::language::say;
+
+/// The API's limit for a reason, bytes.
+const REASON_MAX: usize = 512;
+
+struct Decision {
+    action: Action,
+    reason: String,
+    facts: u64,
+    alone: bool,
+}
+
+impl Decision {
+    /// The error is a sentence for the officer.
+    fn of(sent: &Fields) -> Result<Self, String> {
+        let action = Action::of(sent.get("ruling")).ok_or_else(|| say!("choose-a-decision"))?;
+        let (code, words) = (sent.get("code"), sent.get("reason"));
+        let mut fitting = reasons().into_iter().filter(|one| one.fits.contains(&action));
+        let reason = match code {
+            _ if words.is_empty() => return Err(say!("reason-is-missing")),
+            "" => words.to_owned(),
+            _ if fitting.any(|one| one.code == code) => format!("{code}: {words}"),
+            _ => return Err(say!("reason-does-not-fit", decision = action.label())),
+        };
+        if reason.len() > REASON_MAX {
+            return Err(say!("reason-is-too-long", count = reason.len() - REASON_MAX));
+        }
+        let alone = !sent.get("alone").is_empty();
+        if alone && action.ruling().is_none() {
+            return Err(say!("emergency-does-not-apply", decision = action.label()));
+        }
+        Ok(Self {
+            action,
+            reason,
+            facts: sent.get("facts").parse().unwrap_or(0),
+            alone,
+        })
+    }
+}
+
+/// Shows what is about to be signed, and carries it out once that is confirmed.
+pub(crate) async fn decide(
+    asking: Asking,
+    frame: Frame,
+    Path(inspection): Path<u64>,
+    Form(sent): Form<Vec<(String, String)>>,
+) -> Response {
+    let sent = Fields(sent);
+    let back = format!("/case/{inspection}");
+    let decision = match Decision::of(&sent) {
+        Ok(decision) => decision,
+        Err(why) => return refused(&Status::invalid_argument(why), &back),
+    };
+    if sent.get("signed").is_empty() {
+        return frame.page(View::Queue, &say!("sign"), "", &summary(&back, &decision, &sent));
+    }
+    // Each call needs a request id of its own, and the same one if the form is sent again.
+    let context = |step: &str| frame.context(&format!("{}{step}", sent.get("request")), sent.get("officer"));
+    let awaits = match rule(&asking, context(""), inspection, &decision).await {
+        Ok(awaits) => awaits,
+        Err(status) => return refused(&status, &back),
+    };
+    let outcome = match awaits {
+        true => Ok(true),
+        false => control(&asking, context("-control"), inspection, &decision).await,
+    };
+    let signed = match outcome {
+        Ok(true) => "awaits",
+        Ok(false) => "done",
+        // The ruling stands, and the case offers the referral again.
+        Err(_) if decision.action == Action::HoldAndRefer => "held",
+        Err(status) => return refused(&status, &back),
+    };
+    if decision.action.ruling().is_none()
+        && (signed == "awaits" || matches!(decision.action, Action::Refer | Action::Scan))
+    {
+        // The case is now somebody else's work. If this fails, the reservation expires.
+        let _ = set_reservation(&asking, context("-back"), inspection, 0).await;
+    }
+    Redirect::to(&format!("{back}?signed={signed}")).into_response()
+}
+
+/// Records the action's ruling, if it has one. True if that awaits another officer.
+async fn rule(
+    asking: &Asking,
+    context: Option<pb::RequestContext>,
+    inspection: u64,
+    decision: &Decision,
+) -> Result<bool, Status> {
+    let Some(ruling) = decision.action.ruling() else {
+        return Ok(false);
+    };
+    let request = pb::AdjudicateRequest {
+        context,
+        inspection,
+        ruling: ruling.into(),
+        reason: decision.reason.clone(),
+        facts: decision.facts,
+        alone: decision.alone,
+    };
+    Ok(asking
+        .inspections()
+        .adjudicate(request)
+        .await?
+        .into_inner()
+        .awaits_officer)
+}
+
+/// Makes the action's change to the controls of a case, if it has one. True if that awaits another officer.
+async fn control(
+    asking: &Asking,
+    context: Option<pb::RequestContext>,
+    inspection: u64,
+    decision: &Decision,
+) -> Result<bool, Status> {
+    let reason = decision.reason.clone();
+    match decision.action {
+        Action::Release | Action::Hold | Action::Seize => Ok(false),
+        Action::Refer | Action::HoldAndRefer | Action::Scan => {
+            let channel = match decision.action {
+                Action::Scan => pb::Channel::Scan,
+                _ => pb::Channel::Examination,
+            };
+            let request = pb::ReferInspectionRequest {
+                context,
+                inspection,
+                channel: channel.into(),
+                reason,
+            };
+            asking.examinations().refer_inspection(request).await.map(|_| false)
+        }
+        Action::LiftHold => {
+            let request = pb::GetInspectionRequest {
+                target: Some(pb::get_inspection_request::Target::Inspection(inspection)),
+                view: pb::InspectionView::Basic.into(),
+                ..pb::GetInspectionRequest::default()
+            };
+            let found = asking.inspections().get_inspection(request).await?.into_inner();
+            let request = pb::LiftHoldRequest {
+                context,
+                equipment_id: found.inspection.unwrap_or_default().equipment_id,
+                reason,
+            };
+            Ok(asking.targeting().lift_hold(request).await?.into_inner().awaits_officer)
+        }
+        Action::Waive => {
+            let request = pb::WaiveSelectionRequest {
+                context,
+                inspection,
+                reason,
+            };
+            Ok(asking
+                .targeting()
+                .waive_selection(request)
+                .await?
+                .into_inner()
+                .awaits_officer)
+        }
+        Action::ReverseSeizure => {
+            let request = pb::ReverseSeizureRequest {
+                context,
+                inspection,
+                reason,
+            };
+            Ok(asking
+                .examinations()
+                .reverse_seizure(request)
+                .await?
+                .into_inner()
+                .awaits_officer)
+        }
+        Action::AuthorizeRemoval => {
+            let request = pb::AuthorizeRemovalRequest {
+                context,
+                inspection,
+                reason,
+            };
+            asking.inspections().authorize_removal(request).await.map(|_| false)
+        }
+    }
+}
+
+fn summary(back: &str, decision: &Decision, sent: &Fields) -> Markup {
+    html! {
+        div.alone {
+            h1 { (say!("sign-this")) }
+            dl.kv {
+                dt { (say!("decision")) } dd { (decision.action.label()) @if decision.alone { ", " (say!("without-second")) } }
+                dt { (say!("reason")) } dd { (reason(&decision.reason)) }
+            }
+            p.gap { (decision.action.consequence()) }
+            p.s.m.gap { (say!("signing-means")) }
+            form.gap method="post" {
+                @for (name, value) in &sent.0 { input type="hidden" name=(name) value=(value); }
+                input type="hidden" name="signed" value="1";
+                button.go { (say!("sign")) }
+            }
+            p.gap { a href=(back) { (say!("back")) } }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn form(ruling: &str, code: &str, reason: &str) -> Fields {
+        let sent = [("ruling", ruling), ("code", code), ("reason", reason)];
+        Fields(sent.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec())
+    }
+
+    #[test]
+    fn what_people_type_stays_text() {
+        let sent = form("1", "Other, see text", "<script>alert(1)</script>");
+        let shown = summary("/case/1", &Decision::of(&sent).unwrap(), &sent).into_string();
+        assert!(
+            !shown.contains("<script>") && shown.contains("&lt;script&gt;"),
+            "{shown}"
+        );
+    }
+
+    #[test]
+    fn a_reason_that_contradicts_the_decision_is_refused() {
+        let error = |sent: &Fields| Decision::of(sent).err().unwrap_or_default();
+        assert!(error(&form("1", "Prohibited goods found", "cocaine")).contains("does not fit"));
+        assert!(error(&form("3", "Detector gave a false alarm", "x")).contains("does not fit"));
+        assert_eq!(error(&form("3", "Prohibited goods found", "cocaine")), "");
+        assert!(error(&form("3", "", &"ü".repeat(260))).contains("8 characters"));
+        assert!(!error(&form("9", "", "x")).is_empty() && !error(&form("1", "Other, see text", " ")).is_empty());
+        let mut alone = form("waive", "", "x");
+        alone.0.push(("alone".to_owned(), "1".to_owned()));
+        assert!(error(&alone).contains("emergency"));
+    }
+}

@@ -1,0 +1,175 @@
+//! The notices below the top bar: the cluster's health, open alarms, and the loss of the page's own node.
+
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+
+use super::{Frame, sentence};
+use crate::language::{of_code, say};
+use crate::words::{chart_name, person, span};
+
+/// What stops the port, and the most urgent alarm that needs a response. More alarms would push a case off the first screen.
+pub(super) fn trouble(frame: &Frame) -> Markup {
+    let status = &frame.status;
+    let silent = status.nodes.iter().filter(|node| !node.up).count();
+    let open: Vec<_> = frame.alarms.iter().filter(|one| one.acknowledged.is_none()).collect();
+    html! {
+        div #trouble {
+            @if !status.has_quorum || status.leader.is_none() {
+                div.banner.stop role="alert" { b { (say!("nothing-is-released")) } (other_nodes(frame)) }
+            } @else if silent > 0 {
+                div.banner role="alert" {
+                    b { (say!("nodes-are-silent", count = silent)) }
+                    " " (say!("others-carry-on"))
+                    a href="/cluster" { (say!("see-which")) }
+                }
+            }
+            @if let Some(drill) = &status.drill {
+                div.banner.practice role="status" {
+                    b { (say!("drill-under-way", name = &drill.name, who = person(&drill.by))) }
+                    " " (say!("drill-means"))
+                }
+            }
+            @if let Some((alarm, more)) = open.split_first() {
+                section.alarms role="status" aria-label=(say!("alarms")) {
+                    (priority(alarm))
+                    a.first-alarm href=(format!("/alarms#{}", alarm.name)) { b { (happened(alarm)) } " " (remedy(alarm)) }
+                    @if alarm.returned_at_ms.is_none() {
+                        span.m.nw.roomy { (say!("for-so-long", time = span(frame.now().saturating_sub(alarm.raised_at_ms)))) }
+                    }
+                    @if !more.is_empty() { a.nw href="/alarms" { (say!("more-alarms", count = more.len())) } }
+                }
+            }
+        }
+    }
+}
+
+/// Notices that `live.js` reveals. They come with the page, because by then its node cannot send them.
+pub(super) fn lost(frame: &Frame) -> Markup {
+    html! {
+        div.lost role="alert" {
+            div.banner.stop #offline hidden {
+                b { (say!("node-is-lost", node = frame.status.answering_node)) }
+                (other_nodes(frame))
+            }
+            div.banner #logged-out hidden {
+                b { (say!("session-ended")) }
+                a href="/login" target="_blank" { (say!("log-in")) }
+            }
+        }
+    }
+}
+
+/// Links to the same page on the other nodes.
+fn other_nodes(frame: &Frame) -> Markup {
+    let nodes = frame.status.nodes.iter();
+    let others: Vec<_> = nodes
+        .filter(|node| node.id != frame.status.answering_node && !node.address.is_empty())
+        .collect();
+    html! {
+        @if !others.is_empty() {
+            span.nodes {
+                (say!("continue-on"))
+                @for node in others { " " a href=(format!("//{}{}", node.address, frame.here())) { (say!("node-number", node = node.id)) } }
+            }
+        }
+    }
+}
+
+/// An alarm's kind, and what it is about.
+pub(crate) fn subject(alarm: &pb::Alarm) -> (&str, &str) {
+    alarm.name.split_once(':').unwrap_or((&alarm.name, ""))
+}
+
+fn rank(alarm: &pb::Alarm) -> u8 {
+    match subject(alarm).0 {
+        "exit" | "radiation" => 1,
+        "drift" => 3,
+        _ => 2,
+    }
+}
+
+/// Most urgent first; those whose cause has cleared come last.
+pub(super) fn sort(alarms: &mut [pb::Alarm]) {
+    alarms.sort_by_key(|one| {
+        (
+            one.returned_at_ms.is_some(),
+            one.acknowledged.is_some(),
+            rank(one),
+            one.raised_at_ms,
+        )
+    });
+}
+
+/// An alarm's priority as shape, number and colour; a tick once its cause has cleared.
+pub(crate) fn priority(alarm: &pb::Alarm) -> Markup {
+    html! {
+        @if alarm.returned_at_ms.is_some() { span.pri.over aria-hidden="true" { "✓" } }
+        @else { span class=(format!("pri p{}", rank(alarm))) { (rank(alarm)) } }
+    }
+}
+
+/// What happened: a text for the alarm's kind if the language has one, else the alarm's own.
+pub(crate) fn happened(alarm: &pb::Alarm) -> String {
+    let (kind, about) = subject(alarm);
+    let about = match kind {
+        "drift" => &chart_name(about),
+        _ => about,
+    };
+    let cause = of_code("alarm", kind, about).unwrap_or_else(|| sentence(&alarm.detail));
+    match (alarm.returned_at_ms, kind) {
+        (None, _) => cause,
+        (Some(_), "node") => say!("node-recovered", node = about),
+        (Some(_), _) => say!("alarm-is-resolved", cause = cause),
+    }
+}
+
+/// What to do about it.
+pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
+    match subject(alarm).0 {
+        _ if alarm.returned_at_ms.is_some() => say!("remedy-recovered"),
+        "radiation" => say!("remedy-radiation"),
+        "exit" => say!("remedy-exit"),
+        "drift" => say!("remedy-drift"),
+        "node" => say!("remedy-node"),
+        "clock" => say!("remedy-clock"),
+        "disk" => say!("remedy-disk"),
+        "lane" => say!("remedy-lane"),
+        "alone" => say!("remedy-alone"),
+        "lost" => say!("remedy-lost"),
+        "archive" => say!("remedy-archive"),
+        "security" => say!("remedy-security"),
+        "list" => say!("remedy-list"),
+        "algorithm" => say!("remedy-algorithm"),
+        "rollout" | "observe" => say!("remedy-second-person"),
+        "draw" => say!("remedy-draw"),
+        _ => String::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_recovered_alarm_says_so_and_gives_way_to_current_ones() {
+        let alarm = |name: &str, returned_at_ms| pb::Alarm {
+            name: name.to_owned(),
+            detail: "cause".to_owned(),
+            returned_at_ms,
+            ..pb::Alarm::default()
+        };
+        let mut frame = Frame::of("person/ana", &[]);
+        frame.status.has_quorum = true;
+        frame.alarms = vec![
+            alarm("node:1", Some(5)),
+            alarm("disk:2", None),
+            alarm("radiation:A1", None),
+        ];
+        sort(&mut frame.alarms);
+        let names: Vec<_> = frame.alarms.iter().map(|one| one.name.as_str()).collect();
+        assert_eq!(names, ["radiation:A1", "disk:2", "node:1"]);
+        assert!(trouble(&frame).into_string().contains("2 more"));
+        assert_eq!(happened(&frame.alarms[2]), "Node 1 has recovered.");
+        assert_eq!(happened(&alarm("disk:2", Some(5))), "Resolved: Cause.");
+    }
+}

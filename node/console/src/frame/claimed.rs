@@ -1,0 +1,86 @@
+//! The name that an officer works under on a node without authentication. The browser keeps it in a cookie, so that a case is
+//! reserved and signed under the same name.
+
+use std::sync::OnceLock;
+
+use axum::extract::Request;
+use axum::http::HeaderMap;
+use axum::middleware::Next;
+use axum::response::Response;
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use maud::{Markup, html};
+
+use crate::browser::{cookie, keep};
+use crate::language::say;
+
+const COOKIE: &str = "portcullis-officer";
+/// The longest principal that the API accepts.
+const NAME_MAX: usize = 64;
+
+tokio::task_local! {
+    static TYPED: OnceLock<String>;
+}
+
+/// Whether the API accepts this as a principal.
+pub(crate) fn is_name(text: &str) -> bool {
+    (1..=NAME_MAX).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_graphic())
+}
+
+/// The name in the browser's cookie; empty if there is none.
+pub(super) fn remembered(headers: &HeaderMap) -> String {
+    let decoded = cookie(headers, COOKIE).and_then(|value| URL_SAFE_NO_PAD.decode(value).ok());
+    let name = decoded.and_then(|bytes| String::from_utf8(bytes).ok());
+    name.filter(|name| is_name(name)).unwrap_or_default()
+}
+
+/// Has the response to the current request store this name in the browser.
+pub(crate) fn remember(name: &str) {
+    if is_name(name) {
+        let _ = TYPED.try_with(|typed| typed.set(name.to_owned()));
+    }
+}
+
+/// Middleware that sets the cookie for [`remember`].
+pub(crate) async fn store(request: Request, next: Next) -> Response {
+    let respond = async {
+        let mut response = next.run(request).await;
+        if let Some(name) = TYPED.with(|typed| typed.get().cloned()) {
+            let (header, value) = keep(COOKIE, &URL_SAFE_NO_PAD.encode(name), false);
+            if let Ok(value) = value.parse() {
+                response.headers_mut().append(header, value);
+            }
+        }
+        response
+    };
+    TYPED.scope(OnceLock::new(), respond).await
+}
+
+/// The form field for the name.
+pub(super) fn field(name: &str) -> Markup {
+    html! {
+        label.name {
+            span { (say!("your-name")) }
+            input name="officer" value=(name) autocomplete="username" maxlength=(NAME_MAX) pattern="[!-~]+" title=(say!("name-format")) required;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cookie_that_holds_no_name_is_ignored() {
+        let read = |value: &str| {
+            let mut headers = HeaderMap::new();
+            headers.insert("cookie", format!("{COOKIE}={value}").parse().unwrap());
+            remembered(&headers)
+        };
+        assert_eq!(read(&URL_SAFE_NO_PAD.encode("ana;b")), "ana;b");
+        for other in ["two words", &"x".repeat(65), "\u{0}"] {
+            assert_eq!(read(&URL_SAFE_NO_PAD.encode(other)), "");
+        }
+        assert_eq!(read("!"), "");
+    }
+}

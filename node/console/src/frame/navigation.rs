@@ -1,0 +1,125 @@
+//! The views in the top bar, ordered by what the reader's roles work with.
+
+use maud::{Markup, html};
+
+use crate::language::say;
+
+/// Views in the bar itself, on a desktop and on a phone. The rest are in its menu.
+const IN_BAR: usize = 5;
+const IN_NARROW_BAR: usize = 3;
+
+/// The views that the bar leads to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum View {
+    Queue,
+    Examinations,
+    Targeting,
+    Lanes,
+    Alarms,
+    Policies,
+    Rollout,
+    Cluster,
+    Log,
+    Search,
+    /// Reached from elsewhere.
+    Other,
+}
+
+/// A view, its address, the method that reading it needs, and the method that makes it part of a role's daily work.
+type Entry = (View, &'static str, &'static str, &'static str);
+
+#[rustfmt::skip]
+const VIEWS: [Entry; 9] = [
+    (View::Queue, "/queue", "InspectionService/ListCases", "InspectionService/Adjudicate"),
+    (View::Examinations, "/examinations", "ExaminationService/GetExamination", "ExaminationService/RecordExamination"),
+    (View::Targeting, "/targeting", "TargetingService/ListHolds", "TargetingService/TestRule"),
+    (View::Lanes, "/lanes", "LaneService/ListLanes", "LaneService/ListLanes"),
+    (View::Alarms, "/alarms", "AlarmService/ListAlarms", "AlarmService/AcknowledgeAlarm"),
+    (View::Policies, "/policies", "PolicyService/ListPolicies", "PolicyService/ActivatePolicy"),
+    (View::Rollout, "/rollout", "RolloutService/GetRollout", "PolicyService/ActivatePolicy"),
+    (View::Cluster, "/cluster", "ClusterService/GetStatus", "ClusterService/DrainNode"),
+    (View::Log, "/log", "LogService/GetEntry", "AccessService/ListLooks"),
+];
+
+/// The views that a reader may open, daily work first.
+fn offered(methods: &[String]) -> Vec<Entry> {
+    let may = |method: &str| methods.iter().any(|one| one == method);
+    let mut views: Vec<_> = VIEWS.into_iter().filter(|(_, _, reads, _)| may(reads)).collect();
+    views.sort_by_key(|(.., works)| !may(works));
+    views
+}
+
+/// The page that a reader starts on.
+pub(super) fn home(methods: &[String]) -> &'static str {
+    offered(methods).first().map_or("/lanes", |(_, address, ..)| address)
+}
+
+fn name(view: View) -> String {
+    match view {
+        View::Queue => say!("queue"),
+        View::Examinations => say!("view-examinations"),
+        View::Targeting => say!("view-targeting"),
+        View::Lanes => say!("lanes"),
+        View::Alarms => say!("alarms"),
+        View::Policies => say!("policies"),
+        View::Rollout => say!("view-rollout"),
+        View::Cluster => say!("cluster"),
+        View::Log => say!("log"),
+        View::Search | View::Other => String::new(),
+    }
+}
+
+/// `count` is what stands behind a view's name.
+pub(super) fn bar(methods: &[String], current: View, count: impl Fn(View) -> Markup) -> Markup {
+    let views = offered(methods);
+    let here = |view: View| (view == current).then_some("page");
+    let at = views.iter().position(|(view, ..)| *view == current).unwrap_or(0);
+    html! {
+        nav aria-label=(say!("views")) {
+            @for (at, (view, address, ..)) in views.iter().enumerate().take(IN_BAR) {
+                a.roomy[at >= IN_NARROW_BAR] href=(address) aria-current=[here(*view)] { (name(*view)) (count(*view)) }
+            }
+            @if views.len() > IN_NARROW_BAR {
+                details.menu.narrow[views.len() <= IN_BAR].current[at >= IN_BAR].current-narrow[at >= IN_NARROW_BAR] {
+                    summary { (say!("more-views")) }
+                    div {
+                        @for (at, (view, address, ..)) in views.iter().enumerate().skip(IN_NARROW_BAR) {
+                            a.narrow[at < IN_BAR] href=(address) aria-current=[here(*view)] { (name(*view)) }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// The search box, with the text that was searched for.
+pub(super) fn search(text: &str) -> Markup {
+    html! {
+        form.seek role="search" method="get" action="/search" aria-label=(say!("seek")) {
+            input type="search" name="q" value=(text) maxlength="200" aria-label=(say!("seek")) placeholder=(say!("seek-what")) enterkeyhint="search";
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_role_starts_at_its_own_work_and_is_offered_nothing_it_cannot_read() {
+        let role = |more: &[&str]| -> Vec<String> {
+            let reads = [
+                "InspectionService/ListCases",
+                "LaneService/ListLanes",
+                "ClusterService/GetStatus",
+            ];
+            reads.iter().chain(more).map(ToString::to_string).collect()
+        };
+        assert_eq!(home(&role(&["InspectionService/Adjudicate"])), "/queue");
+        let operator = offered(&role(&["ClusterService/DrainNode"]));
+        let views: Vec<_> = operator.iter().map(|(view, ..)| *view).collect();
+        assert_eq!(views, [View::Lanes, View::Cluster, View::Queue]);
+        assert_eq!(home(&["ClusterService/GetStatus".to_owned()]), "/cluster");
+    }
+}

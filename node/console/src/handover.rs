@@ -1,0 +1,267 @@
+//! Who works on a case: taking it, giving it back, reassigning it, and moving on to the next.
+
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+
+use axum::extract::{Form, Path};
+use axum::http::Uri;
+use axum::response::{IntoResponse, Redirect, Response};
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use tonic::{Code, Status};
+
+use crate::asking::Asking;
+use crate::form::Fields;
+use crate::frame::{Frame, View, refused, request_field};
+use crate::language::say;
+
+/// How long taking a case reserves it.
+const RESERVED_MS: u64 = 15 * 60_000;
+/// Cases that "next case" tries before it gives up, when other officers are quicker.
+const ATTEMPTS: usize = 5;
+
+/// The reservation, unless it has expired.
+pub(crate) fn reservation(case: &pb::Inspection, now: u64) -> Option<&pb::Reservation> {
+    case.reservation.as_ref().filter(|one| one.ends_at_ms > now)
+}
+
+/// The pending four-eyes approval, unless it has expired.
+pub(crate) fn awaited(case: &pb::Inspection, now: u64) -> Option<&pb::Awaited> {
+    case.awaited.as_ref().filter(|one| one.ends_at_ms > now)
+}
+
+/// Whether the case waits for an officer other than the reader, who has ruled already.
+pub(crate) fn has_ruled(frame: &Frame, case: &pb::Inspection) -> bool {
+    awaited(case, frame.now()).is_some_and(|awaited| awaited.by.iter().any(|by| frame.is_me(by)))
+}
+
+/// Whether an officer has held or referred the case, and its examination is not recorded yet.
+pub(crate) fn awaits_examination(waiting: &pb::WaitingCase) -> bool {
+    let referred = |case: &pb::Inspection| case.channel() == pb::Channel::Examination || !case.adjudications.is_empty();
+    waiting.decide_by_ms == 0 && waiting.inspection.as_ref().is_some_and(referred)
+}
+
+/// The button that takes a case, if the reader can.
+pub(crate) fn take(frame: &Frame, case: &pb::Inspection) -> Markup {
+    let free = reservation(case, frame.now()).is_none() && !has_ruled(frame, case);
+    // The queue is redrawn only where it changes, so the request id must not be random.
+    let mut officer = DefaultHasher::new();
+    frame.officer().hash(&mut officer);
+    html! {
+        @if free && frame.may("InspectionService/ReserveInspection") {
+            form.inline method="post" action=(format!("/case/{}/reserve", case.number)) {
+                input type="hidden" name="request" value=(format!("take-{}-{}-{:x}", case.number, case.version, officer.finish()));
+                button aria-label=(say!("take-container", container = &case.equipment_id)) { (say!("take")) }
+            }
+        }
+    }
+}
+
+/// The button that takes the most urgent free case other than `after`.
+pub(crate) fn next_button(frame: &Frame, after: u64, prominent: bool) -> Markup {
+    html! {
+        @if frame.may("InspectionService/ReserveInspection") {
+            form.inline.next method="post" action="/queue/next" {
+                (request_field())
+                input type="hidden" name="after" value=(after);
+                button.go[prominent] #next { (say!("take-next")) }
+            }
+        }
+    }
+}
+
+/// Take, give back and reassign, for a case that waits for an officer.
+pub(crate) fn controls(frame: &Frame, case: &pb::Inspection) -> Markup {
+    if !matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held) {
+        return Markup::default();
+    }
+    let reserved = reservation(case, frame.now());
+    html! {
+        div.handover {
+            (take(frame, case))
+            @if reserved.is_some_and(|reserved| frame.is_me(&reserved.by)) {
+                form.inline method="post" action=(format!("/case/{}/reserve", case.number)) {
+                    (request_field())
+                    button name="back" value="1" { (say!("give-back")) }
+                }
+            }
+            @if frame.may("CaseworkService/ReassignInspection") && frame.status.cluster_version >= 3 {
+                details {
+                    summary.btn { (say!("reassign")) }
+                    form #reassign method="post" action=(format!("/case/{}/reassign", case.number)) {
+                        (request_field())
+                        label { span { (say!("reassign-to")) } input name="to" maxlength="64" pattern="[!-~]*" required[reserved.is_none()]; }
+                        @if reserved.is_some() { p.s.m { (say!("reassign-empty")) } }
+                        button { (say!("reassign-case")) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Without authentication, a case must be reserved under the name that will sign it. Asks for that name if it is not known.
+fn ask_for_name(frame: &Frame, uri: &Uri, sent: &Fields) -> Option<Response> {
+    if !frame.officer().is_empty() || !sent.get("officer").is_empty() {
+        return None;
+    }
+    let content = html! {
+        div.alone {
+            h1 { (say!("who-takes-it")) }
+            p.m { (say!("who-takes-it-why")) }
+            form.gap method="post" action=(uri.path()) {
+                (request_field())
+                input type="hidden" name="after" value=(sent.get("after"));
+                (frame.name_field())
+                button.go { (say!("take")) }
+            }
+        }
+    };
+    Some(frame.page(View::Queue, &say!("who-takes-it"), "", &content))
+}
+
+/// Reserves a case for `lasts_ms`, or with 0 gives it back.
+pub(crate) async fn set_reservation(
+    asking: &Asking,
+    context: Option<pb::RequestContext>,
+    inspection: u64,
+    lasts_ms: u64,
+) -> Result<(), Status> {
+    let request = pb::ReserveInspectionRequest {
+        context,
+        inspection,
+        lasts_ms,
+    };
+    asking.inspections().reserve_inspection(request).await.map(drop)
+}
+
+/// Takes a case and opens it, or gives it back.
+pub(crate) async fn reserve(
+    asking: Asking,
+    frame: Frame,
+    uri: Uri,
+    Path(inspection): Path<u64>,
+    Form(sent): Form<Vec<(String, String)>>,
+) -> Response {
+    let sent = Fields(sent);
+    let (lasts_ms, then) = match sent.get("back") {
+        "" => (RESERVED_MS, format!("/case/{inspection}")),
+        _ => (0, "/queue".to_owned()),
+    };
+    if let Some(page) = ask_for_name(&frame, &uri, &sent).filter(|_| lasts_ms > 0) {
+        return page;
+    }
+    let context = frame.context(sent.get("request"), sent.get("officer"));
+    match set_reservation(&asking, context, inspection, lasts_ms).await {
+        Ok(()) => Redirect::to(&then).into_response(),
+        Err(status) => refused(&status, "/queue"),
+    }
+}
+
+/// The cases that the reader can decide now, in the order of the queue.
+fn candidates<'a>(frame: &Frame, cases: &'a [pb::WaitingCase], after: u64) -> Vec<&'a pb::Inspection> {
+    let due = cases.iter().filter(|one| !awaits_examination(one));
+    due.filter_map(|one| one.inspection.as_ref())
+        .filter(|case| case.number != after && !has_ruled(frame, case))
+        .filter(|case| reservation(case, frame.now()).is_none_or(|reserved| frame.is_me(&reserved.by)))
+        .collect()
+}
+
+/// Takes the most urgent case that the reader can decide, and opens it.
+pub(crate) async fn next(asking: Asking, frame: Frame, uri: Uri, Form(sent): Form<Vec<(String, String)>>) -> Response {
+    let sent = Fields(sent);
+    if let Some(page) = ask_for_name(&frame, &uri, &sent) {
+        return page;
+    }
+    let request = pb::ListCasesRequest {
+        limit: 500,
+        ..pb::ListCasesRequest::default()
+    };
+    let cases = match asking.inspections().list_cases(request).await {
+        Ok(listed) => listed.into_inner().cases,
+        Err(status) => return refused(&status, "/queue"),
+    };
+    let mut free = candidates(&frame, &cases, sent.get("after").parse().unwrap_or(0));
+    free.retain(|case| frame.decides_at(&case.terminal));
+    for case in free.into_iter().take(ATTEMPTS) {
+        let open = Redirect::to(&format!("/case/{}", case.number)).into_response();
+        // Taking it again would shorten the hour of a reassignment.
+        if reservation(case, frame.now()).is_some() {
+            return open;
+        }
+        let context = frame.context(&format!("{}-{}", sent.get("request"), case.number), sent.get("officer"));
+        match set_reservation(&asking, context, case.number, RESERVED_MS).await {
+            Ok(()) => return open,
+            Err(status) if status.code() == Code::FailedPrecondition => {}
+            Err(status) => return refused(&status, "/queue"),
+        }
+    }
+    Redirect::to("/queue?next=none").into_response()
+}
+
+/// Gives a case to another officer, or returns it to the queue.
+pub(crate) async fn reassign(
+    asking: Asking,
+    frame: Frame,
+    Path(inspection): Path<u64>,
+    Form(sent): Form<Vec<(String, String)>>,
+) -> Response {
+    let sent = Fields(sent);
+    let to = match sent.get("to") {
+        // Pages show people without their prefix.
+        to if !to.is_empty() && !to.contains('/') && !frame.name.is_empty() => format!("person/{to}"),
+        to => to.to_owned(),
+    };
+    let request = pb::ReassignInspectionRequest {
+        context: frame.context(sent.get("request"), ""),
+        inspection,
+        to,
+    };
+    let back = format!("/case/{inspection}");
+    match asking.casework().reassign_inspection(request).await {
+        Ok(_) => Redirect::to(&back).into_response(),
+        Err(status) => refused(&status, &back),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_next_case_is_one_that_the_reader_can_decide_now() {
+        let waiting = |number, decide_by_ms, case: pb::Inspection| pb::WaitingCase {
+            inspection: Some(pb::Inspection { number, ..case }),
+            decide_by_ms,
+            ..pb::WaitingCase::default()
+        };
+        let reserved = |by: &str| pb::Inspection {
+            reservation: Some(pb::Reservation {
+                by: by.to_owned(),
+                ends_at_ms: 9,
+            }),
+            ..pb::Inspection::default()
+        };
+        let ruled = pb::Inspection {
+            awaited: Some(pb::Awaited {
+                by: vec!["person/ana".to_owned()],
+                ends_at_ms: 9,
+                ..pb::Awaited::default()
+            }),
+            ..pb::Inspection::default()
+        };
+        let referred = pb::Inspection {
+            channel: pb::Channel::Examination.into(),
+            ..pb::Inspection::default()
+        };
+        let cases = [
+            waiting(1, 5, pb::Inspection::default()),
+            waiting(2, 5, reserved("person/ben")),
+            waiting(3, 5, ruled),
+            waiting(4, 0, referred),
+            waiting(5, 5, reserved("person/ana")),
+            waiting(6, 5, pb::Inspection::default()),
+        ];
+        let free = candidates(&Frame::of("person/ana", &[]), &cases, 1);
+        assert_eq!(free.iter().map(|case| case.number).collect::<Vec<_>>(), [5, 6]);
+    }
+}
