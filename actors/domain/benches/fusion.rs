@@ -42,6 +42,7 @@ fn evidence(number: u32, modality: Modality, apart: bool) -> Evidence {
         }),
         digest: Digest::of(modality.as_str().as_bytes()),
         interpreter: "bench/1".to_owned(),
+        score: None,
         captured_at: NOW,
         findings: Vec::new(),
         steps: (0..steps)
@@ -92,6 +93,7 @@ fn inspection(apart: bool) -> Inspection {
         declarations: Vec::new(),
         attention: portcullis_domain::ruling::Attention::default(),
         second_look: None,
+        rollout: Default::default(),
         targeting: Default::default(),
     }
 }

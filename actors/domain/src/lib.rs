@@ -15,7 +15,7 @@
 //! | `base` | Identifiers, the canonical encoding, hashing, cluster versions, refusals and findings | [`codec`], [`finding`], [`id`], [`merkle`], [`text`], [`text_file`], [`version`] |
 //! | `freight` | Containers and their documents | [`equipment`], [`exchange`], [`manifest`], [`packed`] |
 //! | `sensing` | Lanes and their devices, raw readings, and the evidence derived from them | [`barrier`], [`evidence`], [`lane`], [`model`], [`reading`] |
-//! | `screening` | Policies, selection, fusion, drift, scheduling, inspections, rulings and retention | [`drift`], [`examination`], [`fusion`], [`inspection`], [`policy`], [`privacy`], [`retention`], [`ruling`], [`schedule`], [`search`], [`second_look`], [`selection`], [`targeting`] |
+//! | `screening` | Policies, selection, fusion, drift, scheduling, inspections, rulings and retention | [`drift`], [`examination`], [`fusion`], [`inspection`], [`policy`], [`privacy`], [`retention`], [`rollout`], [`ruling`], [`schedule`], [`search`], [`second_look`], [`selection`], [`targeting`] |
 //! | `cluster` | Nodes, actor placement, messages, readiness, alarms and drills | [`alarm`], [`drill`], [`message`], [`placement`], [`readiness`], [`roster`] |
 //! | `auth` | Identities, roles, accounts and sessions | [`access`], [`account`], [`session`] |
 //! | `log` | Commands, their outcomes, and the events of the decision log | [`command`], [`event`], [`outcome`], [`rebuilding`] |
@@ -49,7 +49,7 @@ pub use freight::{equipment, exchange, manifest, manifest::packed};
 pub use log::{command, event, outcome, rebuilding};
 pub use operations::{condition, keeping};
 pub use screening::{
-    drift, examination, fusion, inspection, policy, privacy, retention, ruling, schedule, search, second_look,
-    selection, targeting,
+    casework, drift, examination, fusion, inspection, policy, privacy, radiation_alarm, retention, rollout, ruling,
+    schedule, search, second_look, selection, targeting,
 };
 pub use sensing::{barrier, evidence, lane, model, reading};

@@ -78,6 +78,7 @@ mutants! {
     DrawsAgain "draws-again" "P15" "A container that is withdrawn and announced again gets a new draw and loses its selection.";
     SelectionLowered "selection-lowered" "P15" "Reselection after an amendment drops earlier controls.";
     HoldOverlooked "hold-overlooked" "P15" "A container on hold can be released.";
+    CanaryLowersNuclear "canary-lowers-nuclear" "P8" "A canary decides about a container that the active policy holds as nuclear.";
     OneOfficerIsEnough "one-officer-is-enough" "P15" "The officer who requested a four-eyes action can approve it.";
 }
 

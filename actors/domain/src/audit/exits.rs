@@ -1,10 +1,10 @@
 //! Who may leave the port.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Seen;
 use crate::base::finding::is_exercise;
-use crate::base::id::InspectionNo;
+use crate::base::id::{InspectionNo, LaneId};
 use crate::log::event::{Event, Leaf};
 use crate::screening::inspection::{Ruling, Stage};
 use crate::screening::policy::Tier;
@@ -16,10 +16,33 @@ pub(super) struct Exits {
     seized: BTreeSet<InspectionNo>,
     /// They end whatever was decided: there is nothing that could leave.
     exercises: BTreeSet<InspectionNo>,
+    /// Whether each lane is observe-only, as far as that was seen.
+    observing: BTreeMap<LaneId, bool>,
+    /// The lane of each pass under way.
+    passes: BTreeMap<InspectionNo, LaneId>,
 }
 
 impl Exits {
+    /// Only an observe-only lane may replace a conclusion by a proposal.
+    fn follow_modes(&mut self, leaf: &Leaf, seen: Seen, found: &mut impl FnMut(String)) {
+        match &leaf.event {
+            Event::LaneModeSet { lane, observe_only, .. } => drop(self.observing.insert(*lane, *observe_only)),
+            Event::LaneRemoved { lane } => drop(self.observing.insert(*lane, false)),
+            Event::PassStarted { inspection, lane, .. } => drop(self.passes.insert(*inspection, *lane)),
+            Event::Concluded { inspection, .. } => drop(self.passes.remove(inspection)),
+            Event::Observed { inspection, .. } => {
+                if let Some(lane) = self.passes.remove(inspection)
+                    && !self.observing.get(&lane).copied().unwrap_or(!seen.is_all())
+                {
+                    found(format!("{inspection} is only observed on {lane}, which enforces"));
+                }
+            }
+            _ => {}
+        }
+    }
+
     pub(super) fn follow(&mut self, leaf: &Leaf, seen: Seen, found: &mut impl FnMut(String)) {
+        self.follow_modes(leaf, seen, found);
         match &leaf.event {
             Event::Announced {
                 inspection, findings, ..
@@ -31,6 +54,7 @@ impl Exits {
             } if verdict.tier == Tier::Release => {
                 self.free.insert(*inspection);
             }
+            Event::Observed { inspection, .. } => drop(self.free.insert(*inspection)),
             Event::Adjudicated {
                 inspection,
                 ruling: ruling @ (Ruling::Release | Ruling::Seize),
@@ -54,7 +78,7 @@ impl Exits {
             } => {
                 self.seized.remove(inspection);
                 match stage {
-                    Stage::Released => self.free.insert(*inspection),
+                    Stage::Released | Stage::Observed => self.free.insert(*inspection),
                     _ => self.free.remove(inspection),
                 };
             }

@@ -91,7 +91,7 @@ impl Lanes {
                 }
                 self.leave(*inspection);
             }
-            Event::Concluded { inspection, .. } | Event::SecondLookGranted { inspection, .. } => {
+            Event::Concluded { inspection, .. } | Event::Observed { inspection, .. } | Event::SecondLookGranted { inspection, .. } => {
                 self.leave(*inspection)
             }
             Event::NodeUp { aborted, .. } | Event::NodeDown { aborted, .. } | Event::Placed { aborted, .. } => {

@@ -31,7 +31,7 @@ pub enum Promise {
     OneLane,
     /// P5: an actor that has lost its placement changes nothing.
     Fenced,
-    /// P7: nothing leaves that is not released or seized.
+    /// P7: nothing leaves that is not released, seized, or observed on an observe-only lane.
     LeavesFree,
     /// P15: nobody alone takes a container out of a selection, redraws it or lifts its hold.
     SelectionStands,
@@ -92,7 +92,7 @@ impl Audit {
             let what = format!("entry {entry}: {what}");
             self.breaches.push(Breach { promise, what });
         };
-        if let Event::Concluded { inspection, .. } = &leaf.event
+        if let Event::Concluded { inspection, .. } | Event::Observed { inspection, .. } = &leaf.event
             && let Some(before) = self.concluded.insert(*inspection, entry)
         {
             found(

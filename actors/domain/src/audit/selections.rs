@@ -100,6 +100,13 @@ impl Selections {
                     .entry(*inspection)
                     .and_modify(|visit| visit.examination_due = false);
             }
+            // It may leave, so the same controls must be complete as for a release.
+            Event::Observed {
+                inspection, equipment, ..
+            } => {
+                self.visit(*inspection).concluded = true;
+                released = Some((inspection, equipment));
+            }
             Event::Concluded {
                 inspection,
                 equipment,

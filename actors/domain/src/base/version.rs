@@ -89,6 +89,8 @@ rules! {
     V3 RemovalsAreAuthorized "A seized container that leaves without an authorized removal raises an alarm.",
     V3 ReferencesHaveTags "A declaration's reference with a declarant's tag matches the same reference without one.",
     V3 ContainersAreSelected "A policy, rules, watch lists and holds choose the controls of each container, and examinations are recorded.",
+    V3 RadiationRaisesAlarm "A container that the radiation portal stops raises an alarm.",
+    V3 PoliciesAreRolledOut "Lanes can be observe-only, a candidate policy runs in shadow or as a canary, and a port sets checkpoints for it.",
     V3 PersonalDataIsErasable "Commands hold commitments to names, and the ledger keeps no name.",
 }
 

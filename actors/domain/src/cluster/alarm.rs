@@ -47,7 +47,26 @@ pub enum AlarmKey {
     Draw,
     /// A watch list is older than its maximum age, or unreadable.
     List(ListName),
+    /// A canary was rolled back, or the checkpoints for new policies were lowered.
+    Rollout(RolloutAlarm),
+    /// A lane of a port in service was made observe-only.
+    Observing(LaneId),
+    /// A node cannot use an external algorithm that a policy names.
+    Algorithm(NodeId),
+    /// The radiation portal has stopped a container.
+    Radiation(EquipmentId),
 }
+
+/// What happened in a rollout.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum RolloutAlarm {
+    /// A canary was rolled back.
+    Canary,
+    /// The checkpoints were lowered.
+    Checkpoints,
+}
+
+canonical!(enum RolloutAlarm { 1 => Canary, 2 => Checkpoints });
 
 /// What security monitoring looks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -83,6 +102,8 @@ canonical!(enum AlarmKey {
     1 => Exit(equipment), 2 => Drift(chart), 3 => Node(node), 4 => Clock(node), 5 => Disk(node), 6 => Lane(lane),
     7 => Alone(equipment), 8 => Lost(readings), 9 => Archive(node), 10 => Security(threat),
     11 => Draw,
+    13 => Rollout(what), 14 => Observing(lane), 15 => Algorithm(node),
+    16 => Radiation(equipment),
     12 => List(name)
 });
 
@@ -102,6 +123,10 @@ impl AlarmKey {
             Self::Security(_) => "security",
             Self::Draw => "draw",
             Self::List(_) => "list",
+            Self::Rollout(_) => "rollout",
+            Self::Observing(_) => "observe",
+            Self::Algorithm(_) => "algorithm",
+            Self::Radiation(_) => "radiation",
         }
     }
 
@@ -109,6 +134,7 @@ impl AlarmKey {
     pub fn since(&self) -> Version {
         match self {
             Self::Lost(_) | Self::Archive(_) | Self::Security(_) | Self::Draw | Self::List(_) => Version::V3,
+            Self::Rollout(_) | Self::Observing(_) | Self::Algorithm(_) | Self::Radiation(_) => Version::V3,
             _ => Version::V2,
         }
     }
@@ -118,14 +144,16 @@ impl fmt::Display for AlarmKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:", self.kind())?;
         match self {
-            Self::Exit(equipment) | Self::Alone(equipment) => write!(f, "{equipment}"),
+            Self::Exit(equipment) | Self::Alone(equipment) | Self::Radiation(equipment) => write!(f, "{equipment}"),
             Self::Drift(chart) => write!(f, "{chart}"),
-            Self::Node(node) | Self::Clock(node) | Self::Disk(node) | Self::Archive(node) => write!(f, "{}", node.0),
+            Self::Node(node) | Self::Clock(node) | Self::Disk(node) | Self::Archive(node) | Self::Algorithm(node) => write!(f, "{}", node.0),
             Self::Lost(readings) => write!(f, "{readings}"),
             Self::Security(threat) => f.write_str(threat.as_str()),
             Self::Draw => f.write_str("changed"),
             Self::List(name) => write!(f, "{name}"),
-            Self::Lane(lane) => write!(f, "{}", lane.0),
+            Self::Lane(lane) | Self::Observing(lane) => write!(f, "{}", lane.0),
+            Self::Rollout(RolloutAlarm::Canary) => f.write_str("canary"),
+            Self::Rollout(RolloutAlarm::Checkpoints) => f.write_str("checkpoints"),
         }
     }
 }
@@ -136,12 +164,14 @@ impl FromStr for AlarmKey {
     fn from_str(text: &str) -> Result<Self, InvalidId> {
         let invalid = || {
             let why = "expected exit:<container>, alone:<container>, drift:<chart>, node:<id>, clock:<id>, disk:<id>, archive:<id>, \
-                       lane:<id>, lost:<count>, security:<kind>, list:<name> or draw:changed";
+                       lane:<id>, lost:<count>, security:<kind>, list:<name>, algorithm:<id>, observe:<lane>, rollout:canary, \
+                       rollout:checkpoints, radiation:<container> or draw:changed";
             InvalidId::new("alarm", text, why)
         };
         match text.split_once(':') {
             Some(("exit", equipment)) => EquipmentId::new(equipment).map(Self::Exit),
             Some(("alone", equipment)) => EquipmentId::new(equipment).map(Self::Alone),
+            Some(("radiation", equipment)) => EquipmentId::new(equipment).map(Self::Radiation),
             Some(("drift", chart)) => chart.parse().map(Self::Drift),
             Some(("node", node)) => node.parse().map(Self::Node),
             Some(("clock", node)) => node.parse().map(Self::Clock),
@@ -150,6 +180,10 @@ impl FromStr for AlarmKey {
             Some(("archive", node)) => node.parse().map(Self::Archive),
             Some(("lost", readings)) => readings.parse().map(Self::Lost).map_err(|_| invalid()),
             Some(("draw", "changed")) => Ok(Self::Draw),
+            Some(("algorithm", node)) => node.parse().map(Self::Algorithm),
+            Some(("observe", lane)) => lane.parse().map(Self::Observing),
+            Some(("rollout", "canary")) => Ok(Self::Rollout(RolloutAlarm::Canary)),
+            Some(("rollout", "checkpoints")) => Ok(Self::Rollout(RolloutAlarm::Checkpoints)),
             Some(("list", name)) => name.parse().map(Self::List),
             Some(("security", kind)) => {
                 let threat = Threat::ALL.into_iter().find(|threat| threat.as_str() == kind);
@@ -283,7 +317,7 @@ impl Alarms {
             match known.returned_at.is_some()
                 || matches!(
                     key,
-                    AlarmKey::Exit(_) | AlarmKey::Alone(_) | AlarmKey::Security(_) | AlarmKey::Draw
+                    AlarmKey::Exit(_) | AlarmKey::Alone(_) | AlarmKey::Radiation(_) | AlarmKey::Security(_) | AlarmKey::Draw | AlarmKey::Rollout(_) | AlarmKey::Observing(_)
                 ) {
                 true => drop(self.0.remove(key)),
                 false => known.acknowledged = Some(response),
@@ -303,7 +337,7 @@ impl Alarms {
         let of_nodes = |key: &AlarmKey| {
             matches!(
                 key,
-                AlarmKey::Node(_) | AlarmKey::Clock(_) | AlarmKey::Disk(_) | AlarmKey::Archive(_)
+                AlarmKey::Node(_) | AlarmKey::Clock(_) | AlarmKey::Disk(_) | AlarmKey::Archive(_) | AlarmKey::Algorithm(_)
             )
         };
         self.0 = std::mem::take(&mut self.0)

@@ -73,6 +73,9 @@ impl Ledger {
                 TargetingCommand::Refer { inspection, .. }
                 | TargetingCommand::RecordExamination { inspection, .. }
                 | TargetingCommand::AddPhoto { inspection, .. }
+                | TargetingCommand::AddNote { inspection, .. }
+                | TargetingCommand::RetractNote { inspection, .. }
+                | TargetingCommand::Reassign { inspection, .. }
                 | TargetingCommand::Approve {
                     action: Action::Waive { inspection } | Action::ReverseSeizure { inspection },
                     ..

@@ -346,7 +346,16 @@ impl Ledger {
                 "a lane records what its devices read",
             ));
         };
-        if lane.spec.device(&range.device).map(|device| device.kind) != Some(DeviceKind::Sensor(one.modality)) {
+        let is_source = |kind: DeviceKind| match (kind, one.modality) {
+            // An external algorithm names the readings of the imager. The policy may have changed since the pass began.
+            (DeviceKind::Sensor(Modality::Radiography | Modality::RadiographyAbove), Modality::Custom(_)) => true,
+            _ => kind == DeviceKind::Sensor(one.modality),
+        };
+        if !lane
+            .spec
+            .device(&range.device)
+            .is_some_and(|device| is_source(device.kind))
+        {
             return Err(Refusal::new(
                 RefusalReason::InvalidArgument,
                 "evidence.readings.device",
@@ -355,12 +364,15 @@ impl Ledger {
         }
         let used = self.devices.get(&range.device);
         let replayed = used.is_some_and(|mark| (range.boot, range.first) <= (mark.boot, mark.sequence));
-        let twice = before.iter().any(|other| {
-            other
-                .readings
-                .as_ref()
-                .is_some_and(|other| other.device == range.device)
-        });
+        let twice = before
+            .iter()
+            .filter(|other| other.modality == one.modality)
+            .any(|other| {
+                other
+                    .readings
+                    .as_ref()
+                    .is_some_and(|other| other.device == range.device)
+            });
         if replayed || twice {
             return Err(Refusal::new(
                 RefusalReason::ReadingReplayed,
@@ -399,6 +411,8 @@ impl Ledger {
         verdict: &Verdict,
     ) -> Result<Decision, Refusal> {
         let (case, active, policy) = self.judgeable(key, no)?;
+        let (active, policy) = self.deciding_policy(case).unwrap_or((active, policy));
+        let case = &*case.as_judged_by(active);
         let exhausted = case.stage == Stage::Queued && case.passes.0 >= policy.passes_max;
         let scanned = matches!(case.stage, Stage::InPass { .. }) && case.pass_complete;
         let again = mutant!(ConcludedTwice, case.stage == Stage::UnderReview, false);
@@ -422,6 +436,15 @@ impl Ledger {
                 "inspection",
                 format!("{no} has to be looked at again first, by {}", again.with.instrument()),
             ));
+        }
+        if self.only_observes(case) {
+            return Decision::event(Event::Observed {
+                inspection: no,
+                equipment: case.equipment.clone(),
+                policy: active,
+                evidence: recorded,
+                verdict: recomputed,
+            });
         }
         Decision::event(Event::Concluded {
             inspection: no,

@@ -179,6 +179,14 @@ impl Cases {
         self.take_besides(from, |case| &mut case.targeting)
     }
 
+    pub(super) fn put_rollout(&self, out: &mut Vec<u8>) {
+        self.put_besides(out, |case| &case.rollout);
+    }
+
+    pub(super) fn take_rollout(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
+        self.take_besides(from, |case| &mut case.rollout)
+    }
+
     fn put_besides<T: Canonical + Default + PartialEq>(&self, out: &mut Vec<u8>, part: fn(&Inspection) -> &T) {
         let some: Vec<_> = self
             .from(InspectionNo(0))

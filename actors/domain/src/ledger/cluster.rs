@@ -78,6 +78,13 @@ impl Ledger {
                 replaces,
             } => self.set_draw_key(*public, *secret, *replaces),
             ClusterCommand::ExpirePersonalData { records } => self.erase(records.clone(), String::new()),
+            ClusterCommand::CompareShadow { run, comparisons } => self.compare_shadow(*run, comparisons),
+            ClusterCommand::AssessCanary {
+                run,
+                inspection,
+                pass,
+                evidence,
+            } => self.assess(*run, *inspection, *pass, evidence),
             ClusterCommand::SetZone { node, zone } => self.set_zone(*node, zone),
             ClusterCommand::DeleteReadings {
                 fate,

@@ -33,9 +33,14 @@ impl Ledger {
             return Vec::new();
         }
         let policy = self.policy.and_then(|digest| self.policies.get(&digest));
-        let (Some(watch), Some(case)) = (policy.and_then(|policy| policy.watch.as_ref()), self.cases.get(no)) else {
+        let watch = policy.and_then(|policy| policy.watch.as_ref());
+        let (Some(policy), Some(watch), Some(case)) = (policy, watch, self.cases.get(no)) else {
             return Vec::new();
         };
+        // The references describe the active policy, whatever a canary concludes.
+        let assessed = case.rollout.assessment.is_some();
+        let own = assessed.then(|| (case.evidence_set(), self.verdict_of(case, policy)));
+        let (evidence, verdict) = own.as_ref().map_or((evidence, verdict), |own| (&own.0[..], &own.1));
         // A container that is held only because it was drawn says nothing about the share that the evidence holds.
         let by_evidence = case.targeting.selection.is_some() || case.targeting.hold.is_some();
         let by_evidence = by_evidence.then(|| verdict.without_outstanding());
@@ -47,7 +52,7 @@ impl Ledger {
             evidence: &case.evidence_at(evidence),
             verdict,
         };
-        self.charts.observe(watch, &observed)
+        self.charts.observe_with(watch, &policy.sensor_kinds, &observed)
     }
 
     /// Charts are kept for devices that some lane has, so that there are never more of them than devices.

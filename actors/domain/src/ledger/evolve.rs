@@ -233,7 +233,14 @@ impl Ledger {
                 ref evidence,
                 ref verdict,
                 ..
+            }
+            | Event::Observed {
+                inspection,
+                ref evidence,
+                ref verdict,
+                ..
             } => {
+                self.note_unassessed(inspection);
                 raised = self.watch_for_drift(spot, inspection, evidence, verdict);
                 self.leave_lane(spot, inspection);
                 self.follow(spot, inspection, &actor, event);
@@ -307,6 +314,7 @@ impl Ledger {
                     AlarmKey::Clock(node),
                     AlarmKey::Disk(node),
                     AlarmKey::Archive(node),
+                    AlarmKey::Algorithm(node),
                 ] {
                     self.alarms.forget(&key);
                 }
@@ -352,6 +360,7 @@ impl Ledger {
             }
             Event::LaneRemoved { lane } => {
                 self.switched.remove(&lane);
+                self.rollout.observing.remove(&lane);
                 if let Some(known) = self.lanes.remove(&lane) {
                     for device in &known.spec.devices {
                         self.devices.remove(&device.id);
@@ -447,11 +456,24 @@ impl Ledger {
             | Event::ApprovalRequested { .. }
             | Event::Approved { .. }
             | Event::ExaminationRecorded { .. }
+            | Event::NoteAdded { .. }
+            | Event::NoteRetracted { .. }
+            | Event::Reassigned { .. }
+            | Event::SafetyInstructionSet { .. }
             | Event::PhotoAdded { .. }
             | Event::DrawKeySet { .. }
             | Event::PersonalDataErased { .. }
             | Event::LegalHoldSet { .. }
             | Event::PrivacyRetentionSet { .. } => self.evolve_targeting(spot, &actor, event),
+            Event::LaneModeSet { .. }
+            | Event::PolicyProposed { .. }
+            | Event::PolicyApproved { .. }
+            | Event::RolloutStarted { .. }
+            | Event::RolloutStopped { .. }
+            | Event::ShadowCompared { .. }
+            | Event::CanaryAssessed { .. }
+            | Event::CanaryRolledBack { .. }
+            | Event::RolloutRequirementsSet { .. } => self.evolve_rollout(spot, actor, event),
             Event::DrillMarked { .. } => {}
             Event::ReadingsDeleted { fate, until, .. } => {
                 self.swept.insert(fate, until);
@@ -461,7 +483,14 @@ impl Ledger {
     }
 
     pub(super) fn follow(&mut self, spot: Spot, no: InspectionNo, by: &Actor, event: Event) {
+        let measured = matches!(event, Event::Concluded { .. } | Event::Observed { .. } | Event::EvidenceAfterConclusion { .. });
+        let ruled = matches!(event, Event::Adjudicated { .. } | Event::Ruled { .. });
         self.cases.change(no, |case| case.follow(spot, by, event));
+        if measured {
+            self.raise_radiation_alarm(spot, no);
+        } else if ruled {
+            self.settle_radiation_alarm(no);
+        }
     }
 
     /// What is closed is in the decision log alone: nothing may stay here that grows with every visit.

@@ -64,13 +64,13 @@ impl Departures {
 }
 
 /// Whether a container may leave. What customs has taken leaves with customs, and its number is free for another visit then. An
-/// exercise ends when it has served: there is nothing that could leave.
+/// exercise ends when it has served: there is nothing that could leave. An observed container leaves by the port's other process.
 fn is_free(case: &Inspection) -> bool {
     mutant!(
         LeavesUnreleased,
         true,
         match case.stage {
-            Stage::Released | Stage::Seized => true,
+            Stage::Released | Stage::Observed | Stage::Seized => true,
             Stage::UnderReview | Stage::Held => case.is_simulated(),
             _ => false,
         }

@@ -114,7 +114,7 @@ impl Ledger {
             ExternalBody::AddModel(model) => self.add_model(&model),
             ExternalBody::AddPolicy(policy) => self.add_policy(policy),
             ExternalBody::ActivatePolicy { policy } => self.activate_policy(policy),
-            ExternalBody::AdoptPolicy { policy, reason } => self.adopt_policy(policy, reason),
+            ExternalBody::AdoptPolicy { policy, reason } => self.adopt_policy(principal, policy, reason),
             ExternalBody::AddNode {
                 wanted,
                 above,
@@ -146,6 +146,7 @@ impl Ledger {
             ExternalBody::SetCopies { copies, reason } => self.set_copies(copies, reason),
             ExternalBody::MarkDrill { mark } => self.mark_drill(mark),
             ExternalBody::Targeting(command) => self.decide_targeting(principal, command),
+            ExternalBody::Rollout(command) => self.decide_rollout(principal, command),
         }
     }
 

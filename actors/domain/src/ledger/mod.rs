@@ -26,6 +26,7 @@ mod four_eyes;
 mod leaves;
 mod policies;
 mod retention;
+mod rollout;
 mod roster;
 mod rulings;
 mod second_looks;
@@ -53,6 +54,7 @@ pub use crate::sensing::device_mark::DeviceMark;
 pub use access::Scope;
 pub use leaves::Leaves;
 pub use policies::Activation;
+pub use rollout::{COMPARISONS_MAX, Candidate, Checkpoint, Ending, Rollout, Run};
 pub use state::Ledger;
 pub use targeting::{CARRIED_MS, HOLDS_MAX};
 pub use upgrade::Behind;
@@ -75,7 +77,7 @@ pub struct Application {
     pub outcome: Outcome,
     /// For the decision log, if anything changed.
     pub entry: Option<LogEntry>,
-    /// For the decision log, right after it: the drift alarms that it raised.
+    /// For the decision log, right after it: the drift alarms that it raised, or the rollback of a canary.
     pub alarms: Vec<LogEntry>,
 }
 
@@ -293,7 +295,10 @@ impl Ledger {
             ));
         }
         for alarm in self.evolve(entry, leaf) {
-            self.raise(alarm, leaves);
+            self.append(Event::DriftAlarmed { alarm }, leaves);
+        }
+        if let Some(rollback) = self.rollback_due() {
+            self.append(rollback, leaves);
         }
         Outcome::Applied(Applied {
             number: self.number,
@@ -302,12 +307,13 @@ impl Ledger {
         })
     }
 
-    fn raise(&mut self, alarm: DriftAlarm, leaves: &mut Leaves) {
+    /// Logs a consequence of the last event, under the same command number.
+    fn append(&mut self, event: Event, leaves: &mut Leaves) {
         let leaf = Leaf {
             number: self.number,
             at: self.now,
             actor: Actor::Cluster,
-            event: Event::DriftAlarmed { alarm },
+            event,
         };
         let entry = leaves.next();
         leaves.push(&leaf);

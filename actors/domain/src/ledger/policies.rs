@@ -1,6 +1,6 @@
 //! Policies and the models that they name: what is on the shelf, which one is active since when and through whom, and which one may become active.
 //!
-//! An inspection is judged by the policy that is active when its conclusion is applied. A conclusion that was proposed under
+//! An inspection is judged by the policy that is active when its conclusion is applied, unless a canary takes it. A conclusion that was proposed under
 //! another one is refused, and the engine judges again.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::{Decision, Ledger};
 use crate::base::codec::canonical;
-use crate::base::id::{Digest, EntryNo, TerminalId, Timestamp};
+use crate::base::id::{Digest, EntryNo, Principal, TerminalId, Timestamp};
 use crate::base::version::Rule;
 use crate::freight::manifest::TEXT_MAX;
 use crate::log::course::Spot;
@@ -129,7 +129,12 @@ impl Ledger {
         Decision::event(Event::PolicyActivated { policy: digest })
     }
 
-    pub(super) fn adopt_policy(&self, policy: Arc<Policy>, reason: String) -> Result<Decision, Refusal> {
+    pub(super) fn adopt_policy(
+        &self,
+        by: &Principal,
+        policy: Arc<Policy>,
+        reason: String,
+    ) -> Result<Decision, Refusal> {
         policy.check().map_err(invalid)?;
         if reason.len() > TEXT_MAX {
             return Err(Refusal::new(
@@ -143,17 +148,18 @@ impl Ledger {
         }
         self.check_lanes_can(&policy)?;
         self.check_models(&policy)?;
+        self.check_checkpoints(by, &policy)?;
         Decision::event(Event::PolicyAdopted { policy, reason })
     }
 
     /// A container is called up only to a lane that has every sensor its policy requires. So a policy under which no
     /// scheduled lane of a terminal could take a container would make it wait for ever.
-    fn check_lanes_can(&self, policy: &Policy) -> Result<(), Refusal> {
+    pub(super) fn check_lanes_can(&self, policy: &Policy) -> Result<(), Refusal> {
         let always = policy
             .required
             .iter()
             .filter(|one| !matches!(one.scope, Scope::Commodity(_)));
-        let always: BTreeSet<Modality> = always.map(|one| one.modality).collect();
+        let always: BTreeSet<Modality> = always.map(|one| policy.sensor_for(one.modality)).collect();
         if policy.selection.as_ref().is_some_and(|one| !one.passive.is_empty()) {
             self.check_sensors(policy, &[], "policy.selection.passive")?;
         }
@@ -166,8 +172,9 @@ impl Ledger {
                 Err(Refusal::new(RefusalReason::LaneUnable, field, detail))
             };
             for (at, one) in policy.required.iter().enumerate() {
-                if !can(&BTreeSet::from([one.modality])) {
-                    return unable(format!("policy.required[{at}]"), one.modality.to_string());
+                let sensor = policy.sensor_for(one.modality);
+                if !can(&BTreeSet::from([sensor])) {
+                    return unable(format!("policy.required[{at}]"), sensor.to_string());
                 }
             }
             if !can(&always) {
@@ -175,7 +182,7 @@ impl Ledger {
             }
             for (at, one) in policy.required.iter().enumerate() {
                 let mut together = always.clone();
-                if together.insert(one.modality) && !can(&together) {
+                if together.insert(policy.sensor_for(one.modality)) && !can(&together) {
                     return unable(
                         format!("policy.required[{at}]"),
                         format!("{} together with {}", one.modality, words(&always)),
@@ -197,7 +204,7 @@ impl Ledger {
             .map(|one| &one.modality)
             .chain(passive)
             .chain(further)
-            .copied()
+            .map(|modality| policy.sensor_for(*modality))
             .collect();
         let mut equipped = self.equipped();
         // A terminal without scheduled lanes has only those that containers drive up to.
@@ -245,12 +252,14 @@ impl Ledger {
         // What was counted was compared with what another policy expects.
         self.charts.reset_all();
         self.forget_settled_drift();
-        self.activations.insert(policy, Activation::at(spot, by, reason));
+        let activation = Activation::at(spot, by, reason);
+        self.end_rollout(policy, &activation);
+        self.activations.insert(policy, activation);
     }
 }
 
 fn words(modalities: &BTreeSet<Modality>) -> String {
-    let words: Vec<_> = modalities.iter().map(|modality| modality.as_str()).collect();
+    let words: Vec<_> = modalities.iter().map(Modality::name).collect();
     words.join(", ")
 }
 

@@ -111,7 +111,7 @@ impl Ledger {
         let allowed = match inspection.stage {
             Stage::UnderReview => matches!(ruling, Ruling::Release | Ruling::Hold),
             Stage::Held => matches!(ruling, Ruling::Release | Ruling::Seize),
-            Stage::Released => ruling == Ruling::Hold && may_be_held_again,
+            Stage::Released | Stage::Observed => ruling == Ruling::Hold && may_be_held_again,
             _ => false,
         };
         if allowed {

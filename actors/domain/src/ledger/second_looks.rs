@@ -14,7 +14,9 @@ impl Ledger {
     /// With what a container whose pass is complete has to be looked at again before this verdict may become its conclusion; none if
     /// it was looked at again, if the policy wants none, or if no open lane of its terminal has what it takes.
     pub fn second_look_due(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Option<LookAgain> {
-        if case.second_look.is_some() || !matches!(case.stage, Stage::InPass { .. }) {
+        // A canary assesses a container after its last pass, and an observe-only lane sends it nowhere.
+        let last_pass = case.rollout.assessment.is_some() || self.only_observes(case);
+        if last_pass || case.second_look.is_some() || !matches!(case.stage, Stage::InPass { .. }) {
             return None;
         }
         let evidence = case.evidence_at(&case.evidence_set());
@@ -35,6 +37,7 @@ impl Ledger {
     fn can_look_again(&self, case: &Inspection, with: Modality) -> bool {
         self.lanes.values().any(|lane| {
             lane.open
+                && !self.is_observe_only(lane.spec.id)
                 && lane.spec.scheduled
                 && lane.spec.terminal == case.terminal
                 && lane.spec.modalities().contains(&with)

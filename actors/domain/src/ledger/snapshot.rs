@@ -6,6 +6,7 @@ use imbl::OrdMap;
 use super::Ledger;
 use super::exits::Departures;
 use super::four_eyes::Origins;
+use super::rollout::Rollout;
 use super::targeting::Targets;
 use crate::auth::session::Sessions;
 use crate::base::codec::{Canonical, CodecError, Reader};
@@ -106,6 +107,10 @@ impl Canonical for Ledger {
             self.cases.put_targeting(out);
             self.targets.put(out);
         }
+        if self.holds(Rule::PoliciesAreRolledOut) {
+            self.cases.put_rollout(out);
+            self.rollout.put(out);
+        }
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -167,6 +172,7 @@ impl Canonical for Ledger {
             zones: OrdMap::new(),
             copies: None,
             targets: Targets::default(),
+            rollout: Rollout::default(),
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
             let why = format!("a snapshot of version {} does not have this format", ledger.version);
@@ -221,6 +227,10 @@ impl Canonical for Ledger {
         if ledger.holds(Rule::ContainersAreSelected) {
             ledger.cases.take_targeting(from)?;
             ledger.targets = Canonical::take(from)?;
+        }
+        if ledger.holds(Rule::PoliciesAreRolledOut) {
+            ledger.cases.take_rollout(from)?;
+            ledger.rollout = Canonical::take(from)?;
         }
         ledger.find_staying();
         Ok(ledger)

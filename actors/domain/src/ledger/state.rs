@@ -10,6 +10,7 @@ use super::cases::Cases;
 use super::exits::Departures;
 use super::four_eyes::Origins;
 use super::policies::Activation;
+use super::rollout::Rollout;
 use super::targeting::Targets;
 use crate::auth::access::{Grant, Name};
 use crate::auth::session::Sessions;
@@ -91,6 +92,7 @@ pub struct Ledger {
     /// None until a port has set it.
     pub(super) copies: Option<u8>,
     pub(super) targets: Targets,
+    pub(super) rollout: Rollout,
 }
 
 impl Ledger {

@@ -1,6 +1,7 @@
 //! The ledger's state for targeting, and how it is read.
 
 mod approvals;
+mod casework;
 mod evolve;
 mod examinations;
 mod privacy;
@@ -45,10 +46,12 @@ pub(super) struct Targets {
     withdrawals: Vector<(Timestamp, EquipmentId)>,
     legal_holds: OrdMap<InspectionNo, EntryNo>,
     retention: PrivacyRetention,
+    safety_instruction: String,
 }
 
 canonical!(struct Targets {
-    rules, lists, holds, requests, key, section, budget, today, earlier_day, carried, withdrawals, legal_holds, retention
+    rules, lists, holds, requests, key, section, budget, today, earlier_day, carried, withdrawals, legal_holds, retention,
+    safety_instruction
 });
 
 /// The selection of a withdrawn announcement, which the next announcement of the container inherits.
@@ -147,6 +150,10 @@ impl Ledger {
                 reason,
             } => self.set_legal_hold(inspection, held, reason),
             T::SetPrivacyRetention { retention, reason } => self.set_privacy_retention(retention, reason),
+            T::AddNote { inspection, text, mark } => self.add_note(inspection, text, mark),
+            T::RetractNote { inspection, note } => self.retract_note(by, inspection, note),
+            T::Reassign { inspection, to } => self.reassign(by, inspection, to),
+            T::SetSafetyInstruction(text) => self.set_safety_instruction(text),
         }
     }
 

@@ -4,6 +4,7 @@ mod actor;
 mod cluster;
 mod compatibility;
 mod external;
+mod rollout;
 mod targeting;
 
 use crate::base::codec::canonical;
@@ -12,6 +13,7 @@ use crate::base::id::Timestamp;
 pub use actor::{AbortCause, ActorBody, ActorCommand};
 pub use cluster::ClusterCommand;
 pub use external::{ExternalBody, ExternalCommand};
+pub use rollout::RolloutCommand;
 pub use targeting::{Summary, TargetingCommand};
 
 /// One command, stamped by the leader.

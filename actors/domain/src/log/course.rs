@@ -6,14 +6,17 @@ mod targeting;
 use std::sync::Arc;
 
 use crate::base::finding::{Finding, FindingCode};
-use crate::base::id::{CommandNo, EntryNo, Epoch, InspectionNo, PassNo, SourceId, Timestamp};
+use crate::base::id::{CommandNo, Digest, EntryNo, Epoch, InspectionNo, PassNo, SourceId, Timestamp};
 use crate::freight::declarations::together;
 use crate::freight::manifest::Announcement;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::log::command::AbortCause;
 use crate::log::event::{Actor, Amendment, Event};
+use crate::screening::casework::Note;
+use crate::screening::fusion::Verdict;
 use crate::screening::inspection::{Adjudication, Conclusion, Inspection, RecordedEvidence, Ruling, Stage};
 use crate::screening::policy::Tier;
+use crate::screening::rollout::{Assessment, CaseRollout};
 use crate::screening::ruling::{Attention, Awaited, Reservation};
 use crate::screening::second_look::SecondLook;
 use crate::screening::selection::Targeting;
@@ -64,6 +67,7 @@ impl Inspection {
             attention: Attention::default(),
             second_look: None,
             targeting: Targeting::default(),
+            rollout: CaseRollout::default(),
         }
     }
 
@@ -73,6 +77,7 @@ impl Inspection {
         self.stage = Stage::Queued;
         self.pass_epoch = Epoch::NONE;
         self.pass_complete = false;
+        self.rollout.assessment = None;
     }
 
     /// Takes in an event that is about this inspection alone; others change nothing but the version.
@@ -181,13 +186,26 @@ impl Inspection {
                     Tier::Review => Stage::UnderReview,
                     Tier::Exam => Stage::Held,
                 };
-                self.targeting.note_conclusion();
-                self.conclusion = Some(Arc::new(Conclusion {
-                    verdict,
+                self.conclude(spot, policy, evidence, verdict);
+            }
+            Event::Observed {
+                policy,
+                evidence,
+                verdict,
+                ..
+            } => {
+                (self.stage, self.rollout.observed) = (Stage::Observed, true);
+                self.conclude(spot, policy, evidence, verdict);
+            }
+            Event::CanaryAssessed {
+                run, policy, evidence, ..
+            } => {
+                self.rollout.assessment = Some(Arc::new(Assessment {
+                    run,
                     policy,
-                    evidence,
-                    at: spot.at,
                     entry: spot.entry,
+                    at: spot.at,
+                    evidence,
                 }));
             }
             Event::EvidenceAfterConclusion { evidence, reopened, .. } => {
@@ -222,6 +240,21 @@ impl Inspection {
         }
     }
 
+    /// From here on the inspection has the evidence that was judged, so that it explains and re-derives under its own policy.
+    fn conclude(&mut self, spot: Spot, policy: Digest, evidence: Vec<u32>, verdict: Verdict) {
+        if let Some(assessed) = self.rollout.assessment.take().filter(|one| one.policy == policy) {
+            *self = self.with_evidence(&assessed.evidence, assessed.entry, assessed.at);
+        }
+        self.targeting.note_conclusion();
+        self.conclusion = Some(Arc::new(Conclusion {
+            verdict,
+            policy,
+            evidence,
+            at: spot.at,
+            entry: spot.entry,
+        }));
+    }
+
     /// Takes in what officers do about it before anything is decided. False for every other event.
     fn attend(&mut self, spot: Spot, by: &Actor, event: &Event) -> bool {
         let Actor::External { principal, .. } = by else {
@@ -232,6 +265,22 @@ impl Inspection {
             Event::Reserved { ends, .. } => {
                 let lasts = *ends > spot.at;
                 self.attention.reservation = lasts.then_some(Reservation { by, ends: *ends });
+            }
+            Event::Reassigned { to, ends, .. } => {
+                self.attention.reservation = to.clone().map(|by| Reservation { by, ends: *ends });
+            }
+            &Event::NoteAdded { text, mark, .. } => self.targeting.notes.push(Note {
+                entry: spot.entry,
+                by,
+                at: spot.at,
+                text,
+                mark,
+                retracted: false,
+            }),
+            Event::NoteRetracted { note, .. } => {
+                for one in &mut self.targeting.notes {
+                    one.retracted |= one.entry == *note;
+                }
             }
             Event::RulingSealed { seal, ends, .. } => {
                 self.attention.reservation = None;

@@ -20,6 +20,7 @@ use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::Announcement;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::log::command::AbortCause;
+use crate::screening::casework::ImageMark;
 use crate::screening::drift::{ChartKey, DriftAlarm};
 use crate::screening::examination::Examination;
 use crate::screening::fusion::Verdict;
@@ -27,6 +28,7 @@ use crate::screening::inspection::{Ruling, Stage};
 use crate::screening::policy::Policy;
 use crate::screening::privacy::{PrivacyRetention, Record};
 use crate::screening::retention::{DeletionRule, Fate, Retention};
+use crate::screening::rollout::{Canary, Comparison, Evaluation, Requirements, Side};
 use crate::screening::ruling::FirstRuling;
 use crate::screening::selection::draw::PublicKey;
 use crate::screening::selection::{Controls, Hold, Selection};
@@ -684,6 +686,42 @@ pub enum Event {
         /// The commitment to the photo.
         photo: Digest,
     },
+    /// An officer added a note.
+    NoteAdded {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// The container.
+        equipment: EquipmentId,
+        /// The commitment to the text.
+        text: Option<Digest>,
+        /// The place that it is about.
+        mark: Option<ImageMark>,
+    },
+    /// The author of a note retracted it.
+    NoteRetracted {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// The container.
+        equipment: EquipmentId,
+        /// The entry that added the note.
+        note: EntryNo,
+    },
+    /// A senior officer reassigned a case.
+    Reassigned {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// The container.
+        equipment: EquipmentId,
+        /// The officer who has it now; none if it is back in the queue.
+        to: Option<Principal>,
+        /// When the reservation expires.
+        ends: Timestamp,
+    },
+    /// The radiation safety instruction was set.
+    SafetyInstructionSet {
+        /// The instruction.
+        text: String,
+    },
     /// The key of the random draw was published.
     DrawKeySet {
         /// The public key.
@@ -704,6 +742,94 @@ pub enum Event {
         inspection: InspectionNo,
         /// Whether the data is protected from now on.
         held: bool,
+        /// Why.
+        reason: String,
+    },
+    /// A lane became observe-only, or enforcing.
+    LaneModeSet {
+        /// The lane.
+        lane: LaneId,
+        /// It records and proposes, and sends no barrier orders.
+        observe_only: bool,
+        /// Why.
+        reason: String,
+    },
+    /// A container was scanned on an observe-only lane. The verdict is a proposal, which neither releases nor holds it.
+    Observed {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// The container.
+        equipment: EquipmentId,
+        /// The policy that judged it.
+        policy: Digest,
+        /// The evidence set.
+        evidence: Vec<u32>,
+        /// The proposal.
+        verdict: Verdict,
+    },
+    /// A policy became a candidate, or got another evaluation.
+    PolicyProposed {
+        /// The policy.
+        policy: Arc<Policy>,
+        /// Its evaluation, if any.
+        evaluation: Option<Evaluation>,
+    },
+    /// A person approved a candidate.
+    PolicyApproved {
+        /// Its digest.
+        policy: Digest,
+        /// What was checked.
+        reason: String,
+    },
+    /// A candidate began to run in shadow or as a canary.
+    RolloutStarted {
+        /// Its digest.
+        policy: Digest,
+        /// None for a shadow run.
+        canary: Option<Canary>,
+        /// Why; may be empty.
+        reason: String,
+    },
+    /// A person ended the run.
+    RolloutStopped {
+        /// The candidate.
+        policy: Digest,
+        /// Why.
+        reason: String,
+    },
+    /// The shadow policy judged containers that were already concluded.
+    ShadowCompared {
+        /// The candidate.
+        policy: Digest,
+        /// In the order of the conclusions.
+        comparisons: Vec<Comparison>,
+    },
+    /// The canary judged a container that is about to be concluded.
+    CanaryAssessed {
+        /// The entry that started the run.
+        run: EntryNo,
+        /// The candidate.
+        policy: Digest,
+        /// The evidence that differs under its models.
+        evidence: Vec<Evidence>,
+        /// The container, and its tiers under both policies.
+        comparison: Comparison,
+    },
+    /// The hold rate of the canary left its band. This follows the assessment that showed it, under the same command number.
+    CanaryRolledBack {
+        /// The candidate.
+        policy: Digest,
+        /// On which side.
+        side: Side,
+        /// The containers that it held.
+        held: u64,
+        /// The containers that it judged.
+        containers: u64,
+    },
+    /// The checkpoints for new policies were set.
+    RolloutRequirementsSet {
+        /// All of them.
+        requirements: Requirements,
         /// Why.
         reason: String,
     },
@@ -764,5 +890,19 @@ canonical!(enum Event {
     90 => DrawKeySet { public, secret },
     91 => PersonalDataErased { records, reason },
     92 => LegalHoldSet { inspection, held, reason },
-    93 => PrivacyRetentionSet { retention, reason }
+    110 => NoteAdded { inspection, equipment, text, mark },
+    111 => NoteRetracted { inspection, equipment, note },
+    112 => Reassigned { inspection, equipment, to, ends },
+    113 => SafetyInstructionSet { text },
+    93 => PrivacyRetentionSet { retention, reason },
+    94 => LaneModeSet { lane, observe_only, reason },
+    95 => Observed { inspection, equipment, policy, evidence, verdict },
+    96 => PolicyProposed { policy, evaluation },
+    97 => PolicyApproved { policy, reason },
+    98 => RolloutStarted { policy, canary, reason },
+    99 => RolloutStopped { policy, reason },
+    100 => ShadowCompared { policy, comparisons },
+    101 => CanaryAssessed { run, policy, evidence, comparison },
+    102 => CanaryRolledBack { policy, side, held, containers },
+    103 => RolloutRequirementsSet { requirements, reason }
 });

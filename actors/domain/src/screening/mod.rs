@@ -1,6 +1,7 @@
 //! Policies, selection, fusion, drift, scheduling, inspections, rulings and retention.
 
 pub(crate) mod adjudication;
+pub mod casework;
 pub(crate) mod chart_key;
 pub mod drift;
 pub mod examination;
@@ -8,7 +9,9 @@ pub mod fusion;
 pub mod inspection;
 pub mod policy;
 pub mod privacy;
+pub mod radiation_alarm;
 pub mod retention;
+pub mod rollout;
 pub mod ruling;
 pub mod schedule;
 pub mod search;

@@ -17,6 +17,8 @@ pub enum Disposition {
     Seized,
     /// Its announcement was withdrawn.
     Withdrawn,
+    /// An observe-only lane scanned it, and nobody has decided about it here.
+    Observed,
 }
 
 impl Disposition {
@@ -33,6 +35,8 @@ impl Disposition {
             Stage::UnderReview | Stage::Held => Self::Held,
             Stage::Seized => Self::Seized,
             Stage::Departed if seized => Self::Seized,
+            Stage::Observed => Self::Observed,
+            Stage::Departed if case.rollout.observed && case.adjudications.is_empty() => Self::Observed,
             Stage::Released | Stage::Departed => Self::Released,
             Stage::Withdrawn => Self::Withdrawn,
         }
@@ -46,6 +50,7 @@ impl Disposition {
             Self::Released => "released",
             Self::Seized => "seized",
             Self::Withdrawn => "withdrawn",
+            Self::Observed => "observed",
         }
     }
 }

@@ -1,5 +1,8 @@
 //! Screening lanes: what they can see, which devices belong to them, which containers they have.
 
+use std::fmt;
+use std::str::FromStr;
+
 use crate::base::codec::canonical;
 use crate::base::id::{DeviceId, EntryNo, InspectionNo, InvalidId, LaneId, NodeId, TerminalId};
 use crate::sensing::evidence::Modality;
@@ -8,6 +11,8 @@ use crate::sensing::evidence::Modality;
 pub const DEVICES_MAX: usize = 32;
 
 const CONTROLLER: &str = "controller";
+/// Marks a custom kind, so that a misspelt modality is not taken for one.
+const CUSTOM: &str = "custom:";
 
 /// What a device is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,11 +38,39 @@ impl DeviceKind {
         words
     };
 
-    /// The word in configuration, API and logs.
+    /// The keyword of a built-in kind, and `custom` for any other. `Display` also writes its name.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Sensor(modality) => modality.as_str(),
             Self::Controller => CONTROLLER,
+        }
+    }
+}
+
+impl fmt::Display for DeviceKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Sensor(Modality::Custom(name)) => write!(f, "{CUSTOM}{name}"),
+            built_in => f.write_str(built_in.as_str()),
+        }
+    }
+}
+
+/// Reads one of [`DeviceKind::WORDS`], or `custom:NAME`.
+impl FromStr for DeviceKind {
+    type Err = InvalidId;
+
+    fn from_str(text: &str) -> Result<Self, InvalidId> {
+        if let Some(name) = text.strip_prefix(CUSTOM) {
+            return name.parse().map(Modality::Custom).map(Self::Sensor);
+        }
+        match text.parse::<Modality>() {
+            Ok(modality) if modality.is_measured() => Ok(Self::Sensor(modality)),
+            _ if text == CONTROLLER => Ok(Self::Controller),
+            _ => {
+                let why = format!("expected one of {}, or {CUSTOM}NAME", Self::WORDS.join(", "));
+                Err(InvalidId::new("device kind", text, why))
+            }
         }
     }
 }
@@ -119,6 +152,9 @@ impl LaneSpec {
             }
             if matches!(device.kind, DeviceKind::Sensor(modality) if !modality.is_measured()) {
                 return bad("a manifest is not measured by a device");
+            }
+            if matches!(device.kind, DeviceKind::Sensor(modality) if modality.shadows_built_in()) {
+                return bad("a custom sensor kind has a reserved name; choose another");
             }
         }
         Ok(())

@@ -134,6 +134,7 @@ fn evidence(modality: Modality) -> impl Strategy<Value = Evidence> {
                 }),
                 digest: Digest::of(&[device]),
                 interpreter: "any/1".to_owned(),
+                score: None,
                 captured_at: Timestamp(NOW.0 - age),
                 findings: noted
                     .into_iter()
@@ -247,6 +248,7 @@ fn inspection(manifest: Manifest, evidence: Vec<Evidence>, policy: &Policy, verd
         declarations: Vec::new(),
         attention: portcullis_domain::ruling::Attention::default(),
         second_look: None,
+        rollout: Default::default(),
         targeting: Default::default(),
     }
 }

@@ -112,6 +112,8 @@ fn policy() -> Policy {
         image_model: None,
         look_again: None,
         exchange_rates: None,
+        sensor_kinds: Vec::new(),
+        custom_families: Vec::new(),
         selection: None,
     }
 }
@@ -232,6 +234,7 @@ fn manifest_evidence() -> Evidence {
         readings: None,
         digest: Digest([0xd0; 32]),
         interpreter: "manifest-risk/1".to_owned(),
+        score: None,
         captured_at: AT,
         findings: Vec::new(),
         steps: vec![Step {
@@ -253,6 +256,7 @@ fn radiation_evidence(first: u64) -> Evidence {
         }),
         digest: Digest([0xd1; 32]),
         interpreter: "radiation-gross/1".to_owned(),
+        score: None,
         captured_at: AT,
         findings: vec![Noted {
             sample: SampleNo(3),
@@ -725,11 +729,25 @@ fn kind_of_event(event: &Event) -> usize {
         | Event::ApprovalRequested { .. }
         | Event::Approved { .. }
         | Event::ExaminationRecorded { .. }
+        | Event::NoteAdded { .. }
+        | Event::NoteRetracted { .. }
+        | Event::Reassigned { .. }
+        | Event::SafetyInstructionSet { .. }
         | Event::PhotoAdded { .. }
         | Event::DrawKeySet { .. }
         | Event::PersonalDataErased { .. }
         | Event::LegalHoldSet { .. }
         | Event::PrivacyRetentionSet { .. } => unreachable!("pinned in selection.rs"),
+        Event::LaneModeSet { .. }
+        | Event::Observed { .. }
+        | Event::PolicyProposed { .. }
+        | Event::PolicyApproved { .. }
+        | Event::RolloutStarted { .. }
+        | Event::RolloutStopped { .. }
+        | Event::ShadowCompared { .. }
+        | Event::CanaryAssessed { .. }
+        | Event::CanaryRolledBack { .. }
+        | Event::RolloutRequirementsSet { .. } => unreachable!("pinned in rollout.rs"),
     }
 }
 
@@ -945,6 +963,7 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
         ExternalBody::AuthorizeRemoval { .. } => "authorize_removal",
         ExternalBody::SetCopies { .. } => "set_copies",
         ExternalBody::Targeting(_) => unreachable!("pinned in selection.rs"),
+        ExternalBody::Rollout(_) => unreachable!("pinned in rollout.rs"),
     };
     Some((name, body))
 }
@@ -1078,6 +1097,9 @@ fn cluster_command(index: usize) -> Option<(&'static str, ClusterCommand)> {
         ClusterCommand::Select { .. }
         | ClusterCommand::SetDrawKey { .. }
         | ClusterCommand::ExpirePersonalData { .. } => unreachable!("pinned in selection.rs"),
+        ClusterCommand::CompareShadow { .. } | ClusterCommand::AssessCanary { .. } => {
+            unreachable!("pinned in rollout.rs")
+        }
     };
     Some((name, body))
 }

@@ -325,7 +325,7 @@ impl Driver {
                 self.actor(ActorKey::Lane(lane), body);
             }
             Stage::InPass { .. } => self.conclude(&case),
-            Stage::Released | Stage::Seized => {
+            Stage::Released | Stage::Observed | Stage::Seized => {
                 let equipment = case.equipment;
                 self.external(0, ExternalBody::ReportDeparture { equipment });
             }
@@ -877,6 +877,7 @@ fn evidence(modality: Modality, readings: Option<ReadingRange>, captured: u64, b
         readings,
         digest: Digest::of(&[b, c]),
         interpreter: format!("{modality}/1"),
+        score: None,
         captured_at: Timestamp(captured),
         findings,
         steps,

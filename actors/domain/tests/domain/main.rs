@@ -11,6 +11,8 @@ mod growth;
 mod history;
 mod parts;
 mod properties;
+mod rollout;
 mod scenarios;
 mod selection;
+mod sensor_kinds;
 mod story;

@@ -33,6 +33,7 @@ pub(crate) fn inspection(manifest: Manifest) -> Inspection {
         declarations: Vec::new(),
         attention: Attention::default(),
         second_look: None,
+        rollout: Default::default(),
         targeting: Targeting::default(),
     }
 }

@@ -20,6 +20,17 @@ impl Ledger {
         closed: Option<Summary>,
     ) -> Result<Decision, Refusal> {
         examination.check()?;
+        for (at, find) in examination.finds.iter().enumerate() {
+            let mut policies = self.policies.values();
+            if find.family.custom().is_some() && !policies.any(|one| one.family_rule(find.family).is_some()) {
+                let why = format!("no policy defines the family {}; see `policy show`", find.family);
+                return refuse(
+                    RefusalReason::InvalidArgument,
+                    &format!("finds[{at}].custom_family"),
+                    why,
+                );
+            }
+        }
         if examination
             .examined_at
             .is_some_and(|at| at.millis_since(self.now) > CLOCKS_APART_MS)
@@ -80,7 +91,7 @@ impl Ledger {
         let why = match self.cases.get(no) {
             None if summary.withdrawn => "was withdrawn, so there was no container to examine".to_owned(),
             None => return Ok(()),
-            Some(case) if matches!(case.stage, Stage::Held | Stage::Seized) => return Ok(()),
+            Some(case) if matches!(case.stage, Stage::Held | Stage::Seized | Stage::Observed) => return Ok(()),
             Some(case) if case.targeting.examination_due || case.targeting.hold.is_some() => {
                 format!("is {}; it has to pass its lane first", case.stage)
             }

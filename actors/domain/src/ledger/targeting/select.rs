@@ -269,6 +269,7 @@ impl Ledger {
             .chain(&selection.passive)
             .chain(&selection.controls.sensors)
             .chain(further)
+            .map(|modality| policy.sensor_for(*modality))
             .collect();
         let mut lanes = self.lanes.values().filter(|lane| lane.spec.terminal == case.terminal);
         further.is_empty() || lanes.any(|lane| needs.iter().all(|need| lane.spec.modalities().contains(need)))
@@ -378,14 +379,14 @@ impl Ledger {
                 });
                 self.first_stage(case, true, false, false)
             }
-            Stage::Released | Stage::UnderReview | Stage::Held => {
+            Stage::Released | Stage::Observed | Stage::UnderReview | Stage::Held => {
                 // An inspection has one conclusion, so an examination takes the place of a scan that comes too late.
                 if draft.added.scan && !was_scanned(case, policy, &draft.added) {
                     draft.require(&Controls::of(Channel::Examination));
                 }
                 match (case.stage, &draft.added) {
                     (_, Controls { examine: true, .. }) => Stage::Held,
-                    (Stage::Released, Controls { review: true, .. }) => Stage::UnderReview,
+                    (Stage::Released | Stage::Observed, Controls { review: true, .. }) => Stage::UnderReview,
                     (stage, _) => stage,
                 }
             }

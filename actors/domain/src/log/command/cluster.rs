@@ -3,14 +3,16 @@
 use std::sync::Arc;
 
 use crate::base::codec::canonical;
-use crate::base::id::{BootId, ClusterId, CommandNo, Digest, EntryNo, Epoch, Incarnation, InspectionNo, NodeId};
+use crate::base::id::{BootId, ClusterId, CommandNo, Digest, EntryNo, Epoch, Incarnation, InspectionNo, NodeId, PassNo};
 use crate::cluster::alarm::AlarmKey;
 use crate::cluster::placement::ActorKey;
 use crate::screening::policy::Policy;
 use crate::screening::privacy::Record;
 use crate::screening::retention::{DeletionRule, Fate};
+use crate::screening::rollout::Comparison;
 use crate::screening::selection::Inputs;
 use crate::screening::selection::draw::PublicKey;
+use crate::sensing::evidence::Evidence;
 
 /// A command of the cluster about itself: compare-and-set on what the proposer saw.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -147,6 +149,24 @@ pub enum ClusterCommand {
         /// The records.
         records: Vec<Record>,
     },
+    /// Records how the shadow policy judges the next concluded containers.
+    CompareShadow {
+        /// The entry that started the run.
+        run: EntryNo,
+        /// In the order of the conclusions.
+        comparisons: Vec<Comparison>,
+    },
+    /// Records what the canary's models make of a container's readings.
+    AssessCanary {
+        /// The entry that started the run.
+        run: EntryNo,
+        /// The inspection.
+        inspection: InspectionNo,
+        /// Its completed pass.
+        pass: PassNo,
+        /// The evidence that differs from the recorded evidence.
+        evidence: Vec<Evidence>,
+    },
 }
 
 canonical!(enum ClusterCommand {
@@ -157,5 +177,6 @@ canonical!(enum ClusterCommand {
     11 => DeleteReadings { fate, rule, from, until, inspections, archived }, 12 => SetZone { node, zone },
     13 => Select { inspection, expect, inputs },
     14 => SetDrawKey { public, secret, replaces },
-    15 => ExpirePersonalData { records }
+    15 => ExpirePersonalData { records },
+    16 => CompareShadow { run, comparisons }, 17 => AssessCanary { run, inspection, pass, evidence }
 });

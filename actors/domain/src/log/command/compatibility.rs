@@ -6,6 +6,7 @@ use crate::base::finding::{Finding, FindingCode};
 use crate::base::version::Version;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{FINDINGS_MAX, Manifest, TEXT_MAX};
+use crate::screening::chart_key::ChartKey;
 use crate::screening::policy::Policy;
 use crate::sensing::evidence::{Evidence, Modality};
 
@@ -36,6 +37,7 @@ impl CommandBody {
             .filter(|one| one.has_long_description())
             .map(|_| Version::V3);
         let newest = by_findings.max(by_policy).max(by_lane).max(by_text);
+        let newest = newest.max(self.has_custom_names().then_some(Version::V3));
         by_kind.max(newest.unwrap_or(Version::V1))
     }
 
@@ -125,16 +127,41 @@ impl CommandBody {
                 Login::Account(_) => Version::V3,
             },
             Self::External(ExternalCommand {
-                body: E::BindAccount { .. } | E::AuthorizeRemoval { .. } | E::SetCopies { .. } | E::Targeting(_),
+                body:
+                    E::BindAccount { .. }
+                    | E::AuthorizeRemoval { .. }
+                    | E::SetCopies { .. }
+                    | E::Targeting(_)
+                    | E::Rollout(_),
                 ..
             })
             | Self::Cluster(
-                C::SetZone { .. } | C::Select { .. } | C::SetDrawKey { .. } | C::ExpirePersonalData { .. },
+                C::SetZone { .. }
+                | C::Select { .. }
+                | C::SetDrawKey { .. }
+                | C::ExpirePersonalData { .. }
+                | C::CompareShadow { .. }
+                | C::AssessCanary { .. },
             ) => Version::V3,
             Self::External(ExternalCommand {
                 body: E::FinishUpgrade { version },
                 ..
             }) => (*version).max(Version::V2),
+        }
+    }
+
+    /// Whether it names a custom sensor kind outside of a policy or lane.
+    fn has_custom_names(&self) -> bool {
+        match self {
+            Self::Actor(ActorCommand {
+                body: ActorBody::RecordEvidence { evidence, .. },
+                ..
+            }) => evidence.iter().any(|one| one.modality.custom().is_some()),
+            Self::External(ExternalCommand {
+                body: ExternalBody::ResetChart { chart, .. },
+                ..
+            }) => matches!(chart, ChartKey::Algorithm(_)),
+            _ => false,
         }
     }
 
@@ -251,6 +278,7 @@ mod tests {
             readings: None,
             digest: Digest([0; 32]),
             interpreter: String::new(),
+            score: None,
             captured_at: Timestamp::ZERO,
             findings: vec![Noted {
                 sample: SampleNo(1),

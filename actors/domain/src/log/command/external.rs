@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::TargetingCommand;
+use super::{RolloutCommand, TargetingCommand};
 use crate::auth::access::{Grant, Name};
 use crate::auth::session::Login;
 use crate::base::codec::canonical;
@@ -326,6 +326,8 @@ pub enum ExternalBody {
     },
     /// A command about rules, watch lists, holds, examinations or personal data.
     Targeting(TargetingCommand),
+    /// A command about observe-only lanes, candidate policies or their checkpoints.
+    Rollout(RolloutCommand),
 }
 
 canonical!(enum ExternalBody {
@@ -344,5 +346,5 @@ canonical!(enum ExternalBody {
     32 => SwitchLane { lane, open, reason }, 33 => BeginDrill { name, plan, lasts_ms }, 34 => EndDrill { drill, verdict, reason },
     35 => MarkDrill { mark }, 36 => ApproveDrill { name, plan }, 37 => SetDrillRules { second_person, reason },
     38 => BindAccount { name, account, reason }, 39 => AuthorizeRemoval { inspection, reason }, 40 => SetCopies { copies, reason },
-    41 => Targeting(command)
+    41 => Targeting(command), 42 => Rollout(command)
 });

@@ -1,10 +1,11 @@
-//! Commands about rules, watch lists, holds, examinations and personal data.
+//! Commands about rules, watch lists, holds, examinations, notes and personal data.
 
 use std::sync::Arc;
 
 use crate::base::codec::{Canonical, canonical};
-use crate::base::id::{Digest, InspectionNo, ListName, RuleNo};
+use crate::base::id::{Digest, EntryNo, InspectionNo, ListName, Principal, RuleNo};
 use crate::freight::equipment::EquipmentId;
+use crate::screening::casework::ImageMark;
 use crate::screening::examination::Examination;
 use crate::screening::inspection::Inspection;
 use crate::screening::privacy::{PrivacyRetention, Record};
@@ -101,6 +102,31 @@ pub enum TargetingCommand {
         /// Why.
         reason: String,
     },
+    /// Adds a note to an open inspection.
+    AddNote {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// The commitment to the text.
+        text: Option<Digest>,
+        /// The place that it is about.
+        mark: Option<ImageMark>,
+    },
+    /// Retracts a note of the caller.
+    RetractNote {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// The entry that added the note.
+        note: EntryNo,
+    },
+    /// Reserves a case for another officer, whoever has it now.
+    Reassign {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// The officer; none returns the case to the queue.
+        to: Option<Principal>,
+    },
+    /// Sets the instruction that officers see with a radiation alarm.
+    SetSafetyInstruction(String),
 }
 
 canonical!(enum TargetingCommand {
@@ -115,7 +141,11 @@ canonical!(enum TargetingCommand {
     9 => AddPhoto { inspection, photo, closed },
     10 => Erase { records, reason },
     11 => SetLegalHold { inspection, held, reason },
-    12 => SetPrivacyRetention { retention, reason }
+    12 => SetPrivacyRetention { retention, reason },
+    13 => AddNote { inspection, text, mark },
+    14 => RetractNote { inspection, note },
+    15 => Reassign { inspection, to },
+    16 => SetSafetyInstruction(text)
 });
 
 impl TargetingCommand {
@@ -134,7 +164,11 @@ impl TargetingCommand {
             }
             Self::AddPhoto { photo, closed, .. } => (*photo, *closed) = (blank, None),
             Self::Erase { records, .. } => records.clear(),
+            Self::AddNote { text, .. } => *text = text.map(|_| blank),
             Self::RetireRule { .. }
+            | Self::RetractNote { .. }
+            | Self::Reassign { .. }
+            | Self::SetSafetyInstruction(_)
             | Self::RemoveList { .. }
             | Self::Refer { .. }
             | Self::SetLegalHold { .. }

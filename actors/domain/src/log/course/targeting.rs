@@ -44,7 +44,7 @@ impl Inspection {
                     note,
                 }));
                 targeting.selected = Some((spot.entry, spot.at));
-                if matches!(self.stage, Stage::Released | Stage::UnderReview) {
+                if matches!(self.stage, Stage::Released | Stage::Observed | Stage::UnderReview) {
                     self.stage = Stage::Held;
                 }
             }
@@ -71,7 +71,7 @@ impl Inspection {
             ) => {
                 targeting.examination_due &= correction.is_some();
                 let turned_into_find = targeting.found() == Some(false) && !examination.finds.is_empty();
-                if turned_into_find && self.stage == Stage::Released {
+                if turned_into_find && matches!(self.stage, Stage::Released | Stage::Observed) {
                     self.stage = Stage::Held;
                 }
                 targeting.examinations.push(Arc::new(ExaminationRecord {

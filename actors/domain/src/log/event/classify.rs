@@ -98,10 +98,24 @@ impl Event {
             Self::Approved { .. } => "approved",
             Self::ExaminationRecorded { .. } => "examination_recorded",
             Self::PhotoAdded { .. } => "photo_added",
+            Self::NoteAdded { .. } => "note_added",
+            Self::NoteRetracted { .. } => "note_retracted",
+            Self::Reassigned { .. } => "reassigned",
+            Self::SafetyInstructionSet { .. } => "safety_instruction_set",
             Self::DrawKeySet { .. } => "draw_key_set",
             Self::PersonalDataErased { .. } => "personal_data_erased",
             Self::LegalHoldSet { .. } => "legal_hold_set",
             Self::PrivacyRetentionSet { .. } => "privacy_retention_set",
+            Self::LaneModeSet { .. } => "lane_mode_set",
+            Self::Observed { .. } => "observed",
+            Self::PolicyProposed { .. } => "policy_proposed",
+            Self::PolicyApproved { .. } => "policy_approved",
+            Self::RolloutStarted { .. } => "rollout_started",
+            Self::RolloutStopped { .. } => "rollout_stopped",
+            Self::ShadowCompared { .. } => "shadow_compared",
+            Self::CanaryAssessed { .. } => "canary_assessed",
+            Self::CanaryRolledBack { .. } => "canary_rolled_back",
+            Self::RolloutRequirementsSet { .. } => "rollout_requirements_set",
         }
     }
 
@@ -132,6 +146,7 @@ impl Event {
             Self::LaneOpened { lane }
             | Self::LaneClosed { lane }
             | Self::LaneSwitched { lane, .. }
+            | Self::LaneModeSet { lane, .. }
             | Self::LaneRemoved { lane } => Subjects {
                 lane: Some(*lane),
                 ..Subjects::default()
@@ -183,7 +198,19 @@ impl Event {
             | Self::ExaminationRecorded {
                 inspection, equipment, ..
             }
+            | Self::NoteAdded {
+                inspection, equipment, ..
+            }
+            | Self::NoteRetracted {
+                inspection, equipment, ..
+            }
+            | Self::Reassigned {
+                inspection, equipment, ..
+            }
             | Self::PhotoAdded {
+                inspection, equipment, ..
+            }
+            | Self::Observed {
                 inspection, equipment, ..
             }
             | Self::Departed { inspection, equipment } => one(inspection, Some(equipment), None),
@@ -210,6 +237,7 @@ impl Event {
             | Self::Enqueued { inspection }
             | Self::EvidenceRecorded { inspection, .. }
             | Self::EvidenceAfterConclusion { inspection, .. } => one(inspection, None, None),
+            Self::CanaryAssessed { comparison, .. } => one(&comparison.inspection, Some(&comparison.equipment), None),
             Self::DriftAlarmed { alarm } => Subjects {
                 lane: alarm.lane,
                 ..Subjects::default()
@@ -224,11 +252,11 @@ impl Event {
             | Self::AlarmShelved { alarm, .. } => Subjects {
                 inspections: Vec::new(),
                 equipment: match alarm {
-                    AlarmKey::Exit(equipment) | AlarmKey::Alone(equipment) => Some(equipment.clone()),
+                    AlarmKey::Exit(equipment) | AlarmKey::Alone(equipment) | AlarmKey::Radiation(equipment) => Some(equipment.clone()),
                     _ => None,
                 },
                 lane: match alarm {
-                    AlarmKey::Lane(lane) => Some(*lane),
+                    AlarmKey::Lane(lane) | AlarmKey::Observing(lane) => Some(*lane),
                     _ => None,
                 },
             },
@@ -268,7 +296,15 @@ impl Event {
             | Self::DrawKeySet { .. }
             | Self::PersonalDataErased { .. }
             | Self::LegalHoldSet { .. }
+            | Self::SafetyInstructionSet { .. }
             | Self::PrivacyRetentionSet { .. }
+            | Self::PolicyProposed { .. }
+            | Self::PolicyApproved { .. }
+            | Self::RolloutStarted { .. }
+            | Self::RolloutStopped { .. }
+            | Self::ShadowCompared { .. }
+            | Self::CanaryRolledBack { .. }
+            | Self::RolloutRequirementsSet { .. }
             | Self::Restored { .. } => Subjects::default(),
         }
     }

@@ -38,6 +38,7 @@ impl Event {
                 ..
             } => Vec::from_iter(examination.notes.map(|notes| (Some(*inspection), notes))),
             Self::PhotoAdded { inspection, photo, .. } => vec![(Some(*inspection), *photo)],
+            Self::NoteAdded { inspection, text, .. } => Vec::from_iter(text.map(|text| (Some(*inspection), text))),
             Self::RuleAdded { spec, .. } => vec![(None, spec.note)],
             Self::ListImported { list } => vec![(None, list.record)],
             Self::DrawKeySet { secret, .. } => vec![(None, *secret)],

@@ -1,0 +1,120 @@
+//! Which containers a canary decides, and when it is rolled back.
+//!
+//! Lanes measure and interpret under the active policy. A container of the canary is then *assessed*: its readings are
+//! interpreted again with the candidate's models. The ledger so has both verdicts, and leaves a container to the active policy
+//! if that holds it as nuclear. A container that is not assessed is concluded under the active policy, too.
+
+use crate::base::finding::FindingCode;
+use crate::base::id::{Digest, EntryNo, InspectionNo, PassNo};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::ledger::validation::invalid;
+use crate::ledger::{Decision, Ledger};
+use crate::log::event::Event;
+use crate::screening::inspection::Inspection;
+use crate::screening::policy::Policy;
+use crate::screening::rollout::Comparison;
+use crate::sensing::evidence::Evidence;
+
+impl Ledger {
+    /// Whether a container belongs to the canary, is ready for its conclusion, and is not assessed yet.
+    pub fn awaits_assessment(&self, case: &Inspection) -> bool {
+        let (Some(run), Some((_, active))) = (self.rollout.running(), self.policy()) else {
+            return false;
+        };
+        let assessment = case.rollout.assessment.as_ref();
+        run.canary.as_ref().is_some_and(|one| one.takes(run.started.entry, case))
+            && assessment.is_none_or(|one| one.run != run.started.entry)
+            && self
+                .second_look_due(case, active, &self.verdict_of(case, active))
+                .is_none()
+    }
+
+    /// The policy that concludes about a container now. It judges [`Inspection::as_judged_by`] its digest.
+    pub fn deciding_policy(&self, case: &Inspection) -> Option<(Digest, &Policy)> {
+        let (digest, active) = self.policy()?;
+        let assessment = case.rollout.assessment.as_ref();
+        let Some(run) = assessment.and_then(|one| self.run_of(one.run).ok()) else {
+            return Some((digest, active));
+        };
+        let candidate = self.policies.get(&run.policy)?;
+        let nuclear = case.nuclear_tier(&self.verdict_of(case, active));
+        // A hold for another reason is not enough: the officer would not learn of the nuclear one.
+        let lenient = case.nuclear_tier(&self.verdict_of(&case.as_judged_by(run.policy), candidate)) < nuclear;
+        Some(match mutant!(CanaryLowersNuclear, false, lenient) {
+            true => (digest, active),
+            false => (run.policy, candidate),
+        })
+    }
+
+    pub(in crate::ledger) fn assess(
+        &self,
+        run: EntryNo,
+        no: InspectionNo,
+        pass: PassNo,
+        evidence: &[Evidence],
+    ) -> Result<Decision, Refusal> {
+        let (run, case) = (self.run_of(run)?, self.known_inspection(no)?);
+        if case.passes != pass || !self.awaits_assessment(case) {
+            let why = format!("pass {pass} of {no} does not wait for the canary");
+            return Err(Refusal::new(RefusalReason::StalePlan, "inspection", why));
+        }
+        for (index, one) in evidence.iter().enumerate() {
+            check_reinterpreted(case, one, &evidence[..index])?;
+        }
+        let ((_, active), (_, candidate)) = (self.policy_in_force()?, self.candidate(run.policy)?);
+        let entry = case.evidence.last().map_or(run.started.entry, |one| one.entry);
+        let verdict = self.verdict_of(&case.with_evidence(evidence, entry, self.now), candidate);
+        Decision::event(Event::CanaryAssessed {
+            run: run.started.entry,
+            policy: run.policy,
+            evidence: evidence.to_vec(),
+            comparison: Comparison::of(case, entry, self.now, &self.verdict_of(case, active), Some(&verdict)),
+        })
+    }
+
+    /// The event that has to follow the last one in the log, if that took the canary's hold rate out of its band.
+    pub fn rollback_due(&self) -> Option<Event> {
+        let run = self.rollout.running()?;
+        Some(Event::CanaryRolledBack {
+            side: run.test.breach()?,
+            policy: run.policy,
+            held: run.tally.candidate_held(),
+            containers: run.tally.containers(),
+        })
+    }
+}
+
+/// Other models may weigh the same readings differently. They may not change their origin or age, or drop a doubt about
+/// their authenticity (P7).
+fn check_reinterpreted(case: &Inspection, one: &Evidence, before: &[Evidence]) -> Result<(), Refusal> {
+    one.check().map_err(|error| invalid("evidence", &error))?;
+    let refuse = |why| Err(Refusal::new(RefusalReason::InvalidArgument, "evidence", why));
+    let same_source = |other: &Evidence| other.readings == one.readings;
+    if before.iter().any(|it| it.modality == one.modality && same_source(it)) {
+        return refuse("it has the same piece twice");
+    }
+    let Some(recorded) = case.position_of(one).map(|at| &case.evidence[at].evidence) else {
+        return match case.evidence_at(&case.evidence_set()).into_iter().any(same_source) {
+            true => Ok(()),
+            false => refuse("it does not come from the recorded readings"),
+        };
+    };
+    let mut doubts = recorded.findings.iter().filter(|noted| noted.finding.code.is_about_delivery());
+    if (one.digest, one.captured_at) != (recorded.digest, recorded.captured_at) {
+        refuse("it does not come from the recorded readings")
+    } else if !doubts.all(|doubt| one.findings.contains(doubt)) {
+        refuse("it drops a finding about refused or missing readings")
+    } else {
+        Ok(())
+    }
+}
+
+impl FindingCode {
+    /// Whether a lane notes it about the delivery of readings, so that the stored readings do not show it.
+    pub fn is_about_delivery(self) -> bool {
+        matches!(
+            self,
+            Self::ReadingGap | Self::ReadingRefused | Self::DeviceLost | Self::ClockOff | Self::ReadingStray
+        )
+    }
+}

@@ -1,0 +1,163 @@
+//! Candidates, and the checkpoints that they pass before they decide about a container.
+
+use std::fmt;
+use std::sync::Arc;
+
+use super::Candidate;
+use crate::base::id::{Digest, Principal, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::ledger::policies::invalid;
+use crate::ledger::validation::check_reason;
+use crate::ledger::{Decision, Ledger};
+use crate::log::event::Event;
+use crate::log::outcome::Answer;
+use crate::screening::policy::Policy;
+use crate::screening::rollout::{Evaluation, Requirements};
+
+/// For so long after an activation, the policy before it can be activated again without checkpoints.
+const ROLLBACK_MS: u64 = 7 * 24 * 3600 * 1000;
+/// Further approvals of one candidate add nothing.
+const APPROVALS_MAX: usize = 16;
+
+/// A checkpoint that a policy has not passed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Checkpoint {
+    /// It has no evaluation.
+    Evaluation,
+    /// It needs so many more milliseconds in shadow.
+    ShadowTime(u64),
+    /// It needs so many more containers in shadow.
+    ShadowContainers(u64),
+    /// No second person has approved it.
+    SecondApprover,
+}
+
+impl fmt::Display for Checkpoint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Self::Evaluation => f.write_str("an evaluation (`policy propose --evaluation`)"),
+            Self::ShadowTime(ms) => {
+                let (count, unit) = match ms.div_ceil(1000) {
+                    seconds @ ..120 => (seconds, "s"),
+                    seconds @ ..7200 => (seconds.div_ceil(60), "min"),
+                    seconds => (seconds.div_ceil(3600), "h"),
+                };
+                write!(f, "{count} {unit} more in shadow (`policy shadow`)")
+            }
+            Self::ShadowContainers(1) => f.write_str("1 more container in shadow (`policy shadow`)"),
+            Self::ShadowContainers(count) => write!(f, "{count} more containers in shadow (`policy shadow`)"),
+            Self::SecondApprover => f.write_str("another person's approval (`policy approve`)"),
+        }
+    }
+}
+
+impl Ledger {
+    /// The checkpoints that keep `by` from putting a policy into effect at `now`. Without `by`, any approval counts.
+    pub fn unmet_checkpoints(&self, policy: &Digest, by: Option<&Principal>, now: Timestamp) -> Vec<Checkpoint> {
+        let (required, candidate) = (self.rollout.requirements, self.rollout.candidates.get(policy));
+        let ms = required.shadow_ms.saturating_sub(self.rollout.shadow_ms(policy, now));
+        let compared = candidate.map_or(0, |one| one.shadow_containers);
+        let containers = required.shadow_containers.saturating_sub(compared);
+        let own = by.map(|by| self.origins_of(by)).unwrap_or_default();
+        let mut approvals = candidate.iter().flat_map(|one| &one.approvals);
+        let approved = approvals.any(|(_, origins)| !origins.iter().any(|origin| own.contains(origin)));
+        let evaluated = candidate.is_some_and(|one| one.evaluation.is_some());
+        [
+            (required.evaluation && !evaluated, Checkpoint::Evaluation),
+            (ms > 0, Checkpoint::ShadowTime(ms)),
+            (containers > 0, Checkpoint::ShadowContainers(containers)),
+            (required.second_approver && !approved, Checkpoint::SecondApprover),
+        ]
+        .into_iter()
+        .filter_map(|(unmet, checkpoint)| unmet.then_some(checkpoint))
+        .collect()
+    }
+
+    /// Refuses a policy that has not passed the checkpoints, unless this is a rollback.
+    pub(in crate::ledger) fn check_checkpoints(&self, by: &Principal, policy: &Policy) -> Result<(), Refusal> {
+        let digest = policy.digest();
+        let unmet = self.unmet_checkpoints(&digest, Some(by), self.now);
+        if unmet.is_empty() || self.rollback_target() == Some(digest) {
+            return Ok(());
+        }
+        let unmet: Vec<_> = unmet.iter().map(ToString::to_string).collect();
+        let why = format!("policy {} still needs {}", policy.name, unmet.join(", "));
+        Err(Refusal::new(RefusalReason::CheckpointUnmet, "policy", why))
+    }
+
+    /// The policy before the active one, while the change is recent.
+    fn rollback_target(&self) -> Option<Digest> {
+        let active = self.policy?;
+        let recent = self.now.millis_since(self.activations.get(&active)?.at) <= ROLLBACK_MS;
+        let earlier = self.activations.iter().filter(|(digest, _)| **digest != active);
+        let (previous, _) = earlier.max_by_key(|(_, activation)| activation.entry)?;
+        recent.then_some(*previous)
+    }
+
+    pub(super) fn propose_policy(
+        &self,
+        policy: Arc<Policy>,
+        evaluation: Option<Evaluation>,
+    ) -> Result<Decision, Refusal> {
+        policy.check().map_err(invalid)?;
+        evaluation.as_ref().map(check_evaluation).transpose()?;
+        self.check_models(&policy)?;
+        let digest = policy.digest();
+        let known = |one: &Candidate| evaluation.is_none() || one.evaluation == evaluation;
+        if self.policy == Some(digest) || self.rollout.candidates.get(&digest).is_some_and(known) {
+            return Decision::nothing_new(Answer::Done);
+        }
+        Decision::event(Event::PolicyProposed { policy, evaluation })
+    }
+
+    pub(super) fn approve_policy(&self, by: &Principal, policy: Digest, reason: String) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        let approvals = &self.candidate(policy)?.0.approvals;
+        if approvals.iter().any(|(_, origins)| *origins == self.origins_of(by)) {
+            return Decision::nothing_new(Answer::Done);
+        }
+        if approvals.len() >= APPROVALS_MAX {
+            let why = format!("the policy has {APPROVALS_MAX} approvals already");
+            return Err(Refusal::new(RefusalReason::TooMany, "sha256", why));
+        }
+        Decision::event(Event::PolicyApproved { policy, reason })
+    }
+
+    pub(super) fn require(&self, requirements: Requirements, reason: String) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        match self.rollout.requirements == requirements {
+            true => Decision::nothing_new(Answer::Done),
+            false => Decision::event(Event::RolloutRequirementsSet { requirements, reason }),
+        }
+    }
+
+    pub(super) fn candidate(&self, digest: Digest) -> Result<(&Candidate, &Policy), Refusal> {
+        match (self.rollout.candidates.get(&digest), self.policies.get(&digest)) {
+            (Some(candidate), Some(policy)) => Ok((candidate, policy)),
+            (_, Some(policy)) if self.policy == Some(digest) => {
+                let why = format!("policy {} is already active; name another one", policy.name);
+                Err(Refusal::new(RefusalReason::InvalidArgument, "sha256", why))
+            }
+            _ => {
+                let why = format!("no candidate has the digest {digest}; add it first: `policy propose`");
+                Err(Refusal::new(RefusalReason::UnknownPolicy, "sha256", why))
+            }
+        }
+    }
+}
+
+fn check_evaluation(evaluation: &Evaluation) -> Result<(), Refusal> {
+    let (field, why) = if evaluation.honest == 0 {
+        ("honest", "an evaluation needs at least one honest container")
+    } else if evaluation.held > evaluation.honest {
+        ("held", "more honest containers are held than were tested")
+    } else if evaluation.detected > evaluation.threats {
+        ("detected", "more threats are detected than were tested")
+    } else if !evaluation.interval.is_valid() {
+        ("interval", "its limits must be in order and at most 100 %")
+    } else {
+        return Ok(());
+    };
+    let field = format!("evaluation.{field}");
+    Err(Refusal::new(RefusalReason::InvalidArgument, field, why))
+}

@@ -1,0 +1,178 @@
+//! Applying the events of a rollout to the state.
+
+use std::sync::Arc;
+
+use super::{Candidate, Ending, Run};
+use crate::base::id::{Digest, InspectionNo};
+use crate::cluster::alarm::{AlarmKey, RolloutAlarm};
+use crate::ledger::{Activation, Ledger};
+use crate::log::course::Spot;
+use crate::log::event::{Actor, Event};
+use crate::screening::policy::{Policy, Tier};
+use crate::screening::rollout::{Comparison, Evaluation, Side};
+
+/// A further proposal displaces the oldest candidate that does not run.
+const CANDIDATES_MAX: usize = 64;
+
+impl Ledger {
+    pub(in crate::ledger) fn evolve_rollout(&mut self, spot: Spot, actor: Actor, event: Event) {
+        match event {
+            Event::LaneModeSet {
+                lane,
+                observe_only: true,
+                reason,
+            } => {
+                self.rollout.observing.insert(lane, spot.entry);
+                if self.closed > 0 || self.cases.len() > 0 {
+                    let what = format!("made {lane} observe-only, because {reason}");
+                    self.raise_about(AlarmKey::Observing(lane), spot, &actor, &what);
+                }
+            }
+            Event::LaneModeSet { lane, .. } => drop(self.rollout.observing.remove(&lane)),
+            Event::PolicyProposed { policy, evaluation } => self.keep_candidate(spot, policy, evaluation),
+            Event::PolicyApproved { policy, reason } => {
+                let Actor::External { principal, .. } = &actor else {
+                    return;
+                };
+                let origins = self.origins_of(principal);
+                if let Some(candidate) = self.rollout.candidates.get_mut(&policy) {
+                    candidate.approvals.push((Activation::at(spot, actor, reason), origins));
+                }
+            }
+            Event::RolloutRequirementsSet { requirements, reason } => {
+                let before = std::mem::replace(&mut self.rollout.requirements, requirements);
+                if requirements.lowers(&before) {
+                    let what = format!("lowered the checkpoints for new policies, because {reason}");
+                    self.raise_about(AlarmKey::Rollout(RolloutAlarm::Checkpoints), spot, &actor, &what);
+                }
+            }
+            Event::RolloutStarted { policy, canary, reason } => {
+                let started = Activation::at(spot, actor, reason);
+                self.end_run(Ending::Stopped, &started);
+                self.rollout.run = Some(Run {
+                    policy,
+                    canary,
+                    started,
+                    ended: None,
+                    cursor: spot.entry,
+                    tally: Default::default(),
+                    test: Default::default(),
+                });
+            }
+            Event::RolloutStopped { reason, .. } => self.end_run(Ending::Stopped, &Activation::at(spot, actor, reason)),
+            Event::ShadowCompared { comparisons, .. } => comparisons.iter().for_each(|one| self.count(one)),
+            Event::CanaryAssessed { ref comparison, .. } => {
+                self.count(comparison);
+                self.follow(spot, comparison.inspection, &actor, event);
+            }
+            Event::CanaryRolledBack {
+                policy,
+                side,
+                held,
+                containers,
+            } => self.roll_back(spot, policy, side, (held, containers)),
+            _ => {}
+        }
+    }
+
+    /// Raises an alarm that the person who caused it cannot close.
+    fn raise_about(&mut self, key: AlarmKey, spot: Spot, actor: &Actor, what: &str) {
+        if let Actor::External { principal, .. } = actor {
+            // A standing alarm would keep its text, and stay shelved.
+            self.alarms.forget(&key);
+            self.alarms
+                .raise(key.clone(), spot.entry, spot.at, format!("{principal} {what}"));
+            self.involve(key, &[principal]);
+        }
+    }
+
+    fn keep_candidate(&mut self, spot: Spot, policy: Arc<Policy>, evaluation: Option<Evaluation>) {
+        let digest = policy.digest();
+        self.policies.insert(digest, policy);
+        let running = self.rollout.running().map(|run| run.policy);
+        let candidates = &mut self.rollout.candidates;
+        let known = candidates.remove(&digest);
+        let idle = candidates.iter().filter(|(digest, _)| Some(**digest) != running);
+        let oldest = idle.min_by_key(|(_, one)| one.entry).map(|(digest, _)| *digest);
+        if let Some(oldest) = oldest.filter(|_| candidates.len() >= CANDIDATES_MAX) {
+            candidates.remove(&oldest);
+        }
+        let candidate = Candidate {
+            entry: spot.entry,
+            evaluation,
+            shadow_ms: known.as_ref().map_or(0, |one| one.shadow_ms),
+            shadow_containers: known.map_or(0, |one| one.shadow_containers),
+            // They were given for another evaluation.
+            approvals: Vec::new(),
+        };
+        candidates.insert(digest, candidate);
+    }
+
+    fn count(&mut self, comparison: &Comparison) {
+        let Some(run) = &mut self.rollout.run else { return };
+        run.tally.add(comparison);
+        match (&run.canary, comparison.candidate) {
+            (Some(canary), Some(tier)) => run.test.observe(canary.band, tier > Tier::Release),
+            (Some(_), None) => {}
+            (None, tier) => {
+                run.cursor.0 = comparison.entry.0 + 1;
+                if let Some(candidate) = self.rollout.candidates.get_mut(&run.policy) {
+                    candidate.shadow_containers += u64::from(tier.is_some());
+                }
+            }
+        }
+    }
+
+    /// Counts a container of the canary that is being concluded without an assessment.
+    pub(in crate::ledger) fn note_unassessed(&mut self, no: InspectionNo) {
+        if self.rollout.running().is_some()
+            && self.cases.get(no).is_some_and(|case| self.awaits_assessment(case))
+            && let Some(run) = &mut self.rollout.run
+        {
+            run.tally.skipped += 1;
+        }
+    }
+
+    fn roll_back(&mut self, spot: Spot, policy: Digest, side: Side, (held, containers): (u64, u64)) {
+        let Some(canary) = self.rollout.running().and_then(|run| run.canary.as_ref()) else {
+            return;
+        };
+        let reason = format!(
+            "it held {held} of {containers} containers, and its hold rate is {} the band of {}",
+            side.as_str(),
+            canary.band
+        );
+        let name = self.policies.get(&policy).map_or("", |policy| &policy.name);
+        let detail = format!("the canary of policy {name} was rolled back: {reason}");
+        let key = AlarmKey::Rollout(RolloutAlarm::Canary);
+        self.alarms.forget(&key);
+        self.alarms.raise(key, spot.entry, spot.at, detail);
+        self.end_run(Ending::RolledBack(side), &Activation::at(spot, Actor::Cluster, reason));
+        if let Some(candidate) = self.rollout.candidates.get_mut(&policy) {
+            candidate.approvals.clear();
+        }
+    }
+
+    /// An activation ends the run, and uses up what its policy had as a candidate.
+    pub(in crate::ledger) fn end_rollout(&mut self, activated: Digest, activation: &Activation) {
+        let ending = match self.rollout.running() {
+            Some(run) if run.policy == activated => Ending::Activated,
+            _ => Ending::Superseded,
+        };
+        self.end_run(ending, activation);
+        self.rollout.candidates.remove(&activated);
+    }
+
+    fn end_run(&mut self, ending: Ending, by: &Activation) {
+        let Some(policy) = self.rollout.running().map(|run| run.policy) else {
+            return;
+        };
+        let shadow_ms = self.rollout.shadow_ms(&policy, by.at);
+        if let Some(candidate) = self.rollout.candidates.get_mut(&policy) {
+            candidate.shadow_ms = shadow_ms;
+        }
+        if let Some(run) = &mut self.rollout.run {
+            run.ended = Some((ending, by.clone()));
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! Starting and stopping a run, and recording the comparisons of a shadow run.
+
+use super::Run;
+use crate::base::id::{Digest, EntryNo, Principal};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::ledger::validation::check_reason;
+use crate::ledger::{Decision, Ledger};
+use crate::log::event::Event;
+use crate::log::outcome::Answer;
+use crate::screening::policy::CERTAIN_PPM;
+use crate::screening::rollout::{Canary, Comparison};
+
+/// The most comparisons in one log entry.
+pub const COMPARISONS_MAX: usize = 64;
+
+impl Ledger {
+    pub(super) fn start_run(
+        &self,
+        by: &Principal,
+        digest: Digest,
+        mut canary: Option<Canary>,
+        reason: String,
+    ) -> Result<Decision, Refusal> {
+        if !reason.is_empty() {
+            check_reason(&reason)?;
+        }
+        let (_, policy) = self.candidate(digest)?;
+        if let Some(canary) = &mut canary {
+            canary.lanes.sort_unstable();
+            canary.lanes.dedup();
+            self.check_canary(canary)?;
+        }
+        match self.rollout.running() {
+            Some(run) if run.policy != digest => {
+                let other = self.policies.get(&run.policy).map_or("", |policy| &policy.name);
+                let why = format!("policy {other} is being rolled out; end that first: `policy stop`");
+                return Err(Refusal::new(RefusalReason::RolloutRunning, "sha256", why));
+            }
+            Some(run) if run.canary == canary => return Decision::nothing_new(Answer::Done),
+            _ => {}
+        }
+        if canary.is_some() {
+            self.check_lanes_can(policy)?;
+            self.check_checkpoints(by, policy)?;
+        }
+        Decision::event(Event::RolloutStarted {
+            policy: digest,
+            canary,
+            reason,
+        })
+    }
+
+    fn check_canary(&self, canary: &Canary) -> Result<(), Refusal> {
+        let invalid = |field, why| Err(Refusal::new(RefusalReason::InvalidArgument, field, why));
+        if !(1..=CERTAIN_PPM).contains(&canary.share_ppm) {
+            return invalid("canary.share_ppm", "the share must be above 0 and at most 100 %");
+        }
+        if !canary.band.is_valid() || canary.band.high_ppm == 0 {
+            return invalid(
+                "canary.band",
+                "its limits must be in order, and the upper one above 0 and at most 100 %",
+            );
+        }
+        canary.lanes.iter().try_for_each(|id| self.known_lane(*id).map(drop))
+    }
+
+    pub(super) fn stop_run(&self, reason: String) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        match self.rollout.running() {
+            None => Decision::nothing_new(Answer::Done),
+            Some(run) => Decision::event(Event::RolloutStopped {
+                policy: run.policy,
+                reason,
+            }),
+        }
+    }
+
+    /// The run that started at this entry, if it is still under way.
+    pub(super) fn run_of(&self, started: EntryNo) -> Result<&Run, Refusal> {
+        let run = self.rollout.running().filter(|run| run.started.entry == started);
+        run.ok_or_else(|| Refusal::new(RefusalReason::StalePlan, "run", "this run has ended"))
+    }
+
+    /// The cursor refuses a conclusion that a former leader has compared, so each counts once.
+    pub(in crate::ledger) fn compare_shadow(
+        &self,
+        run: EntryNo,
+        comparisons: &[Comparison],
+    ) -> Result<Decision, Refusal> {
+        let run = self.run_of(run)?;
+        let ascending = comparisons.is_sorted_by(|a, b| a.entry < b.entry);
+        if run.canary.is_some() || !ascending || !(1..=COMPARISONS_MAX).contains(&comparisons.len()) {
+            let why = format!("a shadow run records 1 to {COMPARISONS_MAX} comparisons at a time, in the order of the log");
+            return Err(Refusal::new(RefusalReason::InvalidArgument, "comparisons", why));
+        }
+        if comparisons.iter().any(|one| one.entry < run.cursor) {
+            let why = format!("the conclusions before entry {} are already compared", run.cursor);
+            return Err(Refusal::new(RefusalReason::StalePlan, "comparisons", why));
+        }
+        Decision::event(Event::ShadowCompared {
+            policy: run.policy,
+            comparisons: comparisons.to_vec(),
+        })
+    }
+}

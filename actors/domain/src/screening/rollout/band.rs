@@ -1,0 +1,191 @@
+//! A sequential test of whether a hold rate lies in a band.
+//!
+//! Each side has a test martingale. For a limit p and an alternative with r times its odds, a container multiplies the
+//! likelihood ratio by r / (1 + (r - 1) p) if it speaks against the limit, and by 1 / (1 + (r - 1) p) if not. The statistic is
+//! the mean of these ratios over three alternatives and over the container n at which the rate changed, with weights
+//! 1 / (n (n + 1)) that sum to 1. While the rate is inside the band, Ville's inequality bounds the probability that it ever
+//! reaches 200 by 0.5 %, however long the canary runs. Every step rounds down, which keeps that bound.
+
+use std::fmt;
+
+use super::Percent;
+use crate::base::codec::canonical;
+use crate::screening::policy::CERTAIN_PPM;
+
+/// The fixed-point unit of a likelihood ratio.
+const ONE: u64 = 1_000_000_000_000_000;
+/// The odds ratios of the alternatives, in quarters: a slight, a clear and a gross departure.
+const ALTERNATIVES: [u128; 3] = [5, 8, 32];
+/// The sum over the alternatives at which their mean is 200.
+const THRESHOLD: u64 = 3 * 200 * ONE;
+
+/// A range of hold rates, millionths, limits included.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Band {
+    /// The lower limit.
+    pub low_ppm: u32,
+    /// The upper limit.
+    pub high_ppm: u32,
+}
+
+canonical!(struct Band { low_ppm, high_ppm });
+
+impl Band {
+    /// Whether its limits are in order and at most 100 %.
+    pub fn is_valid(self) -> bool {
+        self.low_ppm <= self.high_ppm && self.high_ppm <= CERTAIN_PPM
+    }
+}
+
+impl fmt::Display for Band {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} to {}", Percent(self.low_ppm), Percent(self.high_ppm))
+    }
+}
+
+/// The side on which a hold rate has left its band.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Side {
+    /// Too many containers are held.
+    Above,
+    /// Too few are.
+    Below,
+}
+
+canonical!(enum Side { 1 => Above, 2 => Below });
+
+impl Side {
+    /// The word in messages.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Above => "above",
+            Self::Below => "below",
+        }
+    }
+}
+
+/// The likelihood ratios of the alternatives on one side.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+struct Ratios {
+    slight: u64,
+    clear: u64,
+    gross: u64,
+}
+
+canonical!(struct Ratios { slight, clear, gross });
+
+impl Ratios {
+    /// `limit_ppm` is the highest acceptable rate of containers that speak `against`.
+    fn observe(&mut self, weight: u64, limit_ppm: u32, against: bool) {
+        let (whole, limit) = (u128::from(CERTAIN_PPM), u128::from(limit_ppm));
+        let ratios = [&mut self.slight, &mut self.clear, &mut self.gross];
+        for (ratio, quarters) in ratios.into_iter().zip(ALTERNATIVES) {
+            let factor = whole * if against { quarters } else { 4 };
+            let next = (u128::from(*ratio) + u128::from(weight)) * factor / (4 * whole + (quarters - 4) * limit);
+            *ratio = u64::try_from(next).unwrap_or(u64::MAX);
+        }
+    }
+
+    fn rejects(self) -> bool {
+        self.slight.saturating_add(self.clear).saturating_add(self.gross) >= THRESHOLD
+    }
+}
+
+/// The state of the test.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct BandTest {
+    containers: u64,
+    above: Ratios,
+    below: Ratios,
+}
+
+canonical!(struct BandTest { containers, above, below });
+
+impl BandTest {
+    /// Counts the next container.
+    pub fn observe(&mut self, band: Band, held: bool) {
+        self.containers += 1;
+        let weight = ONE / self.containers / (self.containers + 1);
+        self.above.observe(weight, band.high_ppm, held);
+        self.below
+            .observe(weight, CERTAIN_PPM.saturating_sub(band.low_ppm), !held);
+    }
+
+    /// The side on which the rate is outside the band, once the evidence for that suffices.
+    pub fn breach(&self) -> Option<Side> {
+        match (self.above.rejects(), self.below.rejects()) {
+            (true, _) => Some(Side::Above),
+            (false, true) => Some(Side::Below),
+            (false, false) => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const BAND: Band = Band {
+        low_ppm: 50_000,
+        high_ppm: 150_000,
+    };
+
+    /// The first breach among 2,000 containers, each held with the probability that `rate_ppm` gives for its number.
+    fn run(band: Band, seed: u64, rate_ppm: impl Fn(u64) -> u64) -> Option<(u64, Side)> {
+        let (mut test, mut state) = (BandTest::default(), seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        (1..=2_000).find_map(|container| {
+            state = state
+                .wrapping_mul(6_364_136_223_846_793_005)
+                .wrapping_add(1_442_695_040_888_963_407);
+            test.observe(band, (state >> 32) % 1_000_000 < rate_ppm(container));
+            Some((container, test.breach()?))
+        })
+    }
+
+    #[test]
+    fn a_rate_at_either_limit_is_rolled_back_in_under_one_run_in_a_hundred() {
+        for rate in [50_000, 100_000, 150_000] {
+            let false_rollbacks = (0..1_000).filter_map(|seed| run(BAND, seed, |_| rate)).count();
+            println!("rate {rate} ppm: {false_rollbacks} of 1000 runs rolled back");
+            assert!(false_rollbacks < 10, "{rate}: {false_rollbacks}");
+        }
+    }
+
+    #[test]
+    fn a_rate_outside_is_found_on_its_side_and_sooner_the_further_out_it_is() {
+        for (rate, side, within) in [
+            (1_000_000, Side::Above, 6),
+            (500_000, Side::Above, 30),
+            (300_000, Side::Above, 130),
+            (10_000, Side::Below, 300),
+            (0, Side::Below, 150),
+        ] {
+            let mut found: Vec<_> = (0..101).map(|seed| run(BAND, seed, |_| rate).unwrap()).collect();
+            assert!(found.iter().all(|(_, found)| *found == side), "{rate}");
+            found.sort_by_key(|(after, _)| *after);
+            println!("rate {rate} ppm: rolled back after a median of {}", found[50].0);
+            assert!(found[50].0 <= within, "{rate}: {:?}", found[50]);
+        }
+    }
+
+    #[test]
+    fn a_long_good_start_does_not_hide_a_later_change() {
+        let (after, side) = run(
+            BAND,
+            1,
+            |container| if container <= 1_500 { 100_000 } else { 1_000_000 },
+        )
+        .unwrap();
+        assert!(side == Side::Above && (1_501..=1_520).contains(&after), "{after}");
+    }
+
+    #[test]
+    fn limits_of_0_and_100_percent_are_never_breached() {
+        let all = Band {
+            low_ppm: 0,
+            high_ppm: CERTAIN_PPM,
+        };
+        assert_eq!((run(all, 1, |_| 0), run(all, 1, |_| 1_000_000)), (None, None));
+        assert_eq!(format!("{BAND}, {}", Percent(1_250)), "5 % to 15 %, 0.125 %");
+    }
+}

@@ -1,0 +1,153 @@
+//! One container under the active policy and under a candidate, and the counts over a run.
+
+use imbl::{OrdMap, Vector};
+
+use crate::base::codec::canonical;
+use crate::base::finding::FindingCode;
+use crate::base::id::{EntryNo, InspectionNo, Timestamp};
+use crate::freight::equipment::EquipmentId;
+use crate::screening::chart_key::ChartKey;
+use crate::screening::fusion::{Reason, Verdict};
+use crate::screening::inspection::Inspection;
+use crate::screening::policy::Tier;
+use crate::sensing::evidence::{Modality, ThreatFamily};
+
+/// The ledger keeps the latest so many disagreements of a run; the log has all.
+pub const DISAGREEMENTS_KEPT: usize = 200;
+
+/// The tiers of one container by its evidence alone. Holds and selections apply under both policies, and do not count.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Comparison {
+    /// The inspection.
+    pub inspection: InspectionNo,
+    /// The container.
+    pub equipment: EquipmentId,
+    /// The entry of its conclusion in a shadow run, and of its last evidence in a canary.
+    pub entry: EntryNo,
+    /// When it was judged.
+    pub at: Timestamp,
+    /// By the active policy.
+    pub active: Tier,
+    /// By the candidate; none if its readings could not be interpreted again.
+    pub candidate: Option<Tier>,
+    /// The active policy holds it as nuclear, and the candidate does not, or at a lower tier.
+    pub nuclear: bool,
+    /// The main reason of the stricter policy; none if they agree.
+    pub reason: Option<Reason>,
+}
+
+canonical!(struct Comparison { inspection, equipment, entry, at, active, candidate, nuclear, reason });
+
+impl Comparison {
+    /// Compares the verdicts on a container.
+    pub fn of(case: &Inspection, entry: EntryNo, at: Timestamp, active: &Verdict, candidate: Option<&Verdict>) -> Self {
+        let (active, candidate) = (
+            active.without_outstanding(),
+            candidate.map(Verdict::without_outstanding),
+        );
+        let stricter = match &candidate {
+            Some(candidate) if candidate.tier > active.tier => Some(candidate),
+            Some(candidate) if candidate.tier < active.tier => Some(&active),
+            _ => None,
+        };
+        Self {
+            inspection: case.no,
+            equipment: case.equipment.clone(),
+            entry,
+            at,
+            active: active.tier,
+            candidate: candidate.as_ref().map(|one| one.tier),
+            nuclear: candidate
+                .as_ref()
+                .is_some_and(|one| case.nuclear_tier(one) < case.nuclear_tier(&active)),
+            reason: stricter.and_then(|one| one.reasons.first().cloned()),
+        }
+    }
+}
+
+impl Inspection {
+    /// The highest tier that a verdict has for a nuclear reason: the nuclear score, a finding of the radiation portal, or a
+    /// portal that was missing, blind, stale or drifting.
+    pub fn nuclear_tier(&self, verdict: &Verdict) -> Tier {
+        let portals = self.evidence.iter().map(|one| &*one.evidence);
+        let portals = portals.filter(|one| one.modality == Modality::Radiation);
+        let by_portal = |code: FindingCode| {
+            let mut findings = portals.clone().flat_map(|one| &one.findings);
+            findings.any(|noted| noted.finding.code == code)
+        };
+        let nuclear = verdict.reasons.iter().filter(|reason| match reason {
+            Reason::Score { family, .. } => *family == ThreatFamily::Nuclear,
+            Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } | Reason::Stale { modality, .. } => {
+                *modality == Modality::Radiation
+            }
+            Reason::Found { code, .. } => by_portal(*code),
+            Reason::Drifting {
+                chart: ChartKey::Device(device),
+                ..
+            } => {
+                let mut ranges = portals.clone().filter_map(|one| one.readings.as_ref());
+                ranges.any(|range| range.device == *device)
+            }
+            Reason::Drifting { .. } | Reason::PassesExhausted { .. } | Reason::NothingAgainst => false,
+        });
+        nuclear.map(Reason::tier).max().unwrap_or(Tier::Release)
+    }
+}
+
+/// The comparisons of a run.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Tally {
+    /// Containers by their tiers under the active policy and under the candidate.
+    pub counts: OrdMap<(Tier, Tier), u64>,
+    /// Containers that the active policy holds as nuclear while the candidate is more lenient.
+    pub nuclear: u64,
+    /// Containers that the candidate could not judge.
+    pub skipped: u64,
+    /// The latest disagreements, newest first.
+    pub disagreements: Vector<Comparison>,
+}
+
+canonical!(struct Tally { counts, nuclear, skipped, disagreements });
+
+impl Tally {
+    pub(crate) fn add(&mut self, comparison: &Comparison) {
+        let Some(candidate) = comparison.candidate else {
+            self.skipped += 1;
+            return;
+        };
+        *self.counts.entry((comparison.active, candidate)).or_default() += 1;
+        self.nuclear += u64::from(comparison.nuclear);
+        if candidate != comparison.active {
+            self.disagreements.push_front(comparison.clone());
+            if self.disagreements.len() > DISAGREEMENTS_KEPT {
+                self.disagreements.pop_back();
+            }
+        }
+    }
+
+    fn count(&self, wanted: impl Fn(Tier, Tier) -> bool) -> u64 {
+        let counts = self.counts.iter();
+        let counts = counts.filter(|((active, candidate), _)| wanted(*active, *candidate));
+        counts.map(|(_, count)| count).sum()
+    }
+
+    /// Containers that both policies judged.
+    pub fn containers(&self) -> u64 {
+        self.count(|_, _| true)
+    }
+
+    /// Containers that the active policy holds.
+    pub fn active_held(&self) -> u64 {
+        self.count(|active, _| active > Tier::Release)
+    }
+
+    /// Containers that the candidate holds.
+    pub fn candidate_held(&self) -> u64 {
+        self.count(|_, candidate| candidate > Tier::Release)
+    }
+
+    /// Containers on which the tiers differ.
+    pub fn disagreed(&self) -> u64 {
+        self.count(|active, candidate| active != candidate)
+    }
+}

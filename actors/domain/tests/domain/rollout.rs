@@ -1,0 +1,536 @@
+//! Observe-only lanes, shadow and canary runs, and checkpoints.
+
+use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::audit::Audit;
+use portcullis_domain::codec::to_bytes;
+use portcullis_domain::command::{ActorBody, ClusterCommand, Command, CommandBody, ExternalBody, RolloutCommand};
+use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::evidence::{Evidence, Modality, Noted, ReadingRange, ThreatFamily};
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::id::{Digest, EntryNo, LaneId, SampleNo};
+use portcullis_domain::inspection::{Ruling, Stage};
+use portcullis_domain::ledger::{Checkpoint, Ending, Ledger, Run};
+use portcullis_domain::outcome::RefusalReason::{self, CheckpointUnmet, InvalidArgument, OwnRuling, StalePlan};
+use portcullis_domain::placement::{ActorKey, shard_of};
+use portcullis_domain::policy::{Policy, Tier};
+use portcullis_domain::rollout::{Band, Canary, Comparison, Evaluation, Requirements, Side};
+use portcullis_domain::search::Disposition;
+use portcullis_domain::version::Version;
+
+use crate::golden::{compare, damage};
+use crate::selection::port::{Done, PASSIVE, Port, SCANNING, policy};
+
+type Change = dyn Fn(&mut Evidence);
+
+const BOX: &str = "MSKU1234565";
+const BAND: Band = Band {
+    low_ppm: 200_000,
+    high_ppm: 300_000,
+};
+const EVALUATION: Evaluation = Evaluation {
+    report: Digest([0xe0; 32]),
+    honest: 40,
+    held: 10,
+    interval: BAND,
+    threats: 20,
+    detected: 15,
+};
+
+/// The port's policy with every threshold moved by so many milli-decibans.
+fn moved(by: i32) -> Policy {
+    let mut policy = policy(None);
+    for rule in &mut policy.families {
+        rule.review += by;
+        rule.exam += by.max(0);
+    }
+    policy
+}
+
+fn strict() -> Policy {
+    moved(-50_000)
+}
+
+fn lenient() -> Policy {
+    Policy {
+        findings: Vec::new(),
+        required: Vec::new(),
+        ..moved(50_000)
+    }
+}
+
+fn canary(share_ppm: u32, lanes: &[LaneId]) -> Option<Canary> {
+    Some(Canary {
+        share_ppm,
+        lanes: lanes.to_vec(),
+        band: BAND,
+    })
+}
+
+fn weighing(modality: Modality, family: ThreatFamily, weight: i32) -> impl Fn(&mut Evidence) {
+    move |one| {
+        if one.modality == modality {
+            one.steps[0].weights = one.steps[0].weights.with(family, weight);
+        }
+    }
+}
+
+fn finding(code: FindingCode) -> impl Fn(&mut Evidence) {
+    move |one| {
+        let (sample, finding) = (SampleNo(1), Finding::new(code, "", ""));
+        one.findings
+            .extend((one.modality == Modality::Radiation).then_some(Noted { sample, finding }));
+    }
+}
+
+fn clean(_: &mut Evidence) {}
+
+fn container(number: usize) -> String {
+    format!("TEST{number:07}")
+}
+
+impl Port {
+    fn roll(&mut self, by: &str, command: RolloutCommand) -> Done {
+        self.external(by, ExternalBody::Rollout(command))
+    }
+
+    fn propose(&mut self, policy: &Policy, evaluation: Option<Evaluation>) -> Done {
+        let policy = policy.clone().into();
+        self.roll("ana", RolloutCommand::Propose { policy, evaluation })
+    }
+
+    fn start(&mut self, policy: &Policy, canary: Option<Canary>) -> Done {
+        self.propose(policy, None)?;
+        let (policy, reason) = (policy.digest(), String::new());
+        self.roll("ana", RolloutCommand::Start { policy, canary, reason })
+    }
+
+    fn sign_off(&mut self, by: &str, policy: &Policy) -> Done {
+        let (policy, reason) = (policy.digest(), "checked".to_owned());
+        self.roll(by, RolloutCommand::Approve { policy, reason })
+    }
+
+    fn activate(&mut self, policy: &Policy) -> Done {
+        let (policy, reason) = (policy.clone().into(), String::new());
+        self.external("ana", ExternalBody::AdoptPolicy { policy, reason })
+    }
+
+    fn require(&mut self, requirements: Requirements) {
+        let reason = "rules".to_owned();
+        self.roll("ana", RolloutCommand::Require { requirements, reason })
+            .unwrap();
+    }
+
+    fn observe(&mut self, observe_only: bool) {
+        let command = RolloutCommand::SetLaneMode {
+            lane: SCANNING,
+            observe_only,
+            reason: "trial".to_owned(),
+        };
+        self.roll("ana", command).unwrap();
+    }
+
+    fn acknowledge(&mut self, by: &str, alarm: &str) -> Done {
+        let (alarm, reason) = (alarm.parse().unwrap(), "seen".to_owned());
+        self.external(by, ExternalBody::AcknowledgeAlarm { alarm, reason })
+    }
+
+    fn run(&self) -> &Run {
+        self.ledger.rollout().run.as_ref().unwrap()
+    }
+
+    fn ending(&self) -> Option<Ending> {
+        self.run().ended.as_ref().map(|(ending, _)| *ending)
+    }
+
+    /// Announces a container and completes its pass, without a conclusion.
+    fn measure(&mut self, container: &str, change: impl Fn(&mut Evidence)) {
+        self.announce(container, "DE");
+        let (inspection, key) = (self.case(container).no, ActorKey::Lane(SCANNING));
+        self.actor(key.clone(), ActorBody::Claim { inspection }).unwrap();
+        self.actor(key.clone(), ActorBody::StartPass { inspection }).unwrap();
+        let number = self.commands.len() as u64;
+        let mut evidence = [Modality::Radiography, Modality::Radiation].map(|modality| Evidence {
+            readings: Some(ReadingRange {
+                device: format!("{SCANNING}-{modality}").parse().unwrap(),
+                boot: 1,
+                first: number,
+                last: number,
+            }),
+            digest: Digest::of(&to_bytes(&number)),
+            ..self.evidence(modality, 1, -1000)
+        });
+        evidence.iter_mut().for_each(change);
+        let record = ActorBody::RecordEvidence {
+            inspection,
+            pass: self.case(container).passes,
+            evidence: evidence.to_vec(),
+            completes_pass: true,
+        };
+        self.actor(key, record).unwrap();
+    }
+
+    /// Assesses a container as the leader would, with models that change its evidence so.
+    fn assess(&mut self, container: &str, models: impl Fn(&mut Evidence)) -> Done {
+        let case = self.case(container);
+        let changed = case.evidence.iter().filter_map(|recorded| {
+            let mut one = Evidence::clone(&recorded.evidence);
+            models(&mut one);
+            (one != *recorded.evidence).then_some(one)
+        });
+        self.cluster(ClusterCommand::AssessCanary {
+            run: self.run().started.entry,
+            inspection: case.no,
+            pass: case.passes,
+            evidence: changed.collect(),
+        })
+    }
+
+    fn conclude_by(&mut self, container: &str, digest: Digest) -> Result<Stage, RefusalReason> {
+        let recorded = self.case(container);
+        let case = recorded.as_judged_by(digest);
+        let conclude = ActorBody::Conclude {
+            inspection: case.no,
+            policy: digest,
+            evidence: case.evidence_set(),
+            verdict: self.ledger.verdict_of(&case, self.ledger.policy_of(&digest).unwrap()),
+        };
+        self.actor(ActorKey::Fusion(shard_of(case.no)), conclude)?;
+        Ok(self.stage(container))
+    }
+
+    /// Concludes as the fusion shard would. Also says whether the active policy decided.
+    fn finish(&mut self, container: &str) -> (Stage, bool) {
+        let (digest, _) = self.ledger.deciding_policy(&self.case(container)).unwrap();
+        let stage = self.conclude_by(container, digest).unwrap();
+        (stage, digest == self.ledger.policy().unwrap().0)
+    }
+
+    fn screen(&mut self, container: &str, change: impl Fn(&mut Evidence)) -> (Stage, bool) {
+        self.measure(container, change);
+        if self.ledger.awaits_assessment(&self.case(container)) {
+            self.assess(container, clean).unwrap();
+        }
+        self.finish(container)
+    }
+
+    /// Records the shadow policy's verdict on a concluded container.
+    fn shadow(&mut self, container: &str) -> Done {
+        let case = self.case(container);
+        let conclusion = case.conclusion.as_ref().unwrap();
+        let candidate = self.ledger.policy_of(&self.run().policy).unwrap();
+        let verdict = self.ledger.verdict_of(&case, candidate);
+        let comparison = Comparison::of(
+            &case,
+            conclusion.entry,
+            conclusion.at,
+            &conclusion.verdict,
+            Some(&verdict),
+        );
+        self.cluster(ClusterCommand::CompareShadow {
+            run: self.run().started.entry,
+            comparisons: vec![comparison],
+        })
+    }
+
+    /// Besides [`Port::check`]: the log alone gives the state of the rollout, and passes the audit.
+    fn check_rollout(&self) {
+        self.check();
+        let (mut replayed, mut audit) = (Ledger::new(), Audit::default());
+        for (entry, leaf) in (0..).zip(&self.leaves) {
+            audit.follow(entry, leaf);
+            replayed.replay(leaf.clone());
+        }
+        assert_eq!(replayed.rollout(), self.ledger.rollout());
+        assert_eq!(replayed.alarms(), self.ledger.alarms());
+        assert_eq!(audit.breaches(), []);
+    }
+}
+
+#[test]
+fn an_observe_only_lane_neither_releases_nor_holds_and_its_containers_leave_without_alarm() {
+    let mut port = Port::new(None);
+    port.observe(true);
+    let suspicious = weighing(Modality::Radiography, ThreatFamily::Narcotics, 60_000);
+    assert_eq!(port.screen(BOX, clean).0, Stage::Observed);
+    assert_eq!(port.screen(&container(1), suspicious).0, Stage::Observed);
+    let tiers = [BOX, &container(1)].map(|one| port.case(one).conclusion.as_ref().unwrap().verdict.tier);
+    assert_eq!(tiers, [Tier::Release, Tier::Exam]);
+    port.check_rollout();
+    let no = port.case(&container(1)).no;
+    port.examine(&container(1), false).unwrap();
+    port.depart(&container(1)).unwrap();
+    assert_eq!(Disposition::of(&port.rebuilt(no)), Disposition::Observed);
+    assert!(port.leaves.iter().all(|leaf| leaf.event.clearance() != Some(true)));
+    assert_eq!(port.ledger.alarms().iter().count(), 0);
+
+    port.rule(BOX, Ruling::Hold).unwrap();
+    assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
+    port.observe(false);
+    assert_eq!(port.screen(&container(2), clean).0, Stage::Released);
+    port.check_rollout();
+}
+
+#[test]
+fn holds_and_radiation_alarms_apply_on_an_observe_only_lane() {
+    let mut port = Port::new(None);
+    port.observe(true);
+    port.hold(BOX).unwrap();
+    assert_eq!(port.screen(BOX, clean).0, Stage::Held);
+    port.screen(&container(1), finding(FindingCode::NeutronAlarm));
+    let alarm = AlarmKey::Radiation(container(1).parse().unwrap());
+    assert!(port.ledger.alarms().stands(&alarm));
+    port.hold(&container(1)).unwrap();
+    assert_eq!(port.stage(&container(1)), Stage::Held);
+    port.check_rollout();
+}
+
+#[test]
+fn one_person_cannot_silently_stop_a_lane_from_enforcing_or_lower_a_checkpoint() {
+    let mut port = Port::new(None);
+    port.screen(BOX, clean);
+    port.require(Requirements {
+        second_approver: true,
+        ..Requirements::default()
+    });
+    assert_eq!(port.ledger.alarms().iter().count(), 0);
+    port.require(Requirements::default());
+    port.observe(true);
+    port.observe(false);
+    for alarm in ["rollout:checkpoints", "observe:2"] {
+        assert_eq!(port.acknowledge("ana", alarm), Err(OwnRuling));
+        port.acknowledge("ben", alarm).unwrap();
+    }
+    assert_eq!(port.ledger.alarms().iter().count(), 0);
+}
+
+#[test]
+fn the_audit_finds_a_proposal_from_a_lane_that_enforces() {
+    let mut port = Port::new(None);
+    port.observe(true);
+    port.screen(BOX, clean);
+    let mut audit = Audit::default();
+    let others = |leaf: &&Leaf| !matches!(leaf.event, Event::LaneModeSet { .. });
+    for (entry, leaf) in (0..).zip(port.leaves.iter().filter(others)) {
+        audit.follow(entry, leaf);
+    }
+    assert!(audit.breaches()[0].what.ends_with("which enforces"));
+}
+
+#[test]
+fn a_shadow_run_changes_no_inspection_and_counts_each_conclusion_once() {
+    let mut port = Port::new(None);
+    port.screen(&container(1), clean);
+    port.start(&strict(), None).unwrap();
+    assert_eq!(port.screen(BOX, clean), (Stage::Released, true));
+    let before = port.case(BOX);
+    assert_eq!(port.shadow(&container(1)), Err(StalePlan), "from before the run");
+    port.shadow(BOX).unwrap();
+    assert_eq!(port.shadow(BOX), Err(StalePlan), "as from a former leader");
+    assert_eq!(port.case(BOX), before);
+    let tally = &port.run().tally;
+    assert_eq!(
+        (tally.containers(), tally.active_held(), tally.candidate_held()),
+        (1, 0, 1)
+    );
+    assert_eq!(tally.disagreements[0].candidate, Some(Tier::Review));
+    assert_eq!(port.start(&lenient(), None), Err(RefusalReason::RolloutRunning));
+    port.check_rollout();
+}
+
+#[test]
+fn a_canary_rolls_back_in_either_direction_and_the_active_policy_decides_from_then_on() {
+    for (candidate, side, expected) in [(strict(), Side::Above, 8), (lenient(), Side::Below, 35)] {
+        let mut port = Port::new(None);
+        port.start(&candidate, canary(1_000_000, &[])).unwrap();
+        let by_active = |number: &usize| port.screen(&container(*number), clean).1;
+        assert_eq!((1..100).find(by_active), Some(expected));
+        assert_eq!(port.ending(), Some(Ending::RolledBack(side)));
+        assert!(port.ledger.alarms().stands(&"rollout:canary".parse().unwrap()));
+        assert_eq!(port.screen(BOX, clean), (Stage::Released, true));
+        port.check_rollout();
+    }
+}
+
+#[test]
+fn a_canary_inside_its_band_keeps_running_and_ends_with_its_activation() {
+    let (mut port, candidate) = (Port::new(None), moved(1));
+    port.start(&candidate, canary(1_000_000, &[])).unwrap();
+    for number in 0..200 {
+        let weight = if number % 4 == 0 { 20_000 } else { 0 };
+        let change = weighing(Modality::Radiography, ThreatFamily::Narcotics, weight);
+        assert!(!port.screen(&container(number), change).1);
+    }
+    // A container that is assessed before the activation keeps the evidence of these models.
+    port.measure(BOX, clean);
+    port.assess(BOX, weighing(Modality::Radiography, ThreatFamily::Weapons, 60_000))
+        .unwrap();
+    port.activate(&candidate).unwrap();
+    assert_eq!(
+        (port.finish(BOX), port.ending()),
+        ((Stage::Held, true), Some(Ending::Activated))
+    );
+    port.check_rollout();
+}
+
+#[test]
+fn a_canary_releases_by_its_own_models_but_nothing_that_the_active_policy_holds_as_nuclear() {
+    let mut port = Port::new(None);
+    port.start(&lenient(), canary(1_000_000, &[])).unwrap();
+    let blind = |one: &mut Evidence| {
+        one.steps[0].weights = Default::default();
+        one.findings.clear();
+    };
+    let dense = weighing(Modality::Radiography, ThreatFamily::Nuclear, 20_000);
+    let drugs = weighing(Modality::Radiography, ThreatFamily::Narcotics, 60_000);
+    let shielded = |one: &mut Evidence| one.steps[0].ability = portcullis_domain::evidence::Ability::Shielded;
+    let cases: [(&Change, _); 4] = [
+        (&dense, (Stage::UnderReview, true)),
+        (&finding(FindingCode::NeutronAlarm), (Stage::Held, true)),
+        (&shielded, (Stage::UnderReview, true)),
+        (&drugs, (Stage::Released, false)),
+    ];
+    for (number, (change, expected)) in cases.into_iter().enumerate() {
+        let container = container(number);
+        port.measure(&container, change);
+        port.assess(&container, blind).unwrap();
+        if expected.1 {
+            let refused = port.conclude_by(&container, lenient().digest());
+            assert_eq!(refused, Err(RefusalReason::PolicyChanged));
+        }
+        assert_eq!(port.finish(&container), expected);
+    }
+    // The candidate holds this one too, but would tell the officer nothing of the dense object.
+    port.measure(BOX, &dense);
+    let harsher = |one: &mut Evidence| {
+        blind(one);
+        weighing(Modality::Radiography, ThreatFamily::People, 70_000)(one);
+    };
+    port.assess(BOX, harsher).unwrap();
+    assert_eq!(port.run().tally.candidate_held(), 1);
+    assert_eq!(
+        (port.finish(BOX), port.run().tally.nuclear),
+        ((Stage::UnderReview, true), 4)
+    );
+    port.check_rollout();
+}
+
+#[test]
+fn an_assessment_cannot_drop_a_refused_reading_or_bring_other_readings() {
+    let mut port = Port::new(None);
+    port.start(&moved(1), canary(1_000_000, &[])).unwrap();
+    port.measure(BOX, finding(FindingCode::ReadingRefused));
+    assert_eq!(port.assess(BOX, |one| one.findings.clear()), Err(InvalidArgument));
+    assert_eq!(port.assess(BOX, |one| one.captured_at.0 += 1), Err(InvalidArgument));
+    let other = |one: &mut Evidence| one.readings.iter_mut().for_each(|range| range.boot += 1);
+    assert_eq!(port.assess(BOX, other), Err(InvalidArgument));
+    assert_eq!(port.finish(BOX), (Stage::UnderReview, true), "without an assessment");
+    assert_eq!((port.run().tally.skipped, port.run().tally.containers()), (1, 0));
+}
+
+#[test]
+fn a_canary_takes_its_share_by_the_readings_and_only_on_its_lanes() {
+    let mut port = Port::new(None);
+    port.measure(BOX, clean);
+    let mut case = portcullis_domain::inspection::Inspection::clone(&port.case(BOX));
+    let mut taken = |canary: Option<Canary>| {
+        let canary = canary.unwrap();
+        let takes = |reading: &u32| {
+            let evidence = std::sync::Arc::make_mut(&mut case.evidence[1].evidence);
+            evidence.digest = Digest::of(&to_bytes(reading));
+            canary.takes(EntryNo(7), &case)
+        };
+        (0..2_000).filter(takes).count()
+    };
+    assert!((160..240).contains(&taken(canary(100_000, &[]))));
+    assert_eq!(taken(canary(1_000_000, &[SCANNING])), 2_000);
+    assert_eq!(taken(canary(1_000_000, &[PASSIVE])), 0);
+    assert_eq!(port.start(&strict(), canary(0, &[])), Err(InvalidArgument));
+    let unknown = port.start(&strict(), canary(1, &[LaneId(9)]));
+    assert_eq!(unknown, Err(RefusalReason::UnknownLane));
+}
+
+#[test]
+fn checkpoints_gate_canary_and_activation_but_not_a_rollback() {
+    let (mut port, candidate) = (Port::new(None), strict());
+    port.adopt(moved(1));
+    port.adopt(policy(None));
+    port.require(Requirements {
+        evaluation: true,
+        shadow_ms: 3,
+        shadow_containers: 1,
+        second_approver: true,
+    });
+    let unmet = |port: &Port| {
+        let (by, now) = ("ana".parse().unwrap(), port.ledger.now());
+        port.ledger.unmet_checkpoints(&strict().digest(), Some(&by), now)
+    };
+    assert_eq!(port.activate(&candidate), Err(CheckpointUnmet));
+    port.start(&candidate, None).unwrap();
+    assert_eq!(unmet(&port).len(), 4);
+    port.screen(BOX, clean);
+    port.shadow(BOX).unwrap();
+    port.sign_off("ben", &candidate).unwrap();
+    assert_eq!(unmet(&port), [Checkpoint::Evaluation]);
+    port.propose(&candidate, Some(EVALUATION)).unwrap();
+    port.sign_off("ana", &candidate).unwrap();
+    assert_eq!(unmet(&port), [Checkpoint::SecondApprover], "ben has not seen it");
+    assert_eq!(port.start(&candidate, canary(1, &[])), Err(CheckpointUnmet));
+    port.sign_off("ben", &candidate).unwrap();
+    port.start(&candidate, canary(1_000_000, &[])).unwrap();
+    (1..100)
+        .find(|number| port.screen(&container(*number), clean).1)
+        .unwrap();
+    assert_eq!(unmet(&port), [Checkpoint::SecondApprover], "after the rollback");
+    port.sign_off("ben", &candidate).unwrap();
+    port.activate(&candidate).unwrap();
+    assert_eq!(port.activate(&moved(1)), Err(CheckpointUnmet), "an older one");
+    port.activate(&policy(None)).unwrap();
+    port.check_rollout();
+}
+
+#[test]
+fn commands_and_events_of_a_rollout_need_version_3_and_keep_their_bytes() {
+    let mut port = Port::new(None);
+    let start = (port.commands.len(), port.leaves.len());
+    port.require(Requirements {
+        evaluation: true,
+        ..Requirements::default()
+    });
+    port.observe(true);
+    port.propose(&strict(), Some(EVALUATION)).unwrap();
+    port.start(&strict(), None).unwrap();
+    port.screen(BOX, clean);
+    port.shadow(BOX).unwrap();
+    port.sign_off("ben", &strict()).unwrap();
+    let reason = "enough".to_owned();
+    port.roll("ana", RolloutCommand::Stop { reason }).unwrap();
+    port.start(&strict(), canary(1_000_000, &[SCANNING])).unwrap();
+    (1..100)
+        .find(|number| port.screen(&container(*number), clean).1)
+        .unwrap();
+
+    let mut commands: Vec<(String, Command)> = Vec::new();
+    for command in &port.commands[start.0..] {
+        let name = match &command.body {
+            CommandBody::External(one) if matches!(one.body, ExternalBody::Rollout(_)) => {
+                format!("rollout-{}", to_bytes(&one.body)[1])
+            }
+            CommandBody::Cluster(one) => format!("cluster-{}", to_bytes(one)[0]),
+            _ => continue,
+        };
+        assert_eq!(command.body.needs(), Version::V3);
+        if commands.iter().all(|(known, _)| *known != name) {
+            damage::<Command>(&name, &to_bytes(command));
+            commands.push((name, command.clone()));
+        }
+    }
+    let of_tag = |tag: u8| {
+        let mut leaves = port.leaves[start.1..].iter().rev();
+        let leaf = leaves.find(|leaf| to_bytes(&leaf.event)[0] == tag).unwrap();
+        damage::<Leaf>(leaf.event.kind(), &leaf.bytes());
+        (leaf.event.kind().to_owned(), leaf.clone())
+    };
+    assert_eq!(commands.len(), 8);
+    compare("rollout-commands.hex", &commands);
+    compare("rollout-leaves.hex", &Vec::from_iter((94..=103).map(of_tag)));
+}
