@@ -26,6 +26,8 @@ use crate::shell::{Context, Halt, Role};
 const WATCHED_MAX: usize = 1024;
 /// Besides what it is told, the shard looks for itself this often at what changed.
 const LOOK_AGAIN: Duration = Duration::from_secs(1);
+/// A container waits so long for the assessment by a canary, and is then concluded under the active policy.
+const CANARY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What reaches a fusion shard.
 #[derive(Debug)]
@@ -55,6 +57,8 @@ pub(crate) struct FusionActor {
     /// Inspections that may need something.
     due: BTreeSet<InspectionNo>,
     watched: BTreeMap<InspectionNo, Watched>,
+    /// Since when containers wait for the canary.
+    assessing: BTreeMap<InspectionNo, Instant>,
 }
 
 /// A pass under way, as far as features tell.
@@ -93,6 +97,7 @@ impl Role for FusionActor {
             policy: active(&ledger),
             due,
             watched: BTreeMap::new(),
+            assessing: BTreeMap::new(),
         }
     }
 
@@ -116,6 +121,11 @@ impl Role for FusionActor {
             }
             // Those that were closed since are not among the changed ones.
             self.watched.retain(|no, _| ledger.inspection(*no).is_some());
+            self.assessing.retain(|no, _| {
+                ledger
+                    .inspection(*no)
+                    .is_some_and(|case| ledger.awaits_assessment(case))
+            });
             self.seen = ledger.number();
             self.seen_at = Instant::now();
         }
@@ -187,7 +197,7 @@ impl FusionActor {
                 }
                 continue;
             }
-            if pending.contains(&no) || !self.context.commands.has_room() {
+            if self.waits_for_canary(&ledger, case) || pending.contains(&no) || !self.context.commands.has_room() {
                 self.due.insert(no);
                 continue;
             }
@@ -211,6 +221,11 @@ impl FusionActor {
                 }
             }
         }
+    }
+
+    fn waits_for_canary(&mut self, ledger: &Ledger, case: &Inspection) -> bool {
+        ledger.awaits_assessment(case)
+            && self.assessing.entry(case.no).or_insert_with(Instant::now).elapsed() < CANARY_TIMEOUT
     }
 
     fn forget_unless_running(&mut self, case: &Inspection) {
@@ -309,6 +324,7 @@ impl Watched {
                     readings: None,
                     digest: Digest([0; 32]),
                     interpreter: String::new(),
+                    score: None,
                     captured_at: Timestamp::ZERO,
                     findings: Vec::new(),
                     steps: Vec::new(),
@@ -360,7 +376,7 @@ impl Watched {
 }
 
 /// What the manifest says, as evidence.
-fn manifest_evidence(case: &Inspection, models: &ManifestModels) -> Evidence {
+pub(crate) fn manifest_evidence(case: &Inspection, models: &ManifestModels) -> Evidence {
     let known = manifest::interpret_at(&case.manifest, &case.equipment, models, case.announced_at);
     let sample = SampleNo(0);
     Evidence {
@@ -368,6 +384,7 @@ fn manifest_evidence(case: &Inspection, models: &ManifestModels) -> Evidence {
         readings: None,
         digest: case.manifest_digest(),
         interpreter: models.version().to_owned(),
+        score: None,
         captured_at: case.announced_at,
         findings: known
             .findings
@@ -385,7 +402,13 @@ fn manifest_evidence(case: &Inspection, models: &ManifestModels) -> Evidence {
 
 /// The verdict on what is recorded, or another look if that comes first.
 fn conclusion(ledger: &Ledger, case: &Inspection) -> Option<ActorBody> {
-    let (digest, policy) = ledger.policy()?;
+    let (digest, policy) = ledger.deciding_policy(case)?;
+    let canary = ledger.rollout().running().map(|run| run.started.entry);
+    let assessed = case.rollout.assessment.as_ref();
+    if assessed.is_some_and(|one| Some(one.run) == canary && one.policy != digest) {
+        info!(inspection = %case.no, "the active policy holds it as nuclear, and overrules the canary");
+    }
+    let case = &*case.as_judged_by(digest);
     let verdict = ledger.verdict_of(case, policy);
     #[allow(clippy::redundant_locals, reason = "it is one only where nothing is planted")]
     let verdict = portcullis_domain::mutant!(

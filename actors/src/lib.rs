@@ -10,6 +10,7 @@
 //! concerns; `block_in_place` is for what calculates for long.
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
+mod algorithms;
 mod block_in_place;
 mod bounded;
 mod command_stream;
@@ -25,6 +26,7 @@ mod pass;
 mod placement;
 mod ports;
 mod reconciler;
+mod reinterpret;
 mod router;
 mod scheduler;
 mod shell;
@@ -41,6 +43,7 @@ pub use directory::Refused;
 pub use host::{Host, StartError};
 pub use liveness::Liveness;
 pub use ports::{
-    BlobError, Blobs, BoxFuture, Clock, LedgerView, Link, LinkError, Ports, ProposeError, Proposer, Quorum,
+    Algorithms, BlobError, Blobs, BoxFuture, Clock, LedgerView, Link, LinkError, Ports, ProposeError, Proposer, Quorum,
     ReadingDecoder,
 };
+pub use reinterpret::Reinterpreter;

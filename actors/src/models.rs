@@ -39,7 +39,8 @@ impl Models {
     }
 }
 
-fn read(ledger: &Ledger, policy: &Policy) -> LearnedModels {
+/// The models that a policy names.
+pub(crate) fn read(ledger: &Ledger, policy: &Policy) -> LearnedModels {
     LearnedModels::of(policy, |digest| {
         match LearnedModel::read(ledger.model(digest)?.bytes()) {
             Ok(model) => Some(model),

@@ -42,8 +42,8 @@ impl LaneActor {
             self.order = None;
             return;
         };
-        if case.is_simulated() {
-            // There is no truck that it could let through.
+        if case.is_simulated() || case.rollout.observed || ledger.is_observe_only(self.id) {
+            // An exercise has no truck, and the barrier of an observe-only lane belongs to the port's other process.
             self.order = None;
             return;
         }

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use portcullis_domain::command::ExternalBody;
+use portcullis_domain::command::{ExternalBody, RolloutCommand};
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::fusion::Reason;
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::reading::ReadingContent;
+use portcullis_domain::rollout::{Band, Canary};
 
 use super::port::*;
 
@@ -81,4 +82,64 @@ async fn a_pass_that_began_under_one_policy_is_judged_by_the_one_that_is_active_
         (conclusion.verdict.tier, case.stage),
         (Tier::Review, Stage::UnderReview)
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_container_that_the_canary_never_assesses_is_concluded_under_the_active_policy() {
+    let port = Port::new();
+    let _node = port.one_node().await;
+    port.activate_newest_version();
+    port.external(ExternalBody::DefineLane(full_lane(LANE)));
+    let mut candidate = Policy::first();
+    candidate.families[0].review = -900_000;
+    let canary = Canary {
+        share_ppm: 1_000_000,
+        lanes: Vec::new(),
+        band: Band {
+            low_ppm: 0,
+            high_ppm: 1_000_000,
+        },
+    };
+    let start = RolloutCommand::Start {
+        policy: candidate.digest(),
+        canary: Some(canary),
+        reason: String::new(),
+    };
+    port.external(ExternalBody::Rollout(RolloutCommand::Propose {
+        policy: candidate.into(),
+        evaluation: None,
+    }));
+    port.external(ExternalBody::Rollout(start));
+    let _orders = equip(&port, LANE).await;
+    let no = port.announce(BOX);
+    port.until_concluded(no).await;
+    let case = port.case(no);
+    let conclusion = case.conclusion.as_ref().unwrap();
+    let waited_ms = conclusion.at.millis_since(case.evidence.last().unwrap().at);
+    assert!((10_000..13_000).contains(&waited_ms), "{waited_ms}");
+    assert_eq!(conclusion.policy, Policy::first().digest());
+    assert_eq!(port.ledger().rollout().running().unwrap().tally.skipped, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_observe_only_lane_sends_no_barrier_order_even_when_it_enforces_again() {
+    let port = Port::new();
+    let _node = port.one_node().await;
+    port.activate_newest_version();
+    port.external(ExternalBody::DefineLane(full_lane(LANE)));
+    let mut orders = equip(&port, LANE).await;
+    let set_mode = |observe_only| {
+        port.external(ExternalBody::Rollout(RolloutCommand::SetLaneMode {
+            lane: LANE,
+            observe_only,
+            reason: "trial".to_owned(),
+        }));
+    };
+    set_mode(true);
+    let no = port.announce(BOX);
+    port.until_concluded(no).await;
+    set_mode(false);
+    // Virtual time in which the lane looks many times.
+    tokio::time::sleep(Duration::from_secs(30)).await;
+    assert_eq!((port.case(no).stage, orders.try_recv().ok()), (Stage::Observed, None));
 }

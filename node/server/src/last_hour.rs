@@ -137,7 +137,9 @@ impl Counted {
                     self.waits.push_back((leaf.at, *lane, leaf.at.millis_since(since)));
                 }
             }
-            Event::SecondLookGranted { inspection, .. } | Event::Concluded { inspection, .. } => {
+            Event::SecondLookGranted { inspection, .. }
+            | Event::Concluded { inspection, .. }
+            | Event::Observed { inspection, .. } => {
                 if matches!(leaf.event, Event::SecondLookGranted { .. }) {
                     self.queued.insert(*inspection, leaf.at);
                 }

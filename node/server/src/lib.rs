@@ -21,8 +21,10 @@
 //! | `search` | the search index, one of those consumers |
 //! | `personal` | the replicated, erasable personal data store |
 //! | `selector` | computes the inputs of each selection on the leader |
+//! | `rollout` | runs a candidate policy in shadow or as a canary, on the leader |
 //! | [`retention`] | which raw readings the port's rules no longer keep |
 //! | [`archive`] | the object store that they go to |
+//! | [`inference`] | the model servers of external algorithms |
 //! | [`actor_ports`] | gives the actors what they need |
 //! | [`backup`] | copies a stopped node's folder, and makes such a copy a new cluster |
 //! | [`telemetry`] | what the process writes about itself |
@@ -42,6 +44,7 @@ pub mod backup;
 pub mod clock;
 pub mod closed;
 pub mod heartbeat;
+pub mod inference;
 pub mod last_hour;
 pub mod link;
 pub mod login;
@@ -59,6 +62,7 @@ pub mod platform;
 pub mod process;
 mod projection;
 pub mod retention;
+mod rollout;
 mod search;
 pub mod seldom;
 mod selector;

@@ -116,6 +116,11 @@ pub(crate) fn set_cursor(next: u64) {
     update(|_, record| record.cursor = Some(next));
 }
 
+/// Says that the current task has no work, and so neither lag nor a standing error.
+pub(crate) fn set_idle() {
+    update(|_, record| (record.cursor, record.erring) = (None, None));
+}
+
 /// Reports whether an attempt of the current task succeeded.
 pub(crate) fn attempted(succeeded: bool) {
     update(|_, record| {

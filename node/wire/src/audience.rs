@@ -74,6 +74,18 @@ impl Audience {
             | E::ApprovalRequested { .. }
             | E::Approved { .. }
             | E::ExaminationRecorded { .. }
+            | E::NoteAdded { .. }
+            | E::NoteRetracted { .. }
+            | E::Reassigned { .. }
+            | E::SafetyInstructionSet { .. }
+            | E::PolicyProposed { .. }
+            | E::PolicyApproved { .. }
+            | E::RolloutStarted { .. }
+            | E::RolloutStopped { .. }
+            | E::ShadowCompared { .. }
+            | E::CanaryAssessed { .. }
+            | E::CanaryRolledBack { .. }
+            | E::RolloutRequirementsSet { .. }
             | E::PhotoAdded { .. }
             | E::DrawKeySet { .. }
             | E::PersonalDataErased { .. }
@@ -132,6 +144,8 @@ impl Audience {
             | E::SessionUsed { .. }
             | E::SessionsEnded { .. }
             | E::LaneSwitched { .. }
+            | E::LaneModeSet { .. }
+            | E::Observed { .. }
             | E::SecondLookGranted { .. }
             | E::DrillBegan { .. }
             | E::DrillEnded { .. }
@@ -148,7 +162,7 @@ impl Audience {
 
 /// Whether the texts of an alarm are for customs alone. Its name is not: operators have to pass it on.
 pub(crate) fn is_confidential_alarm(alarm: &AlarmKey) -> bool {
-    matches!(alarm, AlarmKey::List(_) | AlarmKey::Draw)
+    matches!(alarm, AlarmKey::List(_) | AlarmKey::Draw | AlarmKey::Rollout(_))
 }
 
 /// The kind and subjects of an event as an audience knows them. Responses and filters both use these, so that no filter reveals more.
@@ -214,7 +228,7 @@ mod tests {
             details,
             ..opaque.clone()
         };
-        for event in samples::targeting_events() {
+        for event in [samples::targeting_events(), samples::candidate_events()].concat() {
             let expected = match &event {
                 Event::Selected { .. } => {
                     let public = pb::event::Selected {
@@ -294,7 +308,7 @@ mod tests {
 
     #[test]
     fn other_events_are_the_same_for_everybody() {
-        let targeting = samples::targeting_events();
+        let targeting = [samples::targeting_events(), samples::candidate_events()].concat();
         for event in samples::events().into_iter().filter(|event| !targeting.contains(event)) {
             assert_eq!(
                 entry(Audience::Logistics, event.clone()),

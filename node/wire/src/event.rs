@@ -1,5 +1,6 @@
 //! Events of the decision log as clients see them.
 
+mod rollout;
 mod targeting;
 
 use portcullis_domain::alarm::AlarmKey;
@@ -23,7 +24,9 @@ use crate::json::event_json;
 use crate::lane::encode_lane_spec;
 use crate::policy::encode_policy_for;
 use crate::retention::encode_retention;
-use crate::vocabulary::{encode_actor_key, encode_finding, encode_modality, encode_ruling, encode_tier};
+use crate::vocabulary::{
+    encode_actor_key, encode_finding, encode_modality, encode_ruling, encode_sensor_kind, encode_tier,
+};
 
 /// Writes what every reader of the log may know of a leaf.
 pub fn encode_event(entry: EntryNo, leaf: &Leaf) -> pb::Event {
@@ -497,6 +500,7 @@ fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<pb:
             trend: encode_trend(alarm.trend) as i32,
             lane: alarm.lane.map(|lane| lane.0),
             modality: alarm.modality.map_or(0, |modality| encode_modality(modality) as i32),
+            sensor_kind: alarm.modality.map(encode_sensor_kind).unwrap_or_default(),
             after: alarm.after,
             run: alarm.run,
             since_ms: alarm.since.0,
@@ -516,11 +520,25 @@ fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<pb:
         | Event::ApprovalRequested { .. }
         | Event::Approved { .. }
         | Event::ExaminationRecorded { .. }
+        | Event::NoteAdded { .. }
+        | Event::NoteRetracted { .. }
+        | Event::Reassigned { .. }
+        | Event::SafetyInstructionSet { .. }
         | Event::PhotoAdded { .. }
         | Event::DrawKeySet { .. }
         | Event::PersonalDataErased { .. }
         | Event::LegalHoldSet { .. }
         | Event::PrivacyRetentionSet { .. } => return targeting::encode_details(&leaf.event),
+        Event::LaneModeSet { .. }
+        | Event::Observed { .. }
+        | Event::PolicyProposed { .. }
+        | Event::PolicyApproved { .. }
+        | Event::RolloutStarted { .. }
+        | Event::RolloutStopped { .. }
+        | Event::ShadowCompared { .. }
+        | Event::CanaryAssessed { .. }
+        | Event::CanaryRolledBack { .. }
+        | Event::RolloutRequirementsSet { .. } => return rollout::encode_details(entry, leaf, audience),
     })
 }
 

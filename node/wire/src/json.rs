@@ -69,7 +69,7 @@ pub(crate) fn event_json(event: &Event) -> Value {
         }),
         Event::DriftAlarmed { alarm } => json!({
             "chart": alarm.chart.to_string(), "trend": alarm.trend.as_str(), "lane": alarm.lane.map(|lane| lane.0),
-            "modality": alarm.modality.map(Modality::as_str), "after": alarm.after, "run": alarm.run,
+            "modality": alarm.modality.as_ref().map(Modality::name), "after": alarm.after, "run": alarm.run,
             "since_ms": alarm.since.0, "raised_by_inspection": alarm.inspection.0,
         }),
         Event::ChartReset { chart, lane, reason } => json!({
@@ -256,8 +256,8 @@ fn step_json(step: &Step) -> Value {
 }
 
 fn evidence_json(evidence: &Evidence) -> Value {
-    json!({
-        "modality": evidence.modality.as_str(),
+    let mut value = json!({
+        "modality": evidence.modality.name(),
         "readings": evidence.readings.as_ref().map(|range| json!({
             "device": range.device.as_str(), "boot": range.boot, "first": range.first, "last": range.last,
         })),
@@ -271,7 +271,11 @@ fn evidence_json(evidence: &Evidence) -> Value {
         }).collect::<Vec<_>>(),
         "total": evidence.total().map(step_json),
         "step_count": evidence.steps.len(),
-    })
+    });
+    if let Some(score) = evidence.score {
+        value["score_millionths"] = json!(score.0);
+    }
+    value
 }
 
 fn verdict_json(verdict: &Verdict) -> Value {
@@ -293,17 +297,17 @@ fn reason_json(reason: &Reason) -> Value {
             threshold,
             ..
         } => json!({
-            "reason": "score_reached", "tier": tier, "family": family.as_str(), "score_milli_decibans": score,
+            "reason": "score_reached", "tier": tier, "family": family.name(), "score_milli_decibans": score,
             "threshold_milli_decibans": threshold,
         }),
         Reason::Missing { modality, .. } => {
-            json!({ "reason": "missing", "tier": tier, "modality": modality.as_str() })
+            json!({ "reason": "missing", "tier": tier, "modality": modality.name() })
         }
         Reason::NotSeen { modality, ability, .. } => json!({
-            "reason": "not_seen", "tier": tier, "modality": modality.as_str(), "ability": ability.as_str(),
+            "reason": "not_seen", "tier": tier, "modality": modality.name(), "ability": ability.as_str(),
         }),
         Reason::Stale { modality, age_s, .. } => json!({
-            "reason": "stale", "tier": tier, "modality": modality.as_str(), "age_s": age_s,
+            "reason": "stale", "tier": tier, "modality": modality.name(), "age_s": age_s,
         }),
         Reason::Found { code, .. } => json!({ "reason": "found", "tier": tier, "code": code.as_str() }),
         Reason::PassesExhausted { passes } => {
@@ -322,7 +326,7 @@ fn lane_json(spec: &LaneSpec) -> Value {
         "terminal": spec.terminal.as_str(),
         "devices": spec.devices.iter().map(|device| json!({
             "id": device.id.as_str(),
-            "kind": device.kind.as_str(),
+            "kind": device.kind.to_string(),
             "public_key": device.public_key.iter().map(|byte| format!("{byte:02x}")).collect::<String>(),
         })).collect::<Vec<_>>(),
         "nodes": spec.nodes.iter().map(|node| node.0).collect::<Vec<_>>(),
@@ -333,18 +337,18 @@ fn lane_json(spec: &LaneSpec) -> Value {
 
 /// A policy, all of it.
 fn policy_json(policy: &Policy) -> Value {
-    json!({
+    let mut value = json!({
         "name": policy.name,
         "algorithm": policy.algorithm,
         "coefficients_permille": policy.coefficients.iter().map(|coefficient| {
-            (coefficient.modality.as_str().to_owned(), json!(coefficient.permille))
+            (coefficient.modality.name().to_owned(), json!(coefficient.permille))
         }).collect::<Map<_, _>>(),
-        "families_milli_decibans": policy.families.iter().map(|rule| {
+        "families_milli_decibans": policy.family_rules().map(|rule| {
             let value = json!({ "prior": rule.prior, "review": rule.review, "exam": rule.exam });
-            (rule.family.as_str().to_owned(), value)
+            (rule.family.name().to_owned(), value)
         }).collect::<Map<_, _>>(),
         "required": policy.required.iter().map(|requirement| json!({
-            "modality": requirement.modality.as_str(),
+            "modality": requirement.modality.name(),
             "of": match &requirement.scope {
                 Scope::Every => json!("every"),
                 Scope::Laden => json!("laden"),
@@ -357,7 +361,7 @@ fn policy_json(policy: &Policy) -> Value {
             "code": rule.code.as_str(), "tier": rule.tier.as_str(),
         })).collect::<Vec<_>>(),
         "maximum_ages_s": policy.maximum_ages.iter().map(|age| {
-            (age.modality.as_str().to_owned(), json!(age.seconds))
+            (age.modality.name().to_owned(), json!(age.seconds))
         }).collect::<Map<_, _>>(),
         "stopping": {
             "least_samples": policy.stopping.least_samples,
@@ -372,7 +376,19 @@ fn policy_json(policy: &Policy) -> Value {
             (one.family.as_str().to_owned(), json!(one.model.to_string()))
         }).collect::<Map<_, _>>(),
         "watch": policy.watch.as_ref().map(watch_json),
-    })
+    });
+    for kind in &policy.sensor_kinds {
+        value["sensor_kinds"][kind.name.as_str()] = json!({
+            "algorithm": kind.algorithm.as_ref().map(|one| json!({
+                "model": one.model, "version": one.version, "input": one.input.name(),
+            })),
+            "families": kind.families.iter().map(ThreatFamily::name).collect::<Vec<_>>(),
+            "calibration": kind.calibration.iter().map(|point| json!({
+                "score_millionths": point.score.0, "weight_milli_decibans": point.weight,
+            })).collect::<Vec<_>>(),
+        });
+    }
+    value
 }
 
 fn watch_json(watch: &Watch) -> Value {
@@ -385,7 +401,7 @@ fn watch_json(watch: &Watch) -> Value {
                 "deviation_milli_decibans": one.deviation, "rise_toll_micro_nats": one.rise_toll,
                 "fall_toll_micro_nats": one.fall_toll,
             });
-            (one.modality.as_str().to_owned(), value)
+            (one.modality.name().to_owned(), value)
         }).collect::<Map<_, _>>(),
         "shares": watch.shares.iter().map(|one| {
             let value = json!({ "ppm": one.ppm, "hit_micro_nats": one.hit, "toll_micro_nats": one.toll });

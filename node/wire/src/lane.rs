@@ -1,6 +1,7 @@
 //! Lanes: their definitions and how they stand.
 
 use portcullis_domain::drift::{ChartKey, Charts};
+use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{LaneId, NodeId};
 use portcullis_domain::lane::{DEVICES_MAX, DeviceKind, DeviceSpec, Lane, LaneSpec};
 use portcullis_domain::placement::Placement;
@@ -63,6 +64,7 @@ pub fn encode_lane(lane: &Lane, placement: Option<&Placement>, queued: u32, char
         reason: String::new(),
         reason_by: String::new(),
         scanned: 0,
+        observe_only: false,
         absent: Vec::new(),
     }
 }
@@ -73,6 +75,7 @@ fn decode_device(device: pb::Device) -> Result<DeviceSpec, InvalidField> {
         id: invalid::parse("id", &device.id)?,
         kind: match invalid::required("kind", device.kind)? {
             Kind::Sensor(modality) => DeviceKind::Sensor(decode_modality("sensor", modality)?),
+            Kind::SensorKind(name) => DeviceKind::Sensor(Modality::Custom(invalid::parse("sensor_kind", &name)?)),
             Kind::Controller(true) => DeviceKind::Controller,
             Kind::Controller(false) => return Err(InvalidField::new("controller", "it can only be true")),
         },
@@ -83,6 +86,7 @@ fn decode_device(device: pb::Device) -> Result<DeviceSpec, InvalidField> {
 fn encode_device(device: &DeviceSpec) -> pb::Device {
     use pb::device::Kind;
     let kind = match device.kind {
+        DeviceKind::Sensor(Modality::Custom(name)) => Kind::SensorKind(name.to_string()),
         DeviceKind::Sensor(modality) => Kind::Sensor(encode_modality(modality) as i32),
         DeviceKind::Controller => Kind::Controller(true),
     };

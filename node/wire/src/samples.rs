@@ -1,5 +1,6 @@
 //! Values that the tests of this crate share.
 
+mod rollout;
 mod targeting;
 
 use std::time::Duration;
@@ -36,6 +37,7 @@ use portcullis_domain::reading::{
 use portcullis_domain::retention::{DeletionRule, Fate, Retention};
 use portcullis_domain::ruling::FirstRuling;
 
+pub(crate) use self::rollout::{candidate_events, observing_events};
 pub(crate) use self::targeting::{SECRET, examined, selective_policy, targeting_events};
 use crate::context::Context;
 use crate::device::Hello;
@@ -611,6 +613,7 @@ fn evidence(modality: Modality, weights: Weights, ability: Ability) -> Evidence 
         readings: (modality != Modality::Manifest).then_some(readings),
         digest: Digest::of(b"readings"),
         interpreter: "sample/1".to_owned(),
+        score: None,
         captured_at: Timestamp(5_000),
         findings: vec![Noted {
             sample: SampleNo(0),
@@ -739,6 +742,7 @@ pub(crate) fn concluded(policy: &Policy) -> Inspection {
         declarations: Vec::new(),
         attention: portcullis_domain::ruling::Attention::default(),
         second_look: None,
+        rollout: Default::default(),
         targeting: portcullis_domain::selection::Targeting::default(),
     }
 }
@@ -1068,6 +1072,8 @@ pub(crate) fn events() -> Vec<Event> {
         },
     ];
     events.extend(targeting_events());
+    events.extend(observing_events());
+    events.extend(candidate_events());
     events
 }
 

@@ -22,12 +22,13 @@ const WORDS_MAX: usize = 16;
 const PAGE_DEFAULT: usize = 50;
 const PAGE_MAX: usize = 500;
 
-const OUTCOMES: [(pb::InspectionOutcome, Disposition); 5] = [
+const OUTCOMES: [(pb::InspectionOutcome, Disposition); 6] = [
     (pb::InspectionOutcome::Pending, Disposition::Pending),
     (pb::InspectionOutcome::Held, Disposition::Held),
     (pb::InspectionOutcome::Released, Disposition::Released),
     (pb::InspectionOutcome::Seized, Disposition::Seized),
     (pb::InspectionOutcome::Withdrawn, Disposition::Withdrawn),
+    (pb::InspectionOutcome::Observed, Disposition::Observed),
 ];
 
 /// A valid search request.

@@ -31,6 +31,7 @@ use crate::actor_ports::{ByContract, Core, Majority};
 use crate::archive::Archive;
 use crate::clock::PortTime;
 use crate::heartbeat::{Heartbeats, Sender};
+use crate::inference::Inference;
 use crate::last_hour::LastHour;
 use crate::link::{HostSlot, LinkServer, Links, Speaker};
 use crate::login::Logins;
@@ -193,7 +194,17 @@ impl Process {
             [last_hour, consensus, port_time],
             last_hour.follow(consensus, port_time.now(), stop)
         );
+        let (inference, node) = (Inference::new(&config.model_servers)?, config.node.id);
+        supervise!(
+            tasks,
+            "model-servers",
+            stop,
+            [inference, consensus],
+            inference.watch(node, consensus, stop)
+        );
+        crate::rollout::start(&tasks, &consensus, &inference, &stop);
         let gateway = Gateway::new(Parts {
+            inference: inference.clone(),
             cluster,
             tell,
             address: address.clone(),
@@ -280,6 +291,7 @@ impl Process {
             clock: Arc::new(AgreedClock(stamps)),
             quorum: Arc::new(Majority(heartbeats.quorum())),
             decoder: Arc::new(ByContract),
+            algorithms: Arc::new(inference),
         };
         let mut host_config = HostConfig::new(Identity {
             node: config.node.id,

@@ -17,6 +17,7 @@ use portcullis_identity::Validity;
 use super::Core;
 use crate::archive::Archive;
 use crate::backup;
+use crate::inference::Inference;
 use crate::telemetry::calls::Durations;
 use crate::telemetry::figure::Figure;
 use crate::telemetry::port::Port;
@@ -26,6 +27,7 @@ pub(super) struct Metrics {
     pub(super) core: Arc<Core>,
     pub(super) calls: Durations,
     pub(super) counted: Port,
+    pub(super) inference: Inference,
     pub(super) archive: Option<Archive>,
     pub(super) identity: Option<Identity>,
     pub(super) disk: Arc<dyn Disk>,
@@ -42,7 +44,9 @@ impl Metrics {
         figures.push(self.core.access.monitor().figure());
         figures.extend(self.of_neighbours());
         figures.extend(self.core.consensus.peek(|ledger| self.of_port(ledger)));
+        figures.extend(self.core.consensus.peek(of_rollout));
         figures.extend(self.counted.figures());
+        figures.extend(self.inference.figures());
         figures.push(self.calls.figure());
         figures
     }
@@ -334,4 +338,37 @@ impl Metrics {
             .is(ledger.fenced()),
         ]
     }
+}
+
+/// The counts are those of the current or latest run.
+fn of_rollout(ledger: &Ledger) -> [Figure; 3] {
+    let rollout = ledger.rollout();
+    let running = [("shadow", false), ("canary", true)].map(|(mode, canary)| {
+        let runs = rollout.running().is_some_and(|run| run.canary.is_some() == canary);
+        (vec![("mode", mode.to_owned())], f64::from(u8::from(runs)))
+    });
+    let counts = rollout.run.iter().map(|run| &run.tally).flat_map(|tally| {
+        [
+            ("compared", tally.containers()),
+            ("active_held", tally.active_held()),
+            ("candidate_held", tally.candidate_held()),
+            ("disagreed", tally.disagreed()),
+            ("nuclear", tally.nuclear),
+            ("skipped", tally.skipped),
+        ]
+    });
+    [
+        Figure::gauge(
+            "portcullis_rollout_running",
+            "1 while a candidate policy runs in this mode.",
+        )
+        .with(running),
+        Figure::gauge(
+            "portcullis_rollout_containers",
+            "Containers of the current or latest shadow or canary run, by result.",
+        )
+        .with(counts.map(|(result, count)| (vec![("result", result.to_owned())], count as f64))),
+        Figure::gauge("portcullis_observe_only_lanes", "Number of observe-only lanes.")
+            .is(rollout.observing.len() as u64),
+    ]
 }

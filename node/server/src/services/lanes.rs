@@ -118,6 +118,7 @@ impl LaneService for Gateway {
                 let placement = ledger.placement(&ActorKey::Lane(id));
                 let mut shown = portcullis_wire::lane::encode_lane(lane, placement, queued, ledger.charts());
                 shown.scanned = self.last_hour.scanned(id, now);
+                shown.observe_only = ledger.is_observe_only(id);
                 shown
             })
             .collect();

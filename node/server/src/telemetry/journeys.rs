@@ -62,6 +62,9 @@ impl Projection for Journeys {
             }
             Event::Concluded {
                 inspection, verdict, ..
+            }
+            | Event::Observed {
+                inspection, verdict, ..
             } if traces.keeps(*inspection, verdict.tier == Tier::Release) => {
                 collector.send(traces.commit(*inspection, entry, leaf.at, me, collector.now()));
                 if matches!(&leaf.actor, Actor::Placed { epoch, .. } if homes.get(epoch) == Some(&me)) {

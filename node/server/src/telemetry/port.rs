@@ -261,6 +261,9 @@ impl Counted {
             }
             Event::Concluded {
                 inspection, verdict, ..
+            }
+            | Event::Observed {
+                inspection, verdict, ..
             } => {
                 if !self.open.contains_key(inspection) {
                     return;

@@ -105,7 +105,7 @@ impl Traces {
                 Event::Assigned { .. } => "wait for a lane",
                 Event::PassStarted { .. } => "call up",
                 Event::EvidenceRecorded { .. } | Event::Aborted { .. } => "scan",
-                Event::Concluded { .. } => "conclude",
+                Event::Concluded { .. } | Event::Observed { .. } => "conclude",
                 _ => continue,
             };
             let Some(from) = before.replace(leaf.at) else { continue };
@@ -117,7 +117,7 @@ impl Traces {
             }
             match &leaf.event {
                 Event::Aborted { cause, .. } => span.failed = Some(format!("{cause:?}")),
-                Event::Concluded { equipment, verdict, .. } => {
+                Event::Concluded { equipment, verdict, .. } | Event::Observed { equipment, verdict, .. } => {
                     let about = [
                         ("portcullis.tier", verdict.tier.as_str().to_owned()),
                         ("portcullis.container", equipment.to_string()),

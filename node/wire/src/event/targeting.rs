@@ -9,8 +9,9 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::event::{self as of, Details};
 
 use crate::announcement::encode_digest;
+use crate::casework::encode_mark;
 use crate::selection::{encode_channel, encode_sensors};
-use crate::vocabulary::encode_family;
+use crate::vocabulary::{encode_custom_family, encode_family};
 
 /// The fields that every reader of the log may know; none for an event without such fields.
 pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
@@ -152,6 +153,40 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             equipment_id: equipment.to_string(),
             photo_sha256: encode_digest(photo),
         }),
+        Event::NoteAdded {
+            inspection,
+            equipment,
+            text,
+            mark,
+        } => Details::NoteAdded(of::NoteAdded {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            text_sha256: text.as_ref().map(encode_digest).unwrap_or_default(),
+            mark: mark.map(encode_mark),
+        }),
+        Event::NoteRetracted {
+            inspection,
+            equipment,
+            note,
+        } => Details::NoteRetracted(of::NoteRetracted {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            note: note.0,
+        }),
+        Event::Reassigned {
+            inspection,
+            equipment,
+            to,
+            ends,
+        } => Details::Reassigned(of::Reassigned {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            to: to.as_ref().map(ToString::to_string).unwrap_or_default(),
+            ends_at_ms: ends.0,
+        }),
+        Event::SafetyInstructionSet { text } => {
+            Details::SafetyInstructionSet(of::SafetyInstructionSet { text: text.clone() })
+        }
         Event::DrawKeySet { public, secret } => Details::DrawKeySet(of::DrawKeySet {
             public_key: public.to_vec().into(),
             secret_sha256: encode_digest(secret),
@@ -230,6 +265,7 @@ fn encode_ground(ground: &Ground) -> of::Ground {
 fn encode_find(find: &Find) -> of::Find {
     of::Find {
         family: encode_family(find.family).into(),
+        custom_family: encode_custom_family(find.family),
         goods: find.goods.clone(),
         quantity_thousandths: find.quantity.as_ref().map(|quantity| quantity.thousandths),
         unit: find.quantity.as_ref().map(|one| one.unit.clone()).unwrap_or_default(),

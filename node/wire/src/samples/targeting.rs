@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use portcullis_domain::casework::ImageMark;
 use portcullis_domain::event::Event;
 use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::examination::{Examination, ExaminationRecord, Find, Method, Quantity};
@@ -202,6 +203,30 @@ pub(crate) fn targeting_events() -> Vec<Event> {
             equipment: equipment(),
             photo: COMMITMENT,
         },
+        Event::NoteAdded {
+            inspection,
+            equipment: equipment(),
+            text: Some(COMMITMENT),
+            mark: Some(ImageMark {
+                view: Modality::Radiography,
+                left: 1,
+                top: 2,
+                right: 3,
+                bottom: 4,
+            }),
+        },
+        Event::NoteRetracted {
+            inspection,
+            equipment: equipment(),
+            note: EntryNo(7),
+        },
+        Event::Reassigned {
+            inspection,
+            equipment: equipment(),
+            to: Some("person/ana".parse().unwrap()),
+            ends: Timestamp(9),
+        },
+        Event::SafetyInstructionSet { text: reason() },
         Event::DrawKeySet {
             public: [0x22; 32],
             secret: COMMITMENT,

@@ -1,0 +1,127 @@
+//! Runs the candidate policy of a rollout on the leader. It interprets stored readings with the candidate's models and proposes
+//! the results; the ledger counts and decides. Nothing is kept between terms.
+
+mod canary;
+mod shadow;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use portcullis_actors::Reinterpreter;
+use portcullis_consensus::{Consensus, ReadError};
+use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::evidence::Evidence;
+use portcullis_domain::id::EntryNo;
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::outcome::Outcome;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+use crate::actor_ports::{ByContract, unstamped};
+use crate::inference::Inference;
+use crate::tasks::{self, Tasks, supervise, while_leader};
+
+/// How often the leader checks whether a run has started or ended.
+const POLL: Duration = Duration::from_millis(250);
+
+/// One run, on the node that leads.
+struct Runner<'a> {
+    consensus: &'a Consensus,
+    inference: Inference,
+    /// The entry that started it.
+    run: EntryNo,
+    candidate: Reinterpreter,
+}
+
+/// Starts the task that runs candidates.
+pub(crate) fn start(tasks: &Tasks, consensus: &Consensus, inference: &Inference, stop: &CancellationToken) {
+    supervise!(tasks, "rollout", stop, [consensus, inference], async move {
+        let (consensus, inference) = (&consensus, &inference);
+        while_leader(consensus.node(), consensus.leadership(), &stop, |ended| async move {
+            ended
+                .run_until_cancelled(Box::pin(lead(consensus, inference, &ended)))
+                .await;
+            tasks::set_idle();
+        })
+        .await;
+    });
+}
+
+async fn lead(consensus: &Consensus, inference: &Inference, ended: &CancellationToken) {
+    loop {
+        if let Some((runner, is_canary)) = Runner::of(consensus, inference) {
+            let over = async {
+                while runner.cursor().is_some() {
+                    sleep(POLL).await;
+                }
+            };
+            tokio::select! {
+                biased;
+                () = over => {}
+                () = canary::assess_all(&runner), if is_canary => {}
+                () = shadow::compare_all(&runner, ended), if !is_canary => {}
+            }
+            tasks::set_idle();
+        }
+        sleep(POLL).await;
+    }
+}
+
+impl<'a> Runner<'a> {
+    /// The run that is under way, and whether it is a canary.
+    fn of(consensus: &'a Consensus, inference: &Inference) -> Option<(Self, bool)> {
+        let ledger = consensus.peek(|ledger| ledger.rollout().running().map(|_| ledger.clone()))?;
+        let run = ledger.rollout().running()?;
+        let runner = Self {
+            consensus,
+            // A container waits for a canary, and never for a shadow run.
+            inference: match run.canary {
+                Some(_) => inference.clone(),
+                None => inference.background(),
+            },
+            run: run.started.entry,
+            candidate: Reinterpreter::new(&ledger, Arc::clone(ledger.policy_of(&run.policy)?)),
+        };
+        Some((runner, run.canary.is_some()))
+    }
+
+    /// The first entry that the run has not compared; none once it has ended.
+    fn cursor(&self) -> Option<EntryNo> {
+        self.consensus.peek(|ledger| {
+            let run = ledger.rollout().running()?;
+            (run.started.entry == self.run).then_some(run.cursor)
+        })
+    }
+
+    /// The evidence that differs under the candidate; none if the readings are gone or unusable.
+    async fn evidence(&self, case: &Inspection) -> Result<Option<Vec<Evidence>>, ReadError> {
+        let skip = |why: &str| {
+            tracing::warn!(inspection = %case.no, why, "the candidate policy cannot judge a container");
+            Ok(None)
+        };
+        let mut stored = Vec::new();
+        for recorded in self.candidate.inputs(case) {
+            match self.consensus.reading(recorded.digest).await? {
+                Some(bytes) => stored.push((recorded, bytes)),
+                None => return skip("its raw readings are on no node"),
+            }
+        }
+        match self
+            .candidate
+            .evidence(case, &stored, &ByContract, &self.inference)
+            .await
+        {
+            Ok(evidence) => Ok(Some(evidence)),
+            Err(why) => skip(&why),
+        }
+    }
+
+    async fn propose(&self, command: ClusterCommand) -> anyhow::Result<()> {
+        let command = unstamped(CommandBody::Cluster(command), String::new());
+        match self.consensus.propose(vec![command]).await.pop() {
+            Some(Ok(Outcome::Applied(_))) => Ok(()),
+            Some(Ok(Outcome::Refused(refusal))) => anyhow::bail!("refused: {refusal}"),
+            other => anyhow::bail!("not committed: {other:?}"),
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! A shadow run: a consumer of the decision log that judges each concluded container again. Its cursor is in the ledger.
+
+use anyhow::Context as _;
+use portcullis_domain::codec;
+use portcullis_domain::command::ClusterCommand;
+use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::fusion::Reason;
+use portcullis_domain::id::{EntryNo, InspectionNo};
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::ledger::{COMPARISONS_MAX, Ledger};
+use portcullis_domain::rebuilding::rebuild;
+use portcullis_domain::rollout::Comparison;
+use tokio_util::sync::CancellationToken;
+
+use super::Runner;
+use crate::closed;
+use crate::projection::{self, Batch, Consumer};
+
+struct Shadow<'a>(&'a Runner<'a>);
+
+pub(super) async fn compare_all(runner: &Runner<'_>, stop: &CancellationToken) {
+    projection::follow(Shadow(runner), runner.consensus, runner.run.0, stop).await;
+}
+
+impl Consumer for Shadow<'_> {
+    async fn resume(&mut self, next: u64) -> anyhow::Result<u64> {
+        Ok(self.0.cursor().map_or(next, |cursor| next.max(cursor.0)))
+    }
+
+    async fn consume(&mut self, batch: Batch) -> anyhow::Result<()> {
+        let mut concluded = Vec::new();
+        for (entry, bytes) in batch {
+            if let Event::Concluded { inspection, .. } | Event::Observed { inspection, .. } =
+                codec::from_bytes::<Leaf>(&bytes)?.event
+            {
+                concluded.push((EntryNo(entry), inspection));
+            }
+        }
+        for chunk in concluded.chunks(COMPARISONS_MAX) {
+            let mut comparisons = Vec::new();
+            for (entry, no) in chunk {
+                comparisons.extend(self.compare(*entry, *no).await?);
+            }
+            if !comparisons.is_empty() {
+                let run = self.0.run;
+                self.0
+                    .propose(ClusterCommand::CompareShadow { run, comparisons })
+                    .await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Shadow<'_> {
+    /// None for an exercise.
+    async fn compare(&self, entry: EntryNo, no: InspectionNo) -> anyhow::Result<Option<Comparison>> {
+        let case = self.as_concluded(entry, no).await?;
+        let conclusion = case.conclusion.as_deref().filter(|one| one.entry == entry);
+        let conclusion = conclusion.with_context(|| format!("the conclusion of {no} is not indexed yet"))?;
+        if case.is_simulated() {
+            return Ok(None);
+        }
+        let adrift = conclusion.verdict.reasons.iter().filter_map(|reason| match reason {
+            Reason::Drifting { chart, .. } => Some(chart.clone()),
+            _ => None,
+        });
+        let adrift: Vec<_> = adrift.collect();
+        let (at, rule) = (conclusion.at, self.0.consensus.peek(Ledger::fusion_rule));
+        let verdict = self.0.evidence(&case).await?.map(|evidence| {
+            let case = case.with_evidence(&evidence, entry, at);
+            case.judged_by(rule, self.0.candidate.policy(), &case.evidence_set(), at, &adrift)
+        });
+        let comparison = Comparison::of(&case, entry, at, &conclusion.verdict, verdict.as_ref());
+        Ok(Some(comparison))
+    }
+
+    /// The inspection as it was at an entry. It may have changed or closed since.
+    async fn as_concluded(&self, until: EntryNo, no: InspectionNo) -> anyhow::Result<Inspection> {
+        let mut leaves = Vec::new();
+        for (entry, bytes) in closed::course(self.0.consensus, no).await? {
+            if entry <= until.0 {
+                leaves.push((EntryNo(entry), codec::from_bytes(&bytes)?));
+            }
+        }
+        Ok(rebuild(leaves)?)
+    }
+}

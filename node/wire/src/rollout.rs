@@ -1,0 +1,232 @@
+//! Phased rollout: its requests, and its state.
+
+use std::cmp::Reverse;
+
+use portcullis_domain::command::{ExternalBody, ExternalCommand, RolloutCommand};
+use portcullis_domain::explanation::describe;
+use portcullis_domain::id::{Digest, LaneId, Timestamp};
+use portcullis_domain::ledger::{Ending, Ledger, Run};
+use portcullis_domain::manifest::TEXT_MAX;
+use portcullis_domain::rollout::{Band, Canary, Comparison, Evaluation, Requirements, Side};
+use portcullis_proto::v1 as pb;
+
+use crate::announcement::encode_digest;
+use crate::context::decode_context;
+use crate::invalid::{self, InvalidField};
+use crate::policy::{decode_tried_policy, encode_activation};
+use crate::vocabulary::encode_tier;
+
+/// The most lanes that a canary may name.
+const LANES_MAX: usize = 1024;
+
+type Decoded = Result<ExternalCommand, InvalidField>;
+
+/// Reads a request to store a candidate.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_propose_policy(request: pb::ProposePolicyRequest) -> Decoded {
+    let context = decode_context(request.context)?;
+    let evaluation = request.evaluation.map(|one| {
+        Ok::<_, InvalidField>(Evaluation {
+            report: invalid::digest("evaluation.report_sha256", &one.report_sha256)?,
+            honest: one.honest,
+            held: one.held,
+            interval: decode_band("evaluation.interval", one.interval)?,
+            threats: one.threats,
+            detected: one.detected,
+        })
+    });
+    Ok(context.command(ExternalBody::Rollout(RolloutCommand::Propose {
+        policy: decode_tried_policy(request.policy)?.into(),
+        evaluation: evaluation.transpose()?,
+    })))
+}
+
+/// Reads a request to approve a candidate.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_approve_policy(request: pb::ApprovePolicyRequest) -> Decoded {
+    let context = decode_context(request.context)?;
+    Ok(context.command(ExternalBody::Rollout(RolloutCommand::Approve {
+        policy: invalid::digest("sha256", &request.sha256)?,
+        reason: invalid::reason(request.reason)?,
+    })))
+}
+
+/// Reads a request to run a candidate.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_start_rollout(request: pb::StartRolloutRequest) -> Decoded {
+    let context = decode_context(request.context)?;
+    let canary = request.canary.map(|one| {
+        Ok::<_, InvalidField>(Canary {
+            share_ppm: one.share_ppm,
+            lanes: invalid::list("canary.lanes", one.lanes, LANES_MAX, |lane| Ok(LaneId(lane)))?,
+            band: decode_band("canary.band", one.band)?,
+        })
+    });
+    Ok(context.command(ExternalBody::Rollout(RolloutCommand::Start {
+        policy: invalid::digest("sha256", &request.sha256)?,
+        canary: canary.transpose()?,
+        reason: invalid::text("reason", request.reason, TEXT_MAX)?,
+    })))
+}
+
+/// Reads a request to end the run.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_stop_rollout(request: pb::StopRolloutRequest) -> Decoded {
+    let context = decode_context(request.context)?;
+    let reason = invalid::reason(request.reason)?;
+    Ok(context.command(ExternalBody::Rollout(RolloutCommand::Stop { reason })))
+}
+
+/// Reads a request to set the checkpoints.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_set_requirements(request: pb::SetRolloutRequirementsRequest) -> Decoded {
+    let context = decode_context(request.context)?;
+    let required = invalid::required("requirements", request.requirements)?;
+    Ok(context.command(ExternalBody::Rollout(RolloutCommand::Require {
+        requirements: Requirements {
+            evaluation: required.evaluation,
+            shadow_ms: required.shadow_ms,
+            shadow_containers: required.shadow_containers,
+            second_approver: required.second_approver,
+        },
+        reason: invalid::reason(request.reason)?,
+    })))
+}
+
+/// Reads a request to set the mode of a lane.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_set_lane_mode(request: pb::SetLaneModeRequest) -> Decoded {
+    let context = decode_context(request.context)?;
+    Ok(context.command(ExternalBody::Rollout(RolloutCommand::SetLaneMode {
+        lane: LaneId(request.lane),
+        observe_only: request.observe_only,
+        reason: invalid::reason(request.reason)?,
+    })))
+}
+
+fn decode_band(field: &str, band: Option<pb::HoldRateBand>) -> Result<Band, InvalidField> {
+    let pb::HoldRateBand { low_ppm, high_ppm } = invalid::required(field, band)?;
+    Ok(Band { low_ppm, high_ppm })
+}
+
+fn encode_band(Band { low_ppm, high_ppm }: Band) -> pb::HoldRateBand {
+    pb::HoldRateBand { low_ppm, high_ppm }
+}
+
+pub(crate) fn encode_evaluation(evaluation: &Evaluation) -> pb::PolicyEvaluation {
+    pb::PolicyEvaluation {
+        report_sha256: encode_digest(&evaluation.report),
+        honest: evaluation.honest,
+        held: evaluation.held,
+        interval: Some(encode_band(evaluation.interval)),
+        threats: evaluation.threats,
+        detected: evaluation.detected,
+    }
+}
+
+pub(crate) fn encode_canary(canary: &Canary) -> pb::Canary {
+    pb::Canary {
+        share_ppm: canary.share_ppm,
+        lanes: canary.lanes.iter().map(|lane| lane.0).collect(),
+        band: Some(encode_band(canary.band)),
+    }
+}
+
+pub(crate) fn encode_requirements(required: Requirements) -> pb::RolloutRequirements {
+    pb::RolloutRequirements {
+        evaluation: required.evaluation,
+        shadow_ms: required.shadow_ms,
+        shadow_containers: required.shadow_containers,
+        second_approver: required.second_approver,
+    }
+}
+
+pub(crate) fn encode_comparison(comparison: &Comparison) -> pb::PolicyComparison {
+    pb::PolicyComparison {
+        inspection: comparison.inspection.0,
+        equipment_id: comparison.equipment.to_string(),
+        at_ms: comparison.at.0,
+        active: encode_tier(comparison.active).into(),
+        candidate: comparison.candidate.map_or(pb::Tier::Unspecified, encode_tier).into(),
+        nuclear: comparison.nuclear,
+        because: comparison.reason.as_ref().map(describe).unwrap_or_default(),
+    }
+}
+
+/// Writes the state of the rollout at `now`, without the read point.
+pub fn encode_rollout(ledger: &Ledger, now: Timestamp) -> pb::GetRolloutResponse {
+    let rollout = ledger.rollout();
+    let name = |digest: &Digest| ledger.policy_of(digest).map(|one| one.name.clone()).unwrap_or_default();
+    let mut candidates = Vec::from_iter(&rollout.candidates);
+    candidates.sort_by_key(|(_, candidate)| Reverse(candidate.entry));
+    let candidates = candidates.into_iter().map(|(digest, candidate)| {
+        let unmet = ledger.unmet_checkpoints(digest, None, now);
+        pb::PolicyCandidate {
+            policy_sha256: encode_digest(digest),
+            policy_name: name(digest),
+            evaluation: candidate.evaluation.as_ref().map(encode_evaluation),
+            shadow_ms: rollout.shadow_ms(digest, now),
+            shadow_containers: candidate.shadow_containers,
+            approvals: Vec::from_iter(candidate.approvals.iter().map(|(one, _)| encode_activation(one))),
+            unmet: unmet.iter().map(ToString::to_string).collect(),
+        }
+    });
+    let active = ledger.policy().map(|(digest, _)| digest);
+    pb::GetRolloutResponse {
+        rollout: rollout.run.as_ref().map(|run| encode_run(run, name(&run.policy))),
+        candidates: candidates.collect(),
+        requirements: Some(encode_requirements(rollout.requirements)),
+        observe_only_lanes: rollout.observing.keys().map(|lane| lane.0).collect(),
+        active_sha256: active.as_ref().map(encode_digest).unwrap_or_default(),
+        active_name: active.as_ref().map(name).unwrap_or_default(),
+        read_point: None,
+    }
+}
+
+fn encode_run(run: &Run, policy_name: String) -> pb::Rollout {
+    let state = match run.ended.as_ref().map(|(ending, _)| *ending) {
+        None => pb::RolloutState::Running,
+        Some(Ending::Stopped) => pb::RolloutState::Stopped,
+        Some(Ending::RolledBack(Side::Above)) => pb::RolloutState::RolledBackHigh,
+        Some(Ending::RolledBack(Side::Below)) => pb::RolloutState::RolledBackLow,
+        Some(Ending::Activated) => pb::RolloutState::Activated,
+        Some(Ending::Superseded) => pb::RolloutState::Superseded,
+    };
+    let tally = &run.tally;
+    let counts = tally
+        .counts
+        .iter()
+        .map(|((active, candidate), count)| pb::RolloutCount {
+            active: encode_tier(*active).into(),
+            candidate: encode_tier(*candidate).into(),
+            containers: *count,
+        });
+    pb::Rollout {
+        policy_sha256: encode_digest(&run.policy),
+        policy_name,
+        canary: run.canary.as_ref().map(encode_canary),
+        state: state.into(),
+        started: Some(encode_activation(&run.started)),
+        ended: run.ended.as_ref().map(|(_, by)| encode_activation(by)),
+        containers: tally.containers(),
+        active_held: tally.active_held(),
+        candidate_held: tally.candidate_held(),
+        disagreed: tally.disagreed(),
+        nuclear: tally.nuclear,
+        skipped: tally.skipped,
+        counts: counts.collect(),
+        disagreements: tally.disagreements.iter().map(encode_comparison).collect(),
+    }
+}

@@ -1,0 +1,82 @@
+//! Samples of the events of a rollout.
+
+use portcullis_domain::event::Event;
+use portcullis_domain::id::{EntryNo, LaneId, Timestamp};
+use portcullis_domain::policy::Policy;
+use portcullis_domain::rollout::{Band, Canary, Comparison, Requirements, Side};
+
+use super::{SECRET, concluded};
+
+/// Those that every reader of the log gets.
+pub(crate) fn observing_events() -> Vec<Event> {
+    let case = concluded(&Policy::first());
+    let conclusion = case.conclusion.as_deref().unwrap();
+    vec![
+        Event::LaneModeSet {
+            lane: LaneId(3),
+            observe_only: true,
+            reason: "trial".to_owned(),
+        },
+        Event::Observed {
+            inspection: case.no,
+            equipment: case.equipment.clone(),
+            policy: conclusion.policy,
+            evidence: conclusion.evidence.clone(),
+            verdict: conclusion.verdict.clone(),
+        },
+    ]
+}
+
+/// Those for customs alone.
+pub(crate) fn candidate_events() -> Vec<Event> {
+    let (case, policy, reason) = (concluded(&Policy::first()), Policy::first().digest(), || SECRET.to_owned());
+    let verdict = &case.conclusion.as_deref().unwrap().verdict;
+    let comparison = Comparison::of(&case, EntryNo(7), Timestamp(9), verdict, Some(verdict));
+    let canary = Canary {
+        share_ppm: 100_000,
+        lanes: vec![LaneId(3)],
+        band: Band {
+            low_ppm: 20_000,
+            high_ppm: 150_000,
+        },
+    };
+    vec![
+        Event::PolicyProposed {
+            policy: Policy::first().into(),
+            evaluation: None,
+        },
+        Event::PolicyApproved {
+            policy,
+            reason: reason(),
+        },
+        Event::RolloutStarted {
+            policy,
+            canary: Some(canary),
+            reason: reason(),
+        },
+        Event::RolloutStopped {
+            policy,
+            reason: reason(),
+        },
+        Event::ShadowCompared {
+            policy,
+            comparisons: vec![comparison.clone()],
+        },
+        Event::CanaryAssessed {
+            run: EntryNo(5),
+            policy,
+            evidence: Vec::new(),
+            comparison,
+        },
+        Event::CanaryRolledBack {
+            policy,
+            side: Side::Above,
+            held: 5,
+            containers: 5,
+        },
+        Event::RolloutRequirementsSet {
+            requirements: Requirements::default(),
+            reason: reason(),
+        },
+    ]
+}
