@@ -99,6 +99,8 @@ enum Outcome {
     Seized = v1::InspectionOutcome::Seized as isize,
     /// The announcement was withdrawn.
     Withdrawn = v1::InspectionOutcome::Withdrawn as isize,
+    /// Scanned on an observe-only lane.
+    Observed = v1::InspectionOutcome::Observed as isize,
 }
 
 /// Reads a time, or a date as its first moment.

@@ -34,6 +34,22 @@ words! {
     party_role PartyRole "PARTY_ROLE_",
 }
 
+/// A modality by its `sensor_kind` field if it is custom.
+pub(super) fn any_modality(number: i32, sensor_kind: &str) -> String {
+    match sensor_kind {
+        "" => modality(number),
+        name => name.to_owned(),
+    }
+}
+
+/// A family by its `custom_family` field if it is custom.
+pub(super) fn any_family(number: i32, custom_family: &str) -> String {
+    match custom_family {
+        "" => family(number),
+        name => name.to_owned(),
+    }
+}
+
 /// Where an inspection stands, and whether it is on hold or an exercise.
 pub(super) fn standing(inspection: &v1::Inspection) -> String {
     let mark = if inspection.exercise.is_some() {

@@ -110,7 +110,7 @@ impl Log {
                 self.raised.entry(alarm.clone()).and_modify(|answered| *answered = true);
             }
             Event::LeftUnreleased { equipment, .. } => self.left_unreleased = Some(equipment.clone()),
-            Event::Concluded { .. } => self.conclusions += 1,
+            Event::Concluded { .. } | Event::Observed { .. } => self.conclusions += 1,
             _ => {}
         }
         self.entries.push((leaf_hash(bytes), sign));

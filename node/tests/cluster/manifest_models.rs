@@ -81,7 +81,9 @@ async fn a_model_that_was_learned_weighs_manifests_on_every_node_and_no_crash_fo
     assert_eq!(by_rules.interpreter, "manifest-rules/2");
 
     // First the model, then the policy that names it.
-    let with_model = policy(folder.path(), digest);
+    // A model beside the policy would be uploaded with it.
+    let elsewhere = tempfile::tempdir().unwrap();
+    let with_model = policy(elsewhere.path(), digest);
     let early = typed(&cluster, &["policy", "activate", &with_model]).await;
     assert!(
         early.stderr.contains("UNKNOWN_MODEL") && early.stderr.contains("policy.manifest_models.narcotics"),

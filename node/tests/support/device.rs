@@ -122,6 +122,11 @@ impl Attached {
         found.unwrap_or_else(|| panic!("{}: {what} did not come; heard {others:?}", self.author.id()))
     }
 
+    /// The messages that have arrived and were not read yet.
+    pub(crate) fn heard_so_far(&mut self) -> impl Iterator<Item = ToDevice> {
+        std::iter::from_fn(|| self.heard.try_recv().ok())
+    }
+
     /// Waits for the start of a pass.
     pub(crate) async fn start_of_pass(&mut self) -> (InspectionNo, PassNo) {
         self.expect("start", |message| match message {

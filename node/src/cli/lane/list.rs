@@ -47,7 +47,12 @@ fn text(lanes: &[v1::Lane], screen: Screen) -> String {
     let inspection = |number: Option<u64>| or_dash(number.map(|number| format!("insp-{number}")));
     let rows = lanes.iter().map(|lane| {
         let definition = lane.definition.clone().unwrap_or_default();
-        let state = if lane.open { "open" } else { "closed" };
+        let state = match (lane.open, lane.observe_only) {
+            (true, false) => "open",
+            (true, true) => "open, observe-only",
+            (false, false) => "closed",
+            (false, true) => "closed, observe-only",
+        };
         let devices = definition.devices.iter().map(|one| device(one, lane));
         vec![
             format!("lane-{}", definition.lane),
@@ -70,8 +75,9 @@ fn text(lanes: &[v1::Lane], screen: Screen) -> String {
 
 /// What a device is, in a word, and whether it is adrift or not there.
 fn device(device: &v1::Device, lane: &v1::Lane) -> String {
-    let word = match device.kind {
-        Some(v1::device::Kind::Sensor(modality)) => words::modality(modality),
+    let word = match &device.kind {
+        Some(v1::device::Kind::Sensor(modality)) => words::modality(*modality),
+        Some(v1::device::Kind::SensorKind(name)) => name.clone(),
         Some(v1::device::Kind::Controller(_)) => "controller".to_owned(),
         None => device.id.clone(),
     };

@@ -73,7 +73,7 @@ Example:
         /// Public key of the device (Ed25519): 64 hex digits, or a PEM file.
         #[arg(long)]
         key: String,
-        /// Kind of a new device, such as radiation or controller.
+        /// Kind of a new device, such as radiation, controller or custom:NAME.
         #[arg(long)]
         kind: Option<DeviceKindArg>,
         /// Request options.
@@ -120,6 +120,13 @@ Example:
         #[command(flatten)]
         options: RequestOptions,
     },
+    /// Make a lane observe-only: it records and proposes, but sends no barrier orders and releases nothing.
+    #[command(after_help = "\
+Example:
+  portcullis lane observe 3 --reason \"trial beside the present process\"")]
+    Observe(ModeArgs),
+    /// Make an observe-only lane release and hold containers.
+    Enforce(ModeArgs),
     /// Replay a recorded radiation scan of a container on an open lane.
     ///
     /// The command acts as the lane's radiation portal, its X-ray scanner, or both: it signs the recorded samples and sends them as the
@@ -130,6 +137,19 @@ Example, in a demo with eight lanes:
   portcullis lane replay --lane 9 --container MSKU1234565 --n42 scan.n42 --fast
   portcullis lane replay --lane 9 --container MSKU1234565 --n42 scan.n42 --image scan.png")]
     Replay(ReplayArgs),
+}
+
+/// `portcullis lane observe` and `enforce`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct ModeArgs {
+    /// Lane ID, such as 3.
+    lane: LaneId,
+    /// Reason, kept in the log.
+    #[arg(long)]
+    reason: String,
+    /// Request options.
+    #[command(flatten)]
+    options: RequestOptions,
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: LaneCommand) -> Result<Exit, Failure> {
@@ -153,6 +173,8 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: LaneCom
         LaneCommand::Close { lane, reason, options } => {
             set_open(cluster, output, lane, (false, reason), &options).await
         }
+        LaneCommand::Observe(args) => set_mode(cluster, output, args, true).await,
+        LaneCommand::Enforce(args) => set_mode(cluster, output, args, false).await,
         LaneCommand::Replay(args) => Box::pin(replay::replay(cluster, output, args)).await,
     }
 }
@@ -184,6 +206,20 @@ async fn set_open(
     let state = if open { "open" } else { "closed" };
     let more = json!({ "lane": lane.0, "open": open });
     report(output, applied, &context, more, &format!("{lane} is {state}"))
+}
+
+async fn set_mode(cluster: &Cluster, output: &mut Output, args: ModeArgs, observe_only: bool) -> Result<Exit, Failure> {
+    let (lane, context) = (args.lane, context(&args.options, None)?);
+    let request = v1::SetLaneModeRequest {
+        context: encode(&context),
+        lane: lane.0,
+        observe_only,
+        reason: args.reason,
+    };
+    let applied = cluster.ask(&request).await?.applied;
+    let mode = if observe_only { "observe-only" } else { "enforcing" };
+    let more = json!({ "lane": lane.0, "observe_only": observe_only });
+    report(output, applied, &context, more, &format!("{lane} is {mode}"))
 }
 
 async fn remove(

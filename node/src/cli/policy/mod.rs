@@ -5,6 +5,7 @@ mod drift;
 mod lookup;
 mod outcomes;
 mod registry;
+mod rollout;
 mod show;
 mod trial;
 
@@ -19,6 +20,7 @@ use super::search::Period;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use lookup::PolicyName;
+use rollout::{Candidate, CandidateArgs, RolloutCommand};
 
 pub(super) use show::{text_of, value};
 
@@ -54,9 +56,9 @@ Examples:
 Example:
   portcullis policy activate april.toml --reason \"trained in March\"")]
     Activate {
-        /// Policy file (TOML), or the digest of a policy in the cluster (8 digits are enough).
-        #[arg(value_name = "FILE|DIGEST")]
-        policy: String,
+        /// The policy.
+        #[command(flatten)]
+        candidate: CandidateArgs,
         /// Reason for the change, kept in the log.
         #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
         reason: String,
@@ -64,6 +66,9 @@ Example:
         #[command(flatten)]
         options: RequestOptions,
     },
+    /// Phased rollout.
+    #[command(flatten)]
+    Rollout(RolloutCommand),
     /// List the policies of the cluster, the active one first.
     Ls,
     /// Show the rules of a policy, and its digest.
@@ -128,13 +133,15 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &P
             }
         }
         PolicyCommand::Activate {
-            policy,
+            candidate,
             reason,
             options,
         } => {
-            let known = PolicyName::of(policy).find(global).await?;
-            registry::activate(global, output, &known.policy, reason, options).await
+            let candidate = Candidate::read(global, candidate).await?;
+            candidate.prepare(&global.cluster()?, options).await?;
+            registry::activate(global, output, &candidate.policy, reason, options).await
         }
+        PolicyCommand::Rollout(command) => Box::pin(rollout::run(global, output, command)).await,
         PolicyCommand::Ls => registry::ls(global, output).await,
         PolicyCommand::Show { policy } => {
             let known = PolicyName::of(policy).find_readable(global).await?;

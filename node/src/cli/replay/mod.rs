@@ -251,6 +251,11 @@ fn idle_sensor(definition: &v1::LaneDefinition, absent: &[String], args: &Replay
     })
 }
 
+/// Only customs roles get the conclusion of an observe-only lane.
+fn is_concluded(case: &v1::Inspection) -> bool {
+    case.conclusion.is_some() || case.stage() == v1::Stage::Observed
+}
+
 /// The inspection of a container that has no conclusion yet.
 async fn open_case(cluster: &Cluster, equipment: &EquipmentId) -> Result<v1::Inspection, Failure> {
     let found = get(
@@ -264,7 +269,7 @@ async fn open_case(cluster: &Cluster, equipment: &EquipmentId) -> Result<v1::Ins
         _ => failure,
     })?;
     let case = found.inspection.unwrap_or_default();
-    if case.conclusion.is_none() {
+    if !is_concluded(&case) {
         return Ok(case);
     }
     let what = format!(

@@ -238,7 +238,7 @@ impl Player<'_> {
                     let target = Target::Inspection(self.inspection);
                     // While the cluster changes its leader nobody may answer; the next look is soon.
                     if let Ok(case) = get(self.cluster, target, v1::InspectionView::Full).await
-                        && case.inspection.as_ref().is_some_and(|case| case.conclusion.is_some())
+                        && case.inspection.as_ref().is_some_and(super::is_concluded)
                     {
                         return Ok(Ended::Concluded(Box::new(case)));
                     }

@@ -1,0 +1,80 @@
+//! Reads the evaluation of a policy from its report.
+
+use std::path::Path;
+
+use portcullis_domain::id::Digest;
+use portcullis_domain::text_file;
+use portcullis_proto::v1;
+use serde_json::Value;
+
+use super::args::ppm;
+use crate::cli::files;
+use crate::failure::Failure;
+
+/// The evaluation in a report, which must be about this policy.
+pub(super) fn read(file: &Path, policy: Digest) -> Result<v1::PolicyEvaluation, Failure> {
+    parse(&files::read(file)?, policy).map_err(|what| {
+        files::failure(file, what).next("give the report.json that `portcullis commission` wrote with this policy")
+    })
+}
+
+fn parse(bytes: &[u8], policy: Digest) -> Result<v1::PolicyEvaluation, String> {
+    let text = text_file::decode(bytes).map_err(|error| error.to_string())?;
+    let report: Value = serde_json::from_str(&text).map_err(|error| format!("the report is not JSON: {error}"))?;
+    match report["policy_digest"].as_str() {
+        Some(digest) if digest.eq_ignore_ascii_case(&policy.to_string()) => {}
+        Some(digest) => {
+            return Err(format!(
+                "the report is about policy {digest:.12}, not {:.12}",
+                policy.to_string()
+            ));
+        }
+        None => return Err("the report has no policy_digest".to_owned()),
+    }
+    let count = |object: &str, key: &str| {
+        let count = report[object][key].as_u64().and_then(|count| u32::try_from(count).ok());
+        count.ok_or_else(|| format!("{object}.{key} is missing or not a count"))
+    };
+    let rate = |key: &str| {
+        let rate = report["hold_rate"][key].as_f64().and_then(ppm);
+        rate.ok_or_else(|| format!("hold_rate.{key} is missing or not a fraction from 0 to 1"))
+    };
+    let (detected, threats) = match report["detection"] {
+        Value::Null => (0, 0),
+        _ => (count("detection", "count")?, count("detection", "of")?),
+    };
+    Ok(v1::PolicyEvaluation {
+        report_sha256: Digest::of(bytes).0.to_vec().into(),
+        honest: count("hold_rate", "of")?,
+        held: count("hold_rate", "count")?,
+        interval: Some(v1::HoldRateBand {
+            low_ppm: rate("low")?,
+            high_ppm: rate("high")?,
+        }),
+        threats,
+        detected,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_report_counts_only_for_its_own_policy_and_names_what_it_lacks() {
+        let policy = Digest([0xab; 32]);
+        let report =
+            format!(r#"{{"policy_digest":"{policy}","hold_rate":{{"count":4,"of":40,"low":0.028,"high":0.237}}}}"#);
+        let read = parse(report.as_bytes(), policy).unwrap();
+        assert_eq!(
+            (read.held, read.honest, read.interval.unwrap().high_ppm),
+            (4, 40, 237_000)
+        );
+        let error = |report: &str, policy| parse(report.as_bytes(), policy).unwrap_err();
+        assert!(error(&report, Digest([1; 32])).contains("is about policy abababababab, not 010101010101"));
+        assert!(error(&report.replace("0.237", "23.7"), policy).starts_with("hold_rate.high"));
+        assert!(error(&report.replace("40", "-1"), policy).starts_with("hold_rate.of"));
+        assert!(error("[1]", policy).contains("no policy_digest"));
+        assert!(error("<html>", policy).contains("not JSON"));
+    }
+}

@@ -1,0 +1,226 @@
+//! Rolling a candidate policy out: `propose`, `shadow`, `canary`, `rollout`, `stop`, `approve` and `require`.
+
+mod args;
+mod evaluation;
+mod status;
+
+use portcullis_domain::policy::{CERTAIN_PPM, Policy};
+use portcullis_proto::v1;
+use portcullis_wire::context::Context;
+use portcullis_wire::policy::encode_policy;
+use serde_json::{Value, json};
+
+pub(super) use self::args::{CandidateArgs, RolloutCommand};
+use super::lookup::PolicyName;
+use crate::cli::args::{GlobalOptions, RequestOptions};
+use crate::cli::learning::upload_models;
+use crate::cli::request::{context, encode, report};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::{Output, remark};
+
+/// A candidate as it was read. Nothing has been sent yet.
+pub(super) struct Candidate {
+    name: PolicyName,
+    pub(super) policy: Policy,
+    evaluation: Option<v1::PolicyEvaluation>,
+}
+
+impl Candidate {
+    pub(super) async fn read(global: &GlobalOptions, args: &CandidateArgs) -> Result<Self, Failure> {
+        let name = PolicyName::of(&args.policy);
+        let policy = name.find(global).await?.policy;
+        let evaluation = args.evaluation.as_ref();
+        let evaluation = evaluation
+            .map(|file| evaluation::read(file, policy.digest()))
+            .transpose()?;
+        Ok(Self {
+            name,
+            policy,
+            evaluation,
+        })
+    }
+
+    async fn upload(&self, cluster: &Cluster, options: &RequestOptions) -> Result<(), Failure> {
+        match &self.name {
+            PolicyName::File(file) => upload_models(cluster, &self.policy, file, options).await,
+            PolicyName::Digest(_) => Ok(()),
+        }
+    }
+
+    async fn propose(&self, cluster: &Cluster, context: &Context) -> Result<Option<v1::Applied>, Failure> {
+        let request = v1::ProposePolicyRequest {
+            context: encode(context),
+            policy: Some(encode_policy(&self.policy)),
+            evaluation: self.evaluation.clone(),
+        };
+        Ok(cluster.ask(&request).await?.applied)
+    }
+
+    /// The proposal that precedes the request proper. It is idempotent, so it leaves `--request-id` to that request.
+    async fn store(&self, cluster: &Cluster, options: &RequestOptions) -> Result<(), Failure> {
+        let options = RequestOptions {
+            request_id: None,
+            ..options.clone()
+        };
+        let applied = self.propose(cluster, &context(&options, None)?).await?;
+        if let Some(entry) = applied.and_then(|applied| applied.entry) {
+            remark(format!(
+                "Stored policy {} as a candidate (log entry {entry}).",
+                self.policy.name
+            ));
+        }
+        Ok(())
+    }
+
+    /// Stores what an activation needs. Without an evaluation that is only the models, which every cluster version takes.
+    pub(super) async fn prepare(&self, cluster: &Cluster, options: &RequestOptions) -> Result<(), Failure> {
+        self.upload(cluster, options).await?;
+        if self.evaluation.is_some() {
+            self.store(cluster, options).await?;
+        }
+        Ok(())
+    }
+
+    fn json(&self) -> Value {
+        json!({ "digest": self.policy.digest().to_string(), "name": self.policy.name })
+    }
+
+    /// The interval of its evaluation, given now or recorded earlier.
+    async fn band(&self, cluster: &Cluster) -> Result<v1::HoldRateBand, Failure> {
+        let evaluation = match &self.evaluation {
+            Some(given) => Some(given.clone()),
+            None => {
+                let mut known = status::get(cluster).await?.candidates.into_iter();
+                let known = known.find(|one| *one.policy_sha256 == self.policy.digest().0);
+                known.and_then(|one| one.evaluation)
+            }
+        };
+        evaluation.and_then(|one| one.interval).ok_or_else(|| {
+            Failure::usage("--hold-rate", "the policy has no evaluation that could give the band")
+                .next("give --hold-rate LOW..HIGH, or --evaluation FILE")
+        })
+    }
+}
+
+pub(super) async fn run(
+    global: &GlobalOptions,
+    output: &mut Output,
+    command: &RolloutCommand,
+) -> Result<Exit, Failure> {
+    let cluster = &global.cluster()?;
+    match command {
+        RolloutCommand::Rollout => status::show(cluster, output).await,
+        RolloutCommand::Propose { candidate, options } => {
+            let (candidate, context) = (Candidate::read(global, candidate).await?, context(options, None)?);
+            candidate.upload(cluster, options).await?;
+            let applied = candidate.propose(cluster, &context).await?;
+            let policy = &candidate.policy;
+            let done = format!(
+                "Stored policy {}, digest {:.12}",
+                policy.name,
+                policy.digest().to_string()
+            );
+            report(output, applied, &context, candidate.json(), &done)
+        }
+        RolloutCommand::Shadow {
+            candidate,
+            reason,
+            options,
+        } => {
+            let candidate = Candidate::read(global, candidate).await?;
+            start(cluster, output, &candidate, None, reason, options).await
+        }
+        RolloutCommand::Canary {
+            candidate,
+            share,
+            lane,
+            hold_rate,
+            reason,
+            options,
+        } => {
+            let candidate = Candidate::read(global, candidate).await?;
+            let canary = v1::Canary {
+                share_ppm: share.unwrap_or(CERTAIN_PPM),
+                lanes: lane.iter().map(|lane| lane.0).collect(),
+                band: Some(match hold_rate {
+                    Some(band) => *band,
+                    None => candidate.band(cluster).await?,
+                }),
+            };
+            start(cluster, output, &candidate, Some(canary), reason, options).await
+        }
+        RolloutCommand::Stop { reason, options } => {
+            let context = context(options, None)?;
+            let request = v1::StopRolloutRequest {
+                context: encode(&context),
+                reason: reason.clone(),
+            };
+            let applied = cluster.ask(&request).await?.applied;
+            report(output, applied, &context, json!({}), "No candidate is running now")
+        }
+        RolloutCommand::Approve {
+            policy,
+            reason,
+            options,
+        } => {
+            let (policy, context) = (
+                PolicyName::of(policy).find(global).await?.policy,
+                context(options, None)?,
+            );
+            let request = v1::ApprovePolicyRequest {
+                context: encode(&context),
+                sha256: policy.digest().0.to_vec().into(),
+                reason: reason.clone(),
+            };
+            let applied = cluster.ask(&request).await?.applied;
+            let more = json!({ "digest": policy.digest().to_string(), "name": policy.name });
+            report(
+                output,
+                applied,
+                &context,
+                more,
+                &format!("Approved policy {}", policy.name),
+            )
+        }
+        RolloutCommand::Require(args) => {
+            let context = context(&args.options, None)?;
+            let requirements = v1::RolloutRequirements {
+                evaluation: args.evaluation,
+                shadow_ms: args.shadow.unwrap_or(0),
+                shadow_containers: args.shadow_containers.unwrap_or(0),
+                second_approver: args.second_approver,
+            };
+            let request = v1::SetRolloutRequirementsRequest {
+                context: encode(&context),
+                requirements: Some(requirements),
+                reason: args.reason.clone(),
+            };
+            let applied = cluster.ask(&request).await?.applied;
+            let done = format!("Checkpoints for new policies: {}", status::checkpoints(requirements));
+            report(output, applied, &context, json!({}), &done)
+        }
+    }
+}
+
+async fn start(
+    cluster: &Cluster,
+    output: &mut Output,
+    candidate: &Candidate,
+    canary: Option<v1::Canary>,
+    reason: &str,
+    options: &RequestOptions,
+) -> Result<Exit, Failure> {
+    let (policy, context) = (&candidate.policy, context(options, None)?);
+    candidate.upload(cluster, options).await?;
+    candidate.store(cluster, options).await?;
+    let done = format!("Policy {} runs {}", policy.name, status::mode(canary.as_ref()));
+    let request = v1::StartRolloutRequest {
+        context: encode(&context),
+        sha256: policy.digest().0.to_vec().into(),
+        canary,
+        reason: reason.to_owned(),
+    };
+    let applied = cluster.ask(&request).await?.applied;
+    report(output, applied, &context, candidate.json(), &done)
+}

@@ -1,0 +1,202 @@
+//! `portcullis policy rollout`.
+
+use portcullis_domain::rollout::Percent;
+use portcullis_proto::v1;
+
+use crate::cli::json::to_json;
+use crate::cli::span::show_span;
+use crate::cli::words;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::screen::{Column, Screen, or_dash, short};
+
+/// The text shows the latest so many disagreements.
+const SHOWN_MAX: usize = 20;
+
+pub(super) async fn get(cluster: &Cluster) -> Result<v1::GetRolloutResponse, Failure> {
+    let request = v1::GetRolloutRequest {
+        consistency: v1::Consistency::Quorum.into(),
+    };
+    cluster.ask(&request).await
+}
+
+pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
+    let state = get(cluster).await?;
+    output.document(|| to_json("GetRolloutResponse", &state), |screen| text(&state, screen))?;
+    Ok(Exit::Ok)
+}
+
+/// How a candidate runs, as a phrase.
+pub(super) fn mode(canary: Option<&v1::Canary>) -> String {
+    let Some(canary) = canary else {
+        return "in shadow".to_owned();
+    };
+    let band = canary.band.unwrap_or_default();
+    let place = match canary.lanes.as_slice() {
+        [] => String::new(),
+        some => format!(" in {}", lanes(some)),
+    };
+    format!(
+        "as a canary on {} of containers{place}, with a hold rate band of {} to {}",
+        Percent(canary.share_ppm),
+        Percent(band.low_ppm),
+        Percent(band.high_ppm)
+    )
+}
+
+/// The required checkpoints, as a list.
+pub(super) fn checkpoints(required: v1::RolloutRequirements) -> String {
+    let containers = required.shadow_containers;
+    let each = [
+        (required.evaluation, "an evaluation".to_owned()),
+        (
+            required.shadow_ms > 0,
+            format!("{} in shadow", period(required.shadow_ms)),
+        ),
+        (containers > 0, format!("{containers} containers in shadow")),
+        (required.second_approver, "a second approver".to_owned()),
+    ];
+    list(each.into_iter().filter_map(|(set, words)| set.then_some(words)))
+}
+
+fn period(ms: u64) -> String {
+    match (ms / 86_400_000, ms % 86_400_000 / 3_600_000) {
+        (0, _) => show_span(ms),
+        (days, 0) => format!("{days} d"),
+        (days, hours) => format!("{days} d {hours} h"),
+    }
+}
+
+fn list(items: impl Iterator<Item = String>) -> String {
+    match items.collect::<Vec<_>>() {
+        items if items.is_empty() => "none".to_owned(),
+        items => items.join(", "),
+    }
+}
+
+fn lanes(lanes: &[u32]) -> String {
+    list(lanes.iter().map(|lane| format!("lane-{lane}")))
+}
+
+fn text(state: &v1::GetRolloutResponse, screen: Screen) -> String {
+    let mut parts = vec![screen.facts(&[
+        (
+            "Active policy",
+            format!("{} ({})", state.active_name, short(&state.active_sha256)),
+        ),
+        ("Checkpoints", checkpoints(state.requirements.unwrap_or_default())),
+        ("Observe-only lanes", lanes(&state.observe_only_lanes)),
+    ])];
+    match &state.rollout {
+        None => parts.push(screen.paragraph("No candidate has run yet; see `portcullis policy shadow --help`.")),
+        Some(run) => {
+            parts.push(summary(run, screen));
+            parts.extend(disagreements(run, screen));
+        }
+    }
+    if !state.candidates.is_empty() {
+        parts.push(candidates(&state.candidates, screen));
+    }
+    parts.join("\n\n")
+}
+
+fn summary(run: &v1::Rollout, screen: Screen) -> String {
+    let by = |one: &v1::PolicyActivation| {
+        let who = Some(format!(" by {}", one.principal)).filter(|_| !one.principal.is_empty());
+        let why = Some(format!(": {}", one.reason)).filter(|_| !one.reason.is_empty());
+        [Some(screen.time(one.at_ms)), who, why]
+            .into_iter()
+            .flatten()
+            .collect::<String>()
+    };
+    let state = match run.state() {
+        v1::RolloutState::Running | v1::RolloutState::Unspecified => "running",
+        v1::RolloutState::Stopped => "stopped",
+        v1::RolloutState::RolledBackHigh | v1::RolloutState::RolledBackLow => "ROLLED BACK",
+        v1::RolloutState::Activated => "activated",
+        v1::RolloutState::Superseded => "ended by the activation of another policy",
+    };
+    let share = |count: u64| match (count * 1000 + run.containers / 2).checked_div(run.containers) {
+        Some(permille) => format!("{count} ({}.{} %)", permille / 10, permille % 10),
+        None => count.to_string(),
+    };
+    let name = format!("{} ({})", run.policy_name, short(&run.policy_sha256));
+    let mut facts = vec![
+        ("Candidate", format!("{name} {}", mode(run.canary.as_ref()))),
+        ("State", state.to_owned()),
+        ("Started", or_dash(run.started.as_ref().map(by))),
+    ];
+    facts.extend(run.ended.as_ref().map(|ended| ("Ended", by(ended))));
+    facts.extend([
+        (
+            "Compared",
+            format!("{} containers, {} skipped", run.containers, run.skipped),
+        ),
+        ("Active policy holds", share(run.active_held)),
+        ("Candidate holds", share(run.candidate_held)),
+        ("Disagreements", share(run.disagreed)),
+    ]);
+    if run.nuclear > 0 {
+        let what = "held as nuclear by the active policy, where the candidate is more lenient";
+        facts.push(("Nuclear", format!("{} {what}", run.nuclear)));
+    }
+    screen.facts(&facts)
+}
+
+fn disagreements(run: &v1::Rollout, screen: Screen) -> Option<String> {
+    const COLUMNS: [Column<'_>; 5] = [
+        Column::key("CONTAINER"),
+        Column::key("ID"),
+        Column::key("ACTIVE"),
+        Column::key("CANDIDATE"),
+        Column::main("BECAUSE").prose(),
+    ];
+    let rows = run.disagreements.iter().take(SHOWN_MAX).map(|one| {
+        let nuclear = if one.nuclear { " (nuclear)" } else { "" };
+        vec![
+            one.equipment_id.clone(),
+            one.inspection.to_string(),
+            format!("{}{nuclear}", words::tier(one.active)),
+            words::tier(one.candidate),
+            one.because.clone(),
+        ]
+    });
+    let mut table = screen.table(&COLUMNS, rows.collect());
+    if run.disagreements.len() > SHOWN_MAX {
+        let kept = run.disagreements.len();
+        table += &format!("\nThese are the latest {SHOWN_MAX}; -o json has {kept}.");
+    }
+    (!run.disagreements.is_empty()).then_some(table)
+}
+
+fn candidates(candidates: &[v1::PolicyCandidate], screen: Screen) -> String {
+    const COLUMNS: [Column<'_>; 6] = [
+        Column::key("DIGEST"),
+        Column::key("CANDIDATE"),
+        Column::extra("EVALUATION"),
+        Column::extra("IN SHADOW"),
+        Column::extra("APPROVED BY"),
+        Column::main("STILL NEEDS").prose(),
+    ];
+    let rows = candidates.iter().map(|one| {
+        let evaluation = one.evaluation.as_ref();
+        vec![
+            short(&one.policy_sha256),
+            one.policy_name.clone(),
+            or_dash(evaluation.map(|it| {
+                format!(
+                    "held {}/{}, detected {}/{}",
+                    it.held, it.honest, it.detected, it.threats
+                )
+            })),
+            format!("{}, {} containers", period(one.shadow_ms), one.shadow_containers),
+            list(one.approvals.iter().map(|approval| approval.principal.clone())),
+            match one.unmet.as_slice() {
+                [] => "nothing".to_owned(),
+                unmet => unmet.join(", "),
+            },
+        ]
+    });
+    screen.table(&COLUMNS, rows.collect())
+}

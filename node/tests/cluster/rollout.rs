@@ -1,0 +1,218 @@
+//! A phased rollout from the command line: an observe-only lane, a shadow run and a bad canary, with leader failovers.
+
+use std::time::Duration;
+
+use portcullis_config::policy_to_toml;
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::id::Digest;
+use portcullis_domain::lane::{DeviceKind, LaneSpec};
+use portcullis_domain::message::{FromDevice, ToDevice};
+use portcullis_domain::policy::Policy;
+use portcullis_proto::v1 as pb;
+use portcullis_simulator::{Outfit, PortOptions, PortPlan, ReadingSource, Visit};
+use serde_json::{Value, json};
+
+use crate::support::{
+    Attached, Cluster, Finished, announced, context, device, eventually, full_lane, left, portcullis, sensor_of,
+};
+
+const SENSORS: [Modality; 4] = [
+    Modality::Radiography,
+    Modality::Radiation,
+    Modality::Weighbridge,
+    Modality::Ocr,
+];
+
+struct Port {
+    cluster: Cluster,
+    /// Every container is this one, so that its evidence can be compared.
+    visit: Visit,
+    passes: u64,
+}
+
+impl Port {
+    async fn typed(&self, by: &str, line: &str) -> Finished {
+        let endpoints = Vec::from_iter(self.cluster.ids().into_iter().map(|id| self.cluster.endpoint(id))).join(",");
+        let mut arguments: Vec<&str> = line.split(' ').collect();
+        arguments.extend(["--endpoint", &endpoints, "--timeout", "30s"]);
+        if !by.is_empty() {
+            arguments.extend(["--principal", by]);
+        }
+        portcullis(&arguments, Duration::from_secs(60)).await
+    }
+
+    /// The run, once it has compared so many containers.
+    async fn run_after(&self, containers: u64) -> Value {
+        eventually("the run has compared them", async || {
+            let run = self.typed("", "policy rollout").await.good()["rollout"].clone();
+            (run["containers"] == containers)
+                .then(|| run.clone())
+                .ok_or(run.to_string())
+        })
+        .await
+    }
+
+    /// Takes the container through the lane and out of the port. Returns its concluded inspection, and its controller.
+    async fn pass(&mut self) -> (pb::Inspection, Attached) {
+        self.passes += 1;
+        let (cluster, visit, boot) = (&self.cluster, &self.visit, self.passes);
+        let number = announced(cluster, visit, &format!("visit-{boot}")).await;
+        let (channel, source) = (&cluster.nodes[&1].channel, ReadingSource::new(7, Outfit::Full));
+        let controller = Attached::attach(channel, 1, "lane-1-controller", boot).await;
+        let mut sensors = Vec::new();
+        for modality in SENSORS {
+            sensors.push((
+                modality,
+                Attached::attach(channel, 1, &format!("lane-1-{modality}"), boot).await,
+            ));
+        }
+        let equipment = visit.equipment.clone();
+        controller.say(FromDevice::Arrived { equipment }).await;
+        let passes = sensors
+            .iter_mut()
+            .map(|(modality, sensor)| sensor.measure(*modality, &source, visit));
+        futures::future::join_all(passes).await;
+        let case = eventually("it is concluded", async || {
+            let case = cluster.inspection(1, number).await.inspection.unwrap();
+            case.conclusion.is_some().then_some(case).ok_or_else(String::new)
+        })
+        .await;
+        (case, controller)
+    }
+
+    async fn screened(&mut self) -> pb::Inspection {
+        let (case, _) = self.pass().await;
+        left(&self.cluster, &case).await;
+        case
+    }
+
+    /// Kills the leader, and starts it again once another node leads.
+    async fn fail_over(&mut self) {
+        let leader = self.cluster.leader().await;
+        self.cluster.node(leader).kill().await;
+        eventually("another node leads", async || {
+            (self.cluster.leader().await != leader)
+                .then_some(())
+                .ok_or_else(String::new)
+        })
+        .await;
+        self.cluster.node(leader).start();
+        self.cluster.ready().await;
+    }
+}
+
+fn decided_by(case: &pb::Inspection) -> (pb::Tier, Digest) {
+    let conclusion = case.conclusion.as_ref().unwrap();
+    (
+        conclusion.tier(),
+        Digest(conclusion.policy_sha256[..].try_into().unwrap()),
+    )
+}
+
+/// Who weighed the X-ray image, and with what result.
+fn image(case: &pb::Inspection) -> pb::Evidence {
+    let mut images = case
+        .evidence
+        .iter()
+        .filter(|one| one.modality() == pb::Modality::Radiography);
+    let (image, None) = (images.next().unwrap(), images.next()) else {
+        panic!("two images")
+    };
+    pb::Evidence {
+        interpreter: image.interpreter.clone(),
+        total: image.total,
+        ..pb::Evidence::default()
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_failovers() {
+    let mut devices = vec![device("lane-1-controller", DeviceKind::Controller)];
+    devices.extend(SENSORS.map(|modality| sensor_of(1, modality)));
+    let mut port = Port {
+        cluster: Cluster::start(3, vec![LaneSpec { devices, ..full_lane() }]).await,
+        visit: PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap()).visits()[0].clone(),
+        passes: 0,
+    };
+
+    // The candidate has an image model, and holds everything.
+    let folder = tempfile::tempdir().unwrap();
+    let model = include_bytes!("../../../cluster-config/models/images.model");
+    let mut bad = Policy::first();
+    (bad.name, bad.image_model) = ("bad".to_owned(), Some(Digest::of(model)));
+    bad.families[0].review = -200_000;
+    let report = json!({
+        "policy_digest": bad.digest().to_string(),
+        "hold_rate": { "count": 1, "of": 200, "low": 0.0001, "high": 0.028 },
+    });
+    let [file, evaluation] = ["policy.toml", "report.json"].map(|name| folder.path().join(name).display().to_string());
+    std::fs::write(folder.path().join("images.model"), model).unwrap();
+    std::fs::write(&file, policy_to_toml(&bad).unwrap()).unwrap();
+    std::fs::write(&evaluation, report.to_string()).unwrap();
+    let released = (pb::Tier::Release, Policy::first().digest());
+
+    port.typed("ana", "lane observe 1 --reason trial").await.good();
+    let (observed, mut controller) = port.pass().await;
+    assert_eq!(
+        (observed.stage(), decided_by(&observed)),
+        (pb::Stage::Observed, released)
+    );
+    port.typed("ana", "lane enforce 1 --reason done").await.good();
+    let depart = pb::ReportDepartureRequest {
+        context: context("gone"),
+        equipment_id: observed.equipment_id.clone(),
+    };
+    port.cluster.inspections(1).report_departure(depart).await.unwrap();
+    let events = port.cluster.events(1, 0, port.cluster.head().await.size).await;
+    assert!(events.iter().any(|event| event.kind == "observed"));
+    assert!(
+        events
+            .iter()
+            .all(|event| event.kind != "concluded" && event.may_leave != Some(true))
+    );
+    assert!(
+        !controller
+            .heard_so_far()
+            .any(|message| matches!(message, ToDevice::Barrier { .. }))
+    );
+
+    let require = "policy require --evaluation --shadow-containers 2 --second-approver --reason rules";
+    port.typed("ana", require).await.good();
+    let shadow = format!("policy shadow {file} --evaluation {evaluation}");
+    port.typed("ana", &shadow).await.good();
+    let canary = format!("policy canary {file} --share 100");
+    let early = port.typed("ana", &canary).await;
+    assert!(early.stderr.contains("CHECKPOINT_UNMET"), "{early:?}");
+    assert_eq!(decided_by(&port.screened().await), released);
+    port.fail_over().await;
+    let in_shadow = port.screened().await;
+    assert_eq!(
+        (decided_by(&in_shadow), image(&in_shadow)),
+        (released, image(&observed))
+    );
+    let run = port.run_after(2).await;
+    assert_eq!((&run["disagreed"], &run["skipped"]), (&json!(2), &json!(0)), "{run}");
+    assert_eq!(run["disagreements"][0]["inspection"], in_shadow.number);
+
+    port.typed("ben", &format!("policy approve {file} --reason read"))
+        .await
+        .good();
+    port.typed("ana", &canary).await.good();
+    let by_canary = port.screened().await;
+    assert_eq!(decided_by(&by_canary), (pb::Tier::Review, bad.digest()));
+    assert_ne!(image(&by_canary).interpreter, image(&observed).interpreter);
+    port.fail_over().await;
+    assert_eq!(decided_by(&port.screened().await).1, bad.digest());
+    port.screened().await;
+    assert_eq!(decided_by(&port.screened().await), released, "the fourth hold ends it");
+    assert_eq!(port.run_after(4).await["state"], "rolled_back_high");
+    let alarms = port.typed("", "alarm ls").await;
+    assert!(alarms.stdout.contains("rollout:canary"), "{alarms:?}");
+
+    // A lane under the candidate makes the same of the image as the canary did.
+    port.typed("ben", &format!("policy approve {file} --reason anyway"))
+        .await
+        .good();
+    port.typed("ana", &format!("policy activate {file}")).await.good();
+    assert_eq!(image(&port.screened().await), image(&by_canary));
+}
