@@ -10,7 +10,7 @@ use portcullis_domain::fusion::FusionRule;
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::policy::Policy;
+use portcullis_domain::policy::{Policy, Tier};
 use std::sync::Arc;
 
 use super::Evidence;
@@ -80,8 +80,10 @@ pub struct Judged {
     pub case: Arc<Inspection>,
     /// The policy that it names, if the log has it.
     pub policy: Option<Arc<Policy>>,
-    /// The policy that was active.
+    /// The policy that had to decide: the active one, or that of a canary.
     pub active: Option<Digest>,
+    /// The tier that the active policy gives the recorded evidence for nuclear reasons, if another policy decided.
+    pub nuclear: Tier,
     /// The fusion rule of the cluster version that was active.
     pub rule: FusionRule,
     /// What was adrift.
@@ -99,7 +101,7 @@ pub struct Replayed {
     pub judged: Vec<Judged>,
     /// Conclusions about what is not there: entry and inspection.
     pub unfounded: Vec<(u64, InspectionNo)>,
-    /// Drift alarms that are not those that the conclusion before them raises: entry, and what is wrong.
+    /// Drift alarms and rollbacks that do not follow from the entry before them: entry, and what is wrong.
     pub false_alarms: Vec<(u64, &'static str)>,
     /// Selections that differ from what their logged inputs give: entry and inspection.
     pub underived: Vec<(u64, InspectionNo)>,
@@ -129,13 +131,23 @@ impl Replayed {
                 }
                 (_, None) => {}
             }
-            if let Event::Concluded { inspection, policy, .. } = &leaf.event {
+            let rollback = matches!(leaf.event, Event::CanaryRolledBack { .. }).then_some(&leaf.event);
+            if replayed.ledger.rollback_due().as_ref() != rollback {
+                let why = "disagrees with the hold rate of the canary about its rollback";
+                replayed.false_alarms.push((*entry, why));
+            }
+            if let Event::Concluded { inspection, policy, .. } | Event::Observed { inspection, policy, .. } =
+                &leaf.event
+            {
                 match replayed.ledger.inspection(*inspection) {
                     Some(case) => replayed.judged.push(Judged {
                         entry: *entry,
-                        case: case.clone(),
+                        case: Arc::new(case.as_judged_by(*policy).into_owned()),
+                        nuclear: overruled_tier(&replayed.ledger, case, leaf, policy),
                         policy: replayed.ledger.policy_of(policy).cloned(),
-                        active: replayed.ledger.policy().map(|(digest, _)| digest),
+                        active: at_time_of(&replayed.ledger, leaf)
+                            .deciding_policy(case)
+                            .map(|(digest, _)| digest),
                         rule: replayed.ledger.fusion_rule(),
                         adrift: replayed.ledger.charts().adrift(),
                     }),
@@ -170,6 +182,25 @@ impl Replayed {
     }
 }
 
+/// The state before a leaf, at its time. A mark sets the clock and changes nothing else.
+fn at_time_of(before: &Ledger, leaf: &Leaf) -> Ledger {
+    let mut ledger = before.clone();
+    ledger.replay(Leaf {
+        event: Event::DrillMarked { mark: 0 },
+        ..leaf.clone()
+    });
+    ledger
+}
+
+fn overruled_tier(before: &Ledger, case: &Inspection, leaf: &Leaf, decided_by: &Digest) -> Tier {
+    match before.policy() {
+        Some((digest, active)) if digest != *decided_by => {
+            case.nuclear_tier(&at_time_of(before, leaf).verdict_of(case, active))
+        }
+        _ => Tier::Release,
+    }
+}
+
 /// The selection that the inputs in this leaf give, in the state before it.
 fn selected_again(before: &Ledger, leaf: &Leaf) -> Option<Event> {
     let Event::Selected {
@@ -178,12 +209,8 @@ fn selected_again(before: &Ledger, leaf: &Leaf) -> Option<Event> {
     else {
         return None;
     };
-    // Rules and due times depend on the leaf's time. A mark sets the clock and changes nothing else.
-    let mut ledger = before.clone();
-    ledger.replay(Leaf {
-        event: Event::DrillMarked { mark: 0 },
-        ..leaf.clone()
-    });
+    // Rules and due times depend on the leaf's time.
+    let ledger = at_time_of(before, leaf);
     ledger
         .selection_for(ledger.inspection(*inspection)?, &selection.inputs())
         .ok()?

@@ -10,6 +10,7 @@ use portcullis_proto::v1::lane_service_client::LaneServiceClient;
 use portcullis_proto::v1::log_service_client::LogServiceClient;
 use portcullis_proto::v1::policy_service_client::PolicyServiceClient;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
+use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 use portcullis_proto::v1::targeting_service_client::TargetingServiceClient;
 use portcullis_wire::status::WriteAnswer;
 use prost::Message as _;
@@ -80,6 +81,9 @@ requests! {
     UndrainNode(pb::UndrainNodeRequest) ClusterServiceClient.undrain_node "undrain_node" "A node comes back into service.",
     TransferLeader(pb::TransferLeaderRequest) ClusterServiceClient.transfer_leader "transfer_leader" "Another node leads.",
     ActivatePolicy(pb::ActivatePolicyRequest) PolicyServiceClient.activate_policy "activate_policy" "Another policy takes effect.",
+    ProposePolicy(pb::ProposePolicyRequest) RolloutServiceClient.propose_policy "propose_policy" "A policy becomes a candidate.",
+    StartRollout(pb::StartRolloutRequest) RolloutServiceClient.start_rollout "start_rollout" "A candidate runs in shadow or as a canary.",
+    StopRollout(pb::StopRolloutRequest) RolloutServiceClient.stop_rollout "stop_rollout" "Its run ends.",
     GetPolicy(pb::GetPolicyRequest) PolicyServiceClient.get_policy "get_policy" "A policy is read.",
     GetInspection(pb::GetInspectionRequest) InspectionServiceClient.get_inspection "get_inspection" "One container is read.",
     ListInspections(pb::ListInspectionsRequest) InspectionServiceClient.list_inspections "list_inspections" "Containers are read.",
@@ -113,6 +117,9 @@ impl Request {
             Self::DrainNode(request) => request.context.as_ref(),
             Self::UndrainNode(request) => request.context.as_ref(),
             Self::ActivatePolicy(request) => request.context.as_ref(),
+            Self::ProposePolicy(request) => request.context.as_ref(),
+            Self::StartRollout(request) => request.context.as_ref(),
+            Self::StopRollout(request) => request.context.as_ref(),
             _ => None,
         }
     }
@@ -145,6 +152,9 @@ impl Request {
             Self::DrainNode(_) => pb::DrainNodeResponse::decode(answer).ok()?.applied,
             Self::UndrainNode(_) => pb::UndrainNodeResponse::decode(answer).ok()?.applied,
             Self::ActivatePolicy(_) => pb::ActivatePolicyResponse::decode(answer).ok()?.applied,
+            Self::ProposePolicy(_) => pb::ProposePolicyResponse::decode(answer).ok()?.applied,
+            Self::StartRollout(_) => pb::StartRolloutResponse::decode(answer).ok()?.applied,
+            Self::StopRollout(_) => pb::StopRolloutResponse::decode(answer).ok()?.applied,
             _ => None,
         }
     }

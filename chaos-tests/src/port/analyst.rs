@@ -39,6 +39,10 @@ pub(super) async fn run(mut client: Client) {
             false => active,
         };
         let policy = changed(&mut client, active, number);
+        if client.shared.options.rollouts && !selection_due && client.rng.random_ratio(3, 4) {
+            super::rollout::try_out(&mut client, policy).await;
+            continue;
+        }
         let context = client.context("risk", "analyst");
         let request = Request::ActivatePolicy(pb::ActivatePolicyRequest {
             context,

@@ -18,6 +18,7 @@ mod officer;
 mod operator;
 mod options;
 mod reader;
+mod rollout;
 mod rule_writer;
 mod sensor;
 mod shared;

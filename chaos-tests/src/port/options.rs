@@ -34,6 +34,8 @@ pub struct PortOptions {
     pub archive: bool,
     /// Containers are selected, put on hold and examined, and a terminal and an officer try to get them out of that.
     pub selective: bool,
+    /// The analyst runs candidate policies in shadow and as canaries.
+    pub rollouts: bool,
     /// What clients and devices do wrong.
     pub misbehaviour: Misbehaviour,
     /// Request ids are numbered from here. A port that comes to a cluster after another one needs higher ones.
@@ -78,6 +80,7 @@ impl Default for PortOptions {
             watchers: 2,
             archive: false,
             selective: false,
+            rollouts: false,
             misbehaviour: Misbehaviour::default(),
             first_request: 0,
         }
@@ -162,6 +165,7 @@ impl PortOptions {
             watchers: rng.random_range(1..=3),
             archive: false,
             selective: false,
+            rollouts: false,
             misbehaviour,
             first_request: 0,
         }

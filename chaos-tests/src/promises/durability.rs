@@ -248,6 +248,14 @@ fn says(leaf: &Leaf, request: &Request, answer: &[u8]) -> bool {
         }
         (Request::DrainNode(asked), Event::NodeDrained { node }) => asked.node == node.0,
         (Request::UndrainNode(asked), Event::NodeUndrained { node }) => asked.node == node.0,
+        (Request::ProposePolicy(asked), Event::PolicyProposed { policy, .. }) => {
+            asked.policy.as_ref() == Some(&portcullis_wire::policy::encode_policy(policy))
+        }
+        (Request::StartRollout(asked), Event::RolloutStarted { policy, canary, .. }) => {
+            *asked.sha256 == policy.0
+                && asked.canary.as_ref().map(|one| one.share_ppm) == canary.as_ref().map(|one| one.share_ppm)
+        }
+        (Request::StopRollout(asked), Event::RolloutStopped { reason, .. }) => asked.reason == *reason,
         (Request::ActivatePolicy(asked), Event::PolicyAdopted { policy, reason }) => {
             let told = pb::ActivatePolicyResponse::decode(answer).unwrap_or_default();
             *told.sha256 == policy.digest().0

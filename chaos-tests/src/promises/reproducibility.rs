@@ -16,13 +16,13 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Found {
     }
     for pair in record.leaves.windows(2) {
         let ((_, before), (entry, leaf)) = (&pair[0], &pair[1]);
-        // The alarms that a conclusion raises follow it under its number.
+        // The alarms that a conclusion raises follow it under its number, as a rollback follows its assessment.
         let raised = matches!(
             (&before.event, &leaf.event),
             (
-                Event::Concluded { .. } | Event::DriftAlarmed { .. },
+                Event::Concluded { .. } | Event::Observed { .. } | Event::DriftAlarmed { .. },
                 Event::DriftAlarmed { .. }
-            )
+            ) | (Event::CanaryAssessed { .. }, Event::CanaryRolledBack { .. })
         );
         let next = leaf.number > before.number && !matches!(leaf.event, Event::DriftAlarmed { .. });
         let back = before.at.millis_since(leaf.at);
@@ -54,13 +54,20 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Found {
         let Some(leaf) = record.leaf(judged.entry) else {
             continue;
         };
-        let Event::Concluded {
+        let (Event::Concluded {
             inspection,
             equipment,
             policy,
             evidence,
             verdict,
-        } = &leaf.event
+        }
+        | Event::Observed {
+            inspection,
+            equipment,
+            policy,
+            evidence,
+            verdict,
+        }) = &leaf.event
         else {
             continue;
         };
@@ -68,6 +75,11 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Found {
         if judged.active != Some(*policy) {
             found.add(format!(
                 "entry {entry} judges {inspection} by {policy}, which was not active"
+            ));
+        }
+        if judged.case.nuclear_tier(verdict) < judged.nuclear {
+            found.add(format!(
+                "entry {entry} lets a canary lower {inspection}, which the active policy holds as nuclear"
             ));
         }
         if *equipment != judged.case.equipment || *evidence != judged.case.evidence_set() {
