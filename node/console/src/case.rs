@@ -1,25 +1,43 @@
-//! A case: the verdict in a sentence, the evidence that it rests on, what became of others like it, and the officer's decision.
+//! The case page. Its first screen has what a decision needs: status, reason, image, goods, parties and the form. Printed, the
+//! same page is the complete case record.
 
+use axum::Router;
 use axum::extract::Path;
 use axum::response::Response;
+use axum::routing::{get, post};
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_inspection_request::Target;
-use tonic::Code;
+use portcullis_proto::v1::headline::{Control, Status as Standing};
+use tonic::{Code, Status};
 
 use crate::asking::Asking;
-use crate::frame::{Frame, View, failed, refused};
+use crate::frame::{Frame, View, failed, refused, said};
 use crate::language::say;
-use crate::words::{container, event, family, moment, number, seconds, source, span, stage, tier, time};
-use crate::{decision, evidence, selection, sums, verdict};
+use crate::viewer::{Scan, Tools};
+use crate::words::{chance, container, dated, source, span, tier, time};
+use crate::{
+    Backend, compare, decision, declaration, evidence, examinations, history, notes, search, selection, sums,
+    targeting, verdict, viewer,
+};
 
-pub(crate) async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Response {
+pub(crate) fn routes() -> Router<Backend> {
+    Router::new()
+        .route("/case/{inspection}", get(page))
+        .route("/case/{inspection}/image", get(viewer::image))
+        .route("/case/{inspection}/similar", get(compare::similar))
+        .route("/case/{inspection}/compare", get(compare::page))
+        .route("/case/{inspection}/notes", post(notes::add))
+        .route("/case/{inspection}/notes/{note}/retract", post(notes::retract))
+}
+
+async fn load(asking: &Asking, inspection: u64) -> Result<pb::GetInspectionResponse, Status> {
     let request = |consistency: pb::Consistency| pb::GetInspectionRequest {
         target: Some(Target::Inspection(inspection)),
         consistency: consistency.into(),
         ..pb::GetInspectionRequest::default()
     };
-    // Whoever has just decided has to see it, on whichever node. While nobody leads, what this node knows is better than nothing.
+    // An officer must see their own ruling on any node. Without a leader, this node's state is better than nothing.
     let found = match asking
         .inspections()
         .get_inspection(request(pb::Consistency::Lease))
@@ -33,238 +51,148 @@ pub(crate) async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u6
         }
         found => found,
     };
-    let found = match found {
-        Ok(found) => found.into_inner(),
+    found.map(tonic::Response::into_inner)
+}
+
+async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Response {
+    let mut found = match load(&asking, inspection).await {
+        Ok(found) => found,
         Err(status) if status.code() == Code::NotFound => return refused(&status, "/queue"),
         Err(status) => return failed(&status),
     };
-    let case = found.inspection.clone().unwrap_or_default();
+    let (asking, case) = (&asking, &found.inspection.take().unwrap_or_default());
     let policy = asking.policies().get_policy(pb::GetPolicyRequest::default()).await;
     let policy = policy.ok().and_then(|found| found.into_inner().policy);
-    let title = format!("{}, {}", case.equipment_id, stage(case.stage()));
-    let paper = [
-        say!("decision"),
-        say!("first-officer"),
-        say!("second-officer"),
-        say!("date-and-time"),
-    ];
+    let casework = notes::load(asking, &frame, inspection).await;
+    let unreadable = casework.as_ref().err().map(said);
+    let casework = casework.unwrap_or_default();
+    let scans = viewer::scans(case);
+    let tools = |scan: &Scan<'_>| match notes::may_add(&frame, case) {
+        true => Tools::Marking(notes::mark_form(&frame, inspection, scan.evidence.modality())),
+        false => Tools::Viewing,
+    };
+    let grounds = targeting::grounds(asking, &frame, inspection).await;
+    // A hold's note or a rule's instruction belongs on the first screen if it is why the container waits.
+    let selected = matches!(
+        case.headline.as_ref().map(pb::Headline::control),
+        Some(Control::Hold | Control::Examination | Control::DocumentCheck)
+    );
+    let links = html! {
+        @if !casework.notes.is_empty() { a href="#notes" { (say!("notes-count", count = casework.notes.len())) } }
+        @if case.explanation.is_some() { a href="#why" { (say!("score-breakdown")) } }
+        @if !scans.is_empty() { a href=(format!("/case/{inspection}/compare")) { (say!("compare-title")) } }
+        button.link #print type="button" hidden { (say!("print-record")) }
+    };
     let content = html! {
         div.case {
-            div {
-                (file(&asking, &frame, &case).await)
-                (selection::parties(&asking, &frame, &case).await)
-                (earlier(&asking, &frame, &case).await)
-                @if case.conclusion.is_some() { (others(case.number)) }
-                (course(&found.timeline, &found.trace_id))
-                p.paper { @for one in &paper { span { (one) } } }
+            div.lead {
+                p.paper { b { (say!("record-title")) } }
+                (head(&frame, case, &links, casework.radiation.is_some()))
+                (notes::radiation(&casework))
+                @if let Some(unreadable) = &unreadable { div role="alert" { b { (say!("casework-unreadable")) } (unreadable) } }
+                @if selected { (grounds) }
+                @if let Some(scan) = scans.first() { (image(asking, case, scan, &casework.notes, tools(scan)).await) }
+                div.declared { (declaration::goods(case)) (selection::parties(asking, &frame, case, search::trader_address).await) }
             }
-            aside.side { (decision::panel(&frame, &case, &policy.unwrap_or_default())) }
+            aside.side { (decision::panel(asking, &frame, case, &policy.unwrap_or_default()).await) }
+            div.rest {
+                @if let Some(scan) = scans.first() {
+                    section.rule { h2 { (say!("image-findings", source = source(scan.evidence.modality()))) } (image_findings(scan)) }
+                }
+                @for scan in scans.iter().skip(1) {
+                    (image(asking, case, scan, &casework.notes, tools(scan)).await) (image_findings(scan))
+                }
+                (history::decisions(case, &found.timeline))
+                (examinations::records(asking, &frame, inspection).await)
+                (notes::section(&frame, case, &casework.notes))
+                @if !selected { (grounds) }
+                (evidence::all(asking, case).await)
+                (declaration::details(case))
+                (history::earlier(asking, case).await)
+                @if case.conclusion.is_some() { (compare::placeholder(inspection)) }
+                (sums::breakdown(case, false))
+                (history::timeline(&found))
+                (history::provenance(&frame, case))
+            }
         }
         @if frame.may("InspectionService/Adjudicate") { a.btn.jump href="#decide" { (say!("decide")) } }
-        script type="module" src="/decide.js" {}
+        script type="module" src="/case.js" {}
     };
+    let title = format!("{}, {}", case.equipment_id, verdict::status(case));
     frame.page(View::Queue, &title, "", &content)
 }
 
-/// Everything that a decision rests on.
-pub(crate) async fn file(asking: &Asking, frame: &Frame, case: &pb::Inspection) -> Markup {
+/// A case without anything that officers added to it, beside `panel`.
+pub(crate) async fn evidence_only(asking: &Asking, frame: &Frame, case: &pb::Inspection, panel: &Markup) -> Markup {
+    let scans = viewer::scans(case);
     html! {
-        (head(frame, case))
-        @if let Some(explanation) = &case.explanation { (why(case, explanation)) }
-        (evidence::all(asking, case).await)
-        (goods(case))
+        div.case {
+            div.lead {
+                (head(frame, case, &Markup::default(), false))
+                @for scan in &scans { (image(asking, case, scan, &[], Tools::Viewing).await) (image_findings(scan)) }
+                (declaration::goods(case))
+            }
+            aside.side { (panel) }
+            div.rest { (evidence::all(asking, case).await) (declaration::details(case)) (sums::breakdown(case, false)) }
+        }
     }
 }
 
-fn head(frame: &Frame, case: &pb::Inspection) -> Markup {
+async fn image(
+    asking: &Asking,
+    case: &pb::Inspection,
+    scan: &Scan<'_>,
+    notes: &[pb::CaseNote],
+    tools: Tools,
+) -> Markup {
+    html! {
+        section.rule.scan { header { (viewer::heading(case, scan)) } (viewer::figure(asking, case, scan, notes, tools).await) }
+    }
+}
+
+fn image_findings(scan: &Scan<'_>) -> Markup {
+    html! { (viewer::table(scan)) (evidence::findings(&scan.evidence.findings)) }
+}
+
+fn head(frame: &Frame, case: &pb::Inspection, links: &Markup, radiates: bool) -> Markup {
     let now = frame.now();
     let concluded = case.conclusion.as_ref();
-    let declared = case.manifest.as_ref().map(|manifest| match manifest.goods.first() {
-        _ if manifest.empty => say!("empty"),
-        Some(first) if manifest.goods.len() > 1 => {
-            let more = manifest.goods.len() - 1;
-            say!("goods-and-more", goods = &first.description, count = more)
-        }
-        Some(first) => first.description.clone(),
-        None => say!("nothing"),
-    });
+    let standing = case.headline.as_ref().map(pb::Headline::status);
+    let examines = standing == Some(Standing::Examination) && frame.may("ExaminationService/RecordExamination");
+    let flagged = concluded.is_some_and(|one| one.tier() != pb::Tier::Release);
     html! {
         header {
-            h1 { (container(&case.equipment_id)) @if case.exercise.is_some() { " " (mark()) } }
-            p.verdict { (verdict::sentence(case)) }
-            @if case.second_look.is_some() { p { (verdict::again(case)) } }
+            div.title {
+                h1 { (container(&case.equipment_id)) @if case.exercise.is_some() { " " (mark()) } }
+                span.m { (say!("inspection")) " " (case.number) ", " (case.terminal) }
+                nav.noprint aria-label=(say!("case-links")) { (links) }
+            }
+            p.verdict #headline { (verdict::sentence(case)) }
+            @if let Some(step) = verdict::next_step(case) {
+                p.step.noprint {
+                    b { (say!("step-next")) } " " @if radiates { (say!("step-radiation")) } @else { (step) }
+                    @if examines && !radiates { " " a href=(format!("/examinations/{}", case.number)) { (say!("step-open-examination")) } }
+                }
+            }
             dl.facts {
-                @if let Some(concluded) = concluded { div { dt { (say!("proposal")) } dd { (tier(concluded.tier())) } } }
-                div { dt { (say!("now")) } dd { (stage(case.stage())) } }
+                (declaration::dangerous(case))
+                @if let Some(concluded) = concluded {
+                    div { dt { (say!("proposal")) } dd { (tier(concluded.tier())) } }
+                    @if let Some(sum) = sums::leading(case).filter(|_| flagged) {
+                        div { dt { (say!("likelihood")) } dd { (chance(sum.probability_ppm)) } }
+                    }
+                    div { dt { (say!("scanned")) } dd { span.noprint { (time(concluded.concluded_at_ms, now)) } span.paper { (dated(concluded.concluded_at_ms)) } } }
+                }
                 (selection::facts(case))
-                @if let Some(declared) = declared { div { dt { (say!("declared")) } dd { (declared) } } }
-                @if let Some(concluded) = concluded { div { dt { (say!("scanned")) } dd { (time(concluded.concluded_at_ms, now)) } } }
-                @if let Some(due) = case.due_at_ms { div { dt { (say!("due-to-leave")) } dd { (time(due, now)) @if due > now { ", " (say!("in-so-long", time = span(due - now))) } } } }
-                div { dt { (say!("inspection")) } dd { (case.number) } }
+                @if let Some(due) = case.due_at_ms.filter(|_| case.departed_at_ms.is_none()) {
+                    div.noprint { dt { (say!("due-to-leave")) } dd { @if due > now { (say!("in-so-long", time = span(due - now))) } @else { (time(due, now)) } } }
+                }
             }
         }
     }
 }
 
-/// Beside whatever is an exercise.
+/// The label of an exercise.
 pub(crate) fn mark() -> Markup {
     html! { span.sim title=(say!("exercise-means")) { (say!("exercise")) } }
-}
-
-pub(crate) fn why(case: &pb::Inspection, explanation: &pb::Explanation) -> Markup {
-    let (unseen, would_change) = (verdict::unseen(case), verdict::would_change(case));
-    html! {
-        section.rule #why {
-            header { h2 { (say!("why-it-adds-up")) } span.s.m { (say!("ten-decibels-mean")) } }
-            div.two {
-                div { (sums::all(explanation)) }
-                div {
-                    @if !unseen.is_empty() {
-                        h3 { (say!("what-was-unseen")) }
-                        ul.notes.s { @for one in &unseen { li { (one) } } }
-                    }
-                    @if !would_change.is_empty() {
-                        h3.gap { (say!("what-would-change")) }
-                        ul.notes.s { @for one in &would_change { li { (one) } } }
-                    }
-                }
-            }
-        }
-    }
-}
-
-pub(crate) fn goods(case: &pb::Inspection) -> Markup {
-    let Some(manifest) = &case.manifest else {
-        return Markup::default();
-    };
-    let kilograms = |grams: Option<u64>| {
-        grams
-            .map(|grams| format!("{} kg", number(grams / 1000)))
-            .unwrap_or_default()
-    };
-    html! {
-        section.rule #manifest {
-            header { h2 { (source(pb::Modality::Manifest)) } @if !case.source.is_empty() { span.s.m { (say!("from-system", name = &case.source)) } } (evidence::adds(case, pb::Modality::Manifest)) }
-            @if manifest.goods.is_empty() { p.m { (say!("no-goods")) } } @else {
-                div.wide {
-                    table {
-                        thead { tr { th { (say!("goods")) } th { (say!("code")) } th { (say!("origin")) } th.r { (say!("packages")) } th.r { (say!("gross")) } } }
-                        tbody {
-                            @for item in &manifest.goods {
-                                tr {
-                                    td { (item.description) } td { (item.commodity_code) } td { (item.origin) }
-                                    td.r { @if let Some(packages) = item.packages { (number(packages.into())) } } td.r.nw { (kilograms(item.gross_mass_g)) }
-                                }
-                            }
-                        }
-                    }
-                }
-            }
-            @if !case.findings.is_empty() {
-                ul.notes.s { @for one in &case.findings { li { (verdict::finding(one)) } } }
-            }
-        }
-    }
-}
-
-/// What became of this container before.
-async fn earlier(asking: &Asking, frame: &Frame, case: &pb::Inspection) -> Markup {
-    let request = pb::ListInspectionsRequest {
-        stages: vec![pb::Stage::Departed.into()],
-        equipment_id: case.equipment_id.clone(),
-        page_size: 10,
-        view: pb::InspectionView::Basic.into(),
-        ..pb::ListInspectionsRequest::default()
-    };
-    let visits = asking.inspections().list_inspections(request).await;
-    let visits = visits.map(|listed| listed.into_inner().inspections).unwrap_or_default();
-    html! {
-        @if !visits.is_empty() {
-            section.rule {
-                header { h2 { (say!("earlier-visits")) } }
-                table {
-                    tbody {
-                        @for visit in &visits {
-                            tr {
-                                td { a href=(format!("/case/{}", visit.number)) { (time(visit.announced_at_ms, frame.now())) } }
-                                td { (selection::proposal(visit)) }
-                                td { @for one in &visit.adjudications { (decision::decided(one)) " " } }
-                            }
-                        }
-                    }
-                }
-            }
-        }
-    }
-}
-
-/// Where similar cases are. A script brings them onto the page: to look for them takes longer than to make it.
-fn others(inspection: u64) -> Markup {
-    let address = format!("/case/{inspection}/similar");
-    html! {
-        section.rule #similar data-from=(address) {
-            header { h2 { (say!("similar-cases")) } }
-            p { a href=(address) { (say!("look-for-them")) } }
-        }
-    }
-}
-
-pub(crate) async fn similar(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Response {
-    let request = pb::ListSimilarCasesRequest {
-        inspection,
-        ..pb::ListSimilarCasesRequest::default()
-    };
-    let found = match asking.inspections().list_similar_cases(request).await {
-        Ok(found) => found.into_inner(),
-        Err(status) => return refused(&status, &format!("/case/{inspection}")),
-    };
-    let content = html! {
-        section.rule #similar {
-            header { h2 { (say!("similar-cases")) } span.s.m { (say!("among-the-last", count = found.containers)) } }
-            @if found.cases.is_empty() { p.m { (say!("none-similar")) } } @else {
-                table { tbody { @for one in &found.cases { (like(&frame, one)) } } }
-            }
-        }
-        p.gap { a href=(format!("/case/{inspection}")) { (say!("back")) } }
-    };
-    frame.page(View::Queue, &say!("similar-cases"), "", &content)
-}
-
-fn like(frame: &Frame, one: &pb::SimilarCase) -> Markup {
-    let case = one.inspection.clone().unwrap_or_default();
-    let shared = [
-        (one.family() != pb::ThreatFamily::Unspecified).then(|| family(one.family())),
-        (one.source() != pb::Modality::Unspecified).then(|| source(one.source())),
-        (!one.chapter.is_empty()).then(|| say!("chapter", number = &one.chapter)),
-    ];
-    let shared: Vec<_> = shared.into_iter().flatten().collect();
-    html! {
-        tr {
-            td.nw { a href=(format!("/case/{}", case.number)) { (container(&case.equipment_id)) } br; span.s.m { (time(case.announced_at_ms, frame.now())) } }
-            td { (one.goods) br; span.s.m { (say!("in-common", what = shared.join(", "))) } }
-            td { @for one in &case.adjudications { (decision::decided(one)) " " } }
-        }
-    }
-}
-
-fn course(timeline: &[pb::Event], trace: &str) -> Markup {
-    html! {
-        section.rule {
-            header { h2 { (say!("what-happened")) } @if !trace.is_empty() { span.s.m { (say!("trace")) " " code { (trace) } } } }
-            div.wide {
-                table {
-                    tbody {
-                        @for one in timeline {
-                            tr {
-                                td.nw { (moment(one.at_ms, &seconds(one.at_ms))) }
-                                td { (event(one)) }
-                                td.m.opt { (one.actor.as_ref().map(|actor| actor.text.clone()).unwrap_or_default()) }
-                                td.r { a href=(format!("/log/{}", one.entry)) { (say!("entry-number", number = one.entry)) } }
-                            }
-                        }
-                    }
-                }
-            }
-        }
-    }
 }

@@ -96,12 +96,16 @@ async fn show(asking: Asking, frame: Frame, inspection: u64, chosen: Option<pb::
         .as_ref()
         .is_some_and(|concluded| concluded.tier() == pb::Tier::Exam);
     case.stage = if held { pb::Stage::Held } else { pb::Stage::UnderReview }.into();
+    case.set_examination(pb::inspection::ExaminationResult::None);
+    if let Some(headline) = &mut case.headline {
+        use pb::headline::{Control, Status};
+        headline.set_status(if held { Status::Examination } else { Status::Review });
+        headline.set_control(Control::Unspecified);
+    }
+    let panel = html! { div.panel #decide { (aside(&case, &decided, chosen)) } };
     let content = html! {
         div.banner.practice { b { (say!("practice")) } " " (say!("practice-means")) }
-        div.case.gap {
-            div { (case::file(&asking, &frame, &case).await) }
-            aside.side { div.panel #decide { (aside(&case, &decided, chosen)) } }
-        }
+        div.gap { (case::evidence_only(&asking, &frame, &case, &panel).await) }
     };
     frame.page(View::Other, &say!("practice"), "", &content)
 }

@@ -8,6 +8,7 @@ use prost::Message as _;
 use tonic::Status;
 
 use crate::asking::Asking;
+use crate::material;
 
 /// The readings of one device in the last pass that it spoke in.
 pub(crate) async fn of(asking: &Asking, inspection: u64, device: &str) -> Result<Vec<Content>, Status> {
@@ -72,7 +73,8 @@ impl Picture {
         let whole = |strip: &pb::ImageStrip| {
             let columns = strip.width as usize;
             columns <= width.saturating_sub(strip.first_column as usize)
-                && strip.energies.last().is_some_and(|energy| {
+                && !strip.energies.is_empty()
+                && strip.energies.iter().all(|energy| {
                     let references = energy.references.as_ref();
                     let long = |bytes: &[u8]| bytes.len() >= 2 * height;
                     energy.pixels.len() >= 2 * columns * height
@@ -89,12 +91,46 @@ impl Picture {
         })
     }
 
-    /// What each pixel lost. What is not there is as if nothing were in the beam.
-    fn lost(&self) -> Vec<f32> {
+    /// The width and height of the PNG, whose pixels are square so that objects keep their shape. The coarser direction is
+    /// stretched, unless that would exceed the size limit.
+    pub(crate) fn drawn_size(&self) -> (usize, usize) {
+        let finer = self.column_mm.min(self.row_mm);
+        let stretched = |count: usize, mm: f64| ((count as f64 * mm / finer).round() as usize).max(count);
+        let (width, height) = (
+            stretched(self.width, self.column_mm),
+            stretched(self.height, self.row_mm),
+        );
+        match width.saturating_mul(height) <= PIXELS_MAX {
+            true => (width, height),
+            false => (self.width, self.height),
+        }
+    }
+
+    /// Pixels of the PNG per column and per row of the scanner.
+    pub(crate) fn stretch(&self) -> (f64, f64) {
+        let (width, height) = self.drawn_size();
+        (width as f64 / self.width as f64, height as f64 / self.height as f64)
+    }
+
+    /// The endpoints of the low and the high beam in MeV, if every strip has both.
+    pub(crate) fn two_energies(&self) -> Option<[f32; 2]> {
+        let of = |strip: &pb::ImageStrip| match &strip.energies[..] {
+            [low, high] if 2_000 <= low.endpoint_kev && low.endpoint_kev < high.endpoint_kev => {
+                Some([low.endpoint_kev, high.endpoint_kev])
+            }
+            _ => None,
+        };
+        let first = of(self.strips.first()?)?;
+        let alike = self.strips.iter().all(|strip| of(strip) == Some(first));
+        alike.then(|| first.map(|kev| kev as f32 / 1000.0))
+    }
+
+    /// The attenuation of each pixel at one of the energies. Missing columns count as open beam.
+    fn lost(&self, pick: fn(&[pb::EnergyImage]) -> Option<&pb::EnergyImage>) -> Vec<f32> {
         let value = |bytes: &[u8], at: usize| f32::from(u16::from_be_bytes([bytes[2 * at], bytes[2 * at + 1]]));
         let mut lost = vec![0.0; self.width * self.height];
         for strip in &self.strips {
-            let Some(energy) = strip.energies.last() else {
+            let Some(energy) = pick(&strip.energies) else {
                 continue;
             };
             for row in 0..self.height {
@@ -113,24 +149,32 @@ impl Picture {
         lost
     }
 
-    /// As a PNG: in grey for the eye, or with 12 bits, the high 8 of them in red and the low 4 in green, for scripts that change the contrast.
+    /// As a PNG: in grey, or `deep` for the viewer's script, with the high 8 of 12 bits in red, the low 4 in green, and the
+    /// material in blue.
     pub(crate) fn png(&self, deep: bool) -> Result<Vec<u8>, png::EncodingError> {
-        let lost = self.lost();
-        let levels = lost.iter().map(|lost| (lost / LOST_MAX * 4095.0) as u16);
+        let lost = self.lost(<[_]>::last);
+        let materials = match self.two_energies().filter(|_| deep) {
+            Some(endpoints) => material::classify(&self.lost(<[_]>::first), &lost, self.width, endpoints),
+            None => vec![0; lost.len()],
+        };
+        let (width, height) = self.drawn_size();
+        let nearest = |at: usize| at / width * self.height / height * self.width + at % width * self.width / width;
+        let levels = (0..width * height).map(nearest);
+        let levels = levels.map(|at| ((lost[at] / LOST_MAX * 4095.0) as u16, materials[at]));
         let (colour, pixels): (_, Vec<u8>) = match deep {
             true => (
                 png::ColorType::Rgb,
                 levels
-                    .flat_map(|level| [(level >> 4) as u8, ((level & 15) << 4) as u8, 0])
+                    .flat_map(|(level, material)| [(level >> 4) as u8, ((level & 15) << 4) as u8, material])
                     .collect(),
             ),
             false => (
                 png::ColorType::Grayscale,
-                levels.map(|level| 255 - (level >> 4) as u8).collect(),
+                levels.map(|(level, _)| 255 - (level >> 4) as u8).collect(),
             ),
         };
         let mut written = Vec::new();
-        let mut encoder = png::Encoder::new(&mut written, self.width as u32, self.height as u32);
+        let mut encoder = png::Encoder::new(&mut written, width as u32, height as u32);
         encoder.set_color(colour);
         encoder.set_compression(png::Compression::Fast);
         encoder.write_header()?.write_image_data(&pixels)?;
@@ -147,7 +191,7 @@ mod tests {
             first_column,
             width: pixels.len() as u32 / 2,
             height: 2,
-            column_um: 5_000,
+            column_um: 8_000,
             row_um: 8_000,
             energies: vec![pb::EnergyImage {
                 pixels: pixels
@@ -166,13 +210,42 @@ mod tests {
         let open = OPEN as u16;
         let picture = Picture::of(&[strip(1, &[open, 0]), strip(0, &[open, open])]).unwrap();
         assert_eq!((picture.width, picture.height), (2, 2));
-        assert_eq!(picture.lost(), [0.0, 0.0, 0.0, LOST_MAX]);
+        assert_eq!(picture.lost(<[_]>::last), [0.0, 0.0, 0.0, LOST_MAX]);
         let decoder = |bytes: Vec<u8>| png::Decoder::new(std::io::Cursor::new(bytes)).read_info().unwrap();
         assert_eq!(decoder(picture.png(true).unwrap()).info().size(), (2, 2));
         let mut reader = decoder(picture.png(false).unwrap());
         let mut pixels = vec![0; 4];
         reader.next_frame(&mut pixels).unwrap();
         assert_eq!(pixels, [255, 255, 255, 0]);
+    }
+
+    #[test]
+    fn two_energies_put_the_material_into_the_blue_channel() {
+        let Content::ImageStrip(mut both) = strip(0, &[2_000, 2_000]) else {
+            unreachable!()
+        };
+        let mut high = both.energies[0].clone();
+        (both.energies[0].endpoint_kev, high.endpoint_kev) = (6_000, 9_000);
+        high.pixels = [3_600_u16, 1_300].map(u16::to_be_bytes).concat().into();
+        both.energies.push(high);
+        let picture = Picture::of(&[Content::ImageStrip(both)]).unwrap();
+        let decoder = png::Decoder::new(std::io::Cursor::new(picture.png(true).unwrap()));
+        let mut pixels = [0; 6];
+        decoder.read_info().unwrap().next_frame(&mut pixels).unwrap();
+        assert!((1..64).contains(&pixels[2]) && pixels[5] > 200, "{pixels:?}");
+        assert_eq!(Picture::of(&[strip(0, &[1, 2])]).unwrap().two_energies(), None);
+    }
+
+    #[test]
+    fn the_png_has_square_pixels_whatever_the_scanner_has() {
+        let mut picture = Picture::of(&[strip(0, &[0, OPEN as u16])]).unwrap();
+        picture.column_mm = 2.0 * picture.row_mm;
+        let decoder = png::Decoder::new(std::io::Cursor::new(picture.png(false).unwrap()));
+        let mut pixels = [9; 4];
+        decoder.read_info().unwrap().next_frame(&mut pixels).unwrap();
+        assert_eq!((picture.stretch(), pixels), ((2.0, 1.0), [0, 0, 255, 255]));
+        picture.row_mm = 0.0;
+        assert_eq!(picture.drawn_size(), (1, 2));
     }
 
     #[test]

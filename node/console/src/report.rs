@@ -9,7 +9,7 @@ use portcullis_proto::v1::reading_body::Content;
 use crate::language::say;
 use crate::readings::Picture;
 use crate::words::{container, source};
-use crate::{case, charts, evidence, verdict};
+use crate::{charts, declaration, evidence, sums, verdict, viewer};
 
 /// The report of `portcullis screen`.
 #[derive(Debug, Clone, Copy)]
@@ -48,15 +48,19 @@ impl Report<'_> {
                             @if !not_checked.is_empty() { p { (say!("not-checked", sources = not_checked.join(", "))) } }
                             dl.facts { @for (label, value) in self.inputs { div { dt { (label) } dd { (value) } } } }
                         }
-                        @if let Some(image) = of(pb::Modality::Radiography) { (evidence::picture(case, image, self.image(image), 0)) }
+                        @for scan in viewer::scans(case) {
+                            section.rule {
+                                header { (viewer::heading(case, &scan)) }
+                                @match self.image(&scan) { Some(image) => (image), None => p.s.m { (say!("no-drawing")) } }
+                                (viewer::table(&scan))
+                                (evidence::findings(&scan.evidence.findings))
+                            }
+                        }
                         @if let Some(portal) = of(pb::Modality::Radiation) {
                             section.rule { (evidence::section(case, portal, &charts::radiation(self.readings).unwrap_or_default())) }
                         }
-                        @if let Some(declared) = of(pb::Modality::Manifest) {
-                            (case::goods(case))
-                            (evidence::findings(&declared.findings))
-                        }
-                        @if let Some(explanation) = &case.explanation { (case::why(case, explanation)) }
+                        @if of(pb::Modality::Manifest).is_some() { (declaration::goods(case)) (declaration::details(case)) }
+                        (sums::breakdown(case, true))
                     }
                 }
             }
@@ -64,10 +68,10 @@ impl Report<'_> {
         page.into_string()
     }
 
-    fn image(&self, evidence: &pb::Evidence) -> Option<Markup> {
+    fn image(&self, scan: &viewer::Scan<'_>) -> Option<Markup> {
         let picture = Picture::of(self.readings)?;
         let address = format!("data:image/png;base64,{}", STANDARD.encode(picture.png(false).ok()?));
-        let marked = evidence::marked_image(&picture, &evidence::places(evidence), 0, &address);
+        let marked = viewer::marked_image(&picture, scan, &[], &address);
         Some(html! { figure.xray { div.film { (marked) } } })
     }
 }

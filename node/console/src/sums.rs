@@ -1,10 +1,12 @@
-//! The evidence as a sum that visibly adds up to the thresholds: one row for each source, on one scale.
+//! The score breakdown: each family's score as a sum on one scale, all reasons, and the limits of the evidence.
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::reason::Reason;
 
 use crate::language::say;
-use crate::words::{chance, decibels, family, source, tier};
+use crate::verdict::{finding, why};
+use crate::words::{chance, decibels, family_named, source, source_named, tier};
 
 /// The scale of all rows, decibels.
 const FROM: f64 = -44.0;
@@ -19,9 +21,122 @@ fn at(milli: i32) -> String {
     format!("{:.2}%", x(milli))
 }
 
-/// Every family, the worst one open.
-pub(crate) fn all(explanation: &pb::Explanation) -> Markup {
-    html! { @for (at, one) in explanation.families.iter().enumerate() { (sum(one, at == 0)) } }
+fn name(sum: &pb::FamilyExplanation) -> String {
+    family_named(sum.family(), &sum.custom_family)
+}
+
+/// The sum of the family that a reason names.
+fn sum_of<'a>(case: &'a pb::Inspection, reason: &pb::Reason) -> Option<&'a pb::FamilyExplanation> {
+    let Some(Reason::ScoreReached(score)) = &reason.reason else {
+        return None;
+    };
+    let mut sums = case.explanation.as_ref()?.families.iter();
+    sums.find(|sum| sum.family == score.family && sum.custom_family == reason.custom_family)
+}
+
+/// The sum of the family in the headline.
+pub(crate) fn leading(case: &pb::Inspection) -> Option<&pb::FamilyExplanation> {
+    sum_of(case, case.headline.as_ref()?.cause.as_ref()?)
+}
+
+fn is_from(term: &pb::Contribution, evidence: &pb::Evidence) -> bool {
+    let device = evidence.readings.as_ref().map(|range| &range.device);
+    (term.modality, &term.sensor_kind) == (evidence.modality, &evidence.sensor_kind)
+        && device.is_none_or(|device| *device == term.source)
+}
+
+/// What a source adds to the family in the headline, and whether it was inconclusive or left out.
+pub(crate) fn adds(case: &pb::Inspection, evidence: &pb::Evidence) -> Markup {
+    let leading = leading(case);
+    let Some(sum) = leading.or_else(|| case.explanation.as_ref()?.families.first()) else {
+        return Markup::default();
+    };
+    let Some(term) = sum.contributions.iter().find(|term| is_from(term, evidence)) else {
+        return html! { b.s { (say!("not-weighed")) } };
+    };
+    html! {
+        span.s.m {
+            @match term.ability() {
+                pb::Ability::Shielded => b { (say!("source-inconclusive")) " " },
+                pb::Ability::Degraded => b { (say!("source-incomplete")) " " },
+                _ => {}
+            }
+            @if leading.is_some() && term.adds_milli_decibans != 0 { (name(sum)) " " (decibels(term.adds_milli_decibans, true)) "\u{a0}dB" }
+        }
+    }
+}
+
+/// The arithmetic behind the conclusion, folded unless `open`.
+pub(crate) fn breakdown(case: &pb::Inspection, open: bool) -> Markup {
+    let (Some(concluded), Some(explanation)) = (&case.conclusion, &case.explanation) else {
+        return Markup::default();
+    };
+    let shown = leading(case).or(explanation.families.first());
+    let limits = limits_of_evidence(case, explanation);
+    html! {
+        details.rule.fold #why open[open] {
+            summary { h2 { (say!("score-breakdown")) } span.s.m { (say!("ten-decibels-mean")) } }
+            div.two {
+                div { @for one in &explanation.families { (sum(one, Some(one) == shown)) } }
+                div {
+                    h3 { (say!("all-reasons")) }
+                    ul.notes.s { @for one in &concluded.reasons { li { (tier(one.tier())) br; (reason(case, one)) } } }
+                    @if let Some(look) = &case.second_look { p.s { (say!("rescan", source = source(look.with()))) } }
+                    @if !limits.is_empty() {
+                        h3.gap { (say!("what-was-unseen")) }
+                        ul.notes.s { @for one in &limits { li { (one) } } }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// A reason; for a score, with the sources without which it would stay below its threshold.
+fn reason(case: &pb::Inspection, reason: &pb::Reason) -> String {
+    let (Some(sum), Some(Reason::ScoreReached(score))) = (sum_of(case, reason), &reason.reason) else {
+        return why(reason, None);
+    };
+    let over = sum.score_milli_decibans.saturating_sub(score.threshold_milli_decibans);
+    let alone = sum.contributions.iter().filter(|one| one.adds_milli_decibans > over);
+    let alone: Vec<_> = alone
+        .map(|one| source_named(one.modality(), &one.sensor_kind))
+        .collect();
+    let past = say!(
+        "past-threshold",
+        family = name(sum),
+        chance = chance(sum.probability_ppm),
+        decibels = decibels(over, false)
+    );
+    match alone.is_empty() {
+        true => past,
+        false => format!("{past} {}", say!("decisive-evidence", sources = alone.join(", "))),
+    }
+}
+
+/// The sources that were inconclusive or incomplete, with the cause if a finding gives it.
+fn limits_of_evidence(case: &pb::Inspection, explanation: &pb::Explanation) -> Vec<Markup> {
+    let limit = |view: &pb::SourceView| {
+        let source = source_named(view.modality(), &view.sensor_kind);
+        let how = match view.ability() {
+            pb::Ability::Shielded if view.modality() == pb::Modality::Custom => say!("gave-no-result", source = source),
+            pb::Ability::Shielded => say!("could-not-see", source = source),
+            pb::Ability::Degraded => say!("saw-in-part", source = source),
+            _ => return None,
+        };
+        let of_view = |one: &&pb::Evidence| one.modality == view.modality && one.sensor_kind == view.sensor_kind;
+        let findings = case
+            .evidence
+            .iter()
+            .rfind(of_view)
+            .into_iter()
+            .flat_map(|one| &one.findings);
+        let mut findings = findings.filter_map(|noted| noted.finding.as_ref());
+        let routine = ["CONTAINER_LOCATED", "LOAD_SIGNATURE"];
+        let cause = findings.find(|one| !one.about_container && !routine.contains(&one.code.as_str()));
+        Some(html! { (how) @if let Some(cause) = cause { " " (finding(cause)) } })
+    };
+    explanation.sources.iter().filter_map(limit).collect()
 }
 
 fn reached(sum: &pb::FamilyExplanation) -> pb::Tier {
@@ -39,7 +154,7 @@ fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
         .contributions
         .iter()
         .filter(|one| one.adds_milli_decibans == 0)
-        .map(|one| source(one.modality()))
+        .map(|one| source_named(one.modality(), &one.sensor_kind))
         .collect();
     // What speaks for a threat comes first, what speaks against it after.
     let mut terms: Vec<_> = sum
@@ -54,14 +169,19 @@ fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
         .map(|one| {
             let before = so_far;
             so_far += one.adds_milli_decibans;
-            (source(one.modality()), one.adds_milli_decibans, before, so_far)
+            (
+                source_named(one.modality(), &one.sensor_kind),
+                one.adds_milli_decibans,
+                before,
+                so_far,
+            )
         })
         .collect();
     let gap = sum.score_milli_decibans - sum.exam_milli_decibans;
     html! {
-        details.fam name="fam" open[open] {
+        details.fam open[open] {
             summary {
-                span { (family(sum.family())) }
+                span { (name(sum)) }
                 span.r.s.m.nw { (decibels(sum.score_milli_decibans, true)) "\u{2002}" }
                 span.vh { (tier(reached)) ", " (chance(sum.probability_ppm)) }
                 svg height="28" aria-hidden="true" {
@@ -90,9 +210,9 @@ fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
                     td.r { (decibels(sum.prior_milli_decibans, true)) }
                     td.t { svg height="24" { (limits(sum, 0)) rect class="f2" x="0" y="9" width=(at(sum.prior_milli_decibans)) height="6" {} } }
                 }
-                @for (name, adds, before, after) in &steps {
+                @for (source, adds, before, after) in &steps {
                     tr {
-                        th scope="row" { (name) }
+                        th scope="row" { (source) }
                         td.r { (decibels(*adds, true)) }
                         td.t {
                             svg height="24" {
@@ -167,9 +287,25 @@ mod tests {
         };
         let shown = sum(&one, true).into_string();
         let place = |text: &str| shown.find(text).unwrap_or_else(|| panic!("{text}: {shown}"));
-        assert!(place("+30.0") < place("−2.0") && place("−2.0") < place("20.0 dB past exam"));
+        assert!(place("+30.0") < place("−2.0") && place("−2.0") < place("20.0 dB above"));
         // The last step ends where the sum does.
         assert!(shown.contains(&format!("x1=\"{}\" x2=\"{}\" y1=\"16\"", at(8_000), at(8_000))));
-        assert!(shown.contains("Nothing from: NQR coil"));
+        assert!(shown.contains("No contribution: NQR coil"));
+    }
+
+    #[test]
+    fn evidence_from_after_an_early_stop_is_called_unweighed() {
+        let case = pb::Inspection {
+            explanation: Some(pb::Explanation {
+                families: vec![pb::FamilyExplanation::default()],
+                ..pb::Explanation::default()
+            }),
+            ..pb::Inspection::default()
+        };
+        assert!(
+            adds(&case, &pb::Evidence::default())
+                .into_string()
+                .contains("Not included in the score")
+        );
     }
 }

@@ -65,6 +65,11 @@ pub(crate) fn moment(at: u64, text: &str) -> Markup {
     html! { time datetime=(iso(at)) title=[elsewhere.then(|| utc(at))] { (text) } }
 }
 
+/// Date, time and zone, for records.
+pub(crate) fn dated(at: u64) -> Markup {
+    moment(at, &local(at).strftime("%Y-%m-%d %H:%M:%S %Z").to_string())
+}
+
 /// Hours and minutes.
 pub(crate) fn clock(at: u64) -> String {
     local(at).strftime("%H:%M").to_string()
@@ -114,17 +119,13 @@ pub(crate) fn span(ms: u64) -> String {
     }
 }
 
-/// A chance as people say it.
+/// A probability in millionths, as a percentage.
 pub(crate) fn chance(ppm: u32) -> String {
     match ppm {
-        990_000.. => say!("chance-over-99"),
-        200_000.. => say!("chance-in-100", count = (ppm + 5_000) / 10_000),
-        1.. => {
-            let once_in = (1_000_000 + u64::from(ppm) / 2) / u64::from(ppm);
-            let round = 10_u64.pow(once_in.ilog10().saturating_sub(1));
-            say!("chance-once-in", count = once_in / round * round)
-        }
-        0 => say!("chance-tiny"),
+        990_001.. => say!("chance-over-99"),
+        10_000.. => say!("chance-percent", percent = ((ppm + 5_000) / 10_000).to_string()),
+        1_000.. => say!("chance-percent", percent = tenths(f64::from(ppm) / 10_000.0)),
+        _ => say!("chance-tiny"),
     }
 }
 
@@ -159,7 +160,32 @@ pub(crate) fn source(modality: pb::Modality) -> String {
         pb::Modality::Trace => say!("source-trace"),
         pb::Modality::Weighbridge => say!("source-weighbridge"),
         pb::Modality::Ocr => say!("source-ocr"),
+        pb::Modality::Custom => say!("source-custom"),
         pb::Modality::Unspecified => say!("something-else"),
+    }
+}
+
+/// The same, or the name of a sensor kind that the port defines.
+pub(crate) fn source_named(modality: pb::Modality, sensor_kind: &str) -> String {
+    match sensor_kind {
+        "" => source(modality),
+        name => name.to_owned(),
+    }
+}
+
+/// The name of a built-in family, or of one that the port defines.
+pub(crate) fn family_named(built_in: pb::ThreatFamily, custom: &str) -> String {
+    match custom {
+        "" => family(built_in),
+        name => name.to_owned(),
+    }
+}
+
+/// A heading as part of a sentence. English drops the capital, except in "X-ray" and "NQR"; German nouns keep it.
+pub(crate) fn in_sentence(name: &str) -> String {
+    match name.as_bytes() {
+        [b'A'..=b'Z', b'a'..=b'z', ..] if language() == Language::English => name[..1].to_lowercase() + &name[1..],
+        _ => name.to_owned(),
     }
 }
 
@@ -174,6 +200,7 @@ pub(crate) fn short_source(modality: pb::Modality) -> String {
         pb::Modality::Trace => say!("short-trace"),
         pb::Modality::Weighbridge => say!("short-weighbridge"),
         pb::Modality::Ocr => say!("short-ocr"),
+        pb::Modality::Custom => say!("short-custom"),
         pb::Modality::Manifest | pb::Modality::Unspecified => String::new(),
     }
 }
@@ -187,11 +214,11 @@ pub(crate) fn family(family: pb::ThreatFamily) -> String {
         pb::ThreatFamily::Weapons => say!("family-weapons"),
         pb::ThreatFamily::People => say!("family-people"),
         pb::ThreatFamily::Undeclared => say!("family-undeclared"),
-        pb::ThreatFamily::Unspecified => say!("something-else"),
+        pb::ThreatFamily::Custom | pb::ThreatFamily::Unspecified => say!("something-else"),
     }
 }
 
-/// Where a container stands: "waits for a lane".
+/// Where a container stands: "is awaiting a scan".
 pub(crate) fn stage(stage: pb::Stage) -> String {
     match stage {
         pb::Stage::Announced => say!("stage-announced"),
@@ -205,11 +232,12 @@ pub(crate) fn stage(stage: pb::Stage) -> String {
         pb::Stage::Seized => say!("stage-seized"),
         pb::Stage::Departed => say!("stage-departed"),
         pb::Stage::Withdrawn => say!("stage-withdrawn"),
+        pb::Stage::Observed => say!("stage-observed"),
         pb::Stage::Unspecified => String::new(),
     }
 }
 
-/// What an officer decides: "keep for an exam".
+/// What an officer decides: "hold for examination".
 pub(crate) fn ruling(ruling: pb::Ruling) -> String {
     match ruling {
         pb::Ruling::Release => say!("ruling-release"),
@@ -295,16 +323,8 @@ mod tests {
     #[test]
     fn chances_are_said_in_round_figures() {
         let said = [627_340, 160_000, 4_900, 17, 0, 999_999].map(chance);
-        let expected = [
-            "about 63 in 100",
-            "about 1 in 6",
-            "about 1 in 200",
-            "about 1 in 58,000",
-            "less than 1 in a million",
-            "over 99 in 100",
-        ];
-        assert_eq!(said, expected);
-        assert_eq!(in_german(|| chance(17)), "etwa 1 von 58.000");
+        assert_eq!(said, ["63%", "16%", "0.5%", "<0.1%", "<0.1%", ">99%"]);
+        assert_eq!(in_german(|| chance(4_900)), "0,5 %");
         assert_eq!(
             (decibels(-20_756, true), decibels(8_800, true)),
             ("−20.8".to_owned(), "+8.8".to_owned())

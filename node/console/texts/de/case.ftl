@@ -5,7 +5,7 @@
 tier-release = Freigabe
 tier-review = Prüfung
 tier-exam = Beschau
-tier-none = Noch nichts
+tier-none = Noch keiner
 source-manifest = Anmeldung
 source-radiography = Röntgenbild
 source-radiography-above = Röntgenbild von oben
@@ -14,8 +14,8 @@ source-magnetometer = Magnetometer
 source-nqr = NQR-Spule
 source-trace = Spurendetektor
 source-weighbridge = Fahrzeugwaage
-source-ocr = Nummernkamera
-something-else = Etwas anderes
+source-ocr = Nummernerkennung
+something-else = Sonstiges
 short-radiography = Röntgen
 short-radiography-above = Röntgen, oben
 short-radiation = Gamma
@@ -23,28 +23,30 @@ short-magnetometer = Magnet
 short-nqr = NQR
 short-trace = Spuren
 short-weighbridge = Waage
-short-ocr = Kamera
+short-ocr = OCR
+short-custom = Eigener
 family-nuclear = Kernmaterial
 family-explosives = Sprengstoff
 family-narcotics = Rauschgift
 family-weapons = Waffen
-family-people = Menschen
+family-people = Personen
 family-undeclared = Falschanmeldung
 # Sie folgen auf „Dieser Container“.
 stage-announced = ist angekündigt
 stage-profiled = ist noch nicht an der Reihe
-stage-queued = wartet auf eine Spur
+stage-queued = wartet auf die Durchleuchtung
 stage-assigned = ist aufgerufen
 stage-in-pass = wird durchleuchtet
-stage-released = darf abfahren
-stage-under-review = wartet auf eine Entscheidung
-stage-held = steht zur Beschau
+stage-released = ist freigegeben
+stage-under-review = ist zur Prüfung angehalten
+stage-held = ist zur Beschau angehalten
 stage-seized = ist beschlagnahmt
-stage-departed = ist abgefahren
-stage-withdrawn = kam nie
+stage-departed = hat den Hafen verlassen
+stage-withdrawn = wurde storniert
+stage-observed = wurde nur beobachtet
 stands = Dieser Container { $stage }.
 ruling-release = freigeben
-ruling-hold = zur Beschau festhalten
+ruling-hold = zur Beschau anhalten
 ruling-seize = beschlagnahmen
 
 ## Auswahl, Sperren und Beteiligte
@@ -55,17 +57,9 @@ channel-document-check = Dokumentenprüfung
 channel-scan = Durchleuchtung
 channel-examination = Beschau
 required-sensors = Nötige Sensoren
-hold = Sperre
-on-hold = Gesperrt
 examination = Beschau
 examination-found = Mit Befund
 examination-nothing-found = Ohne Befund
-waits-on-hold = Gesperrt: Vor einer Freigabe müssen zwei Personen die Sperre aufheben.
-waits-found = Die Beschau hat einen Befund ergeben.
-waits-nothing-found = Die Beschau war ohne Befund.
-waits-examination = Zur Beschau ausgewählt.
-waits-document-check = Zur Dokumentenprüfung ausgewählt.
-waits-stopped = Ohne auffällige Messwerte angehalten; eine Entscheidung steht aus.
 parties = Beteiligte
 party-importer = Einführer
 party-exporter = Ausführer
@@ -81,10 +75,9 @@ days-of-the-week = Mo Di Mi Do Fr Sa So
 months-of-the-year = Jan Feb März Apr Mai Juni Juli Aug Sept Okt Nov Dez
 day = { $weekday } { $day }. { $month }
 span-days = { $count } d
-chance-over-99 = über 99 von 100
-chance-in-100 = etwa { $count } von 100
-chance-once-in = etwa 1 von { $count }
-chance-tiny = weniger als 1 von einer Million
+chance-over-99 = über 99 %
+chance-tiny = unter 0,1 %
+chance-percent = { $percent } %
 
 ## Um jede Seite herum
 
@@ -93,108 +86,41 @@ and-more = Und { $count } weitere
 
 ## Fälle
 
-proposal = Vorschlag
 declared = Angemeldet
 
 ## Ein Fall
 
-now = Jetzt
 scanned = Durchleuchtet
-due-to-leave = Abfahrt spätestens
 in-so-long = in { $time }
 inspection = Vorgang
-empty = leer
-nothing = nichts
-goods-and-more = { $goods } und { $count } weitere
 exercise = Übung
 exercise-means = Diesen Container gibt es nicht. Über ihn wird entschieden wie über jeden anderen, und keine Schranke bewegt sich.
-why-it-adds-up = Warum: So summieren sich die Anzeichen
-ten-decibels-mean = 10 dB mehr sind zehnmal so wahrscheinlich
-what-was-unseen = Was nicht zu sehen war
-what-would-change = Was den Vorschlag ändern würde
-from-system = von { $name }
 no-goods = Es sind keine Waren angemeldet.
 goods = Ware
-code = Code
-origin = Aus
 packages = Packstücke
 gross = Brutto
 earlier-visits = Frühere Besuche
 similar-cases = Ähnliche Fälle
-look-for-them = Danach suchen
 among-the-last = unter den letzten { $count } Containern
-none-similar = Über keinen wurde kürzlich entschieden.
 chapter = Waren des Kapitels { $number }
 in-common = Gemeinsam: { $what }
-what-happened = Was geschah
-trace = Ablaufspur
 entry-number = Eintrag { $number }
-first-officer = Erste Unterschrift
-second-officer = Zweite Unterschrift
-date-and-time = Datum, Uhrzeit
 
 ## Das Urteil in Worten
 
-verdict-release = Freigegeben.
-verdict-review = Festgehalten zur Prüfung.
-verdict-exam = Festgehalten zur Beschau.
-more-reasons = { $count ->
-    [one] Es gibt einen weiteren Grund.
-   *[other] Es gibt { $count } weitere Gründe.
-}
-nearest-to-review = Einer Prüfung am nächsten: { $family }, { $chance }.
-because-of-source = { $family } { $chance } ({ $source })
-why-score = { $family }: nicht auszuschließen, { $chance }.
-why-missing = { $source }: keine Aussage, und die Richtlinie verlangt eine.
-why-not-seen = { $source }: konnte nichts sehen, und die Richtlinie verlangt klare Sicht.
-why-seen-in-part = { $source }: sah nur einen Teil, und die Richtlinie verlangt klare Sicht.
-why-stale = { $source }: Die Aussage ist { $age } alt, und die Richtlinie verlangt eine frischere.
-why-passes = { $count } Durchfahrten brachen ab, weitere werden nicht versucht.
-why-nothing-against = Nichts spricht dagegen.
-why-drifting = Worauf es beruht, weicht ab; darum müssen Menschen hinsehen: { $chart }.
-source-says = { $source }: { $finding }
-looked-again = Noch einmal angesehen, mit einem anderen Detektor ({ $source }): { $why }
-look-again = Wartet darauf, mit einem anderen Detektor ({ $source }) noch einmal angesehen zu werden: { $why }
-again-unseen = { $source }: konnte nichts sehen.
-again-doubtful = { $family } ließ sich nicht ausschließen.
-could-not-see = { $source }: konnte nichts sehen.
-saw-in-part = { $source }: sah nur einen Teil.
-change-more = { $family }: { $decibels } dB mehr hätten eine Prüfung bedeutet ({ $then } statt { $now }).
-change-less = { $family }: Mit { $decibels } dB weniger entfiele dieser Grund; er beginnt bei { $begins }.
-change-without = Er entfiele auch ohne: { $sources }.
-change-look = { $source }: frische, klare Sicht.
-change-finding = Ohne diesen Befund: { $finding }
-change-pass = Eine vollständige Durchfahrt.
-change-drift = Eine Prüfung dessen, was abweicht, und ein neuer Anfang für: { $chart }.
+source-custom = Eigener Sensor
 
 ## Die Summe
 
 thresholds = Schwellen
 review-from = Prüfung ab { $decibels }
-exam-begins = Beschau ab { $decibels }
-before-anything = Bevor etwas zu sehen war
-sum = Zusammen
-past-exam = { $decibels } dB über der Beschauschwelle
-below-exam = { $decibels } dB unter der Beschauschwelle
-nothing-from = Nichts von: { $sources }
 
 ## Was gemessen wurde
 
-no-right-to-readings = Ihre Rolle zeigt keine Messwerte.
-readings-are-gone = Die Messwerte werden nicht mehr aufbewahrt.
-adds-nothing = trägt nichts bei
-places-differ = { $count ->
-    [0] Nichts hebt sich von seiner Umgebung ab
-    [one] Eine Stelle hebt sich von ihrer Umgebung ab
-   *[other] { $count } Stellen heben sich von ihrer Umgebung ab
-}
 no-drawing = Das Bild lässt sich nicht zeichnen.
-whole-range = Ganzer Bereich
 cargo = Ladung
 dense-parts = Dichtes
 light-parts = Leichtes
-film-keys = Röntgenbild. Plus und Minus vergrößern und verkleinern, Pfeile verschieben, M blendet die Marken aus.
-film-shows = Röntgenbild des Containers von der Seite, vorn ist links
 level = Lage
 width = Breite
 invert = Umkehren
@@ -202,21 +128,14 @@ marks = Marken
 zoom-out = Verkleinern
 zoom-in = Vergrößern
 fit = Einpassen
-under-the-pointer = { $metres } m von vorn, { $through } % durchgelassen
 mark-number = Marke { $number }
 mark = Marke
-than-around-it = Gegenüber der Umgebung
 mass = Masse
 size = Größe
-where = Wo
-lighter = Leichter
-denser = Dichter
 place = { $front } m von vorn, { $roof } m unter dem Dach
 place-above = { $front } m von vorn, { $wall } m von der linken Wand
 spectrum-shows = Gammaspektrum des Containers gegen die leere Spur
 key-container = Container
-key-empty-lane = leere Spur
-counts-a-second = Impulse je Sekunde
 count-rate-shows = Gamma-Zählrate während der Durchfahrt gegen die leere Spur
 screening-report = Prüfbericht
 not-checked = Dieses Ergebnis gilt nur für die angegebenen Dateien. Nicht geprüft: { $sources }.
@@ -224,18 +143,14 @@ drift-times-show = Driftzeiten der Ionen vom Wischtuch gegen ein sauberes
 positive-ions = positive Ionen
 negative-ions = negative Ionen
 key-swab = Wischtuch
-key-clean-swab = sauberes Tuch
 ions-by-drift-time = Ionen nach Driftzeit, kleine Spitzen vergrößert
 axles-show = Masse auf jeder Achse
-of-them-the-vehicle = davon { $tonnes } das Fahrzeug
 field-shows = Magnetfeld neben dem Container an jedem Sensor
 front = vorn
 doors = Türen
 number = Nummer
-sure-to = zu { $percent } % sicher
 could-not-be-read = nicht lesbar
 seal = Verschluss
-seal-closed = geschlossen
 seal-broken = verletzt oder offen
 seal-absent = keiner an den Türen
 seal-unseen = nicht gesehen
@@ -249,11 +164,9 @@ what-happens-to-it = Was mit dem Container geschieht
 ## Üben
 
 practice = Übung
-practice-means = Dieser Container ist längst abgefahren. Nichts, was Sie hier tun, wird aufgeschrieben.
 what-would-you-do = Was würden Sie tun?
 show-what-was-decided = Zeigen, wie entschieden wurde
 you-would = Sie würden: { $ruling }
-nobody-decided = Niemand hat entschieden: Der Container fuhr auf anderem Weg ab.
 engine-had-proposed = Der Vorschlag der Anlage war: { $tier }.
 next-case = Nächster Fall
 
@@ -262,8 +175,219 @@ next-case = Nächster Fall
 chart-declarations = Anmeldungen
 chart-held = Angehaltene Container
 chart-examined = Container in der Beschau
-chart-unseen = Container, die nicht zu durchleuchten waren
-chart-hiding = Container, die sich hinter etwas verbergen
+
+## Kopfzeile des Falls
+
+status-announced = Angekündigt
+status-awaiting-scan = Wartet auf Durchleuchtung
+status-scanning = Wird durchleuchtet
+status-released = Freigegeben
+status-released-by-officer = Nach Prüfung freigegeben
+status-review = Zur Prüfung angehalten
+status-examination = Zur Beschau angehalten
+status-examined = Nach der Beschau angehalten
+status-on-hold = Gesperrt
+status-seized = Beschlagnahmt
+status-departed = Abgefahren
+status-withdrawn = Storniert
+status-observed = Nur beobachtet, weder freigegeben noch angehalten
+control-hold = Der Zoll hat eine Sperre gesetzt
+control-examination = Zur Beschau ausgewählt
+control-document-check = Zur Dokumentenprüfung ausgewählt
+control-found = Die Beschau ergab einen Befund
+control-nothing-found = Die Beschau war ohne Befund
+control-referred = Die Beschau wurde angeordnet
+control-goods-changed = Die angemeldeten Waren haben sich geändert
+control-ended = Der Container wurde zuvor angehalten; die Entscheidung steht noch aus
+control-not-scanned = Eine Durchleuchtung war nicht erforderlich
+control-ground = { $kind ->
+    [rule] Risikoregel
+    [rule_unknown] fehlende Angaben für eine Risikoregel
+    [list] Listentreffer
+    [unscreened] Listen nicht geprüft
+    [hold] Sperre
+    [random] Zufallsstichprobe
+    [risk] Risikowert der Anmeldung
+    [referral] Anordnung
+    [carried] frühere Ankündigung
+   *[other] { $kind }
+}
+screening-result = Ergebnis der Kontrolle: { $result }
+also-flagged = Weiterer Verdacht: { $families }.
+suspicion-nuclear = Kernmaterial oder radioaktive Stoffe
+suspicion-people = versteckte Personen
+suspicion-custom = { $name }
+why-score = { $seen }: Verdacht auf { $family }.
+why-missing = Ein vorgeschriebenes Messergebnis fehlt ({ $source }).
+why-not-seen = Ein vorgeschriebenes Messergebnis ist nicht aussagekräftig ({ $source }).
+why-seen-in-part = Ein vorgeschriebenes Messergebnis ist unvollständig ({ $source }).
+why-stale = Ein vorgeschriebenes Messergebnis ist zu alt ({ $source }).
+why-passes = Die Durchleuchtung wurde { $count }-mal abgebrochen.
+why-nothing-against = Keine Risikohinweise.
+why-drifting = Ein Driftalarm betrifft die Messergebnisse ({ $chart }).
+seen-score = Hoher Risikowert
+seen-heavier = { $mass } kg schwerer als angemeldet
+seen-lighter = { $mass } kg leichter als angemeldet
+seen-nuclides = { $names } identifiziert
+seen-substances = Hinweise auf { $names }
+seen-object = { $object } { $front } m von vorn
+object-dense = Dichtes Objekt
+object-opaque = Undurchdringliches Objekt
+object-denser = Dichterer Bereich
+object-lighter = Leichterer Bereich
+object-person = Menschlicher Umriss
+object-load = Nicht angemeldete Ladung
+object-in-reefer-unit = Objekt im Kühlaggregat
+object-other = Auffälligkeit
+step-next = Nächster Schritt:
+step-review = Befund mit den angemeldeten Waren abgleichen, dann freigeben oder zur Beschau anhalten.
+step-documents = Unterlagen prüfen, dann freigeben oder zur Beschau anhalten.
+step-examine = Beschau durchführen und erfassen, dann freigeben oder beschlagnahmen.
+step-radiation = Die Strahlenschutzanweisung befolgen, bevor jemand den Container beschaut oder bewegt.
+step-decide = Freigeben oder beschlagnahmen.
+step-on-hold = Dem Grund der Sperre nachgehen. Vor einer Freigabe müssen zwei Personen sie aufheben.
+step-second-officer = Eine weitere Person muss entscheiden (Vier-Augen-Prinzip).
+step-observed = Hier keiner. Die Spur beobachtet nur; das Ergebnis ist ein Vorschlag, und das bisherige Verfahren des Hafens entscheidet.
+step-open-examination = Beschauformular
+likelihood = Wahrscheinlichkeit
+case-links = Zu diesem Fall
+proposal = Vorschlag
+due-to-leave = Abfahrt spätestens
+
+## Anmeldung
+
+declared-goods = Angemeldete Waren
+declared-empty = Als leer angemeldet.
+dangerous-goods = Gefahrgut
+none-declared = keines angemeldet
+goods-value = Wert
+code = Warennummer
+origin = Ursprung
+declaration-reference = Referenz
+announced-by = Angekündigt von
+size-and-type = Größe und Typ
+dispatched-from = Versendungsland
+
+## Berechnung
+
+score-breakdown = Berechnung
+ten-decibels-mean = 10 dB mehr bedeuten zehnfache Chancen
+all-reasons = Alle Gründe
+past-threshold = { $family }: Wahrscheinlichkeit { $chance }, { $decibels } dB über der Schwelle.
+decisive-evidence = Ausschlaggebend: { $sources }.
+rescan = Die erste Durchleuchtung war nicht eindeutig; eine zweite wurde angeordnet: { $source }.
+what-was-unseen = Grenzen der Messungen
+could-not-see = { $source }: nicht aussagekräftig.
+saw-in-part = { $source }: unvollständig.
+gave-no-result = { $source }: kein Ergebnis.
+source-inconclusive = Nicht aussagekräftig.
+source-incomplete = Unvollständig.
+not-weighed = Nicht in die Bewertung eingegangen: bitte selbst beurteilen
+before-anything = Grundrate
+sum = Summe
+past-exam = { $decibels } dB darüber
+below-exam = { $decibels } dB darunter
+exam-begins = Beschau ab { $decibels }
+nothing-from = Kein Beitrag: { $sources }
+raw-score = Rohwert: { $score }
+technical-findings = Technische Befunde ({ $count })
+
+## Bildbetrachter
+
+anomalies = { $count ->
+    [0] Keine Auffälligkeiten
+    [one] 1 Auffälligkeit
+   *[other] { $count } Auffälligkeiten
+}
+no-right-to-readings = Ihre Rolle darf keine Rohdaten sehen.
+readings-are-gone = Die Rohdaten werden nicht mehr aufbewahrt.
+image-findings = { $source }: Befunde
+no-scan = Zu diesem Container gibt es kein Röntgenbild.
+film-keys = Röntgenbild. Plus und Minus zoomen, Pfeile verschieben, F ist Vollbild, L lokaler Kontrast, U das Lineal, A setzt eine Marke, M blendet die Marken aus. Die Eingabetaste wendet Lineal oder neue Marke auf die Bildmitte an.
+film-shows = Röntgenbild des Containers von der Seite
+film-shows-above = Röntgenbild des Containers von oben
+contrast-preset = Kontrastvorgabe
+whole-range = Ganzer Bereich
+local-contrast = Lokaler Kontrast
+material-colour = Materialfarben
+material-organic = Organisch
+material-steel = Stahl
+material-heavy = Schwermetall
+material-estimate = Aus zwei Energien geschätzt, ohne Kalibrierung dieses Geräts. Grau ist zu dünn oder zu dick für eine Aussage.
+ruler = Lineal
+ruler-how = Zum Messen über das Bild ziehen.
+add-mark = Markieren
+add-mark-how = Ein Rechteck um die Stelle ziehen.
+full-screen = Vollbild
+under-the-pointer = { $metres } m vom linken Ende, { $through } % Transmission
+mark-appearance = Befund
+mark-decisive = (ausschlaggebend)
+marked-by = Markiert von { $name }
+where = Lage
+mark-text = Bemerkung zur Marke (freiwillig)
+mark-save = Marke speichern
+mark-discard = Verwerfen
+sure-to = Konfidenz { $percent } %
+counts-a-second = Impulse je Sekunde
+key-empty-lane = Untergrund
+key-clean-swab = Blindprobe
+of-them-the-vehicle = davon { $tonnes } t Fahrzeug
+seal-closed = unversehrt
+
+## Ähnliche Ladung
+
+compare-title = Ladung vergleichen
+compare-with = Vergleichen
+compare-choose = Container zum Vergleich
+compare-same-heading = Gleiche HS-Position
+compare-looks-alike = Ähnliches Bild
+compare-none = Bisher wurde kein vergleichbarer Container durchleuchtet.
+look-for-them = Ähnliche Fälle suchen
+none-similar = In letzter Zeit wurde kein ähnlicher Fall entschieden.
+
+## Vermerke und Strahlung
+
+case-notes = Vermerke
+notes-count = Vermerke ({ $count })
+note-text = Neuer Vermerk
+note-add = Vermerk speichern
+note-retract = Zurückziehen
+note-retracted = Zurückgezogen
+casework-unreadable = Vermerke und eine etwaige Strahlenschutzanweisung konnten nicht geladen werden. Bitte die Seite neu laden.
+radiation-heading = Strahlungsalarm: { $what }
+radiation-neutrons = Neutronen
+radiation-unidentified = Nuklid nicht identifiziert
+radiation-no-instruction = Der Hafen hat keine Sicherheitsanweisung hinterlegt. Verständigen Sie den Strahlenschutzbeauftragten, bevor sich jemand dem Container nähert.
+
+## Die Fallakte
+
+print-record = Akte drucken
+record-title = Fallakte
+record-decisions = Entscheidungen
+record-time = Datum und Uhrzeit
+record-officer = Bearbeitet von
+record-reason = Begründung
+record-referral = Anordnung
+record-action = { $action ->
+    [waive] auf Kontrollen verzichten
+    [lift_hold] Sperre aufheben
+    [reverse_seizure] Beschlagnahme aufheben
+    [dismiss_hit] Listentreffer verwerfen
+   *[other] { $action }
+}
+record-provenance = Herkunft der Messergebnisse
+record-policy = Ergebnis und Richtlinie
+record-printed = Gedruckt
+what-happened = Verlauf
+trace = Trace-ID
+timeline-truncated = Der Verlauf ist zu lang für diese Seite. Der Rest steht im Entscheidungsprotokoll.
+
+## Übung
+
+practice-means = Dieser Container hat den Hafen verlassen. Ihre Eingaben werden nicht gespeichert.
+nobody-decided = Über diesen Fall hat niemand entschieden.
+chart-unseen = Container ohne aussagekräftige Durchleuchtung
+chart-hiding = Abgeschirmte Container
 
 ## Befunde
 
@@ -350,7 +474,7 @@ finding-SIMULATED = Es ist eine Übung: Diesen Container gibt es nicht.
 finding-LEFT_UNRELEASED = Der Container hat den Hafen verlassen und durfte es nicht.
 finding-HIDDEN_IN_EXERCISE = Was wirklich in einer Übung ist; zu lesen nach der Entscheidung.
 finding-NQR_UNUSABLE = Eine Resonanzmessung ist so nicht brauchbar.
-finding-NQR_METAL_LOAD = Metall in der Spule nahm ihr Güte; Waren können abgeschirmt sein.
+finding-NQR_METAL_LOAD = Metall stört die Messung; Waren können abgeschirmt sein.
 finding-NQR_RINGING = Die Spule schwang in das Zeitfenster der Echos nach; dieser Teil wurde abgeschnitten.
 finding-NQR_INTERFERENCE = Wo eine Linie sein könnte, störte ein Sender; diese Frequenzen blieben außen vor.
 finding-NQR_REFERENCE_MISSING = Eine Rauschmessung fehlt; Störungen können übersehen werden.
@@ -394,3 +518,9 @@ finding-TRACE_ALARM = Der Spurendetektor hat selbst Alarm gegeben.
 finding-SELECTED_FOR_CHECK = Der Container ist zur Dokumentenprüfung ausgewählt.
 finding-SELECTED_FOR_EXAMINATION = Der Container ist zur Beschau ausgewählt.
 finding-ON_HOLD = Der Container ist gesperrt.
+finding-GOODS_MISMATCH = Die Ladung sieht nicht aus wie frühere Aufnahmen der angemeldeten Ware.
+finding-LOAD_SIGNATURE = Das Erscheinungsbild der Ladung wurde für die Suche nach ähnlichen Aufnahmen gespeichert.
+finding-SENSOR_SCORED = Der Sensor hat einen Messwert gemeldet.
+finding-ALGORITHM_SCORED = Ein externer Algorithmus hat die Messwerte bewertet.
+finding-ALGORITHM_REGION = Ein externer Algorithmus hat einen Bildbereich markiert.
+finding-ALGORITHM_FAILED = Ein externer Algorithmus hat kein verwertbares Ergebnis geliefert.

@@ -4,26 +4,27 @@
 
 tier-release = Release
 tier-review = Review
-tier-exam = Exam
-tier-none = Nothing yet
+tier-exam = Examination
+tier-none = None yet
 source-manifest = Declaration
 source-radiography = X-ray image
-source-radiography-above = X-ray image from above
+source-radiography-above = Top-view X-ray
 source-radiation = Radiation portal
 source-magnetometer = Magnetometers
 source-nqr = NQR coil
 source-trace = Trace detector
 source-weighbridge = Weighbridge
-source-ocr = Number camera
-something-else = Something else
+source-ocr = Container OCR
+something-else = Other
 short-radiography = X-ray
-short-radiography-above = X-ray, above
+short-radiography-above = X-ray, top
 short-radiation = Gamma
 short-magnetometer = Magnet
 short-nqr = NQR
 short-trace = Trace
 short-weighbridge = Scale
-short-ocr = Camera
+short-ocr = OCR
+short-custom = Custom
 family-nuclear = Nuclear material
 family-explosives = Explosives
 family-narcotics = Narcotics
@@ -33,18 +34,19 @@ family-undeclared = Undeclared goods
 # They follow "This container".
 stage-announced = is announced
 stage-profiled = is not due yet
-stage-queued = waits for a lane
-stage-assigned = is called up
-stage-in-pass = is scanned
-stage-released = is free to leave
-stage-under-review = waits for an officer
-stage-held = is held for an exam
+stage-queued = is awaiting a scan
+stage-assigned = is called to a lane
+stage-in-pass = is being scanned
+stage-released = is released
+stage-under-review = is held for review
+stage-held = is held for examination
 stage-seized = is seized
-stage-departed = has left
-stage-withdrawn = never came
+stage-departed = has departed
+stage-withdrawn = was withdrawn
+stage-observed = was observed only
 stands = This container { $stage }.
 ruling-release = release
-ruling-hold = keep for an exam
+ruling-hold = hold for examination
 ruling-seize = seize
 
 ## Selection, holds and parties
@@ -55,17 +57,9 @@ channel-document-check = Document check
 channel-scan = Scan
 channel-examination = Physical examination
 required-sensors = Required sensors
-hold = Hold
-on-hold = On hold
 examination = Examination
-examination-found = Something found
+examination-found = Positive
 examination-nothing-found = Nothing found
-waits-on-hold = On hold: two officers have to lift the hold before a release.
-waits-found = The examination found something.
-waits-nothing-found = The examination found nothing.
-waits-examination = Selected for a physical examination.
-waits-document-check = Selected for a document check.
-waits-stopped = Stopped without suspicious scan results; an officer has to decide.
 parties = Parties
 party-importer = Importer
 party-exporter = Exporter
@@ -81,10 +75,9 @@ days-of-the-week = Mon Tue Wed Thu Fri Sat Sun
 months-of-the-year = Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec
 day = { $weekday } { $day } { $month }
 span-days = { $count } days
-chance-over-99 = over 99 in 100
-chance-in-100 = about { $count } in 100
-chance-once-in = about 1 in { $count }
-chance-tiny = less than 1 in a million
+chance-over-99 = >99%
+chance-tiny = <0.1%
+chance-percent = { $percent }%
 
 ## Around every page
 
@@ -93,108 +86,41 @@ and-more = And { $count } more
 
 ## Queue
 
-proposal = Proposal
 declared = Declared
 
 ## A case
 
-now = Now
 scanned = Scanned
-due-to-leave = Due to leave
 in-so-long = in { $time }
 inspection = Inspection
-empty = empty
-nothing = nothing
-goods-and-more = { $goods } and { $count } more
 exercise = Exercise
 exercise-means = There is no such container. It is decided like any other, and no barrier moves.
-why-it-adds-up = Why: the evidence adds up
-ten-decibels-mean = 10 dB more is ten times as likely
-what-was-unseen = What could not be seen
-what-would-change = What would change the proposal
-from-system = from { $name }
 no-goods = No goods are declared.
 goods = Goods
-code = Code
-origin = From
 packages = Packages
 gross = Gross
 earlier-visits = Earlier visits
 similar-cases = Similar cases
-look-for-them = Look for them
 among-the-last = among the last { $count } containers
-none-similar = None was decided lately.
 chapter = goods of chapter { $number }
 in-common = In common: { $what }
-what-happened = What happened
-trace = trace
 entry-number = entry { $number }
-first-officer = First officer
-second-officer = Second officer
-date-and-time = Date, time
 
 ## The verdict in words
 
-verdict-release = Released.
-verdict-review = Held for an officer's review.
-verdict-exam = Held for an exam.
-more-reasons = { $count ->
-    [one] There is one more reason.
-   *[other] There are { $count } more reasons.
-}
-nearest-to-review = Nearest to a review: { $family }, { $chance }.
-because-of-source = { $family } { $chance } ({ $source })
-why-score = { $family } cannot be ruled out: { $chance }.
-why-missing = { $source }: no evidence, and the policy requires it.
-why-not-seen = { $source }: could not see, and the policy requires a clear look.
-why-seen-in-part = { $source }: saw only in part, and the policy requires a clear look.
-why-stale = { $source }: what it saw is { $age } old, and the policy wants it fresher.
-why-passes = { $count } passes were broken off, and no more are tried.
-why-nothing-against = Nothing speaks against it.
-why-drifting = What it rests on has drifted, so people have to look: { $chart }.
-source-says = { $source }: { $finding }
-looked-again = Looked at again with another detector ({ $source }): { $why }
-look-again = Waits to be looked at again with another detector ({ $source }): { $why }
-again-unseen = { $source }: could not see.
-again-doubtful = { $family } could not be ruled out.
-could-not-see = { $source }: could not see.
-saw-in-part = { $source }: saw only in part.
-change-more = { $family }: { $decibels } dB more would mean a review ({ $then } instead of { $now }).
-change-less = { $family }: { $decibels } dB less would take this reason away; it begins at { $begins }.
-change-without = Without this it would be gone, too: { $sources }.
-change-look = { $source }: a fresh and clear look.
-change-finding = Without this finding: { $finding }
-change-pass = A complete pass.
-change-drift = A check of what has drifted, and its chart begun anew: { $chart }.
+source-custom = Custom sensor
 
 ## The sum
 
 thresholds = Thresholds
 review-from = review from { $decibels }
-exam-begins = exam from { $decibels }
-before-anything = Before anything was seen
-sum = Together
-past-exam = { $decibels } dB past exam
-below-exam = { $decibels } dB below exam
-nothing-from = Nothing from: { $sources }
 
 ## What was measured
 
-no-right-to-readings = Your role does not show raw readings.
-readings-are-gone = The raw readings are not kept any longer.
-adds-nothing = adds nothing
-places-differ = { $count ->
-    [0] Nothing differs from what is around it
-    [one] One place differs from what is around it
-   *[other] { $count } places differ from what is around them
-}
 no-drawing = The image cannot be drawn.
-whole-range = Whole range
 cargo = Cargo
 dense-parts = Dense parts
 light-parts = Light parts
-film-keys = X-ray image. Plus and minus zoom, arrow keys move, M hides the marks.
-film-shows = X-ray image of the container from the side, front on the left
 level = Level
 width = Width
 invert = Invert
@@ -202,21 +128,14 @@ marks = Marks
 zoom-out = Zoom out
 zoom-in = Zoom in
 fit = Fit
-under-the-pointer = { $metres } m from the front, { $through } % let through
 mark-number = Mark { $number }
 mark = Mark
-than-around-it = Than around it
 mass = Mass
 size = Size
-where = Where
-lighter = Lighter
-denser = Denser
 place = { $front } m from the front, { $roof } m below the roof
 place-above = { $front } m from the front, { $wall } m from the left wall
 spectrum-shows = Gamma spectrum of the container against the empty lane
 key-container = container
-key-empty-lane = empty lane
-counts-a-second = counts a second
 count-rate-shows = Gamma count rate during the pass, against the empty lane
 screening-report = Screening report
 not-checked = This verdict covers only the files given. Not checked: { $sources }.
@@ -224,18 +143,14 @@ drift-times-show = Drift times of the ions on the swab, against a clean swab
 positive-ions = positive ions
 negative-ions = negative ions
 key-swab = swab
-key-clean-swab = clean swab
 ions-by-drift-time = ions by drift time, small peaks enlarged
 axles-show = Mass on each axle
-of-them-the-vehicle = { $tonnes } of them the vehicle
 field-shows = Magnetic field beside the container at each sensor
 front = front
 doors = doors
 number = Number
-sure-to = sure to { $percent } %
 could-not-be-read = could not be read
 seal = Seal
-seal-closed = closed
 seal-broken = broken or open
 seal-absent = none on the doors
 seal-unseen = not seen
@@ -249,11 +164,9 @@ what-happens-to-it = What happens to the container
 ## Practice
 
 practice = Practice
-practice-means = This container left long ago. Nothing that you do here is written down.
 what-would-you-do = What would you do?
 show-what-was-decided = Show what was decided
 you-would = You would { $ruling }
-nobody-decided = No officer decided: the container left otherwise.
 engine-had-proposed = The engine had proposed { $tier }.
 next-case = Next case
 
@@ -262,5 +175,216 @@ next-case = Next case
 chart-declarations = Declarations
 chart-held = Containers held
 chart-examined = Containers examined
-chart-unseen = Containers that could not be seen through
-chart-hiding = Containers that hide behind something
+
+## Headline
+
+status-announced = Announced
+status-awaiting-scan = Awaiting scan
+status-scanning = Being scanned
+status-released = Released
+status-released-by-officer = Released by an officer
+status-review = Held for review
+status-examination = Held for examination
+status-examined = Held after examination
+status-on-hold = On hold
+status-seized = Seized
+status-departed = Departed
+status-withdrawn = Withdrawn
+status-observed = Observed only, neither released nor held
+control-hold = An officer placed a hold
+control-examination = Selected for examination
+control-document-check = Selected for a document check
+control-found = The examination made a find
+control-nothing-found = The examination found nothing
+control-referred = An officer referred it for examination
+control-goods-changed = The declared goods changed
+control-ended = It was stopped earlier and still needs a decision
+control-not-scanned = No scan was required
+control-ground = { $kind ->
+    [rule] targeting rule
+    [rule_unknown] data missing for a targeting rule
+    [list] watch-list hit
+    [unscreened] watch lists not checked
+    [hold] hold
+    [random] random sample
+    [risk] declaration risk score
+    [referral] officer's referral
+    [carried] earlier announcement
+   *[other] { $kind }
+}
+screening-result = Screening result: { $result }
+also-flagged = Also flagged: { $families }.
+suspicion-nuclear = nuclear or radioactive material
+suspicion-people = concealed people
+suspicion-custom = { $name } threat
+why-score = { $seen }: possible { $family }.
+why-missing = Required evidence is missing ({ $source }).
+why-not-seen = Required evidence is inconclusive ({ $source }).
+why-seen-in-part = Required evidence is incomplete ({ $source }).
+why-stale = Required evidence is too old ({ $source }).
+why-passes = The scan was aborted { $count } times.
+why-nothing-against = No risk indicators.
+why-drifting = A drift alarm affects the evidence ({ $chart }).
+seen-score = High risk score
+seen-heavier = { $mass } kg heavier than declared
+seen-lighter = { $mass } kg lighter than declared
+seen-nuclides = { $names } identified
+seen-substances = Signs of { $names }
+seen-object = { $object } { $front } m from the front
+object-dense = Dense object
+object-opaque = Impenetrable object
+object-denser = Denser area
+object-lighter = Lighter area
+object-person = Human shape
+object-load = Undeclared load
+object-in-reefer-unit = Object in the reefer unit
+object-other = Anomaly
+step-next = Next:
+step-review = check the evidence against the declared goods, then release it or hold it for examination.
+step-documents = check the documents, then release it or hold it for examination.
+step-examine = have it examined and record the result, then release or seize it.
+step-radiation = follow the radiation safety instruction before anyone examines or moves it.
+step-decide = release or seize it.
+step-on-hold = follow up the reason for the hold. A release needs two officers to lift it.
+step-second-officer = another officer has to decide (four-eyes approval).
+step-observed = nothing here. The lane is observe-only, so the result is a proposal and the port's other process decides.
+step-open-examination = Examination form
+likelihood = Likelihood
+case-links = On this case
+proposal = Proposal
+due-to-leave = Due out
+
+## Declaration
+
+declared-goods = Declared goods
+declared-empty = Declared empty.
+dangerous-goods = Dangerous goods
+none-declared = none declared
+goods-value = Value
+code = HS code
+origin = Origin
+declaration-reference = Reference
+announced-by = Announced by
+size-and-type = Size and type
+dispatched-from = Dispatched from
+
+## Score breakdown
+
+score-breakdown = Score breakdown
+ten-decibels-mean = 10 dB more means ten times the odds
+all-reasons = All reasons
+past-threshold = { $family }: { $chance } likely, { $decibels } dB above the threshold.
+decisive-evidence = Decisive evidence: { $sources }.
+rescan = The first scan was inconclusive, so a rescan was ordered: { $source }.
+what-was-unseen = Limits of the evidence
+could-not-see = { $source }: inconclusive.
+saw-in-part = { $source }: incomplete.
+gave-no-result = { $source }: no result.
+source-inconclusive = Inconclusive.
+source-incomplete = Incomplete.
+not-weighed = Not included in the score: assess it yourself
+before-anything = Base rate
+sum = Total
+past-exam = { $decibels } dB above
+below-exam = { $decibels } dB below
+exam-begins = examination from { $decibels }
+nothing-from = No contribution: { $sources }
+raw-score = Raw score: { $score }
+technical-findings = Technical findings ({ $count })
+
+## Image viewer
+
+anomalies = { $count ->
+    [0] No anomalies
+    [one] 1 anomaly
+   *[other] { $count } anomalies
+}
+no-right-to-readings = Your role cannot view raw readings.
+readings-are-gone = The raw readings are no longer retained.
+image-findings = { $source }: findings
+no-scan = This container has no X-ray image.
+film-keys = X-ray image. Plus and minus zoom, arrow keys pan, F is full screen, L local contrast, U the ruler, A adds a mark, M hides the marks. Enter applies the ruler or the new mark to the middle of the view.
+film-shows = X-ray image of the container from the side
+film-shows-above = X-ray image of the container from above
+contrast-preset = Contrast preset
+whole-range = Full range
+local-contrast = Local contrast
+material-colour = Material colour
+material-organic = Organic
+material-steel = Steel
+material-heavy = Heavy metal
+material-estimate = Estimated from two energies, without this scanner's calibration. Grey is too thin or too thick to tell.
+ruler = Ruler
+ruler-how = Drag across the image to measure.
+add-mark = Add mark
+add-mark-how = Drag a rectangle around the place.
+full-screen = Full screen
+under-the-pointer = { $metres } m from the left end, { $through }% transmission
+mark-appearance = Finding
+mark-decisive = (decisive)
+marked-by = Marked by { $name }
+where = Position
+mark-text = Comment on the mark (optional)
+mark-save = Save mark
+mark-discard = Discard
+sure-to = { $percent }% confidence
+counts-a-second = counts per second
+key-empty-lane = background
+key-clean-swab = blank
+of-them-the-vehicle = including { $tonnes } t for the vehicle
+seal-closed = intact
+
+## Similar cargo
+
+compare-title = Compare cargo
+compare-with = Compare
+compare-choose = Containers to compare with
+compare-same-heading = Same HS heading
+compare-looks-alike = Similar image
+compare-none = No comparable container has been scanned yet.
+look-for-them = Find similar cases
+none-similar = No similar case was decided recently.
+
+## Notes and radiation
+
+case-notes = Notes
+notes-count = Notes ({ $count })
+note-text = New note
+note-add = Add note
+note-retract = Retract
+note-retracted = Retracted
+casework-unreadable = Notes and any radiation instruction could not be loaded. Reload the page.
+radiation-heading = Radiation alarm: { $what }
+radiation-neutrons = neutrons
+radiation-unidentified = nuclide not identified
+radiation-no-instruction = This port has set no safety instruction. Contact your radiation protection officer before anyone approaches the container.
+
+## The record
+
+print-record = Print record
+record-title = Case record
+record-decisions = Decisions
+record-time = Date and time
+record-officer = Officer
+record-reason = Reason
+record-referral = Referral
+record-action = { $action ->
+    [waive] waive the controls
+    [lift_hold] lift the hold
+    [reverse_seizure] reverse the seizure
+    [dismiss_hit] dismiss a watch-list hit
+   *[other] { $action }
+}
+record-provenance = Provenance of the evidence
+record-policy = Conclusion and policy
+record-printed = Printed
+what-happened = Timeline
+trace = Trace ID
+timeline-truncated = The timeline is too long to show in full. The decision log has the rest.
+
+## Practice
+
+practice-means = This container has left the port. Nothing you do here is recorded.
+nobody-decided = No officer decided this case.
+chart-unseen = Containers with inconclusive scans
+chart-hiding = Shielded containers

@@ -1,0 +1,123 @@
+//! What is declared: goods, dangerous goods and the container itself.
+
+use std::collections::BTreeSet;
+
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+
+use crate::evidence::findings;
+use crate::language::say;
+use crate::sums::adds;
+use crate::verdict::finding;
+use crate::words::number;
+
+/// Goods items on the first screen; the others are folded.
+const SHOWN: usize = 2;
+
+fn kilograms(grams: Option<u64>) -> String {
+    grams
+        .map(|grams| format!("{} kg", number(grams / 1000)))
+        .unwrap_or_default()
+}
+
+/// The UN numbers of all goods items, as an entry of a list of facts.
+pub(crate) fn dangerous(case: &pb::Inspection) -> Markup {
+    let items = case.manifest.iter().flat_map(|manifest| &manifest.goods);
+    let numbers: BTreeSet<u32> = items.filter_map(|item| item.dangerous_goods).collect();
+    let numbers: Vec<_> = numbers.iter().map(|number| format!("UN {number:04}")).collect();
+    html! {
+        div #dangerous {
+            dt { (say!("dangerous-goods")) }
+            @if numbers.is_empty() { dd { (say!("none-declared")) } } @else { dd.hazard { (numbers.join(", ")) } }
+        }
+    }
+}
+
+pub(crate) fn goods(case: &pb::Inspection) -> Markup {
+    let Some(manifest) = &case.manifest else {
+        return Markup::default();
+    };
+    let (first, more) = manifest.goods.split_at(manifest.goods.len().min(SHOWN));
+    html! {
+        section.rule #manifest {
+            header { h2 { (say!("declared-goods")) } @if let Some(weighed) = weighed(case) { (adds(case, weighed)) } }
+            @if manifest.empty { p { (say!("declared-empty")) } } @else if first.is_empty() { p.m { (say!("no-goods")) } }
+            @if !first.is_empty() { (table(first)) }
+            @if !more.is_empty() { details.s { summary { (say!("and-more", count = more.len())) } (table(more)) } }
+        }
+    }
+}
+
+fn weighed(case: &pb::Inspection) -> Option<&pb::Evidence> {
+    case.evidence
+        .iter()
+        .rfind(|one| one.modality() == pb::Modality::Manifest)
+}
+
+fn table(items: &[pb::GoodsItem]) -> Markup {
+    html! {
+        table.goods.stack {
+            thead { tr { th { (say!("goods")) } th { (say!("code")) } th { (say!("origin")) } th.r { (say!("packages")) } th.r { (say!("gross")) } th.r { (say!("goods-value")) } } }
+            tbody {
+                @for item in items {
+                    tr {
+                        td { (item.description) @if let Some(number) = item.dangerous_goods { " " span.hazard { (format!("UN {number:04}")) } } }
+                        td data-label=(say!("code")) { (item.commodity_code) }
+                        td data-label=(say!("origin")) { (item.origin) }
+                        td.r data-label=(say!("packages")) { @if let Some(packages) = item.packages { (number(packages.into())) } }
+                        td.r.nw data-label=(say!("gross")) { (kilograms(item.gross_mass_g)) }
+                        td.r.nw data-label=(say!("goods-value")) {
+                            @if let Some(amount) = &item.amount {
+                                @if amount.hundredths < 0 { "−" }
+                                (number((amount.hundredths.unsigned_abs() + 50) / 100)) " " (amount.currency)
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// The rest of the declaration, and what was found in it.
+pub(crate) fn details(case: &pb::Inspection) -> Markup {
+    let Some(manifest) = &case.manifest else {
+        return Markup::default();
+    };
+    let reference = manifest.document.as_ref().and_then(|one| one.reference.clone());
+    let facts = [
+        (say!("declaration-reference"), reference.unwrap_or_default()),
+        (say!("announced-by"), case.source.clone()),
+        (say!("size-and-type"), manifest.size_type.clone()),
+        (say!("gross"), kilograms(manifest.gross_mass_g)),
+        (say!("dispatched-from"), manifest.dispatch_country.clone()),
+        (say!("seal"), manifest.seals.join(", ")),
+    ];
+    html! {
+        section.rule #declaration {
+            header { h2 { (say!("source-manifest")) } }
+            dl.facts { @for (name, value) in facts.iter().filter(|(_, value)| !value.is_empty()) { div { dt { (name) } dd { (value) } } } }
+            @if !case.findings.is_empty() { ul.notes.s { @for one in &case.findings { li { (finding(one)) } } } }
+            @if let Some(weighed) = weighed(case) { (findings(&weighed.findings)) }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn dangerous_goods_are_named_even_if_their_item_is_folded() {
+        let mut items = vec![pb::GoodsItem::default(); SHOWN + 1];
+        items[SHOWN].dangerous_goods = Some(81);
+        let case = pb::Inspection {
+            manifest: Some(pb::Manifest {
+                goods: items,
+                ..pb::Manifest::default()
+            }),
+            ..pb::Inspection::default()
+        };
+        assert!(dangerous(&case).into_string().contains("UN 0081"));
+    }
+}

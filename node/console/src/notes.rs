@@ -1,0 +1,238 @@
+//! Officers' notes and image marks on a case, and its radiation alarm.
+
+use axum::extract::{Form, Path};
+use axum::response::{IntoResponse, Redirect, Response};
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use tonic::{Code, Status};
+
+use crate::asking::Asking;
+use crate::form::Fields;
+use crate::frame::{Frame, refused, request_field};
+use crate::language::say;
+use crate::viewer::own_marks;
+use crate::words::{dated, person};
+
+/// The longest note that the API accepts, in bytes.
+const TEXT_MAX: usize = 4_000;
+
+/// The notes and the radiation alarm of a case; empty for a reader who may not see them, or if they cannot be read.
+pub(crate) async fn of(asking: &Asking, frame: &Frame, inspection: u64) -> pb::GetCaseworkResponse {
+    load(asking, frame, inspection).await.unwrap_or_default()
+}
+
+/// The same, with the reason if they cannot be read.
+pub(crate) async fn load(asking: &Asking, frame: &Frame, inspection: u64) -> Result<pb::GetCaseworkResponse, Status> {
+    // A denied call counts as a security event.
+    if !frame.may("CaseworkService/GetCasework") {
+        return Ok(pb::GetCaseworkResponse::default());
+    }
+    let request = |consistency: pb::Consistency| pb::GetCaseworkRequest {
+        inspection,
+        consistency: consistency.into(),
+    };
+    let found = match asking.casework().get_casework(request(pb::Consistency::Lease)).await {
+        Err(status) if status.code() == Code::Unavailable => {
+            asking.casework().get_casework(request(pb::Consistency::Local)).await
+        }
+        found => found,
+    };
+    found.map(tonic::Response::into_inner)
+}
+
+/// What radiates, such as "Cs-137, neutrons".
+pub(crate) fn radiation_label(alarm: &pb::RadiationAlarm) -> String {
+    let mut parts = alarm.nuclides.clone();
+    parts.extend(alarm.neutrons.then(|| say!("radiation-neutrons")));
+    match parts.is_empty() {
+        true => say!("radiation-unidentified"),
+        false => parts.join(", "),
+    }
+}
+
+/// The radiation alarm with the port's safety instruction.
+pub(crate) fn radiation(casework: &pb::GetCaseworkResponse) -> Markup {
+    html! {
+        @if let Some(alarm) = &casework.radiation {
+            section.radiation #radiation {
+                h2 { (say!("radiation-heading", what = radiation_label(alarm))) }
+                @if casework.safety_instruction.is_empty() { p { (say!("radiation-no-instruction")) } }
+                @else { p.typed { (casework.safety_instruction) } }
+            }
+        }
+    }
+}
+
+pub(crate) fn may_add(frame: &Frame, case: &pb::Inspection) -> bool {
+    let open = !matches!(case.stage(), pb::Stage::Departed | pb::Stage::Withdrawn);
+    open && frame.status.cluster_version >= 3
+        && frame.may("CaseworkService/AddNote")
+        && frame.decides_at(&case.terminal)
+}
+
+/// The notes, oldest first, and the form for another.
+pub(crate) fn section(frame: &Frame, case: &pb::Inspection, notes: &[pb::CaseNote]) -> Markup {
+    let may_add = may_add(frame, case);
+    let labels: Vec<_> = own_marks(notes).collect();
+    html! {
+        @if may_add || !notes.is_empty() {
+            section.rule.noprint[notes.is_empty()] #notes {
+                header { h2 { (say!("case-notes")) } }
+                ul.notes {
+                    @for note in notes {
+                        li {
+                            div.by.s.m {
+                                b { (person(&note.by)) } (dated(note.at_ms))
+                                @if let Some((label, ..)) = labels.iter().find(|(_, one, _)| one.entry == note.entry) {
+                                    a href=(format!("#mown{}", note.entry)) { (say!("mark-number", number = label)) }
+                                }
+                                @if note.retracted { span { (say!("note-retracted")) } }
+                                @else if may_add && frame.is_me(&note.by) {
+                                    form.noprint method="post" action=(format!("/case/{}/notes/{}/retract", case.number, note.entry)) {
+                                        (request_field())
+                                        input type="hidden" name="officer" value=(frame.officer());
+                                        button.link { (say!("note-retract")) }
+                                    }
+                                }
+                            }
+                            p.typed { @if note.retracted { s { (note.text) } } @else { (note.text) } }
+                        }
+                    }
+                }
+                @if may_add {
+                    form.note.noprint method="post" action=(format!("/case/{}/notes", case.number)) {
+                        (request_field())
+                        label.text { span { (say!("note-text")) } textarea name="text" maxlength=(TEXT_MAX) required {} }
+                        (frame.name_field())
+                        button { (say!("note-add")) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// The form that saves a mark on an image. The viewer's script fills in the edges and shows it.
+pub(crate) fn mark_form(frame: &Frame, inspection: u64, view: pb::Modality) -> Markup {
+    html! {
+        form.note.noprint hidden method="post" action=(format!("/case/{inspection}/notes")) {
+            (request_field())
+            input type="hidden" name="view" value=(view as i32);
+            @for edge in ["left", "top", "right", "bottom"] { input type="hidden" name=(edge); }
+            label.text { span { (say!("mark-text")) } input name="text" maxlength=(TEXT_MAX) autocomplete="off"; }
+            (frame.name_field())
+            button { (say!("mark-save")) }
+            button type="reset" { (say!("mark-discard")) }
+        }
+    }
+}
+
+fn mark(sent: &Fields) -> Result<Option<pb::ImageMark>, Status> {
+    if sent.get("view").is_empty() {
+        return Ok(None);
+    }
+    let number = |name: &str| {
+        let wrong =
+            |_| Status::invalid_argument(format!("the mark's field {name} is not a number; draw the mark again"));
+        sent.get(name).parse::<u16>().map_err(wrong)
+    };
+    Ok(Some(pb::ImageMark {
+        view: number("view")?.into(),
+        left: number("left")?.into(),
+        top: number("top")?.into(),
+        right: number("right")?.into(),
+        bottom: number("bottom")?.into(),
+    }))
+}
+
+pub(crate) async fn add(
+    asking: Asking,
+    frame: Frame,
+    Path(inspection): Path<u64>,
+    Form(sent): Form<Vec<(String, String)>>,
+) -> Response {
+    let (sent, back) = (Fields(sent), format!("/case/{inspection}"));
+    let mark = match mark(&sent) {
+        Ok(mark) => mark,
+        Err(status) => return refused(&status, &back),
+    };
+    let request = pb::AddNoteRequest {
+        context: frame.context(sent.get("request"), sent.get("officer")),
+        inspection,
+        text: sent.get("text").replace("\r\n", "\n"),
+        mark,
+    };
+    match asking.casework().add_note(request).await {
+        Ok(_) if mark.is_some() => Redirect::to(&back).into_response(),
+        Ok(_) => Redirect::to(&format!("{back}#notes")).into_response(),
+        Err(status) => refused(&status, &back),
+    }
+}
+
+pub(crate) async fn retract(
+    asking: Asking,
+    frame: Frame,
+    Path((inspection, note)): Path<(u64, u64)>,
+    Form(sent): Form<Vec<(String, String)>>,
+) -> Response {
+    let (sent, back) = (Fields(sent), format!("/case/{inspection}#notes"));
+    let request = pb::RetractNoteRequest {
+        context: frame.context(sent.get("request"), sent.get("officer")),
+        inspection,
+        note,
+    };
+    match asking.casework().retract_note(request).await {
+        Ok(_) => Redirect::to(&back).into_response(),
+        Err(status) => refused(&status, &back),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn notes_and_the_instruction_stay_text_and_a_retraction_keeps_other_labels() {
+        let note = |entry, retracted| pb::CaseNote {
+            entry,
+            text: "<script>".to_owned(),
+            mark: Some(pb::ImageMark::default()),
+            retracted,
+            ..pb::CaseNote::default()
+        };
+        let casework = pb::GetCaseworkResponse {
+            notes: vec![note(7, true), note(8, false)],
+            radiation: Some(pb::RadiationAlarm {
+                nuclides: vec!["Cs-137".to_owned()],
+                neutrons: true,
+            }),
+            safety_instruction: "Keep <10 m> clear".to_owned(),
+            read_point: None,
+        };
+        let notes = section(
+            &Frame::of("person/ana", &[]),
+            &pb::Inspection::default(),
+            &casework.notes,
+        );
+        let shown = notes.into_string() + &radiation(&casework).into_string();
+        for part in [
+            "&lt;script&gt;",
+            "Mark B",
+            "Cs-137, neutrons",
+            "Keep &lt;10 m&gt; clear",
+        ] {
+            assert!(shown.contains(part), "{part}: {shown}");
+        }
+        assert!(!shown.contains("Mark A") && !shown.contains("<form"), "{shown}");
+    }
+
+    #[test]
+    fn a_mark_with_an_unreadable_edge_is_refused() {
+        let sent = Fields(
+            [("view", "2"), ("left", "-1")]
+                .map(|(name, value)| (name.into(), value.into()))
+                .to_vec(),
+        );
+        assert!(mark(&sent).unwrap_err().message().contains("left"));
+    }
+}
