@@ -10,7 +10,7 @@ use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 
-use super::anomaly::{self, scene::Scene};
+use super::anomaly::{self, greys::Greys, scene::Scene};
 use super::goods::Declared;
 use super::grid::Grid;
 use super::load::Load;
@@ -79,7 +79,8 @@ impl RadiographyInterpreter {
         let declared = Declared::of(manifest);
         let grid = self.grid.as_ref()?;
         let load = Load::find(grid, self.view, manifest, &declared).filter(|load| self.saw_all(grid, load))?;
-        Some(Look::of(&Study::of(grid, &load, self.view, manifest, &declared)?))
+        let study = Study::of(grid, &load, self.view, Greys::of(grid, &load), manifest, &declared)?;
+        Some(Look::of(&study))
     }
 
     /// The conditions of the image and the look of its load, to train a site model on; none unless such a model would be asked.
@@ -87,7 +88,14 @@ impl RadiographyInterpreter {
         let declared = Declared::of(manifest);
         let grid = self.grid.as_ref()?;
         let load = Load::find(grid, self.view, manifest, &declared).filter(|load| self.is_searchable(grid, load))?;
-        let study = Study::of(grid, &load, self.view, manifest, &declared)?;
+        let study = Study::of(
+            grid,
+            &load,
+            self.view,
+            Greys::by_values(grid, &load),
+            manifest,
+            &declared,
+        )?;
         Some((Look::of(&study), self.signature(&study)))
     }
 
@@ -96,7 +104,7 @@ impl RadiographyInterpreter {
         let grid = self.grid.as_ref()?;
         let load = Load::find(grid, self.view, manifest, &Declared::of(manifest));
         let load = load.filter(|load| self.is_searchable(grid, load))?;
-        let scene = Scene::of(grid, &load, self.view, manifest)?;
+        let scene = Scene::of(grid, &load, self.view, Greys::by_values(grid, &load), manifest)?;
         let found = candidates::find(grid, &scene, &anomaly::residual(&scene), wanted);
         Some(found.into_iter().map(|(candidate, _)| candidate).collect())
     }
@@ -107,7 +115,11 @@ impl RadiographyInterpreter {
         let grid = self.grid.as_ref()?;
         let load = Load::find(grid, self.view, manifest, &declared)?;
         self.note_quality(grid, &load, findings);
-        let study = Study::of(grid, &load, self.view, manifest, &declared)?;
+        let greys = match &self.weighing {
+            ImageWeighing::Learned(model) if model.site().is_some() => Greys::by_values(grid, &load),
+            _ => Greys::of(grid, &load),
+        };
+        let study = Study::of(grid, &load, self.view, greys, manifest, &declared)?;
         let mut own = ThreatFamily::ALL.map(|family| weigh::by_rules(family, &study).map(weight));
         let mut marks = Marks::new(&study);
         match &self.weighing {

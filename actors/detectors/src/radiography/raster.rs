@@ -33,6 +33,8 @@ const BEAM_CHANGE_MAX: f64 = 0.2;
 const DARK_LEVEL: u16 = (PENETRATION_LIMIT * TRANSMISSION_FULL as f64 + 0.5) as u16;
 /// An image whose least signal is within these levels is coarsely quantised: 8 bits give steps of 235 and more.
 const COARSE_STEP: RangeInclusive<u16> = 2 * DARK_LEVEL..=480;
+/// Distinct values are counted among one pixel in so many.
+const COUNTED_ONE_IN: usize = 13;
 
 /// What all strips of an image have in common.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -154,6 +156,8 @@ pub(super) struct Raster {
     dead_rows: DeadRows,
     /// The lowest level above 0 that any pixel had.
     least_signal: u16,
+    /// The distinct pixel values in ascending order, until there are more than 8 bits hold.
+    values: Vec<u16>,
 }
 
 impl Raster {
@@ -181,6 +185,7 @@ impl Raster {
             reported_dead: vec![false; strip.height as usize],
             dead_rows: DeadRows::default(),
             least_signal: u16::MAX,
+            values: Vec::new(),
         })
     }
 
@@ -197,6 +202,7 @@ impl Raster {
             self.sums.resize(cells, Sums::default());
             self.cells.resize(cells, None);
         }
+        self.count_values(&strip.energies[0].pixels);
         let step_before = self.coarse_step();
         let mut energies: Vec<Vec<u16>> = strip.energies.iter().map(|energy| self.correct(energy)).collect();
         self.find_dead_rows(&energies[0]);
@@ -269,6 +275,22 @@ impl Raster {
         }
         self.least_signal = self.least_signal.min(least_signal(&levels));
         levels
+    }
+
+    fn count_values(&mut self, pixels: &[u16]) {
+        for pixel in pixels.iter().step_by(COUNTED_ONE_IN) {
+            if !self.has_8_bits() {
+                return;
+            }
+            if let Err(at) = self.values.binary_search(pixel) {
+                self.values.insert(at, *pixel);
+            }
+        }
+    }
+
+    /// Whether its pixels have no more distinct values than 8 bits hold.
+    pub(super) fn has_8_bits(&self) -> bool {
+        self.values.len() <= 256
     }
 
     fn find_dead_rows(&mut self, levels: &[u16]) {

@@ -51,6 +51,15 @@ impl Greys {
         }
     }
 
+    /// For a site model, which must not take a busy 8-bit image for one of another scanner: there few neighbours are equal.
+    pub(crate) fn by_values(grid: &Grid, load: &Load) -> Self {
+        if grid.raster().has_8_bits() {
+            Self::Coarse
+        } else {
+            Self::of(grid, load)
+        }
+    }
+
     /// Areal mass, compressed towards black so that a grey level never counts for much (a variance-stabilising transform).
     pub(crate) fn visible(self, areal: f64) -> f64 {
         match self {

@@ -34,23 +34,28 @@ pub(in crate::radiography) struct Scene {
 
 impl Scene {
     /// The cargo space; none if it has no cell.
-    pub(crate) fn of(grid: &Grid, load: &Load, view: View, manifest: &Manifest) -> Option<Self> {
+    pub(crate) fn of(grid: &Grid, load: &Load, view: View, greys: Greys, manifest: &Manifest) -> Option<Self> {
         // A reefer unit that was not found stands at one of the ends.
         let lost = load.machinery.is_none() && SizeType(&manifest.size_type).is_reefer() == Some(true);
         let unit = if lost { (UNIT_MM / grid.cell_mm().0) as usize } else { 0 };
         let columns = (load.columns.0 + unit, load.columns.1.saturating_sub(unit));
-        let mut scene = Self::of_columns(grid, load, view, columns)?;
+        let mut scene = Self::of_columns(grid, load, view, greys, columns)?;
         scene.mass = scene.mass.closed_along(scene.cells((HALF_GAP_MM, 0.0)).0);
         Some(scene)
     }
 
     /// These columns of the grid, as they are.
-    pub(crate) fn of_columns(grid: &Grid, load: &Load, view: View, (first, end): (usize, usize)) -> Option<Self> {
+    pub(crate) fn of_columns(
+        grid: &Grid,
+        load: &Load,
+        view: View,
+        greys: Greys,
+        (first, end): (usize, usize),
+    ) -> Option<Self> {
         let (_, rows) = grid.size();
         if first >= end || rows == 0 {
             return None;
         }
-        let greys = Greys::of(grid, load);
         let mass = Field::from_fn(end - first, rows, |column, row| {
             let areal = grid.areal(first + column, row, 0);
             areal.map_or(f32::NAN, |areal| (greys.visible(areal) - load.walls) as f32)

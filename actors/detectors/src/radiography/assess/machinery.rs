@@ -44,7 +44,7 @@ impl Machinery {
         let columns = load
             .machinery
             .filter(|_| cargo.view == View::Side && cargo.greys == Greys::Fine)?;
-        let unit = Scene::of_columns(grid, load, cargo.view, columns)?;
+        let unit = Scene::of_columns(grid, load, cargo.view, cargo.greys, columns)?;
         let (size, (_, frame)) = (unit.cells(BLOCK_MM), unit.cells((0.0, FRAME_MM)));
         let thickest = |top: usize, bottom: usize| {
             let corners = Window {

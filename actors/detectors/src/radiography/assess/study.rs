@@ -6,6 +6,7 @@ use super::empty::Contents;
 use super::machinery::Machinery;
 use crate::radiography::View;
 use crate::radiography::anomaly::field::Field;
+use crate::radiography::anomaly::greys::Greys;
 use crate::radiography::anomaly::scene::Scene;
 use crate::radiography::anomaly::{self, Outliers};
 use crate::radiography::goods::{Declared, Order};
@@ -36,10 +37,11 @@ impl<'a> Study<'a> {
         grid: &'a Grid,
         load: &'a Load,
         view: View,
+        greys: Greys,
         manifest: &'a Manifest,
         declared: &Declared,
     ) -> Option<Self> {
-        let scene = Scene::of(grid, load, view, manifest)?;
+        let scene = Scene::of(grid, load, view, greys, manifest)?;
         let residual = anomaly::residual(&scene);
         let declared_kg = declared_kg(manifest).filter(|_| load.mass_comparable);
         Some(Self {
