@@ -33,7 +33,8 @@ pub fn learn(samples: &[Labelled], options: &LearnOptions, progress: &dyn Fn(u64
     check(samples, options)?;
     let [fitting, setting, claiming] = divide(samples, options.seed)?;
     progress(0, STEPS);
-    let mut policy = options.base.clone();
+    // The samples have no evidence of custom sensor kinds: those are set aside, and the claims do not cover them.
+    let mut policy = options.base.clone().with_custom_of(&Policy::first());
     policy.name.clone_from(&options.name);
     policy.algorithm = ALGORITHM;
     policy.coefficients = coefficients::fit(&fitting);
@@ -63,8 +64,9 @@ pub fn learn(samples: &[Labelled], options: &LearnOptions, progress: &dyn Fn(u64
     };
     let guarantees = guarantee(&mut policy, &scored, choosing, review, options);
     policy.watch = Some(watch::watch(&policy, claiming, options));
-    policy.check()?;
     let (claims, _) = claim(&policy, claiming, options.alpha);
+    let policy = policy.with_custom_of(&options.base);
+    policy.check()?;
     let counts = [fitting.len(), setting.len(), claiming.len()].map(|count| count as u64);
     progress(5, STEPS);
     Ok(Learned {

@@ -57,7 +57,12 @@ impl LearnReport {
         guarantees: &[Guarantee],
     ) -> Self {
         let margin = |margin: i32| (margin < i32::MAX).then_some(margin);
-        let mut required: Vec<&'static str> = policy.required.iter().map(|one| one.modality.as_str()).collect();
+        let mut required: Vec<&'static str> = policy
+            .required
+            .iter()
+            .filter(|one| one.modality.custom().is_none())
+            .map(|one| one.modality.as_str())
+            .collect();
         required.sort_unstable();
         required.dedup();
         Self {
@@ -67,6 +72,7 @@ impl LearnReport {
             permille: policy
                 .coefficients
                 .iter()
+                .filter(|one| one.modality.custom().is_none())
                 .map(|one| (one.modality.as_str(), one.permille))
                 .collect(),
             required,

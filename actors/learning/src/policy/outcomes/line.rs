@@ -206,6 +206,7 @@ fn evidence(path: &str, piece: Piece, at: Timestamp) -> Result<Evidence, Refused
         // The file does not bring the readings along.
         digest: Digest([0; 32]),
         interpreter: "outcomes/1".to_owned(),
+        score: None,
         captured_at: at,
         findings,
         steps: vec![Step {
