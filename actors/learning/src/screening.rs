@@ -1,5 +1,6 @@
 //! One container screened without a cluster, by the interpreters and the fusion rule that a lane runs.
 
+use portcullis_detectors::algorithm::{self, Scorer};
 use portcullis_detectors::radiography::ImageWeighing;
 use portcullis_detectors::{Declared, Interpreter, LearnedModels, Trajectory, manifest};
 use portcullis_domain::equipment::EquipmentId;
@@ -44,42 +45,83 @@ pub fn unnamed() -> EquipmentId {
 /// Screens a container at the time `now`, which selects exchange rates. A source that was given and could not see counts as the
 /// policy says; one that was not given is listed, and does not hold the container.
 pub fn screen(policy: &Policy, models: &LearnedModels, given: &Given, now: Timestamp) -> Screening {
-    let equipment = given.equipment.clone().unwrap_or_else(unnamed);
-    let declared = Declared {
-        manifest: &given.manifest,
-        equipment: &equipment,
-    };
-    let papers = given
-        .declared
-        .then(|| manifest_evidence(declared, models, now))
-        .flatten();
-    let sensors = given.sensors.iter().filter_map(|(modality, readings)| {
-        let mut sample = 0;
-        let numbered = readings.iter().map(|content| {
-            sample += u32::from(!content.precedes_pass());
-            (SampleNo(sample), content)
-        });
-        sensor_evidence(*modality, numbered, declared, &models.images, now)
-    });
-    let evidence: Vec<Evidence> = papers.into_iter().chain(sensors).collect();
+    screen_with(policy, models, None, given, now)
+}
 
-    let is_given = |modality: Modality| match modality {
+/// The same with a server for the policy's external algorithms. Without one, they count as unable to see.
+pub fn screen_with(
+    policy: &Policy,
+    models: &LearnedModels,
+    scorer: Option<&dyn Scorer>,
+    given: &Given,
+    now: Timestamp,
+) -> Screening {
+    let evidence = evidence(policy, models, scorer, given, now);
+    let is_given = |modality: Modality| match policy.sensor_for(modality) {
         Modality::Manifest => given.declared,
-        _ => given.sensors.iter().any(|(sensor, _)| *sensor == modality),
+        wanted => given.sensors.iter().any(|(sensor, _)| *sensor == wanted),
     };
     let counts = |modality: Modality| {
         let rescan = policy.look_again.is_some_and(|again| again.with == modality);
         (policy.permille(modality) > 0 && !rescan) || policy.required.iter().any(|one| one.modality == modality)
     };
-    let not_checked = Modality::ALL
-        .into_iter()
+    let not_checked = policy
+        .modalities()
         .filter(|one| counts(*one) && !is_given(*one))
         .collect();
+    let (policy, verdict) = judge(policy, &given.manifest, &Vec::from_iter(&evidence), &is_given, now);
+    Screening {
+        evidence,
+        verdict,
+        policy,
+        not_checked,
+    }
+}
+
+/// One piece for each source that was given, and for each algorithm that reads it.
+pub(crate) fn evidence(
+    policy: &Policy,
+    models: &LearnedModels,
+    scorer: Option<&dyn Scorer>,
+    given: &Given,
+    now: Timestamp,
+) -> Vec<Evidence> {
+    let equipment = given.equipment.clone().unwrap_or_else(unnamed);
+    let declared = Declared {
+        manifest: &given.manifest,
+        equipment: &equipment,
+    };
+    let papers = given.declared.then(|| manifest_evidence(declared, models, now));
+    let mut evidence = Vec::from_iter(papers.flatten());
+    for (modality, readings) in &given.sensors {
+        let mut sample = 0;
+        let numbered = readings.iter().map(|content| {
+            sample += u32::from(!content.precedes_pass());
+            (SampleNo(sample), content)
+        });
+        let Some(sensor) = sensor_evidence(*modality, numbered, declared, &models.images, now) else {
+            continue;
+        };
+        let scored = algorithm::screen(policy, scorer, &sensor, readings, &given.manifest);
+        evidence.push(sensor);
+        algorithm::merge(&mut evidence, scored);
+    }
+    evidence
+}
+
+/// The verdict, and the policy that gave it: one that requires only the sources that were given.
+pub(crate) fn judge(
+    policy: &Policy,
+    manifest: &Manifest,
+    evidence: &[&Evidence],
+    is_given: &dyn Fn(Modality) -> bool,
+    now: Timestamp,
+) -> (Policy, Verdict) {
     let mut policy = policy.clone();
     policy.required.retain(|one| is_given(one.modality));
     let case = Case {
-        manifest: &given.manifest,
-        evidence: &Vec::from_iter(&evidence),
+        manifest,
+        evidence,
         passes: 0,
         now,
         adrift: &[],
@@ -90,12 +132,7 @@ pub fn screen(policy: &Policy, models: &LearnedModels, given: &Given, now: Times
         stopped: false,
         ..FusionRule::AllEvidence.judge(&policy, &case)
     };
-    Screening {
-        evidence,
-        verdict,
-        policy,
-        not_checked,
-    }
+    (policy, verdict)
 }
 
 /// What a declaration says.
@@ -153,6 +190,7 @@ fn evidence_of(known: &Trajectory, modality: Modality, version: &str, at: Timest
         // The readings are not stored.
         digest: Digest([0; 32]),
         interpreter: version.to_owned(),
+        score: None,
         captured_at: at,
         findings: known.findings().to_vec(),
         steps: known.steps().to_vec(),

@@ -71,6 +71,30 @@ pub struct Label {
     pub manifest: Manifest,
     /// What the scanner would say about an image.
     pub geometry: Geometry,
+    /// Rows with the same value are of one container.
+    pub container: Option<String>,
+    /// Rows with the same value are of one shipment.
+    pub shipment: Option<String>,
+}
+
+impl Label {
+    /// A file of which only the kind is known. It is presumed honest.
+    pub fn of_file(file: String, kind: Kind) -> Self {
+        Self {
+            file,
+            kind,
+            set: String::new(),
+            background: None,
+            seconds: None,
+            class: HONEST.to_owned(),
+            nuclides: Vec::new(),
+            in_library: true,
+            manifest: Manifest::default(),
+            geometry: Geometry::default(),
+            container: None,
+            shipment: None,
+        }
+    }
 }
 
 /// Reads labels from CSV or a workbook.
@@ -133,6 +157,8 @@ impl<'t> Cells<'t> {
                 container_rows,
                 ..Geometry::default()
             },
+            container: self.name("container"),
+            shipment: self.name("shipment"),
             manifest,
         })
     }
@@ -162,6 +188,11 @@ impl<'t> Cells<'t> {
             empty,
             ..Manifest::default()
         })
+    }
+
+    /// An identifier, whatever its case and spacing.
+    fn name(self, column: &str) -> Option<String> {
+        Some(self.text(column)?.replace(char::is_whitespace, "").to_uppercase())
     }
 
     /// None if the column is missing or the cell is empty.

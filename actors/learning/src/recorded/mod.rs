@@ -1,5 +1,6 @@
 //! A policy measured on recorded files whose content is known. Each file is judged alone, as by [`crate::screening`].
 
+pub mod folder;
 pub mod labels;
 mod rates;
 
@@ -7,6 +8,7 @@ use std::error::Error;
 use std::path::Path;
 
 use portcullis_detectors::LearnedModels;
+use portcullis_detectors::algorithm::Scorer;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Timestamp;
@@ -16,7 +18,7 @@ use serde::Serialize;
 
 use crate::recording::{Background, Recording};
 use crate::scan_file::Scan;
-use crate::screening::{Given, screen};
+use crate::screening::{Given, Screening, screen_with};
 use crate::{input_file, parallel};
 use labels::{Kind, Label};
 pub use rates::{Group, Rate};
@@ -72,7 +74,29 @@ pub fn evaluate(
     models: &LearnedModels,
     progress: &dyn Fn(u64, u64),
 ) -> Report {
-    let score = |label: &Label| readings(folder, label).map(|sensor| score(label, sensor, policy, models));
+    evaluate_with(folder, labels, policy, models, None, progress)
+}
+
+/// The same with a server for the policy's external algorithms.
+pub fn evaluate_with(
+    folder: &Path,
+    labels: &[Label],
+    policy: &Policy,
+    models: &LearnedModels,
+    scorer: Option<&dyn Scorer>,
+    progress: &dyn Fn(u64, u64),
+) -> Report {
+    let score = |label: &Label| {
+        let given = Given {
+            manifest: label.manifest.clone(),
+            sensors: vec![readings(folder, label)?],
+            ..Given::default()
+        };
+        Ok(score(
+            label,
+            &screen_with(policy, models, scorer, &given, Timestamp::ZERO),
+        ))
+    };
     let (mut scored, mut unreadable) = (Vec::new(), Vec::new());
     for (label, result) in labels.iter().zip(parallel::map(labels, &score, progress)) {
         match result {
@@ -89,7 +113,7 @@ pub fn evaluate(
     }
 }
 
-fn readings(folder: &Path, label: &Label) -> Result<(Modality, Vec<ReadingContent>), Unreadable> {
+pub(crate) fn readings(folder: &Path, label: &Label) -> Result<(Modality, Vec<ReadingContent>), Unreadable> {
     if label.kind == Kind::Image {
         let strips = parse(folder, &label.file, |bytes| Scan::read(bytes)?.strips(&label.geometry))?;
         return Ok((
@@ -122,13 +146,7 @@ fn parse<T, E: Error>(folder: &Path, file: &str, parse: impl FnOnce(&[u8]) -> Re
     parse(&bytes).map_err(|error| unreadable(&error))
 }
 
-fn score(label: &Label, sensor: (Modality, Vec<ReadingContent>), policy: &Policy, models: &LearnedModels) -> Scored {
-    let given = Given {
-        manifest: label.manifest.clone(),
-        sensors: vec![sensor],
-        ..Given::default()
-    };
-    let screening = screen(policy, models, &given, Timestamp::ZERO);
+fn score(label: &Label, screening: &Screening) -> Scored {
     let noted = screening.evidence.iter().flat_map(|evidence| &evidence.findings);
     let findings: Vec<&Finding> = noted.map(|noted| &noted.finding).collect();
     let identified = findings

@@ -1,0 +1,327 @@
+//! A folder of scans, portal records and declarations, sorted into containers. `labels.csv` is optional.
+
+mod listing;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use portcullis_detectors::declaration;
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::manifest::Manifest;
+use thiserror::Error;
+
+use super::labels::{self, HONEST, Kind, Label, LabelsError};
+use super::{Unreadable, parse};
+pub use listing::FILES_MAX;
+use listing::{Content, Listing};
+
+/// Why a folder cannot be used at all.
+#[derive(Debug, Error)]
+pub enum FolderError {
+    /// It cannot be listed, or its labels cannot be opened.
+    #[error("cannot read {}: {why}", path.display())]
+    Io {
+        /// The directory or file.
+        path: PathBuf,
+        /// What the system said.
+        why: std::io::Error,
+    },
+    /// It is past the limit.
+    #[error("the directory has more than {FILES_MAX} files; choose a part of it")]
+    TooMany,
+    /// Its labels are wrong.
+    #[error("{file}: {why}")]
+    Labels {
+        /// Name of the file.
+        file: String,
+        /// What is wrong.
+        why: LabelsError,
+    },
+    /// It is unclear which labels count.
+    #[error("the directory has both {0} and {1}; remove one of them")]
+    TwoLabels(String, String),
+}
+
+/// The files of one container visit.
+#[derive(Debug, Clone)]
+pub struct Visit {
+    /// Its X-ray image.
+    pub scan: Option<Label>,
+    /// Its pass through the radiation portal.
+    pub pass: Option<Label>,
+    /// What is declared, by its declaration and its labels.
+    pub manifest: Manifest,
+    /// Its number, if a declaration was found for it.
+    pub declared: Option<EquipmentId>,
+    /// Visits that share any of these are of one shipment.
+    pub shipment_keys: Vec<String>,
+}
+
+/// What a folder holds.
+#[derive(Debug, Clone, Default)]
+pub struct Folder {
+    /// In the order of their names.
+    pub visits: Vec<Visit>,
+    /// Files that should be of use and are not. Scans and passes are not opened yet.
+    pub unreadable: Vec<Unreadable>,
+    /// Scans and passes that the labels do not name, and declarations without a scan or pass.
+    pub unused: Vec<String>,
+}
+
+/// One container of one declaration.
+struct Declared {
+    file: String,
+    equipment: EquipmentId,
+    manifest: Manifest,
+}
+
+impl Visit {
+    /// Its labels, the scan's first.
+    pub fn labels(&self) -> impl Iterator<Item = &Label> {
+        self.scan.iter().chain(&self.pass)
+    }
+
+    /// What is really inside: [`HONEST`], unless a label says otherwise.
+    pub fn class(&self) -> &str {
+        let mut classes = self.labels().map(|label| label.class.as_str());
+        classes.find(|class| *class != HONEST).unwrap_or(HONEST)
+    }
+}
+
+impl Folder {
+    /// Lists a directory and those below it. Files belong to one container if the labels say so, if their names contain the same
+    /// container number, or if their paths differ only in the extension.
+    ///
+    /// # Errors
+    /// When the directory or its labels cannot be read.
+    pub fn read(directory: &Path) -> Result<Self, FolderError> {
+        let listing = Listing::of(directory)?;
+        let mut folder = Self {
+            unreadable: listing.unreadable.clone(),
+            ..Self::default()
+        };
+        let labels = match listing.labels()? {
+            Some(file) => folder.labelled(directory, file, &listing)?,
+            None => unlabelled(&listing),
+        };
+        let declared = folder.declarations(directory, &listing);
+        folder.sort_into_visits(labels, &declared);
+        Ok(folder)
+    }
+
+    fn labelled(&mut self, directory: &Path, file: &str, listing: &Listing) -> Result<Vec<Label>, FolderError> {
+        let path = directory.join(file);
+        let bytes = crate::input_file::read(&path).map_err(|why| FolderError::Io { path, why })?;
+        let labels = labels::read(&bytes).map_err(|why| FolderError::Labels {
+            file: file.to_owned(),
+            why,
+        })?;
+        let named = labels
+            .iter()
+            .flat_map(|label| label.background.iter().chain([&label.file]));
+        let named: BTreeSet<&str> = named.map(|file| file.trim_start_matches("./")).collect();
+        let readings = listing.with(Content::Scan).chain(listing.with(Content::Record));
+        self.unused
+            .extend(readings.filter(|file| !named.contains(file)).map(str::to_owned));
+        Ok(labels)
+    }
+
+    /// By each key under which a visit may look for them.
+    fn declarations(&mut self, directory: &Path, listing: &Listing) -> BTreeMap<String, Vec<Declared>> {
+        let mut declared: BTreeMap<String, Vec<Declared>> = BTreeMap::new();
+        for file in listing.with(Content::Declaration) {
+            let mut containers = match parse(directory, file, declaration::read_amendment) {
+                Ok(declaration) => declaration.containers(|| [0; 16]),
+                Err(unreadable) => {
+                    self.unreadable.push(unreadable);
+                    continue;
+                }
+            };
+            if containers.is_empty() {
+                self.unreadable.push(Unreadable {
+                    file: file.to_owned(),
+                    error: "the declaration names no valid container".to_owned(),
+                });
+            }
+            let alone = containers.len() == 1;
+            for one in containers.drain(..) {
+                let by_path = (alone && container_number(file).is_none()).then(|| stem(file).to_owned());
+                for key in by_path.into_iter().chain([one.equipment.to_string()]) {
+                    declared.entry(key).or_default().push(Declared {
+                        file: file.to_owned(),
+                        equipment: one.equipment.clone(),
+                        manifest: one.manifest.clone(),
+                    });
+                }
+            }
+        }
+        declared
+    }
+
+    /// A container may have come several times: its nth scan goes with its nth pass and its nth declaration.
+    fn sort_into_visits(&mut self, mut labels: Vec<Label>, declared: &BTreeMap<String, Vec<Declared>>) {
+        labels.sort_by(|a, b| a.file.cmp(&b.file));
+        let mut containers: BTreeMap<String, [Vec<Label>; 2]> = BTreeMap::new();
+        for label in labels {
+            let key = label.container.clone().or_else(|| container_number(&label.file));
+            let key = key.unwrap_or_else(|| stem(&label.file).to_owned());
+            containers.entry(key).or_default()[usize::from(label.kind != Kind::Image)].push(label);
+        }
+        let mut unused: BTreeSet<&String> = declared.values().flatten().map(|one| &one.file).collect();
+        for (key, [scans, passes]) in containers {
+            let visits = scans.len().max(passes.len());
+            let (mut scans, mut passes) = (scans.into_iter(), passes.into_iter());
+            for nth in 0..visits {
+                let papers = declared.get(&key).and_then(|all| all.get(nth).or(all.last()));
+                papers.inspect(|papers| _ = unused.remove(&papers.file));
+                self.visits.push(visit(&key, scans.next(), passes.next(), papers));
+            }
+        }
+        self.unused.extend(unused.into_iter().cloned());
+    }
+}
+
+/// Every scan and pass as honest. A record with `background` in its name serves the passes beside it.
+fn unlabelled(listing: &Listing) -> Vec<Label> {
+    fn split(file: &str) -> (&str, &str) {
+        file.rsplit_once('/').unwrap_or(("", file))
+    }
+    let is_background = |file: &&str| split(file).1.to_lowercase().contains("background");
+    let (backgrounds, passes): (Vec<&str>, Vec<&str>) = listing.with(Content::Record).partition(is_background);
+    let backgrounds: BTreeMap<&str, &str> = backgrounds.into_iter().map(|file| (split(file).0, file)).collect();
+    let pass = |file: &str| Label {
+        background: backgrounds.get(split(file).0).map(|file| (*file).to_owned()),
+        ..Label::of_file(file.to_owned(), Kind::Counts)
+    };
+    let scans = listing.with(Content::Scan);
+    let scans = scans.map(|file| Label::of_file(file.to_owned(), Kind::Image));
+    scans.chain(passes.into_iter().map(pass)).collect()
+}
+
+fn visit(key: &str, scan: Option<Label>, pass: Option<Label>, papers: Option<&Declared>) -> Visit {
+    let mut manifest = papers.map(|papers| papers.manifest.clone()).unwrap_or_default();
+    let mut shipment_keys = vec![format!("container {key}")];
+    shipment_keys.extend(papers.map(|papers| format!("declaration {}", papers.file)));
+    for label in pass.iter().chain(&scan) {
+        overlay(&mut manifest, &label.manifest);
+        shipment_keys.extend(label.shipment.iter().map(|name| format!("shipment {name}")));
+    }
+    let scan = scan.map(|mut label| {
+        label.geometry.size_type = Some(manifest.size_type.to_string()).filter(|code| !code.is_empty());
+        label
+    });
+    Visit {
+        scan,
+        pass,
+        manifest,
+        declared: papers.map(|papers| papers.equipment.clone()),
+        shipment_keys,
+    }
+}
+
+/// What a label states replaces what was declared.
+fn overlay(manifest: &mut Manifest, label: &Manifest) {
+    if !label.size_type.is_empty() {
+        manifest.size_type = label.size_type.clone();
+    }
+    manifest.gross_mass_g = label.gross_mass_g.or(manifest.gross_mass_g);
+    manifest.empty |= label.empty;
+    let declared = |code: &str| manifest.goods.iter().any(|item| item.commodity_code.starts_with(code));
+    if label.empty || label.goods.iter().any(|item| !declared(&item.commodity_code)) {
+        manifest.goods = label.goods.clone();
+    }
+}
+
+/// The path without its extension, and without `.gz`.
+fn stem(file: &str) -> &str {
+    let file = file.trim_start_matches("./");
+    let file = file.strip_suffix(".gz").unwrap_or(file);
+    file.rsplit_once('.')
+        .filter(|(_, extension)| !extension.contains('/'))
+        .map_or(file, |(stem, _)| stem)
+}
+
+/// The last ISO 6346 number in a path: three letters, U, and seven digits.
+fn container_number(file: &str) -> Option<String> {
+    let mut words = file.rsplit(|c: char| !c.is_ascii_alphanumeric());
+    let is_number = |word: &&str| {
+        word.len() == 11
+            && word[..3].bytes().all(|byte| byte.is_ascii_alphabetic())
+            && word[3..4].eq_ignore_ascii_case("U")
+            && word[4..].bytes().all(|byte| byte.is_ascii_digit())
+    };
+    words.find(is_number).map(str::to_ascii_uppercase)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn folder(files: &[(&str, &[u8])]) -> Folder {
+        let directory = tempfile::tempdir().unwrap();
+        for (name, bytes) in files {
+            let path = directory.path().join(name);
+            std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+            std::fs::write(path, bytes).unwrap();
+        }
+        Folder::read(directory.path()).unwrap()
+    }
+
+    fn files(folder: &Folder) -> Vec<Vec<&str>> {
+        let of = |visit| Visit::labels(visit).map(|label| label.file.as_str()).collect();
+        folder.visits.iter().map(of).collect()
+    }
+
+    const DECLARATION: &[u8] = include_bytes!("../../../../docs/samples/declaration.xml");
+
+    #[test]
+    fn files_of_one_container_are_joined_by_its_number_or_by_their_path() {
+        let read = folder(&[
+            ("xray/0301_msku1234565.JPG", b""),
+            ("portal/MSKU1234565.n42", b""),
+            ("portal/Background.n42", b""),
+            ("papers/7.xml", DECLARATION),
+            ("a.pgm.gz", b""),
+            ("a.n42", b""),
+            ("notes.txt", b"some words"),
+            (".hidden.png", b""),
+        ]);
+        let expected = [
+            ["xray/0301_msku1234565.JPG", "portal/MSKU1234565.n42"],
+            ["a.pgm.gz", "a.n42"],
+        ];
+        assert_eq!(files(&read), expected);
+        let declared = &read.visits[0];
+        assert_eq!(declared.manifest.declared_mass_g(), Some(12_000_000));
+        let (scan, pass) = (declared.scan.as_ref().unwrap(), declared.pass.as_ref().unwrap());
+        assert_eq!(scan.geometry.size_type.as_deref(), Some("45G1"));
+        assert_eq!(pass.background.as_deref(), Some("portal/Background.n42"));
+        assert!(read.visits[1].declared.is_none() && read.unreadable.is_empty() && read.unused.is_empty());
+    }
+
+    #[test]
+    fn labels_choose_the_files_and_override_the_declaration() {
+        let labels = b"file,kind,class,container,shipment,mass_kg\n1.png,image,Cocaine,msku 1234565,bl 7,900\n";
+        let read = folder(&[
+            ("Labels.CSV", labels),
+            ("1.png", b""),
+            ("2.png", b""),
+            ("d.xml", DECLARATION),
+        ]);
+        assert_eq!(
+            (files(&read), &read.unused[..]),
+            (vec![vec!["1.png"]], &["2.png".to_owned()][..])
+        );
+        let visit = &read.visits[0];
+        assert_eq!((visit.class(), visit.manifest.gross_mass_g), ("cocaine", Some(900_000)));
+        assert_eq!(visit.manifest.goods[0].description, "Green coffee in sacks");
+        assert!(visit.shipment_keys.contains(&"shipment BL7".to_owned()));
+    }
+
+    #[test]
+    fn images_in_other_formats_and_broken_declarations_are_listed() {
+        let read = folder(&[("a.gif", b"GIF89a\0\0\0\0"), ("b.xml", b"<Declaration><")]);
+        let listed: Vec<&str> = read.unreadable.iter().map(|one| one.file.as_str()).collect();
+        assert_eq!(listed, ["a.gif", "b.xml"]);
+    }
+}
