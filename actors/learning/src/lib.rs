@@ -1,10 +1,12 @@
 //! Models and policies learned from labelled data, and how good they are.
 //!
 //! - [`binormal`]: what sensors with bell-shaped scores can reach, in closed form
+//! - [`commission`]: a policy and an image model for one site, from its own recordings
 //! - [`evaluate`]: how good a fusion policy is in a world whose truth is known
 //! - [`images`]: models that weigh X-ray images, from images whose content is known
 //! - [`lanes`]: simulated lanes with every detector, from raw readings, to learn and to measure on
 //! - [`policy`]: fusion policies from labelled outcomes
+//! - [`projection`]: synthetic threats in real scans
 //! - [`radiation`]: what a few seconds of a spectrum tell about what is inside
 //! - [`recorded`]: how good a policy is on recorded files whose content is known
 //! - [`recording`], [`scan_file`], [`input_file`]: N42 records and images as the readings of a device
@@ -13,10 +15,12 @@
 //! - [`scan_file`]: X-ray images in TIFF, PNG, JPEG and PGM files, as strips for the interpreter
 //! - [`schedule`]: how long containers wait for lanes, by our planner and by simpler ways
 //! - [`selection`]: what a scan budget finds in past declarations
+//! - [`site_images`]: an image model from one site's own scans
 //! - [`world`]: ports with known statistics, to learn and to measure in
 
 pub mod binormal;
 mod boosting;
+pub mod commission;
 mod estimate;
 pub mod evaluate;
 mod hiding;
@@ -26,6 +30,7 @@ pub mod lanes;
 mod noise;
 mod parallel;
 pub mod policy;
+pub mod projection;
 pub mod radiation;
 pub mod recorded;
 pub mod recording;
@@ -34,6 +39,7 @@ pub mod scan_file;
 pub mod schedule;
 pub mod screening;
 pub mod selection;
+pub mod site_images;
 mod table;
 pub mod world;
 

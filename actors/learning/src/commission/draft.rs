@@ -1,0 +1,102 @@
+//! The policy that commissioning starts from: the base, fitted to the sources in the data.
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::policy::{Coefficient, Policy, Requirement, Scope, Tier};
+
+use super::source::Container;
+use super::{Base, Options, external};
+
+/// The draft, and what was changed in words. Thresholds and the image model are still those of the base.
+pub(super) fn draft(containers: &[Container], options: &Options) -> (Policy, Vec<String>) {
+    let (Base::BuiltIn(base) | Base::Own(base)) = &options.base;
+    let (mut policy, mut changes) = (base.clone(), Vec::new());
+    policy.name.clone_from(&options.name);
+    if matches!(options.base, Base::BuiltIn(_)) {
+        fit_to(&sources(containers), &mut policy, &mut changes);
+    }
+    if let Some(model) = &options.algorithm {
+        external::add(&mut policy, model);
+    }
+    if options.release_unseen {
+        let unseen: Vec<Modality> = policy
+            .modalities()
+            .filter(|one| policy.sensor_for(*one) == Modality::Radiography)
+            .collect();
+        policy.required.retain(|one| !unseen.contains(&one.modality));
+        changes
+            .push("An X-ray image is not required: a load that the beam did not penetrate can be released.".to_owned());
+    }
+    (policy, changes)
+}
+
+/// The sources that any container has.
+pub(super) fn sources(containers: &[Container]) -> BTreeSet<Modality> {
+    let of = |one: &Container| {
+        let own = [
+            one.scan.as_ref().map(|_| Modality::Radiography),
+            one.pass.as_ref().map(|_| Modality::Radiation),
+            one.declared.as_ref().map(|_| Modality::Manifest),
+        ];
+        let recorded = one.recorded.iter().map(|evidence| evidence.modality);
+        Vec::from_iter(own.into_iter().flatten().chain(recorded))
+    };
+    containers.iter().flat_map(of).collect()
+}
+
+/// The built-in policy is for simulated lanes with every sensor. The radiation portal stays required in any case.
+fn fit_to(sources: &BTreeSet<Modality>, policy: &mut Policy, changes: &mut Vec<String>) {
+    let stays = |one: &Requirement| one.modality == Modality::Radiation || sources.contains(&one.modality);
+    let dropped = policy.required.iter().filter(|one| !stays(one));
+    let dropped: Vec<&str> = dropped.map(|one| one.modality.as_str()).collect();
+    if !dropped.is_empty() {
+        changes.push(format!(
+            "Not required, because the data has none: {}.",
+            dropped.join(", ")
+        ));
+    }
+    policy.required.retain(stays);
+    (policy.look_again, policy.watch) = (None, None);
+    changes.push("No rescans and no drift charts: those of the built-in policy are for simulated lanes.".to_owned());
+    if !sources.contains(&Modality::Manifest) {
+        policy.manifest_models.clear();
+        policy.coefficients.retain(|one| one.modality != Modality::Manifest);
+        changes.push("Declarations add nothing to the scores, because the data has none to calibrate on.".to_owned());
+    }
+}
+
+/// Makes room for a newly trained image model.
+pub(super) fn for_new_model(policy: &mut Policy, options: &Options, changes: &mut Vec<String>) {
+    let modality = Modality::Radiography;
+    set_coefficient(policy, modality, 1_000);
+    if !options.release_unseen && require(policy, modality) {
+        changes.push("An X-ray image is now required of every container.".to_owned());
+    }
+    if let Some(watch) = &mut policy.watch {
+        watch.weights.retain(|one| one.modality != modality);
+        watch.shares.clear();
+        changes.push(
+            "The drift charts of the X-ray scanner and of the shares are removed: their baselines no longer hold."
+                .to_owned(),
+        );
+    }
+    policy.watch.take_if(|watch| watch.weights.is_empty());
+}
+
+pub(super) fn set_coefficient(policy: &mut Policy, modality: Modality, permille: i32) {
+    policy.coefficients.retain(|one| one.modality != modality);
+    policy.coefficients.push(Coefficient { modality, permille });
+}
+
+/// True if it was not required before.
+pub(super) fn require(policy: &mut Policy, modality: Modality) -> bool {
+    let new = policy.required.iter().all(|one| one.modality != modality);
+    policy.required.extend(new.then_some(Requirement {
+        modality,
+        scope: Scope::Every,
+        degraded_is_enough: true,
+        otherwise: Tier::Review,
+    }));
+    new
+}

@@ -1,0 +1,189 @@
+//! Source injection: the counts of a point source added to a quiet portal pass.
+//!
+//! A spectrometer gets the interpreter's own template of the nuclide, so its results are optimistic. A plastic panel gets flat
+//! Compton continua. Counts have Poisson noise; dead time and pile-up are not added.
+
+use portcullis_detectors::radiation::spectral::response::Detector;
+use portcullis_detectors::radiation::spectral::templates::{Shielding, Template};
+use portcullis_detectors::radiation::spectral::templates_of;
+use portcullis_domain::reading::{DetectorCounts, DetectorMaterial, RadiationKind, ReadingContent, Spectrum};
+
+use crate::noise::Noise;
+
+/// The sources that are injected, as the nuclide library names them.
+pub(super) const NUCLIDES: [&str; 4] = ["U235", "Pu239", "Cs137", "Co60"];
+/// Peak count rates of a source, as multiples of the mean rate of the pass.
+pub(super) const STRENGTHS: [f64; 5] = [0.1, 0.25, 0.5, 1.0, 2.0];
+
+/// Half the time for which a passing source gives more than half its peak rate, seconds.
+const HALF_WIDTH_S: f64 = 1.1;
+/// A spectrum with no more channels is a set of energy windows.
+const WINDOW_CHANNELS_MAX: usize = 16;
+const ELECTRON_KEV: f64 = 511.0;
+
+/// The pass with a source of this nuclide and strength, somewhere in its middle third.
+pub(super) fn inject(pass: &[ReadingContent], nuclide: &str, strength: f64, noise: &mut Noise) -> Vec<ReadingContent> {
+    let mut injected = pass.to_vec();
+    let mut samples: Vec<_> = injected
+        .iter_mut()
+        .filter_map(|content| match content {
+            ReadingContent::Radiation(sample) => Some(sample),
+            _ => None,
+        })
+        .collect();
+    let seconds = |us: u64| us as f64 / 1e6;
+    let length_s: f64 = samples.iter().map(|sample| seconds(sample.real_time_us)).sum();
+    let (mut counts, mut gamma_s) = (0.0, 0.0);
+    for sample in &samples {
+        for detector in sample.detectors.iter().filter(|one| one.kind == RadiationKind::Gamma) {
+            counts += detector.counts as f64;
+            gamma_s += seconds(sample.real_time_us);
+        }
+    }
+    let peak_cps = strength * counts / f64::max(gamma_s, 1e-6);
+    let nearest_s = length_s * (1.0 + noise.unit()) / 3.0;
+    // The rate falls with the square of the distance: a Lorentzian in time, whose integral is an arc tangent.
+    let until = |at_s: f64| peak_cps * HALF_WIDTH_S * libm::atan((at_s - nearest_s) / HALF_WIDTH_S);
+    let mut start_s = 0.0;
+    for sample in &mut samples {
+        let end_s = start_s + seconds(sample.real_time_us);
+        for detector in sample
+            .detectors
+            .iter_mut()
+            .filter(|one| one.kind == RadiationKind::Gamma)
+        {
+            add(detector, nuclide, until(end_s) - until(start_s), noise);
+        }
+        start_s = end_s;
+    }
+    injected
+}
+
+fn add(detector: &mut DetectorCounts, nuclide: &str, expected: f64, noise: &mut Noise) {
+    let below = response(detector, nuclide);
+    let mut draw = |share: f64| noise.poisson(expected * share.max(0.0)) as u64;
+    let mut added = None;
+    if let Some(spectrum) = &mut detector.spectrum {
+        let edges: Vec<f64> = (0..=spectrum.counts.len())
+            .map(|at| below(edge_kev(spectrum, at)))
+            .collect();
+        let calibrated = edges.first() < edges.last();
+        let total = spectrum
+            .counts
+            .iter()
+            .map(|counts| f64::from(*counts))
+            .sum::<f64>()
+            .max(1.0);
+        for (counts, edges) in spectrum.counts.iter_mut().zip(edges.windows(2)) {
+            // Without energies, a source looks like more background.
+            let more = draw(if calibrated {
+                edges[1] - edges[0]
+            } else {
+                f64::from(*counts) / total
+            });
+            *counts = counts.saturating_add(u32::try_from(more).unwrap_or(u32::MAX));
+            *added.get_or_insert(0) += more;
+        }
+    }
+    let total = detector
+        .windows
+        .iter()
+        .map(|one| one.counts as f64)
+        .sum::<f64>()
+        .max(1.0);
+    let mut in_windows = None;
+    for window in &mut detector.windows {
+        let like_background = window.counts as f64 / total;
+        let more = draw(
+            window
+                .range_kev
+                .map_or(like_background, |(low, high)| below(high) - below(low)),
+        );
+        window.counts = window.counts.saturating_add(more);
+        *in_windows.get_or_insert(0) += more;
+    }
+    let added = added.or(in_windows).unwrap_or_else(|| draw(1.0));
+    detector.counts = detector.counts.saturating_add(added);
+}
+
+fn edge_kev(spectrum: &Spectrum, channel: usize) -> f64 {
+    let coefficients = spectrum.calibration_kev.iter().rev();
+    coefficients.fold(0.0, |sum, coefficient| sum * channel as f64 + coefficient)
+}
+
+/// The share of a source's counts that this detector records below an energy in keV.
+fn response(detector: &DetectorCounts, nuclide: &str) -> Box<dyn Fn(f64) -> f64> {
+    let spectrometer = detector
+        .spectrum
+        .as_ref()
+        .filter(|spectrum| spectrum.counts.len() > WINDOW_CHANNELS_MAX)
+        .filter(|_| detector.description.material != Some(DetectorMaterial::Pvt))
+        .map(|spectrum| {
+            let width =
+                (edge_kev(spectrum, spectrum.counts.len()) - edge_kev(spectrum, 0)) / spectrum.counts.len() as f64;
+            Detector::declared(&detector.description).unwrap_or(Detector::of_channel_width(width))
+        });
+    let templates = templates_of(&spectrometer.unwrap_or(Detector::NAI));
+    let wanted = |one: &&Template| one.nuclide.name == nuclide && one.shielding == Shielding::Plate;
+    let Some(template) = templates.templates.iter().find(wanted) else {
+        return Box::new(|_| 0.0);
+    };
+    if spectrometer.is_none() {
+        // Lines below 100 keV do not leave a container.
+        let lines = template.nuclide.lines.iter().filter(|(kev, _)| *kev >= 100.0);
+        let total: f64 = lines.clone().map(|(_, intensity)| intensity).sum();
+        let compton_edge = |kev: f64| kev * 2.0 * kev / (ELECTRON_KEV + 2.0 * kev);
+        return Box::new(move |below| {
+            let shares = lines
+                .clone()
+                .map(|(kev, intensity)| intensity * (below / compton_edge(*kev)).clamp(0.0, 1.0));
+            shares.sum::<f64>() / total
+        });
+    }
+    let edges = templates.grid.edges_kev();
+    let before: Vec<f64> = template
+        .shape
+        .iter()
+        .scan(0.0, |sum, share| Some(std::mem::replace(sum, *sum + share)))
+        .collect();
+    Box::new(move |kev| match edges.partition_point(|edge| *edge <= kev) {
+        0 => 0.0,
+        after if after == edges.len() => 1.0,
+        after => {
+            let within = (kev - edges[after - 1]) / (edges[after] - edges[after - 1]);
+            before[after - 1] + within * template.shape[after - 1]
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_detectors::LearnedModels;
+    use portcullis_domain::evidence::Modality;
+    use portcullis_domain::id::Timestamp;
+    use portcullis_domain::policy::Policy;
+
+    use super::*;
+    use crate::recording::Recording;
+    use crate::screening::{Given, screen};
+
+    #[test]
+    fn a_strong_source_is_identified_and_one_without_strength_changes_nothing() {
+        let quiet = Recording::read(include_bytes!("../../../../docs/samples/quiet.n42")).unwrap();
+        let quiet = quiet.into_readings();
+        let noise = &mut Noise::new(1, 1);
+        assert_eq!(inject(&quiet, "Cs137", 0.0, noise), quiet);
+        for nuclide in NUCLIDES {
+            let given = Given {
+                sensors: vec![(Modality::Radiation, inject(&quiet, nuclide, 2.0, noise))],
+                ..Given::default()
+            };
+            let screened = screen(&Policy::first(), &LearnedModels::none(), &given, Timestamp::ZERO);
+            let findings = &screened.evidence[0].findings;
+            assert!(
+                findings.iter().any(|noted| noted.finding.detail.contains(nuclide)),
+                "{nuclide}: {findings:?}"
+            );
+        }
+    }
+}

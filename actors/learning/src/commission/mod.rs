@@ -1,0 +1,356 @@
+//! Commissioning: a policy and an image model for one site, from its own recordings.
+//!
+//! The steps, each in its module: read everything once (`survey`), train on honest scans with projected threats (`training`),
+//! judge each scan by a model that has not seen its shipment (`trials`), set thresholds for the hold rate (`thresholds`), and
+//! measure the result (`figures`, `portal`). Readings are read again when needed, so memory grows only by evidence.
+
+mod advice;
+mod draft;
+mod examples;
+mod external;
+mod figures;
+mod injection;
+mod judging;
+mod picture;
+mod portal;
+mod rates;
+pub mod report;
+pub mod sample;
+mod shipments;
+mod source;
+mod survey;
+mod thresholds;
+mod training;
+mod trials;
+
+use std::sync::Arc;
+
+use portcullis_detectors::LearnedModels;
+use portcullis_detectors::algorithm::{Model, Scorer};
+use portcullis_detectors::radiography::ImageModel;
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::policy::{InvalidPolicy, Policy};
+use portcullis_domain::reading::ReadingContent;
+use thiserror::Error;
+
+use crate::recorded::{Rate, Unreadable};
+use external::Guarded;
+use figures::Figures;
+use judging::Trial;
+use report::{Cause, Data, MoreData, Report, Training};
+pub use source::{Container, FolderSource, Source};
+use survey::Member;
+use thresholds::Levels;
+use training::Trained;
+use trials::Tried;
+
+/// The fewest honest scans that train a model. It leaves room for some unusable ones among 30.
+pub const SCANS_MIN: usize = 20;
+/// The fewest shipments that they may be of.
+pub const SHIPMENTS_MIN: usize = 8;
+/// The most scans that train; others only test.
+pub const TRAINING_MAX: usize = 1_000;
+/// The fewest honest passes that are worth a report without an image model.
+pub const PASSES_MIN: usize = 20;
+/// A hold rate is far from the requested one if it differs by more than this factor, and beyond its interval.
+const FAR: f64 = 2.0;
+
+/// Is told the step, and how much of it is done, of how much.
+pub type Progress<'a> = &'a dyn Fn(&'static str, u64, u64);
+
+/// The policy that supplies whatever is not trained.
+#[derive(Debug, Clone)]
+pub enum Base {
+    /// The shipped one, which is cut down to the sources in the data.
+    BuiltIn(Policy),
+    /// The site's own, which keeps its requirements.
+    Own(Policy),
+}
+
+/// What is wanted.
+#[derive(Debug, Clone)]
+pub struct Options {
+    /// Name of the policy and of the model.
+    pub name: String,
+    /// The share of honest containers that may be held, above 0 and below 1.
+    pub hold_rate: f64,
+    /// The policy to start from.
+    pub base: Base,
+    /// An external algorithm for X-ray images, to calibrate and add.
+    pub algorithm: Option<Model>,
+    /// Do not hold a container only because the X-ray scanner could not see through it.
+    pub release_unseen: bool,
+    /// Fewer training examples and tests.
+    pub quick: bool,
+    /// Fixes splits, projections and injections.
+    pub seed: u64,
+    /// Selects exchange rates.
+    pub now: Timestamp,
+}
+
+/// The result.
+#[derive(Debug, Clone)]
+pub struct Commissioned {
+    /// The policy.
+    pub policy: Policy,
+    /// The image model that it names, if one was trained.
+    pub image_model: Option<Arc<ImageModel>>,
+    /// What was measured.
+    pub report: Report,
+}
+
+/// Why there is no policy.
+#[derive(Debug, Error)]
+pub enum CommissionError {
+    /// The data is too little for anything.
+    #[error(
+        "too little data: {} honest scans of {} shipments and {} honest portal passes, after {} duplicates and {} unreadable files; \
+         commissioning needs {SCANS_MIN} scans of {SHIPMENTS_MIN} shipments, or {PASSES_MIN} passes if no algorithm is calibrated",
+        .0.honest_scans, .0.shipments, .0.honest_passes, .0.duplicates.len(), .0.unreadable.len()
+    )]
+    TooLittle(Box<Data>),
+    /// Not even one scan may be held.
+    #[error("a hold rate of {} needs at least {} honest scans, and the data has {scans}", percent(*.requested), (1.0 / .requested).ceil())]
+    RateTooFine {
+        /// The share that was asked for.
+        requested: f64,
+        /// Honest scans.
+        scans: usize,
+    },
+    /// No thresholds give the hold rate.
+    #[error(
+        "the policy would hold {} of honest containers ({} of {}), far from the requested {}",
+        percent(.reached.share.value), .reached.count, .reached.of, percent(*.requested)
+    )]
+    RateMissed {
+        /// The share that was asked for.
+        requested: f64,
+        /// The nearest that thresholds give.
+        reached: Rate,
+        /// Why they are held.
+        causes: Vec<Cause>,
+    },
+    /// The model cannot be trained.
+    #[error("the image model cannot be trained: {0}")]
+    Training(String),
+    /// The model server failed.
+    #[error("the external algorithm failed twice on one scan: {0}")]
+    Algorithm(String),
+    /// A file changed during the run.
+    #[error("{} could be read at first, but not again: {}", .0.file, .0.error)]
+    Changed(Unreadable),
+    /// The options make no valid policy.
+    #[error("the policy would be invalid: {0}")]
+    Policy(#[from] InvalidPolicy),
+}
+
+/// What all steps share.
+struct Run<'a> {
+    source: &'a dyn Source,
+    options: &'a Options,
+    /// The policy before training.
+    draft: &'a Policy,
+    /// Those of the base policy.
+    models: &'a LearnedModels,
+    scorer: Option<&'a dyn Scorer>,
+}
+
+impl Run<'_> {
+    /// Another seed for each use of each container.
+    fn seed_of(&self, member: &Member<'_>, nth: u64) -> u64 {
+        let stream = ((member.at as u64) << 8) | nth;
+        self.options.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ stream
+    }
+
+    fn reread(&self, member: &Member<'_>, modality: Modality) -> Result<Vec<ReadingContent>, CommissionError> {
+        self.source.readings(member.at, modality).map_err(|error| {
+            let file = member.container.name.clone();
+            CommissionError::Changed(Unreadable { file, error })
+        })
+    }
+}
+
+/// Trains, calibrates and measures. `models` are those of the base policy; `scorer` serves its algorithms and the one to add.
+///
+/// # Errors
+/// When the data is too little, or no policy holds about the requested share of it.
+pub fn commission(
+    source: &dyn Source,
+    options: &Options,
+    models: &LearnedModels,
+    scorer: Option<&dyn Scorer>,
+    progress: Progress<'_>,
+) -> Result<Commissioned, CommissionError> {
+    let (draft, mut changes) = draft::draft(source.containers(), options);
+    draft.check()?;
+    let guarded = scorer.map(Guarded::new);
+    let run = Run {
+        source,
+        options,
+        draft: &draft,
+        models,
+        scorer: guarded.as_ref().map(|guarded| guarded as &dyn Scorer),
+    };
+    let (members, mut data) = survey::survey(&run, &|done, of| progress("Reading", done, of));
+    let trained = match can_train(&data, options)? {
+        true => Some(training::train(&run, &members, &mut data.untrained, progress)?),
+        false => None,
+    };
+    let tried = trials::try_all(&run, &members, trained.as_ref(), &|done, of| {
+        progress("Testing scans", done, of)
+    })?;
+    if let Some(failure) = guarded.as_ref().and_then(Guarded::failure) {
+        return Err(CommissionError::Algorithm(failure.to_string()));
+    }
+    let (unset, policy) = match &trained {
+        Some(trained) => calibrated(&run, trained, &tried, &mut changes),
+        None => (draft.clone(), draft.clone()),
+    };
+    let policy = policy.in_order();
+    policy.check()?;
+    let figures = Figures {
+        policy: &policy,
+        unset: &unset,
+        tried: &tried,
+        hold_rate: options.hold_rate,
+        now: options.now,
+    };
+    let mut report = measure(&run, &figures, &members, trained.as_ref(), data, progress)?;
+    report.changes = changes;
+    advice::add(&mut report, &policy, &members, options);
+    Ok(Commissioned {
+        image_model: trained.map(|trained| trained.model),
+        policy,
+        report,
+    })
+}
+
+/// False if the data is enough only to measure the portal.
+fn can_train(data: &Data, options: &Options) -> Result<bool, CommissionError> {
+    let enough = data.honest_scans >= SCANS_MIN && data.shipments >= SHIPMENTS_MIN;
+    if !enough && (data.honest_passes < PASSES_MIN || options.algorithm.is_some()) {
+        return Err(CommissionError::TooLittle(Box::new(data.clone())));
+    }
+    if enough && thresholds::allowed(data.honest_scans, options.hold_rate) == 0 {
+        return Err(CommissionError::RateTooFine {
+            requested: options.hold_rate,
+            scans: data.honest_scans,
+        });
+    }
+    Ok(enough)
+}
+
+/// The policy with the new model, before and after the thresholds of objects are set.
+fn calibrated(run: &Run<'_>, trained: &Trained, tried: &[Tried<'_>], changes: &mut Vec<String>) -> (Policy, Policy) {
+    let (options, mut unset) = (run.options, run.draft.clone());
+    let honest = tried.iter().map(|one| &one.plain);
+    let honest: Vec<&Trial<'_>> = honest.filter(|trial| trial.member.container.is_honest()).collect();
+    unset.image_model = Some(trained.model.digest());
+    draft::for_new_model(&mut unset, options, changes);
+    if let Some(name) = options
+        .algorithm
+        .as_ref()
+        .map(|model| external::kind_name(&unset, model))
+    {
+        let scores = Vec::from_iter(honest.iter().filter_map(|trial| external::score_of(trial, name)));
+        let threats = Vec::from_iter(tried.iter().flat_map(|one| &one.calibration).copied());
+        for kind in unset.sensor_kinds.iter_mut().filter(|kind| kind.name == name) {
+            kind.calibration = external::calibration(&scores, &threats);
+        }
+    }
+    thresholds::limit_undeclared(&mut unset, &honest, options.hold_rate, options.now);
+    let levels = Levels::of(&unset, options.now);
+    let levels: Vec<i32> = honest.iter().map(|trial| levels.level(trial)).collect();
+    let mut policy = unset.clone();
+    thresholds::set(&mut policy, &levels, options.hold_rate);
+    (unset, policy)
+}
+
+fn measure(
+    run: &Run<'_>,
+    figures: &Figures<'_>,
+    members: &[Member<'_>],
+    trained: Option<&Trained>,
+    data: Data,
+    progress: Progress<'_>,
+) -> Result<Report, CommissionError> {
+    let (options, policy) = (run.options, figures.policy);
+    let unscanned: Vec<Trial<'_>> = members
+        .iter()
+        .filter(|one| !one.has_scan)
+        .map(portal::as_recorded)
+        .collect();
+    let passes: Vec<&Trial<'_>> = unscanned
+        .iter()
+        .filter(|trial| trial.member.container.is_honest())
+        .collect();
+    let mut honest: Vec<&Trial<'_>> = figures.honest().map(|one| &one.plain).collect();
+    match trained {
+        Some(_) => _ = checked_rate(figures, &passes, false)?,
+        None => honest.extend(&passes),
+    }
+    let hold_rate = checked_rate(figures, &honest, trained.is_some())?;
+    let hold_rate = hold_rate.ok_or_else(|| CommissionError::TooLittle(Box::new(data.clone())))?;
+    let (Base::BuiltIn(base) | Base::Own(base)) = &options.base;
+    Ok(Report {
+        format: report::FORMAT,
+        policy: policy.name.clone(),
+        policy_digest: policy.digest().to_string(),
+        seed: options.seed,
+        hold_rate_requested: options.hold_rate,
+        hold_rate,
+        hold_reasons: figures.causes(&honest),
+        detection: figures.held(figures.projections().map(|one| &one.trial)),
+        data,
+        image_model: trained.map(|trained| Training {
+            digest: trained.model.digest().to_string(),
+            scans: trained.scans,
+            finds: trained.finds,
+        }),
+        shapes: figures.shapes(),
+        real_finds: figures.real_finds(&unscanned),
+        goods_match: trained.and_then(|trained| figures.goods_match(trained)),
+        portal: portal::measure(run, policy, members, &|done, of| {
+            progress("Injecting sources", done, of)
+        })?,
+        algorithm: options.algorithm.as_ref().map(|model| figures.algorithm(model)),
+        thresholds: figures::thresholds(base, policy),
+        changes: Vec::new(),
+        limits: Vec::new(),
+        more_data: MoreData {
+            learning_curve: trained
+                .map(|trained| figures.learning_curve(trained))
+                .unwrap_or_default(),
+            ..MoreData::default()
+        },
+        examples: examples::choose(run, figures),
+    })
+}
+
+/// The hold rate of honest containers, unless it is far above the requested one or, if thresholds were `set`, far below.
+fn checked_rate(figures: &Figures<'_>, honest: &[&Trial<'_>], set: bool) -> Result<Option<Rate>, CommissionError> {
+    let requested = figures.hold_rate;
+    let is_far = |Rate { share, .. }: &Rate| {
+        (share.value > requested * FAR && share.low > requested)
+            || (set && share.value < requested / FAR && share.high < requested)
+    };
+    match figures.held(honest.iter().copied()) {
+        Some(reached) if is_far(&reached) => Err(CommissionError::RateMissed {
+            requested,
+            reached,
+            causes: figures.causes(honest),
+        }),
+        reached => Ok(reached),
+    }
+}
+
+/// A share as a percentage, with a decimal below 10 %.
+pub fn percent(share: f64) -> String {
+    let decimals = match share {
+        0.0 | 0.0995.. => 0,
+        0.001.. => 1,
+        _ => 2,
+    };
+    format!("{:.decimals$} %", share * 100.0)
+}

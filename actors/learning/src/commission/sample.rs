@@ -1,0 +1,198 @@
+//! The files of a simulated site, to try commissioning on: honest containers with a few kinds of goods, and a scanner unlike
+//! those that the shipped model knows. It exports 8-bit JPEG at a low resolution, with a gamma curve.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::io;
+use std::path::Path;
+
+use portcullis_detectors::radiography::declared_heading;
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::manifest::{GoodsItem, Manifest};
+use portcullis_domain::reading::{RadiationKind, RadiationSample, ReadingContent};
+use portcullis_simulator::{Condition, Outfit, PortOptions, PortPlan, ReadingSource, Visit};
+
+use super::picture::Picture;
+use super::source::strips_of;
+use crate::parallel;
+
+/// The most containers of a sample site.
+pub const CONTAINERS_MAX: u32 = 20_000;
+/// How many HS headings the site trades in.
+const HEADINGS: usize = 5;
+/// Width and height of the scanner's pixels, micrometres.
+const PIXEL_UM: (u32, u32) = (18_000, 15_000);
+/// Its grey values are transmission to this power, as in an image that is exported for a screen.
+const GAMMA: f32 = 0.5;
+/// Containers that are planned at a time.
+const BATCH: u32 = 500;
+
+/// Writes `NUMBER.jpg`, `NUMBER.n42` and `NUMBER.xml` for each container into a directory that exists. Another seed gives
+/// other containers of the same site.
+///
+/// # Errors
+/// When a file cannot be written.
+pub fn write(directory: &Path, containers: u32, seed: u64, progress: &dyn Fn(u64, u64)) -> io::Result<()> {
+    let source = ReadingSource::new(seed, Outfit::Basic).with_condition(Condition::Plain);
+    let write = |visit: &Visit| {
+        let readings = |modality| Vec::from_iter(source.readings(modality, visit).map(|(_, content)| content));
+        let file = |extension: &str| directory.join(format!("{}.{extension}", visit.equipment));
+        std::fs::write(file("jpg"), scan(&readings(Modality::Radiography)).unwrap_or_default())?;
+        std::fs::write(file("n42"), record(&readings(Modality::Radiation)))?;
+        std::fs::write(file("xml"), declaration(visit))
+    };
+    let visits = visits(containers.min(CONTAINERS_MAX) as usize, seed);
+    parallel::map(&visits, &write, progress).into_iter().collect()
+}
+
+fn visits(count: usize, seed: u64) -> Vec<Visit> {
+    let options = PortOptions {
+        threat_permille: [0; 6],
+        swapped_permille: 0,
+        ..PortOptions::for_terminal("T1").expect("it is a valid name")
+    };
+    let goods = |visit: &Visit| {
+        declared_heading(&visit.announcement.manifest).filter(|_| visit.announcement.manifest.goods.len() == 1)
+    };
+    let mut traded = BTreeSet::new();
+    for heading in PortPlan::new(0, BATCH, options.clone())
+        .visits()
+        .iter()
+        .filter_map(goods)
+    {
+        if traded.len() < HEADINGS {
+            traded.insert(heading);
+        }
+    }
+    let mut numbers = BTreeSet::new();
+    let plans = (0..).map(|batch: u64| PortPlan::new(seed.rotate_left(20) ^ batch, BATCH, options.clone()));
+    plans
+        .flat_map(|plan| plan.visits().to_vec())
+        .filter(|visit| goods(visit).is_some_and(|heading| traded.contains(&heading)))
+        .filter(|visit| visit.equipment.findings().is_empty() && numbers.insert(visit.equipment.clone()))
+        .take(count)
+        .collect()
+}
+
+fn scan(readings: &[ReadingContent]) -> Option<Vec<u8>> {
+    let strips = strips_of(readings);
+    let (picture, first) = (Picture::of(&strips)?, strips.first()?);
+    let (width, height) = picture.size();
+    let (width, height) = (width * first.column_um / PIXEL_UM.0, height * first.row_um / PIXEL_UM.1);
+    Some(picture.jpeg(width, height, |transmission| libm::powf(transmission, GAMMA)))
+}
+
+/// N42.42-2012 with gross counts.
+fn record(readings: &[ReadingContent]) -> String {
+    let samples = readings.iter().filter_map(|content| match content {
+        ReadingContent::RadiationBackground(sample) => Some(("Background", sample)),
+        ReadingContent::Radiation(sample) => Some(("Foreground", sample)),
+        _ => None,
+    });
+    let samples: Vec<(&str, &RadiationSample)> = samples.collect();
+    let mut xml = String::from(
+        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
+         <RadInstrumentData xmlns=\"http://physics.nist.gov/N42/2011/N42\">\n\
+         <RadInstrumentInformation id=\"portal\"><RadInstrumentManufacturerName>Portcullis</RadInstrumentManufacturerName>\
+         <RadInstrumentModelName>Simulator</RadInstrumentModelName>\
+         <RadInstrumentClassCode>Portal Monitor</RadInstrumentClassCode></RadInstrumentInformation>\n",
+    );
+    for detector in samples.iter().take(1).flat_map(|(_, sample)| &sample.detectors) {
+        let (category, kind) = match detector.kind {
+            RadiationKind::Gamma => ("Gamma", "PVT"),
+            RadiationKind::Neutron => ("Neutron", "He3"),
+        };
+        _ = writeln!(
+            xml,
+            "<RadDetectorInformation id=\"{}\"><RadDetectorCategoryCode>{category}</RadDetectorCategoryCode>\
+             <RadDetectorKindCode>{kind}</RadDetectorKindCode></RadDetectorInformation>",
+            detector.name
+        );
+    }
+    let seconds = |us: u64| us as f64 / 1e6;
+    let mut start_s = 0;
+    for (number, (class, sample)) in samples.into_iter().enumerate() {
+        _ = writeln!(
+            xml,
+            "<RadMeasurement id=\"m{number}\"><MeasurementClassCode>{class}</MeasurementClassCode>\
+             <StartDateTime>2026-03-02T09:{:02}:{:02}Z</StartDateTime><RealTimeDuration>PT{}S</RealTimeDuration>",
+            start_s / 60,
+            start_s % 60,
+            seconds(sample.real_time_us)
+        );
+        start_s += sample.real_time_us.div_ceil(1_000_000);
+        for detector in &sample.detectors {
+            _ = writeln!(
+                xml,
+                "<GrossCounts id=\"m{number}-{0}\" radDetectorInformationReference=\"{0}\">\
+                 <LiveTimeDuration>PT{1}S</LiveTimeDuration><CountData>{2}</CountData></GrossCounts>",
+                detector.name,
+                seconds(detector.live_time_us),
+                detector.counts
+            );
+        }
+        xml.push_str("</RadMeasurement>\n");
+    }
+    xml + "</RadInstrumentData>\n"
+}
+
+/// In the WCO Data Model.
+fn declaration(visit: &Visit) -> String {
+    let Manifest {
+        size_type,
+        dispatch_country,
+        goods,
+        ..
+    } = &*visit.announcement.manifest;
+    let (number, items) = (&visit.equipment, String::from_iter(goods.iter().map(goods_item)));
+    format!(
+        r#"<?xml version="1.0" encoding="UTF-8"?>
+<Declaration xmlns="urn:wco:datamodel:WCO:DEC-DMS:2">
+  <FunctionCode>9</FunctionCode>
+  <FunctionalReferenceID>SAMPLE-{number}</FunctionalReferenceID>
+  <TypeCode>IMA</TypeCode>
+  <Declarant><ID>XX000000001</ID></Declarant>
+  <GoodsShipment>
+    <Consignment>
+      <ContainerCode>1</ContainerCode>
+      <TransportEquipment>
+        <SequenceNumeric>1</SequenceNumeric>
+        <CharacteristicCode>{size_type}</CharacteristicCode>
+        <ID>{number}</ID>
+      </TransportEquipment>
+    </Consignment>
+    <ExportCountry><ID>{dispatch_country}</ID></ExportCountry>
+{items}  </GoodsShipment>
+</Declaration>
+"#
+    )
+}
+
+fn goods_item(item: &GoodsItem) -> String {
+    let mass = |element: &str, grams: Option<u64>| {
+        let kg = grams.map(|grams| format!(r#"<{element} unitCode="KGM">{}</{element}>"#, grams / 1_000));
+        kg.unwrap_or_default()
+    };
+    let masses = mass("GrossMassMeasure", item.gross_mass_g) + &mass("NetNetWeightMeasure", item.net_mass_g);
+    let invoice = item.amount.as_ref().map(|amount| {
+        let (currency, units) = (&amount.currency, amount.hundredths / 100);
+        format!(r#"<InvoiceLine><ItemChargeAmount currencyID="{currency}">{units}</ItemChargeAmount></InvoiceLine>"#)
+    });
+    format!(
+        "    <GovernmentAgencyGoodsItem>
+      <SequenceNumeric>{}</SequenceNumeric>
+      <Commodity>
+        <Description>{}</Description>
+        <Classification><ID>{}</ID><IdentificationTypeCode>TSP</IdentificationTypeCode></Classification>
+        <GoodsMeasure>{masses}</GoodsMeasure>
+        {}
+      </Commodity>
+      <Origin><CountryCode>{}</CountryCode><TypeCode>1</TypeCode></Origin>
+    </GovernmentAgencyGoodsItem>\n",
+        item.sequence,
+        item.description.replace('&', "&amp;").replace('<', "&lt;"),
+        item.commodity_code,
+        invoice.unwrap_or_default(),
+        item.origin
+    )
+}

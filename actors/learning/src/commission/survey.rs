@@ -1,0 +1,142 @@
+//! The first reading of all files: what is unreadable, what is there twice, and what all sources but the X-ray scanner say.
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+
+use portcullis_domain::evidence::{Evidence, Modality};
+use portcullis_domain::reading::ReadingContent;
+
+use super::picture::{Picture, Thumbnail};
+use super::report::{Copied, Data};
+use super::shipments::Shipments;
+use super::source::Container;
+use super::{Run, judging};
+use crate::parallel;
+use crate::recorded::Unreadable;
+
+/// A container with something to judge.
+#[derive(Debug, Clone)]
+pub(super) struct Member<'a> {
+    /// Its position in the source.
+    pub(super) at: usize,
+    pub(super) container: &'a Container,
+    /// The same for all containers of a shipment.
+    pub(super) shipment: usize,
+    pub(super) has_scan: bool,
+    pub(super) has_pass: bool,
+    /// Of all sources but the X-ray scanner.
+    pub(super) evidence: Vec<Evidence>,
+}
+
+/// What one reading of a container's files left.
+#[derive(Default)]
+struct Seen {
+    scan: Option<(u64, Thumbnail)>,
+    pass: Option<(u64, Vec<Evidence>)>,
+    unreadable: Vec<Unreadable>,
+}
+
+pub(super) fn survey<'a>(run: &Run<'a>, progress: &dyn Fn(u64, u64)) -> (Vec<Member<'a>>, Data) {
+    let containers = run.source.containers();
+    let positions: Vec<usize> = (0..containers.len()).collect();
+    let mut seen = parallel::map(&positions, &|at| look(run, *at), progress);
+    let mut data = Data {
+        unreadable: run.source.unreadable().to_vec(),
+        unused: run.source.unused().to_vec(),
+        ..Data::default()
+    };
+    data.unreadable
+        .extend(seen.iter_mut().flat_map(|one| one.unreadable.drain(..)));
+    data.duplicates = drop_duplicates(containers, &mut seen);
+
+    let mut shipments = Shipments::by_keys(containers.iter().map(|one| one.shipment_keys.as_slice()));
+    let scans = seen.iter().enumerate();
+    let thumbnails: Vec<_> = scans
+        .filter_map(|(at, one)| Some((at, &one.scan.as_ref()?.1)))
+        .collect();
+    let alike = shipments.join_alike(&thumbnails).into_iter();
+    data.look_alike = alike
+        .map(|(at, other)| Copied {
+            file: containers[at].name.clone(),
+            of: containers[other].name.clone(),
+        })
+        .collect();
+
+    let usable = seen.into_iter().enumerate();
+    let usable = usable.filter(|(_, seen)| seen.scan.is_some() || seen.pass.is_some());
+    let members: Vec<Member<'a>> = usable
+        .map(|(at, seen)| Member {
+            at,
+            container: &containers[at],
+            shipment: shipments.of(at),
+            has_scan: seen.scan.is_some(),
+            has_pass: seen.pass.is_some(),
+            evidence: judging::of_documents(run, &containers[at])
+                .into_iter()
+                .chain(seen.pass.into_iter().flat_map(|(_, evidence)| evidence))
+                .collect(),
+        })
+        .collect();
+    data.count(&members);
+    (members, data)
+}
+
+fn look(run: &Run<'_>, at: usize) -> Seen {
+    let container = &run.source.containers()[at];
+    let mut seen = Seen::default();
+    let mut refuse = |file: &String, error: String| {
+        let file = file.clone();
+        seen.unreadable.push(Unreadable { file, error });
+    };
+    let scan = container.scan.as_ref().and_then(|file| {
+        let strips = run.source.strips(at);
+        let picture = strips.and_then(|strips| Picture::of(&strips).ok_or("the readings make no image".to_owned()));
+        let picture = picture.map_err(|error| refuse(file, error)).ok()?;
+        let mut hasher = DefaultHasher::new();
+        picture.pixels().hash(&mut hasher);
+        Some((hasher.finish(), picture.thumbnail()))
+    });
+    let pass = container.pass.as_ref().and_then(|file| {
+        let readings = run.source.readings(at, Modality::Radiation);
+        let readings = readings.map_err(|error| refuse(file, error)).ok()?;
+        Some((fingerprint(&readings), judging::of_pass(run, container, readings)))
+    });
+    Seen { scan, pass, ..seen }
+}
+
+/// Equal for passes with the same counts.
+fn fingerprint(pass: &[ReadingContent]) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    for content in pass {
+        let ReadingContent::Radiation(sample) = content else {
+            continue;
+        };
+        for detector in &sample.detectors {
+            let spectrum = detector.spectrum.as_ref().map(|spectrum| &spectrum.counts);
+            (detector.counts, detector.live_time_us, spectrum).hash(&mut hasher);
+        }
+    }
+    hasher.finish()
+}
+
+/// Of equal scans or passes one is kept. A find goes before a copy that is presumed honest.
+fn drop_duplicates(containers: &[Container], seen: &mut [Seen]) -> Vec<Copied> {
+    let mut order: Vec<usize> = (0..containers.len()).collect();
+    order.sort_by_key(|at| containers[*at].is_honest());
+    let (mut first, mut duplicates) = (BTreeMap::new(), Vec::new());
+    let mut is_copy = |hash: u64, file: &Option<String>| {
+        let file = file.clone().unwrap_or_default();
+        match first.get(&hash).cloned() {
+            Some(of) => {
+                duplicates.push(Copied { file, of });
+                true
+            }
+            None => first.insert(hash, file).is_some(),
+        }
+    };
+    for at in order {
+        seen[at].scan.take_if(|(hash, _)| is_copy(*hash, &containers[at].scan));
+        seen[at].pass.take_if(|(hash, _)| is_copy(*hash, &containers[at].pass));
+    }
+    duplicates
+}

@@ -1,0 +1,157 @@
+//! Thresholds for a hold rate, from the scores of honest containers.
+//!
+//! The narcotics weight of an image is the detector's score for any hidden object, so the narcotics threshold carries the hold
+//! rate. Those of the other families are only ever raised, and the nuclear one is never changed.
+
+use portcullis_domain::evidence::ThreatFamily;
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::policy::{FamilyRule, ODDS_LIMIT, Policy, Tier};
+
+use super::judging::Trial;
+
+/// The families of hidden objects, the one that carries the hold rate first.
+pub(super) const OBJECTS: [ThreatFamily; 4] = [
+    ThreatFamily::Narcotics,
+    ThreatFamily::Explosives,
+    ThreatFamily::Weapons,
+    ThreatFamily::People,
+];
+/// The level of a container that no threshold on objects releases.
+pub(super) const HELD_ANYWAY: i32 = i32::MAX;
+
+/// The share of the holds that undeclared goods may cause, and the share that may be exams.
+const PART: f64 = 0.2;
+/// A threshold lies at least this far above the prior, or a container without evidence would be held. Milli-decibans.
+const WEIGHT_MIN: i32 = 500;
+/// How far above the highest honest score a threshold lies that is to hold none.
+const MARGIN: i32 = 500;
+
+/// Tells how far a container is towards being held for an object.
+#[derive(Debug, Clone)]
+pub(super) struct Levels {
+    /// With the thresholds of objects out of reach.
+    without_objects: Policy,
+    /// The rules of [`OBJECTS`] in the base policy.
+    base: Vec<FamilyRule>,
+    now: Timestamp,
+}
+
+impl Levels {
+    pub(super) fn of(policy: &Policy, now: Timestamp) -> Self {
+        let mut without_objects = policy.clone();
+        let mut base = Vec::new();
+        for rule in without_objects
+            .families
+            .iter_mut()
+            .filter(|rule| OBJECTS.contains(&rule.family))
+        {
+            base.push(*rule);
+            (rule.review, rule.exam) = (ODDS_LIMIT.cast_signed(), ODDS_LIMIT.cast_signed());
+        }
+        Self {
+            without_objects,
+            base,
+            now,
+        }
+    }
+
+    /// The highest threshold, above the prior, at which the container is held.
+    pub(super) fn level(&self, trial: &Trial<'_>) -> i32 {
+        let verdict = trial.verdict(&self.without_objects, self.now);
+        if verdict.tier != Tier::Release {
+            return HELD_ANYWAY;
+        }
+        let counts = |rule: &&FamilyRule| rule.family == OBJECTS[0] || verdict.scores.of(rule.family) >= rule.review;
+        let weights = self.base.iter().filter(counts);
+        let weights = weights.map(|rule| verdict.scores.of(rule.family).saturating_sub(rule.prior));
+        weights.max().unwrap_or(i32::MIN)
+    }
+}
+
+/// Raises the thresholds of undeclared goods until they hold no more than their part.
+pub(super) fn limit_undeclared(policy: &mut Policy, honest: &[&Trial<'_>], rate: f64, now: Timestamp) {
+    let family = ThreatFamily::Undeclared;
+    let scores = honest.iter().map(|trial| trial.verdict(policy, now).scores.of(family));
+    let least = holding(&descending(scores.collect()), allowed(honest.len(), rate * PART));
+    for rule in policy.families.iter_mut().filter(|rule| rule.family == family) {
+        raise(rule, least, least);
+    }
+}
+
+/// Sets the thresholds of objects so that as many containers are held as the rate allows. `levels` are those of honest ones.
+pub(super) fn set(policy: &mut Policy, levels: &[i32], rate: f64) {
+    let levels = descending(levels.to_vec());
+    let [review, exam] = [rate, rate * PART].map(|rate| holding(&levels, allowed(levels.len(), rate)).max(WEIGHT_MIN));
+    for rule in policy.families.iter_mut().filter(|rule| OBJECTS.contains(&rule.family)) {
+        if rule.family == OBJECTS[0] {
+            rule.exam += rule.prior + review - rule.review;
+            rule.review = rule.prior + review;
+        }
+        raise(rule, rule.prior + review, rule.prior + exam);
+    }
+}
+
+fn raise(rule: &mut FamilyRule, review: i32, exam: i32) {
+    let by = review.saturating_sub(rule.review).max(0);
+    rule.review += by;
+    rule.exam = (rule.exam + by).max(exam);
+}
+
+/// How many of so many containers a rate allows.
+pub(super) fn allowed(containers: usize, rate: f64) -> usize {
+    (containers as f64 * rate + 1e-9) as usize
+}
+
+pub(super) fn descending(mut scores: Vec<i32>) -> Vec<i32> {
+    scores.sort_unstable_by(|a, b| b.cmp(a));
+    scores
+}
+
+/// A threshold that at most `count` of these descending scores reach, or only those held anyway if they are more. It lies midway
+/// between the last score that is held and the first that is not.
+pub(super) fn holding(scores: &[i32], count: usize) -> i32 {
+    let anyway = scores.partition_point(|score| *score == HELD_ANYWAY);
+    let Some(released) = scores.get(count.max(anyway)) else {
+        return WEIGHT_MIN;
+    };
+    match scores[anyway..].iter().take_while(|score| *score > released).last() {
+        Some(held) => released.midpoint(*held).max(released + 1),
+        None => released + MARGIN,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn held(scores: &[i32], count: usize) -> usize {
+        let threshold = holding(scores, count);
+        scores.iter().filter(|score| **score >= threshold).count()
+    }
+
+    #[test]
+    fn a_threshold_holds_no_more_than_allowed_unless_they_are_held_anyway() {
+        assert_eq!(
+            [0, 1, 2, 3, 4].map(|count| held(&[9, 7, 7, 6, -3], count)),
+            [0, 1, 1, 3, 4]
+        );
+        let scores = [HELD_ANYWAY, HELD_ANYWAY, 900, 100];
+        assert_eq!([0, 2, 3].map(|count| held(&scores, count)), [2, 2, 3]);
+        assert_eq!(allowed(30, 0.1), 3);
+    }
+
+    #[test]
+    fn whatever_the_scores_nuclear_thresholds_stay_and_no_evidence_holds_nothing() {
+        let base = Policy::first();
+        for level in [-40_000, 0, 40_000, HELD_ANYWAY] {
+            let mut policy = base.clone();
+            set(&mut policy, &[level; 30], 0.1);
+            policy.check().unwrap();
+            for (new, old) in policy.families.iter().zip(&base.families) {
+                assert!(new.review > new.prior, "{new:?}");
+                assert!(new.family == OBJECTS[0] || new.review >= old.review, "{new:?}");
+                assert!(new.family != ThreatFamily::Nuclear || new == old, "{new:?}");
+            }
+        }
+    }
+}

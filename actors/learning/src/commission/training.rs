@@ -1,0 +1,155 @@
+//! Image models: one for the policy, and one for each fold, which has not seen the shipments that it judges.
+
+use std::sync::Arc;
+
+use portcullis_detectors::radiography::{ImageModel, ImageWeighing};
+
+use super::shipments::Split;
+use super::survey::Member;
+use super::{CommissionError, Progress, Run, SCANS_MIN, SHIPMENTS_MIN, TRAINING_MAX};
+use crate::parallel;
+use crate::recorded::Unreadable;
+use crate::site_images::{self, Examples};
+
+const FOLDS: usize = 5;
+const FOLDS_QUICK: usize = 3;
+/// The most real finds that train.
+const FINDS_MAX: usize = 200;
+/// A quick run takes as few examples from a scan as a full run does from one of so many.
+const QUICK_AS_IF: usize = 500;
+
+/// The models of a run.
+pub(super) struct Trained {
+    /// From all training scans.
+    pub(super) model: Arc<ImageModel>,
+    folds: Vec<Arc<ImageModel>>,
+    /// Of the same folds, from half of their scans; none in a quick run, or if those are too few.
+    halves: Vec<Arc<ImageModel>>,
+    split: Split,
+    /// Honest scans and finds that trained.
+    pub(super) scans: usize,
+    pub(super) finds: usize,
+}
+
+/// A scan that trains.
+struct Teacher {
+    examples: Examples,
+    fold: usize,
+    honest: bool,
+}
+
+impl Trained {
+    /// A model that has not seen this shipment.
+    pub(super) fn judge_of(&self, shipment: usize) -> &Arc<ImageModel> {
+        self.split
+            .fold_of(shipment)
+            .map_or(&self.model, |fold| &self.folds[fold])
+    }
+
+    /// Honest scans that the model of a fold trains on.
+    pub(super) fn scans_of_a_fold(&self) -> usize {
+        self.scans - self.scans / self.folds.len()
+    }
+
+    /// A model from half the scans that has not seen this shipment, for shipments in a fold.
+    pub(super) fn half_judge_of(&self, shipment: usize) -> Option<ImageWeighing> {
+        let model = self.halves.get(self.split.fold_of(shipment)?)?;
+        Some(ImageWeighing::Learned(Arc::clone(model)))
+    }
+}
+
+/// Scans that cannot train are added to `untrained`; they are judged all the same.
+pub(super) fn train(
+    run: &Run<'_>,
+    members: &[Member<'_>],
+    untrained: &mut Vec<Unreadable>,
+    progress: Progress<'_>,
+) -> Result<Trained, CommissionError> {
+    let folds = if run.options.quick { FOLDS_QUICK } else { FOLDS };
+    let scans = || members.iter().enumerate().filter(|(_, member)| member.has_scan);
+    let honest = scans().filter(|(_, member)| member.container.is_honest());
+    let honest: Vec<(usize, usize)> = honest.map(|(index, member)| (index, member.shipment)).collect();
+    let mut split = Split::deal(&honest, folds, TRAINING_MAX, run.options.seed);
+    let as_if = split
+        .training
+        .len()
+        .max(if run.options.quick { QUICK_AS_IF } else { 0 });
+    for (index, find) in scans()
+        .filter(|(_, member)| member.container.hides_object)
+        .take(FINDS_MAX)
+    {
+        split.add(index, find.shipment, folds);
+    }
+
+    let made = parallel::map(
+        &split.training,
+        &|(index, _)| examples(run, &members[*index], as_if),
+        &|done, of| progress("Projecting threats into training scans", done, of),
+    );
+    let mut teachers = Vec::new();
+    for ((index, fold), examples) in split.training.iter().zip(made) {
+        let container = members[*index].container;
+        match examples {
+            Ok(examples) => teachers.push(Teacher {
+                examples,
+                fold: *fold,
+                honest: container.is_honest(),
+            }),
+            Err(error) => untrained.push(Unreadable {
+                file: container.name.clone(),
+                error,
+            }),
+        }
+    }
+    let scans = teachers.iter().filter(|one| one.honest).count();
+    if scans < SCANS_MIN {
+        let first = untrained.first().map(|one| format!("{}: {}", one.file, one.error));
+        return Err(CommissionError::Training(format!(
+            "only {scans} honest scans can train, and {SCANS_MIN} of {SHIPMENTS_MIN} shipments are needed; the first that cannot is {}",
+            first.unwrap_or_default()
+        )));
+    }
+
+    // The fold that is left out, and how many of the other teachers are taken.
+    let mut jobs = vec![(None, 1)];
+    let shares = if run.options.quick { &[1][..] } else { &[1, 2] };
+    jobs.extend(
+        shares
+            .iter()
+            .flat_map(|share| (0..folds).map(move |fold| (Some(fold), *share))),
+    );
+    let fit = |(left_out, share): &(Option<usize>, usize)| {
+        let of = |honest: bool| {
+            let others = teachers
+                .iter()
+                .filter(|one| one.honest == honest && Some(one.fold) != *left_out);
+            let mut others: Vec<&Examples> = others.map(|one| &one.examples).collect();
+            others.truncate(others.len().div_ceil(*share));
+            others
+        };
+        let examples = [of(true), of(false)].concat();
+        site_images::train(&examples, &run.options.name, run.options.seed, &|_, _| ()).map(Arc::new)
+    };
+    let mut models = parallel::map(&jobs, &fit, &|done, of| progress("Training", done, of));
+    let halves: Result<Vec<_>, _> = models.split_off(1 + folds).into_iter().collect();
+    let models: Result<Vec<_>, _> = models.into_iter().collect();
+    let mut folds = models.map_err(|error| CommissionError::Training(error.to_string()))?;
+    Ok(Trained {
+        model: folds.remove(0),
+        folds,
+        halves: halves.unwrap_or_default(),
+        split,
+        scans,
+        finds: teachers.len() - scans,
+    })
+}
+
+fn examples(run: &Run<'_>, member: &Member<'_>, scans: usize) -> Result<Examples, String> {
+    let strips = run.source.strips(member.at)?;
+    let (manifest, shipment) = (&member.container.manifest, member.shipment as u64);
+    let examples = match member.container.is_honest() {
+        true => Examples::of(&strips, manifest, shipment, scans, run.seed_of(member, 0)),
+        false => Examples::of_find(&strips, manifest, shipment, None),
+    };
+    examples.map_err(|error| error.to_string())
+}

@@ -1,0 +1,140 @@
+//! Every scan judged by a model that has not seen its shipment: as it is, with projected threats, and with another HS heading.
+
+use std::sync::Arc;
+
+use portcullis_detectors::radiography::{ImageWeighing, declared_heading};
+use portcullis_domain::evidence::{Modality, Score};
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::reading::{ImageStrip, ReadingContent};
+
+use super::judging::{Trial, of_scan};
+use super::shipments::shuffled;
+use super::source::strips_of;
+use super::survey::Member;
+use super::training::Trained;
+use super::{CommissionError, Run, external};
+use crate::parallel;
+use crate::projection::{Shape, project};
+
+/// The most honest scans that get projections; all are judged as they are.
+const PROJECTED_MAX: usize = 250;
+const PROJECTED_MAX_QUICK: usize = 15;
+/// With few scans, each gets each shape up to so many times, until there are [`OF_A_SHAPE`] projections of a shape.
+const ROUNDS_MAX: usize = 3;
+const OF_A_SHAPE: usize = 60;
+
+/// A scan with a projected threat.
+#[derive(Debug, Clone)]
+pub(super) struct Projection<'a> {
+    pub(super) trial: Trial<'a>,
+    pub(super) shape: Shape,
+    /// Makes the same projection again.
+    pub(super) seed: u64,
+    /// As the model from half the scans sees it.
+    pub(super) half: Option<Trial<'a>>,
+}
+
+/// All trials of one scan.
+#[derive(Debug, Clone)]
+pub(super) struct Tried<'a> {
+    pub(super) plain: Trial<'a>,
+    pub(super) half: Option<Trial<'a>>,
+    pub(super) projections: Vec<Projection<'a>>,
+    /// With a heading that the model knows in place of the declared one.
+    pub(super) swapped: Option<Trial<'a>>,
+    /// The external algorithm's scores for projections of the training shapes, which calibrate it.
+    pub(super) calibration: Vec<Score>,
+}
+
+pub(super) fn try_all<'a>(
+    run: &Run<'_>,
+    members: &'a [Member<'a>],
+    trained: Option<&Trained>,
+    progress: &dyn Fn(u64, u64),
+) -> Result<Vec<Tried<'a>>, CommissionError> {
+    let scans = shuffled(members.iter().filter(|one| one.has_scan).collect(), !run.options.seed);
+    let honest = scans.iter().filter(|one| one.container.is_honest()).count();
+    let (mut left, rounds) = match run.options.quick {
+        true => (PROJECTED_MAX_QUICK, 1),
+        false => (PROJECTED_MAX, OF_A_SHAPE.div_ceil(honest.max(1)).min(ROUNDS_MAX)),
+    };
+    let plan: Vec<(&Member<'_>, usize)> = scans
+        .into_iter()
+        .map(|member| {
+            let projected = member.container.is_honest() && left > 0;
+            left -= usize::from(projected);
+            (member, if projected { rounds } else { 0 })
+        })
+        .collect();
+    let tried = parallel::map(
+        &plan,
+        &|(member, rounds)| try_one(run, member, trained, *rounds),
+        progress,
+    );
+    tried.into_iter().collect()
+}
+
+fn try_one<'a>(
+    run: &Run<'_>,
+    member: &'a Member<'a>,
+    trained: Option<&Trained>,
+    rounds: usize,
+) -> Result<Tried<'a>, CommissionError> {
+    let readings = run.reread(member, Modality::Radiography)?;
+    let (manifest, strips) = (&member.container.manifest, strips_of(&readings));
+    let model = trained.map(|trained| trained.judge_of(member.shipment));
+    let judge = model.map_or_else(
+        || run.models.images.clone(),
+        |model| ImageWeighing::Learned(Arc::clone(model)),
+    );
+    let half_judge = trained.and_then(|trained| trained.half_judge_of(member.shipment));
+    let half_judge = half_judge.filter(|_| rounds > 0);
+    let trial = |judge: &ImageWeighing, algorithms: bool, manifest: &Manifest, readings: Vec<ReadingContent>| Trial {
+        member,
+        evidence: of_scan(run, judge, algorithms, manifest, readings),
+        sensor: Modality::Radiography,
+    };
+    let half = |readings: &[ReadingContent]| Some(trial(half_judge.as_ref()?, false, manifest, readings.to_vec()));
+
+    let mut projections = Vec::new();
+    let shapes = Shape::TESTING.into_iter().cycle().take(rounds * Shape::TESTING.len());
+    for (nth, shape) in shapes.enumerate() {
+        let seed = run.seed_of(member, 1 + nth as u64);
+        let Some(projected) = project(&strips, manifest, shape, seed) else {
+            continue;
+        };
+        let readings = as_readings(projected.strips);
+        projections.push(Projection {
+            half: (nth < Shape::TESTING.len()).then(|| half(&readings)).flatten(),
+            trial: trial(&judge, true, manifest, readings),
+            shape,
+            seed,
+        });
+    }
+    let headings = model.filter(|_| rounds > 0).map(|model| model.headings());
+    let swapped = headings.and_then(|headings| with_other_heading(manifest, &headings, run.seed_of(member, 0)));
+    Ok(Tried {
+        half: half(&readings),
+        swapped: swapped.map(|manifest| trial(&judge, false, &manifest, readings.clone())),
+        calibration: match rounds {
+            0 => Vec::new(),
+            _ => external::calibration_scores(run, member, &strips),
+        },
+        plain: trial(&judge, true, manifest, readings),
+        projections,
+    })
+}
+
+fn as_readings(strips: Vec<ImageStrip>) -> Vec<ReadingContent> {
+    strips.into_iter().map(ReadingContent::ImageStrip).collect()
+}
+
+fn with_other_heading(manifest: &Manifest, known: &[u16], seed: u64) -> Option<Manifest> {
+    let own = declared_heading(manifest)?;
+    let other = shuffled(known.to_vec(), seed).into_iter().find(|other| *other != own)?;
+    let mut manifest = manifest.clone();
+    for item in &mut manifest.goods {
+        item.commodity_code = format!("{other:04}").into();
+    }
+    Some(manifest)
+}
