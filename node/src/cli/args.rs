@@ -347,6 +347,23 @@ Examples:
   portcullis screen --image scan.png --size-type 45G1 --report case.html
   portcullis screen --declaration declaration.xml --n42 pass.n42")]
     Screen(ScreenArgs),
+    /// Train an image model and a policy on a port's own scans, and report how well they do.
+    ///
+    /// Needs no seizures: threats are projected into honest scans, and sources are injected into quiet portal passes.
+    /// Works from 30 scans. See docs/commissioning.md.
+    #[command(after_help = "\
+Examples:
+  portcullis commission --from scans --to march
+  portcullis commission --from-cluster --since 2026-03-01 --hold-rate 5 --to april")]
+    Commission(Box<super::CommissionArgs>),
+    /// Write the scans, portal records and declarations of a simulated site, to try `commission` on.
+    #[command(after_help = "\
+Example:
+  portcullis sample-site --to site --containers 40")]
+    SampleSite(super::SampleSiteArgs),
+    /// Prepare scans for external algorithms.
+    #[command(subcommand)]
+    Algorithm(super::AlgorithmCommand),
     /// List, open and close lanes, or replay a recorded scan.
     #[command(subcommand)]
     Lane(LaneCommand),
@@ -739,6 +756,9 @@ Examples:
     /// Referrals and examination records.
     #[command(flatten)]
     Examination(super::ExaminationCommand),
+    /// Notes and reassignment.
+    #[command(flatten)]
+    Casework(super::CaseworkCommand),
 }
 
 /// What an officer decides.

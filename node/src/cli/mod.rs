@@ -6,12 +6,15 @@
 
 mod access;
 mod alarm;
+mod algorithm;
 mod amend;
 mod announce;
 mod args;
 mod backup;
 mod bench;
 mod case_file;
+mod casework;
+mod commission;
 mod config;
 mod debug;
 mod digest;
@@ -32,6 +35,7 @@ mod log;
 mod login;
 mod looks;
 mod membership;
+mod model_server;
 mod pki;
 mod policy;
 mod privacy;
@@ -66,6 +70,7 @@ use clap::parser::ValueSource;
 use clap::{CommandFactory as _, FromArgMatches as _};
 
 pub use access::AccessCommand;
+pub use algorithm::AlgorithmCommand;
 pub use alarm::AlarmCommand;
 pub use amend::AmendArgs;
 pub use args::{
@@ -79,9 +84,11 @@ pub use bench::{
     MonthArgs, NodesArgs, OtherSystem, PaceArgs, ReadArgs, ReadConsistency, RestartArgs, SearchBenchArgs, StreamArgs,
     Target,
 };
+pub use commission::{CommissionArgs, SampleSiteArgs};
 pub use debug::DebugCommand;
 pub use doctor::DoctorArgs;
 pub use drill::DrillCommand;
+pub use casework::CaseworkCommand;
 pub use examination::ExaminationCommand;
 pub use fault_spec::{FaultKind, FaultSpec};
 pub use hold::HoldCommand;
@@ -196,6 +203,9 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
         ClientCommand::Shell(command) => return shell::run(command),
         ClientCommand::Errors(args) => return reasons::list(output, args.code.as_deref()),
         ClientCommand::Screen(args) => return screening::screen(output, args),
+        ClientCommand::Algorithm(command) => return algorithm::run(output, command),
+        ClientCommand::Commission(args) => return Box::pin(commission::run(global, output, args)).await,
+        ClientCommand::SampleSite(args) => return commission::sample_site(output, args),
         ClientCommand::Evaluate(command) => return learning::evaluate(output, command),
         // Asks a cluster only for what is not in a file.
         ClientCommand::Policy(command) => return Box::pin(policy::run(global, output, command)).await,
@@ -231,6 +241,9 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
         | ClientCommand::Shell(_)
         | ClientCommand::Errors(_)
         | ClientCommand::Screen(_)
+        | ClientCommand::Algorithm(_)
+        | ClientCommand::Commission(_)
+        | ClientCommand::SampleSite(_)
         | ClientCommand::Watchlist(_)
         | ClientCommand::Evaluate(_)
         | ClientCommand::Policy(_)
@@ -240,6 +253,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
 
 async fn run_inspection(cluster: &Cluster, output: &mut Output, command: InspectionCommand) -> Result<Exit, Failure> {
     match command {
+        InspectionCommand::Casework(command) => Box::pin(casework::run(cluster, output, command)).await,
         InspectionCommand::Examination(command) => Box::pin(examination::run(cluster, output, command)).await,
         InspectionCommand::Search(args) => search::run(cluster, output, args).await,
         InspectionCommand::Ls {

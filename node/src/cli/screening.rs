@@ -6,6 +6,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use clap::{ArgGroup, Args};
 use portcullis_client::channel::chain;
 use portcullis_console::Report;
+use portcullis_detectors::algorithm::{self, Scorer};
 use portcullis_detectors::declaration::{self, DeclaredContainer};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
@@ -20,6 +21,7 @@ use serde_json::json;
 
 use super::json::to_json;
 use super::learning::PolicyArgs;
+use super::model_server::ModelServerArgs;
 use super::{announce, case_file, files, inspection, recordings, words};
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -54,6 +56,9 @@ pub struct ScreenArgs {
     /// The policy to judge by.
     #[command(flatten)]
     pub policy: PolicyArgs,
+    /// Where its external algorithms run.
+    #[command(flatten)]
+    pub server: ModelServerArgs,
     /// Write an HTML page with the verdict, the marked image and the spectrum.
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
@@ -82,7 +87,10 @@ pub(super) fn screen(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Fai
     let now = SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .map_or(0, |since| since.as_secs() * 1_000);
-    let screened = screening::screen(&policy, &models, &given, Timestamp(now));
+    let needed = algorithm::of(&policy).filter(|one| given.sensors.iter().any(|(sensor, _)| *sensor == one.input));
+    let server = args.server.for_models(&Vec::from_iter(needed.map(|one| one.model)))?;
+    let scorer = server.as_ref().map(|server| server as &dyn Scorer);
+    let screened = screening::screen_with(&policy, &models, scorer, &given, Timestamp(now));
     let case = v1::Inspection {
         equipment_id: given.equipment.as_ref().map(ToString::to_string).unwrap_or_default(),
         findings: findings.iter().map(encode_finding).collect(),
@@ -115,7 +123,7 @@ pub(super) fn screen(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Fai
             json!({
                 "tier": screened.verdict.tier.as_str(),
                 "sentence": case.explanation.as_ref().map(|why| &why.sentence),
-                "not_checked": screened.not_checked.iter().map(|one| one.as_str()).collect::<Vec<_>>(),
+                "not_checked": screened.not_checked.iter().map(Modality::name).collect::<Vec<_>>(),
                 "size_type_assumed": size_type_assumed,
                 "policy": policy.name,
                 "report": args.report.as_ref().map(|file| file.display().to_string()),
@@ -197,9 +205,9 @@ fn container(file: &Path, named: Option<EquipmentId>) -> Result<(Option<Equipmen
 
 fn text(case: &v1::Inspection, facts: &[(&str, String)], not_checked: &[Modality], screen: Screen) -> String {
     let tier = case.conclusion.as_ref().map(|concluded| words::tier(concluded.tier));
-    let not_checked: Vec<&str> = not_checked
+    let not_checked: Vec<String> = not_checked
         .iter()
-        .map(|one| one.instrument().trim_start_matches("the "))
+        .map(|one| one.describe().trim_start_matches("the ").to_owned())
         .collect();
     let head = [
         ("verdict", tier.unwrap_or_default()),

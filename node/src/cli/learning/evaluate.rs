@@ -10,8 +10,9 @@ use portcullis_learning::risk::TrainOptions;
 use serde_json::Value;
 
 use super::figures::{Progress, figure, percent, plain};
+use super::models::Shelf;
 use super::policy::{lane_containers, learned, read, shipped, world};
-use super::risk::{models_of, records};
+use super::risk::records;
 use super::{Cargo, EvaluateFusionArgs, EvaluateLanesArgs, EvaluateRadiationArgs, EvaluateRiskArgs, Sensors};
 use crate::cli::files;
 use crate::failure::{Exit, Failure};
@@ -55,7 +56,7 @@ pub(super) fn lanes(output: &mut Output, args: &EvaluateLanesArgs) -> Result<Exi
         Some(file) => read(file)?,
         None => shipped(args.sensors)?,
     };
-    let models = models_of(&policy, &args.models)?;
+    let models = Shelf::of(&args.models, args.policy.as_deref())?.models_of(&policy)?;
     let drawing = Drawing {
         clutter_percent: args.clutter,
         ..Drawing::new(args.containers, args.seed)

@@ -37,11 +37,11 @@ pub(super) fn plain(number: f64) -> String {
 }
 
 /// How far a computation is, as a bar on standard error if that is a terminal.
-pub(super) struct Progress(Option<ProgressBar>);
+pub(in crate::cli) struct Progress(Option<ProgressBar>);
 
 impl Progress {
     /// Begins, and names the work.
-    pub(super) fn new(what: &str) -> Self {
+    pub(in crate::cli) fn new(what: &str) -> Self {
         Self(std::io::stderr().is_terminal().then(|| {
             let style = ProgressStyle::with_template("{msg}  {bar:30} {percent} %")
                 .unwrap_or_else(|_| ProgressStyle::default_bar());
@@ -52,7 +52,7 @@ impl Progress {
     }
 
     /// `done` steps `of` so many are done.
-    pub(super) fn at(&self, done: u64, of: u64) {
+    pub(in crate::cli) fn at(&self, done: u64, of: u64) {
         if let Some(bar) = &self.0 {
             bar.set_length(of.max(1));
             bar.set_position(done);

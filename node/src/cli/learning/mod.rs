@@ -3,6 +3,7 @@
 mod cargo;
 mod evaluate;
 mod figures;
+mod models;
 mod policy;
 mod recorded;
 mod risk;
@@ -19,8 +20,10 @@ use crate::failure::{Exit, Failure};
 use crate::output::Output;
 
 pub use cargo::{Cargo, Condition};
+pub(super) use figures::Progress;
+pub(super) use models::{MODELS, Shelf, upload_models};
 pub use policy::PolicyArgs;
-pub(super) use policy::{learn, read as read_policy};
+pub(super) use policy::{learn, read as read_policy, shipped as shipped_policy};
 pub use recorded::EvaluateRecordedArgs;
 pub use risk::{ImagesTrainArgs, RiskTrainArgs};
 pub(super) use risk::{read as read_model, train as train_risk, train_images};
@@ -213,8 +216,8 @@ pub struct PolicyLearnArgs {
     #[arg(long = "model", value_name = "FAMILY=FILE", requires = "lanes", value_parser = risk::family_and_file)]
     #[arg(conflicts_with_all = ["world", "outcomes"])]
     pub models: Vec<(ThreatFamily, PathBuf)>,
-    /// X-ray image model, with --lanes.
-    #[arg(long, value_name = "FILE", requires = "lanes", conflicts_with_all = ["world", "outcomes"])]
+    /// X-ray image model, with --lanes. `commission` trains one on a port's own scans, with its policy.
+    #[arg(long, value_name = "FILE")]
     pub image_model: Option<PathBuf>,
     /// Cargo in X-ray images, with --lanes [default: realistic].
     #[arg(long, value_enum, conflicts_with_all = ["world", "outcomes"])]

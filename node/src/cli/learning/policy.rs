@@ -13,7 +13,8 @@ use portcullis_simulator::Outfit;
 use serde_json::json;
 
 use super::figures::{Progress, figure, percent};
-use super::risk::{models_for, models_of};
+use super::models::Shelf;
+use super::risk::models_for;
 use super::{PolicyLearnArgs, Sensors};
 use crate::cli::files;
 use crate::cli::policy::{text_of, value};
@@ -31,7 +32,8 @@ pub struct PolicyArgs {
     /// Policy file (TOML); by default the built-in policy, which the demo uses.
     #[arg(long, value_name = "FILE")]
     pub policy: Option<PathBuf>,
-    /// Trained model that the policy refers to, unless it is built in. Repeatable.
+    /// Trained model that the policy refers to, unless it is built in, beside the policy file, or in models/ there.
+    /// Repeatable.
     #[arg(long = "model", value_name = "FILE", requires = "policy")]
     pub models: Vec<PathBuf>,
 }
@@ -40,7 +42,7 @@ impl PolicyArgs {
     /// Reads the policy and its models.
     pub(in crate::cli) fn load(&self) -> Result<(Policy, LearnedModels), Failure> {
         let policy = self.policy.as_deref().map_or_else(|| shipped(Sensors::All), read)?;
-        let models = models_of(&policy, &self.models)?;
+        let models = Shelf::of(&self.models, self.policy.as_deref())?.models_of(&policy)?;
         Ok((policy, models))
     }
 }
@@ -51,7 +53,7 @@ pub(in crate::cli) fn read(file: &Path) -> Result<Policy, Failure> {
 }
 
 /// The policy that ships for lanes with these detectors.
-pub(super) fn shipped(sensors: Sensors) -> Result<Policy, Failure> {
+pub(in crate::cli) fn shipped(sensors: Sensors) -> Result<Policy, Failure> {
     match sensors {
         Sensors::All => {
             all_detectors_policy().map_err(|error| Failure::new(Exit::Error, format!("the built-in policy: {error}")))
@@ -91,6 +93,11 @@ struct LearnedPolicy {
 }
 
 fn learn_from(args: &PolicyLearnArgs) -> Result<LearnedPolicy, Failure> {
+    if args.image_model.is_some() && !args.lanes {
+        let what = "only --lanes has images to weigh; outcomes and scenarios hold the weights of an earlier model";
+        return Err(Failure::usage("--image-model", what)
+            .next("to train on the port's own scans: portcullis commission --from-cluster --to DIR"));
+    }
     let base = args.base.as_deref().map(read).transpose()?;
     let options = LearnOptions {
         needless_review: args.review / 100.0,

@@ -3,12 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use portcullis_detectors::algorithm::Scorer;
 use portcullis_learning::recorded::labels::{self, HONEST, Kind};
 use portcullis_learning::recorded::{self, Group, Rate, Report};
 
 use super::PolicyArgs;
 use super::figures::Progress;
 use crate::cli::files;
+use crate::cli::model_server::ModelServerArgs;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
 use crate::screen::{Column, Screen};
@@ -25,10 +27,15 @@ pub struct EvaluateRecordedArgs {
     /// The policy to judge by.
     #[command(flatten)]
     pub policy: PolicyArgs,
+    /// Where its external algorithms run.
+    #[command(flatten)]
+    pub server: ModelServerArgs,
 }
 
 pub(super) fn evaluate(output: &mut Output, args: &EvaluateRecordedArgs) -> Result<Exit, Failure> {
     let (policy, models) = args.policy.load()?;
+    let server = args.server.for_policy(&policy)?;
+    let scorer = server.as_ref().map(|server| server as &dyn Scorer);
     let file = labels_file(&args.dir)?;
     let mut labels = labels::read(&files::read(&file)?).map_err(|error| {
         files::failure(&file, error.to_string()).next("see the columns in docs/evaluate.md, under Recorded files")
@@ -45,7 +52,9 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateRecordedArgs) -> Resu
     }
     labels.retain(|label| args.sets.is_empty() || args.sets.contains(&label.set));
     let progress = Progress::new("Screening");
-    let report = recorded::evaluate(&args.dir, &labels, &policy, &models, &|done, of| progress.at(done, of));
+    let report = recorded::evaluate_with(&args.dir, &labels, &policy, &models, scorer, &|done, of| {
+        progress.at(done, of)
+    });
     drop(progress);
     let json = serde_json::to_value(&report).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
     output.document(|| json, |screen| text(&report, screen))?;

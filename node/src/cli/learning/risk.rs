@@ -4,13 +4,11 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use clap::{ArgGroup, Args, ValueEnum};
-use portcullis_config::shipped_models;
 use portcullis_detectors::radiography::ImageWeighing;
 use portcullis_detectors::risk::SIMULATED_CURRENCY;
 use portcullis_detectors::{LearnedModel, LearnedModels};
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::evidence::ThreatFamily;
-use portcullis_domain::id::Digest;
 use portcullis_domain::model::MODEL_BYTES_MAX;
 use portcullis_domain::policy::{ManifestModel, Policy};
 use portcullis_learning::lanes::Drawing;
@@ -126,31 +124,6 @@ pub(super) fn records(file: &Path) -> Result<Vec<Record>, Failure> {
 /// Reads a model from its file.
 pub(in crate::cli) fn read(file: &Path) -> Result<LearnedModel, Failure> {
     LearnedModel::read(&files::read(file)?).map_err(|error| files::failure(file, error.to_string()))
-}
-
-/// The models that a policy names, from these files and from those that ship.
-pub(super) fn models_of(policy: &Policy, files: &[PathBuf]) -> Result<LearnedModels, Failure> {
-    let mut known = Vec::new();
-    for file in files {
-        known.push(read(file)?);
-    }
-    known.extend(shipped_models().into_iter().flat_map(LearnedModel::read));
-    let known: Vec<_> = known.into_iter().map(|model| (model.digest(), model)).collect();
-    let find = |digest: &Digest| {
-        known
-            .iter()
-            .find(|(known, _)| known == digest)
-            .map(|(_, model)| model.clone())
-    };
-    let of_manifests = policy.manifest_models.iter();
-    let of_manifests = of_manifests.map(|one| (format!("manifests for {}", one.family), one.model));
-    let mut named = of_manifests.chain(policy.image_model.map(|model| ("X-ray images".to_owned(), model)));
-    if let Some((what, model)) = named.find(|(_, model)| find(model).is_none()) {
-        let why = format!("the policy scores {what} with model {model}, which is not built in");
-        return Err(Failure::usage("--model", why)
-            .next("specify its file with --model; to get it from a cluster: portcullis risk export"));
-    }
-    Ok(LearnedModels::of(policy, find))
 }
 
 /// Models given for manifests of a family and for images: to weigh with, and in the policy that names them.
@@ -399,16 +372,5 @@ mod tests {
     fn a_currency_is_three_letters() {
         assert_eq!(currency("krw").as_deref(), Ok("KRW"));
         assert!(currency("euro").unwrap_err().contains("ISO 4217"));
-    }
-
-    #[test]
-    fn a_policy_whose_model_is_not_at_hand_says_which() {
-        let mut policy = Policy::first();
-        policy.manifest_models.push(ManifestModel {
-            family: ThreatFamily::People,
-            model: portcullis_domain::id::Digest([5; 32]),
-        });
-        let failure = models_of(&policy, &[]).unwrap_err();
-        assert_eq!(failure.exit, Exit::Usage);
     }
 }

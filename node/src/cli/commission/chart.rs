@@ -1,0 +1,81 @@
+//! Line charts of shares, as SVG.
+
+use maud::{Markup, html};
+
+/// The plot within the image: left, top, width, height.
+const PLOT: (f64, f64, f64, f64) = (52.0, 12.0, 440.0, 270.0);
+/// Colours that people with any common colour deficiency tell apart (Okabe and Ito), each with its own dashes.
+const PENS: [(&str, &str); 5] = [
+    ("#111", "none"),
+    ("#0072b2", "7 3"),
+    ("#d55e00", "2 3"),
+    ("#009e73", "10 3 2 3"),
+    ("#cc79a7", "4 4"),
+];
+
+/// One line. Both coordinates of a point are from 0 to 1.
+pub(super) struct Line {
+    pub(super) name: String,
+    pub(super) points: Vec<(f64, f64)>,
+}
+
+/// A chart whose vertical axis is the share that is held.
+pub(super) struct Chart<'a> {
+    pub(super) across: &'a str,
+    pub(super) up: &'a str,
+    /// Positions on the horizontal axis, with their labels.
+    pub(super) ticks: Vec<(f64, String)>,
+    /// A position to point out, with its label.
+    pub(super) marker: Option<(f64, &'a str)>,
+    pub(super) lines: Vec<Line>,
+}
+
+impl Chart<'_> {
+    pub(super) fn svg(&self) -> Markup {
+        let (left, top, width, height) = PLOT;
+        let round = |value: f64| (value * 10.0).round() / 10.0;
+        let x = |share: f64| round(left + share * width);
+        let y = |share: f64| round(top + (1.0 - share) * height);
+        let path = |line: &Line| {
+            String::from_iter(
+                line.points
+                    .iter()
+                    .map(|(across, up)| format!("{},{} ", x(*across), y(*up))),
+            )
+        };
+        html! {
+            figure.chart {
+                svg viewBox="0 0 515 325" role="img" aria-label={ (self.up) " against " (self.across) } {
+                    @for percent in [0, 20, 40, 60, 80, 100] {
+                        @let level = y(f64::from(percent) / 100.0);
+                        line.grid x1=(left) x2=(x(1.0)) y1=(level) y2=(level) {}
+                        text x=(left - 6.0) y=(level + 4.0) text-anchor="end" { (percent) " %" }
+                    }
+                    @for (at, label) in &self.ticks {
+                        line.grid x1=(x(*at)) x2=(x(*at)) y1=(top) y2=(y(0.0)) {}
+                        text x=(x(*at)) y=(y(0.0) + 16.0) text-anchor="middle" { (label) }
+                    }
+                    text x=(x(0.5)) y="319" text-anchor="middle" { (self.across) }
+                    text transform={ "translate(10," (y(0.5)) ") rotate(-90)" } text-anchor="middle" { (self.up) }
+                    @if let Some((at, label)) = self.marker {
+                        line.marker x1=(x(at)) x2=(x(at)) y1=(top) y2=(y(0.0)) {}
+                        text x=(x(at) + 5.0) y=(y(0.0) - 6.0) { (label) }
+                    }
+                    @for (line, (colour, dashes)) in self.lines.iter().zip(PENS).rev() {
+                        polyline points=(path(line)) fill="none" stroke=(colour) stroke-dasharray=(dashes) stroke-width="2" {}
+                    }
+                }
+                figcaption {
+                    @for (line, (colour, dashes)) in self.lines.iter().zip(PENS) {
+                        span {
+                            svg width="28" height="8" aria-hidden="true" {
+                                line x2="28" y1="4" y2="4" stroke=(colour) stroke-dasharray=(dashes) stroke-width="2" {}
+                            }
+                            " " (line.name)
+                        }
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,297 @@
+//! `portcullis commission`: a policy and its models from a site's own recordings; and `sample-site`, which simulates some.
+
+mod chart;
+mod out;
+mod page;
+mod progress;
+mod stored;
+mod text;
+
+use std::path::{Path, PathBuf};
+
+use clap::{ArgGroup, Args};
+use portcullis_detectors::LearnedModel;
+use portcullis_detectors::algorithm::{self, Model, Scorer};
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::policy::Policy;
+use portcullis_learning::commission::{self, Base, CommissionError, FolderSource, Options, Source, percent, sample};
+use portcullis_proto::v1;
+use portcullis_wire::policy::decode_policy;
+use serde_json::json;
+
+use super::args::GlobalOptions;
+use super::files;
+use super::learning::{Sensors, Shelf, read_policy, shipped_policy};
+use super::model_server::ModelServerArgs;
+use super::search::Period;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::{Output, remark};
+use crate::time;
+use out::Out;
+use progress::Steps;
+
+/// Containers that are taken from a cluster, unless the command says otherwise.
+const LIMIT: u32 = 2_000;
+/// The most files that an error lists.
+const LISTED_MAX: usize = 10;
+
+/// `portcullis commission`.
+#[derive(Debug, Clone, Args)]
+#[command(group = ArgGroup::new("input").args(["from", "from_cluster"]).required(true))]
+pub struct CommissionArgs {
+    /// Directory of X-ray images, portal records (N42.42) and declarations, with an optional labels.csv. Whatever has no
+    /// label is presumed honest.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["since", "until", "limit"])]
+    pub from: Option<PathBuf>,
+    /// Use the cluster's stored readings, with examination results as real finds.
+    #[arg(long)]
+    pub from_cluster: bool,
+    /// The period, with --from-cluster.
+    #[command(flatten)]
+    pub period: Period,
+    /// Number of containers to take from the cluster, newest first [default: 2000].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    pub limit: Option<u32>,
+    /// Directory for policy.toml, models, report.html and report.json; it must be new or empty.
+    #[arg(long, value_name = "DIR")]
+    pub to: PathBuf,
+    /// Replace an earlier result in that directory.
+    #[arg(long)]
+    pub replace: bool,
+    /// Share of honest containers that may be held for review or exam, in percent.
+    #[arg(long, value_name = "PERCENT", default_value = "10", value_parser = parse_hold_rate)]
+    pub hold_rate: f64,
+    /// Policy (TOML) for everything that is not trained; by default the cluster's active policy with --from-cluster, and
+    /// else the built-in one, reduced to the sensors in the data.
+    #[arg(long, value_name = "FILE")]
+    pub base: Option<PathBuf>,
+    /// Do not hold a container only because the X-ray beam did not penetrate its load.
+    #[arg(long)]
+    pub release_unseen: bool,
+    /// External algorithm for X-ray images, to calibrate and add to the policy.
+    #[arg(long, value_name = "NAME:VERSION", requires = "model_server")]
+    pub algorithm: Option<Model>,
+    /// Where external algorithms run.
+    #[command(flatten)]
+    pub server: ModelServerArgs,
+    /// Name of the policy.
+    #[arg(long, default_value = "commissioned")]
+    pub name: String,
+    /// Use fewer training examples and tests, for a first look.
+    #[arg(long)]
+    pub quick: bool,
+    /// Random seed. The same files and seed give the same policy.
+    #[arg(long, default_value_t = 1)]
+    pub seed: u64,
+}
+
+/// `portcullis sample-site`.
+#[derive(Debug, Clone, Args)]
+pub struct SampleSiteArgs {
+    /// Directory to write to; it must be new or empty.
+    #[arg(long, value_name = "DIR")]
+    pub to: PathBuf,
+    /// Number of containers.
+    #[arg(long, value_name = "N", default_value_t = 40)]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(sample::CONTAINERS_MAX)))]
+    pub containers: u32,
+    /// Random seed. Another one gives other containers of the same site.
+    #[arg(long, default_value_t = 1)]
+    pub seed: u64,
+}
+
+/// A percentage as a share.
+fn parse_hold_rate(text: &str) -> Result<f64, &'static str> {
+    match text.trim_end_matches('%').trim().replace(',', ".").parse::<f64>() {
+        Ok(percent) if (0.01..=50.0).contains(&percent) => Ok(percent / 100.0),
+        _ => Err("expected a percentage from 0.01 to 50, such as 10"),
+    }
+}
+
+pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &CommissionArgs) -> Result<Exit, Failure> {
+    let out = Out::check(&args.to, args.replace)?;
+    let cluster = args.from_cluster.then(|| global.cluster()).transpose()?;
+    let (base, shelf) = match (&args.base, &cluster) {
+        (Some(file), _) => (Base::Own(read_policy(file)?), Shelf::of(&[], Some(file))?),
+        (None, Some(cluster)) => {
+            let active = active_policy(cluster).await?;
+            let shelf = Shelf::of_cluster(cluster, &active).await?;
+            (Base::Own(active), shelf)
+        }
+        (None, None) => (Base::BuiltIn(shipped_policy(Sensors::All)?), Shelf::of(&[], None)?),
+    };
+    let (Base::BuiltIn(policy) | Base::Own(policy)) = &base;
+    let models = shelf.models_of(policy).map_err(|failure| {
+        Failure::usage("--base", failure.what).next("put the model beside the policy file: portcullis risk export")
+    })?;
+    let server = args.server.for_models(&algorithms(policy, args.algorithm.as_ref()))?;
+    let options = Options {
+        name: args.name.clone(),
+        hold_rate: args.hold_rate,
+        base,
+        algorithm: args.algorithm.clone(),
+        release_unseen: args.release_unseen,
+        quick: args.quick,
+        seed: args.seed,
+        now: Timestamp(time::now()),
+    };
+
+    let steps = Steps::new();
+    let source: Box<dyn Source> = match (&args.from, &cluster) {
+        (None, Some(cluster)) => {
+            let limit = args.limit.unwrap_or(LIMIT) as usize;
+            Box::new(stored::fetch(cluster, args.period, limit, out.scratch()?, &steps).await?)
+        }
+        (from, _) => Box::new(open(from.as_deref().unwrap_or(Path::new(".")))?),
+    };
+    let scorer = server.as_ref().map(|server| server as &dyn Scorer);
+    let result = commission::commission(&*source, &options, &models, scorer, &|step, done, of| {
+        steps.at(step, done, of)
+    });
+    drop(steps);
+    let result = result.map_err(refusal)?;
+
+    let trained = result.image_model.map(LearnedModel::Image);
+    let find = |digest: &_| {
+        trained
+            .clone()
+            .filter(|model| model.digest() == *digest)
+            .or_else(|| shelf.find(digest))
+    };
+    let json = serde_json::to_value(&result.report).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
+    out.write(&result.policy, &find, &json, &page::html(&result.report))?;
+    output.document(|| json, |screen| text::summary(&result.report, &args.to, screen))?;
+    if let count @ 1.. = result.report.data.unreadable.len() {
+        remark(format!(
+            "{count} files could not be read and are in no rate; the report lists them."
+        ));
+    }
+    Ok(Exit::Ok)
+}
+
+/// The models that get side views: the new one, and those of the base that it does not replace.
+fn algorithms(base: &Policy, new: Option<&Model>) -> Vec<Model> {
+    let of_base = algorithm::of(base).filter(|one| one.input == Modality::Radiography);
+    let kept = of_base
+        .map(|one| one.model)
+        .filter(|one| new.is_none_or(|new| new.name != one.name));
+    kept.chain(new.cloned()).collect()
+}
+
+fn open(directory: &Path) -> Result<FolderSource, Failure> {
+    FolderSource::open(directory).map_err(|error| {
+        files::failure(directory, error.to_string())
+            .next("docs/commissioning.md describes the directory and labels.csv")
+    })
+}
+
+async fn active_policy(cluster: &Cluster) -> Result<Policy, Failure> {
+    let request = v1::GetPolicyRequest {
+        consistency: v1::Consistency::Quorum.into(),
+        ..Default::default()
+    };
+    let active = cluster.ask(&request).await?.policy.unwrap_or_default();
+    if active.selection.as_ref().is_some_and(|section| section.redacted) {
+        let what = "the selection section of the active policy needs a customs role, such as analyst";
+        return Err(Failure::new(Exit::Denied, what));
+    }
+    decode_policy(active).map_err(|invalid| {
+        let what = format!(
+            "this version of portcullis cannot read the active policy: {}",
+            invalid.reason
+        );
+        Failure::new(Exit::Error, what).field(invalid.field)
+    })
+}
+
+fn refusal(error: CommissionError) -> Failure {
+    let failure = Failure::new(Exit::Error, format!("{error}; nothing was written"));
+    match error {
+        CommissionError::TooLittle(data) => {
+            let unreadable = data.unreadable.iter().map(|one| format!("{}: {}", one.file, one.error));
+            let copies = data
+                .duplicates
+                .iter()
+                .map(|one| format!("{} is a copy of {}", one.file, one.of));
+            let alike = data
+                .look_alike
+                .iter()
+                .map(|one| format!("{} looks the same as {}", one.file, one.of));
+            let unused = data
+                .unused
+                .iter()
+                .map(|file| format!("{file} has no row in the labels, or no readings"));
+            let listed = unreadable.chain(copies).chain(alike).chain(unused).take(LISTED_MAX);
+            listed.fold(
+                failure.next("supply 30 or more scans of different shipments"),
+                Failure::next,
+            )
+        }
+        CommissionError::RateTooFine { scans, .. } => {
+            let least = (1_000.0 / scans as f64).ceil() / 10.0;
+            failure
+                .field("--hold-rate")
+                .next(format!("add scans, or ask for at least --hold-rate {least}"))
+        }
+        CommissionError::RateMissed {
+            requested,
+            reached,
+            causes,
+        } => {
+            let unseen = causes.iter().any(|cause| cause.reason.contains("X-ray"));
+            let listed = causes.iter().take(LISTED_MAX);
+            let listed =
+                listed.map(|cause| format!("{} held for: {}, such as {}", cause.count, cause.reason, cause.example));
+            let advice = match reached.share.value > requested {
+                true => {
+                    "label containers that are not honest, or correct their declarations; thresholds never release these holds"
+                }
+                false => "fewer honest containers have any evidence against them",
+            };
+            let instead = format!(
+                "to accept this rate: --hold-rate {}",
+                percent(reached.share.value).trim_end_matches(" %")
+            );
+            let acceptable = (0.0001..=0.5).contains(&reached.share.value).then_some(instead);
+            let unseen =
+                unseen.then(|| "to release loads that the beam did not penetrate: --release-unseen".to_owned());
+            let lines = listed.chain([advice.to_owned()]).chain(unseen).chain(acceptable);
+            lines.fold(failure.field("--hold-rate"), Failure::next)
+        }
+        CommissionError::Algorithm(_) => failure
+            .field("--model-server")
+            .next("check the server's log, or raise --model-server-timeout"),
+        CommissionError::Training(_) => {
+            failure.next("check that the scans are side views: portcullis screen --image FILE")
+        }
+        CommissionError::Changed(_) => failure.next("run again when nothing changes the files"),
+        CommissionError::Policy(_) => failure.next("check --name, --algorithm and --base"),
+    }
+}
+
+pub(super) fn sample_site(output: &mut Output, args: &SampleSiteArgs) -> Result<Exit, Failure> {
+    let unwritable = |error: std::io::Error| files::failure(&args.to, format!("cannot write the directory: {error}"));
+    std::fs::create_dir_all(&args.to).map_err(unwritable)?;
+    if std::fs::read_dir(&args.to).map_err(unwritable)?.next().is_some() {
+        return Err(files::failure(&args.to, "the directory is not empty").next("choose a new one"));
+    }
+    let steps = Steps::new();
+    sample::write(&args.to, args.containers, args.seed, &|done, of| {
+        steps.at("Scanning", done, of)
+    })
+    .map_err(unwritable)?;
+    drop(steps);
+    output.document(
+        || json!({ "directory": args.to, "containers": args.containers }),
+        |_| {
+            format!(
+                "Wrote the scans, portal records and declarations of {} simulated containers to {}",
+                args.containers,
+                args.to.display()
+            )
+        },
+    )?;
+    Ok(Exit::Ok)
+}

@@ -1,0 +1,338 @@
+//! The report as one HTML file that needs no network and runs no script.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+use portcullis_learning::commission::percent;
+use portcullis_learning::commission::report::{
+    Copied, Curve, Data, Example, External, GoodsMatch, Named, Portal, Report,
+};
+use portcullis_learning::recorded::{Rate, Unreadable};
+
+use super::chart::{Chart, Line};
+use super::text::{self, interval};
+
+/// The most files of a list; `report.json` has all.
+const LISTED_MAX: usize = 500;
+
+pub(super) fn html(report: &Report) -> String {
+    // Without a model, the first limit says why.
+    let (warning, limits) = report
+        .limits
+        .split_at(usize::from(report.image_model.is_none()).min(report.limits.len()));
+    let page = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width";
+                meta http-equiv="Content-Security-Policy" content="default-src 'none'; img-src data:; style-src 'unsafe-inline'";
+                title { "Commissioning report: " (report.policy) }
+                style { (PreEscaped(include_str!("page.css"))) }
+            }
+            body { main {
+                h1 { "Commissioning report: " (report.policy) }
+                p.note { (text::data(&report.data)) "." }
+                @for warning in warning { p.warning { (warning) } }
+                (tiles(report))
+                p.note {
+                    "Held means review or exam. Each scan was judged by a model that had not seen its shipment. Intervals are exact "
+                    "(Clopper-Pearson, 95 %), and count shipments rather than scans."
+                }
+                h2 { "Limits" }
+                (list(limits))
+                (detection(report))
+                @if let Some(algorithm) = &report.algorithm { (external(algorithm, report.hold_rate_requested)) }
+                (scans(&report.examples))
+                @if let Some(goods) = &report.goods_match { (goods_match(goods)) }
+                @if let Some(portal) = &report.portal { (radiation(portal)) }
+                (more_data(report))
+                (policy(report))
+                (files(&report.data))
+            } }
+        }
+    };
+    page.into_string()
+}
+
+fn tiles(report: &Report) -> Markup {
+    let held = format!(
+        "of honest containers held, for a requested {}",
+        percent(report.hold_rate_requested)
+    );
+    let tiles = [
+        (Some(report.hold_rate), held.as_str()),
+        (report.detection, "of projected threats held"),
+        (
+            report.goods_match.as_ref().and_then(|goods| goods.swaps_noticed),
+            "of swapped HS headings noticed",
+        ),
+        (
+            report.portal.as_ref().map(|portal| portal.held),
+            "of honest portal passes held",
+        ),
+    ];
+    html! {
+        .tiles {
+            @for (rate, what) in tiles {
+                @if let Some(Rate { count, of, share }) = rate {
+                    div {
+                        strong { (percent(share.value)) }
+                        (what)
+                        small { (interval(share.low, share.high)) "; " (count) " of " (of) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn detection(report: &Report) -> Markup {
+    html! {
+        @if !report.shapes.is_empty() {
+            h2 { "Projected threats" }
+            p { "Synthetic objects were multiplied into honest scans. Training used other shapes than these." }
+            .beside { (curves(&report.shapes, report.hold_rate_requested)) (curve_rates("Shape", &report.shapes)) }
+        }
+        h2 { "Recorded containers" }
+        .beside {
+            div {
+                h3 { "Why honest containers are held" }
+                @if report.hold_reasons.is_empty() { p { "None was held." } } @else {
+                    table {
+                        tr { th { "Reason" } th { "Count" } th { "Example" } }
+                        @for cause in &report.hold_reasons {
+                            tr { td { (cause.reason) } td { (cause.count) } td { (cause.example) } }
+                        }
+                    }
+                }
+            }
+            div {
+                h3 { "Real finds and labelled sources" }
+                @if report.real_finds.is_empty() { p { "The data has none." } } @else { (named("Class", &report.real_finds)) }
+            }
+        }
+    }
+}
+
+fn external(algorithm: &External, requested: f64) -> Markup {
+    html! {
+        h2 { "External algorithm " (algorithm.model) }
+        p {
+            "Each row has its own threshold for the requested hold rate. The policy uses both: it adds half of the algorithm's "
+            "weight, as the sensor kind " code { (algorithm.kind) } ". If the algorithm was fitted on these scans, its results are optimistic."
+        }
+        @if algorithm.calibration.iter().all(|(_, weight)| *weight == 0.0) {
+            p.warning { "Its score does not rise with projected threats, so it gets no weight." }
+        }
+        .beside {
+            (curves(&algorithm.curves, requested))
+            div {
+                (curve_rates("Detector", &algorithm.curves))
+                table {
+                    tr { th { "Score" } th { "Weight" } }
+                    @for (score, weight) in &algorithm.calibration { tr { td { (score) } td { (format!("{weight:+.1} dB")) } } }
+                }
+            }
+        }
+    }
+}
+
+fn scans(examples: &[Example]) -> Markup {
+    let rect = |class: &str, [left, top, right, bottom]: [u32; 4]| {
+        html! { rect class=(class) x=(left) y=(top) width=(right.saturating_sub(left)) height=(bottom.saturating_sub(top)) {} }
+    };
+    html! {
+        @if !examples.is_empty() {
+            h2 { "Examples" }
+            p { "The median detection and the median miss of each shape, among scans that nothing else holds; then recorded scans. Dashed blue: the projected threat. Orange: the model's marks." }
+            .scans {
+                @for example in examples {
+                    figure {
+                        .scan {
+                            img src={ "data:image/jpeg;base64," (STANDARD.encode(&example.jpeg)) } alt={ "X-ray image of " (example.name) };
+                            svg viewBox={ "0 0 " (example.size.0) " " (example.size.1) } preserveAspectRatio="none" aria-hidden="true" {
+                                @for mark in &example.marks { (rect("mark", *mark)) }
+                                @if let Some(threat) = example.threat { (rect("threat", threat)) }
+                            }
+                        }
+                        figcaption { b { (example.caption) } ". " (example.name) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn goods_match(goods: &GoodsMatch) -> Markup {
+    let rows = [
+        ("Honest scans that could be checked", goods.checked),
+        ("Of those, doubted (false positives)", goods.false_positives),
+        ("Swapped headings noticed", goods.swaps_noticed),
+        ("Swapped headings held by the policy", goods.swaps_held),
+    ];
+    html! {
+        h2 { "Does the image match the declared goods?" }
+        .beside {
+            p {
+                "Honest scans were judged again with another HS heading declared. The model checks only the headings that it "
+                "has seen in several shipments: " (goods.headings.join(", ")) "."
+            }
+            (rates("Measure", rows.iter().filter_map(|(name, rate)| Some((*name, (*rate)?)))))
+        }
+    }
+}
+
+fn radiation(portal: &Portal) -> Markup {
+    let nuclides: Vec<_> = portal.injected.chunk_by(|a, b| a.nuclide == b.nuclide).collect();
+    let strengths = nuclides.first().copied().unwrap_or_default();
+    let across = |nth: usize| nth as f64 / strengths.len().saturating_sub(1).max(1) as f64;
+    let lines = nuclides.iter().map(|of_one| Line {
+        name: of_one[0].nuclide.clone(),
+        points: of_one
+            .iter()
+            .enumerate()
+            .map(|(nth, one)| (across(nth), one.held.share.value))
+            .collect(),
+    });
+    let chart = Chart {
+        across: "peak count rate of the source, over that of the pass",
+        up: "passes held",
+        ticks: strengths
+            .iter()
+            .enumerate()
+            .map(|(nth, one)| (across(nth), one.strength.to_string()))
+            .collect(),
+        marker: None,
+        lines: lines.collect(),
+    };
+    html! {
+        h2 { "Radiation portal" }
+        p { "Point sources behind 1 cm of steel were injected into quiet passes. Commissioning measures the portal, and never changes a nuclear threshold." }
+        .beside {
+            @if !nuclides.is_empty() { (chart.svg()) }
+            div {
+                table {
+                    tr { th { "Strength" } @for of_one in &nuclides { th { (of_one[0].nuclide) } } }
+                    @for (nth, strength) in strengths.iter().enumerate() {
+                        tr {
+                            td { (strength.strength) }
+                            @for Rate { count, of, share } in nuclides.iter().filter_map(|of_one| Some(of_one.get(nth)?.held)) {
+                                td { (count) "/" (of) br; small { (interval(share.low, share.high)) } }
+                            }
+                        }
+                    }
+                }
+                @if !portal.by_portal.is_empty() { (named("Honest passes held, by portal", &portal.by_portal)) }
+            }
+        }
+    }
+}
+
+fn more_data(report: &Report) -> Markup {
+    let more = &report.more_data;
+    html! {
+        h2 { "What more data would bring" }
+        (list(&more.advice))
+        .beside {
+            @if !more.intervals.is_empty() {
+                table {
+                    tr { th { "Honest shipments" } th { "Interval of a " (percent(report.hold_rate_requested)) " hold rate" } }
+                    @for one in &more.intervals { tr { td { (one.shipments) } td { (interval(one.low, one.high)) } } }
+                }
+            }
+            @if !more.learning_curve.is_empty() { (named("Threats held, if trained on", &more.learning_curve)) }
+        }
+    }
+}
+
+fn policy(report: &Report) -> Markup {
+    let pair = |[review, exam]: [f64; 2]| format!("{review:.1} / {exam:.1}");
+    html! {
+        h2 { "The policy" }
+        .beside {
+            div {
+                (list(&report.changes))
+                p.note { "Seed " (report.seed) ". Digest " code { (report.policy_digest) } }
+            }
+            table {
+                tr { th { "Review / exam, dB above the prior" } th { "Base" } th { "Now" } }
+                @for one in &report.thresholds { tr { td { (one.family) } td { (pair(one.before)) } td { (pair(one.after)) } } }
+            }
+        }
+    }
+}
+
+fn files(data: &Data) -> Markup {
+    let failed = |files: &[Unreadable]| Vec::from_iter(files.iter().map(|one| format!("{}: {}", one.file, one.error)));
+    let copied =
+        |files: &[Copied]| Vec::from_iter(files.iter().map(|one| format!("{}: the same as {}", one.file, one.of)));
+    let groups = [
+        ("Unreadable, and in no rate", failed(&data.unreadable)),
+        ("Duplicates, counted once", copied(&data.duplicates)),
+        ("Looking alike, counted as one shipment", copied(&data.look_alike)),
+        ("Judged, but unfit for training", failed(&data.untrained)),
+        (
+            "Unused: not in the labels, or a declaration without readings",
+            data.unused.clone(),
+        ),
+    ];
+    html! {
+        h2 { "Files" }
+        @if groups.iter().all(|(_, lines)| lines.is_empty()) { p { "All were read and used." } }
+        @for (title, lines) in groups.iter().filter(|(_, lines)| !lines.is_empty()) {
+            details open[lines.len() <= 20] {
+                summary { (title) " (" (lines.len()) ")" }
+                (list(&lines[..lines.len().min(LISTED_MAX)]))
+                @if lines.len() > LISTED_MAX { p { "report.json lists all of them." } }
+            }
+        }
+    }
+}
+
+/// The horizontal axis is the square root of the hold rate, which gives low rates room.
+fn curves(curves: &[Curve], requested: f64) -> Markup {
+    let line = |curve: &Curve| {
+        // Detection stays as it is until the threshold passes the next honest score.
+        let steps = curve
+            .points
+            .windows(2)
+            .flat_map(|pair| [pair[0].hold_rate, pair[1].hold_rate].map(|at| (at.sqrt(), pair[0].detection)));
+        Line {
+            name: curve.name.clone(),
+            points: steps.collect(),
+        }
+    };
+    let ticks = [0, 1, 5, 10, 25, 50, 100].map(|percent| ((f64::from(percent) / 100.0).sqrt(), format!("{percent} %")));
+    let chart = Chart {
+        across: "honest containers held",
+        up: "projected threats held",
+        ticks: ticks.to_vec(),
+        marker: Some((requested.sqrt(), "requested")),
+        lines: curves.iter().map(line).collect(),
+    };
+    chart.svg()
+}
+
+fn curve_rates(title: &str, curves: &[Curve]) -> Markup {
+    rates(title, curves.iter().map(|one| (one.name.as_str(), one.held)))
+}
+
+fn named(title: &str, groups: &[Named]) -> Markup {
+    rates(title, groups.iter().map(|one| (one.name.as_str(), one.held)))
+}
+
+fn rates<'a>(title: &str, rows: impl Iterator<Item = (&'a str, Rate)>) -> Markup {
+    html! {
+        table {
+            tr { th { (title) } th { "Rate" } th { "Interval" } th { "Count" } }
+            @for (name, Rate { count, of, share }) in rows {
+                tr { td { (name) } td { (percent(share.value)) } td { (interval(share.low, share.high)) } td { (count) "/" (of) } }
+            }
+        }
+    }
+}
+
+fn list(lines: &[String]) -> Markup {
+    html! { ul { @for line in lines { li { (line) } } } }
+}

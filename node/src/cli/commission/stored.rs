@@ -1,0 +1,213 @@
+//! The containers of a cluster, with their readings copied to a scratch file so that memory does not grow with them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::os::unix::fs::FileExt as _;
+
+use portcullis_domain::evidence::{Evidence, Modality, ThreatFamily};
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::reading::ReadingContent;
+use portcullis_learning::commission::{Container, Source};
+use portcullis_learning::recorded::Unreadable;
+use portcullis_learning::recorded::labels::HONEST;
+use portcullis_proto::v1;
+use portcullis_proto::v1::get_inspection_request::Target;
+use portcullis_wire::InvalidField;
+use portcullis_wire::kept::encode_kept;
+use portcullis_wire::reading::decode_reading;
+use portcullis_wire::stored::{decode_stored_evidence, decode_stored_manifest};
+
+use super::progress::Steps;
+use crate::cli::examination::outcomes;
+use crate::cli::search::Period;
+use crate::cli::{inspection, readings};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+
+/// Containers, and where their readings are.
+pub(super) struct Stored {
+    containers: Vec<Container>,
+    /// Offset and length in the scratch file.
+    places: BTreeMap<(usize, Modality), (u64, usize)>,
+    scratch: File,
+    written: u64,
+    unreadable: Vec<Unreadable>,
+}
+
+/// The newest `limit` scanned containers of a period, and as many older ones in which something was found. A container without a
+/// find or seizure is presumed honest even if it was held: leaving those out would understate the hold rate.
+pub(super) async fn fetch(
+    cluster: &Cluster,
+    period: Period,
+    limit: usize,
+    scratch: File,
+    steps: &Steps,
+) -> Result<Stored, Failure> {
+    let (since_ms, until_ms) = period.range()?;
+    let mut finds = BTreeMap::new();
+    outcomes::each(cluster, period, |outcome| {
+        let found = outcomes::found(&outcome);
+        finds.extend(
+            outcome
+                .inspection
+                .filter(|_| !found.is_empty())
+                .map(|one| (one.number, found)),
+        );
+        Ok(())
+    })
+    .await?;
+    let mut stored = Stored {
+        containers: Vec::new(),
+        places: BTreeMap::new(),
+        scratch,
+        written: 0,
+        unreadable: Vec::new(),
+    };
+    let mut request = v1::SearchInspectionsRequest {
+        since_ms,
+        until_ms,
+        tiers: [v1::Tier::Release, v1::Tier::Review, v1::Tier::Exam]
+            .map(i32::from)
+            .to_vec(),
+        page_size: 500,
+        consistency: v1::Consistency::Quorum.into(),
+        ..Default::default()
+    };
+    // Readings that retention has deleted count, or the search would go on through all of history.
+    let mut tried = 0;
+    while tried < limit {
+        let page = cluster.ask(&request).await?;
+        for result in &page.results {
+            let Some(number) = result
+                .inspection
+                .as_ref()
+                .map(|one| one.number)
+                .filter(|_| tried < limit)
+            else {
+                continue;
+            };
+            let seized = (result.outcome() == v1::InspectionOutcome::Seized).then(|| vec!["seized".to_owned()]);
+            let found = finds.remove(&number).or(seized).unwrap_or_default();
+            tried += usize::from(stored.add(cluster, number, &found).await?);
+            steps.at("Copying readings", tried as u64, limit as u64);
+        }
+        if page.next_page_token.is_empty() {
+            break;
+        }
+        request.page_token = page.next_page_token;
+    }
+    for (number, found) in finds.iter().rev().take(limit) {
+        stored.add(cluster, *number, found).await?;
+    }
+    Ok(stored)
+}
+
+impl Stored {
+    /// False for an exercise, and for a container that neither scanner nor portal has seen.
+    async fn add(&mut self, cluster: &Cluster, number: u64, found: &[String]) -> Result<bool, Failure> {
+        let answer = inspection::get(cluster, Target::Inspection(number), v1::InspectionView::Full).await?;
+        let case = answer.inspection.unwrap_or_default();
+        if case
+            .findings
+            .iter()
+            .any(|finding| finding.code == FindingCode::Simulated.as_str())
+        {
+            return Ok(false);
+        }
+        let name = format!("insp-{number}");
+        let mut container = container(&name, case, found).map_err(|invalid| {
+            let what = format!("this version of portcullis cannot read {name}: {}", invalid.reason);
+            Failure::new(Exit::Error, what).field(invalid.field)
+        })?;
+        let is_read_again = |one: &mut Evidence| matches!(one.modality, Modality::Radiography | Modality::Radiation);
+        let measured: Vec<Evidence> = container.recorded.extract_if(.., is_read_again).collect();
+        for evidence in &measured {
+            let kept = readings::from_elsewhere(cluster, evidence.digest)
+                .await
+                .map_err(|error| Failure::new(Exit::Error, format!("cannot get the readings of {name}: {error}")))?;
+            let file = format!("{name} {}", evidence.modality);
+            let Some(kept) = kept else {
+                let error = "no node has the readings any more".to_owned();
+                self.unreadable.push(Unreadable { file, error });
+                continue;
+            };
+            self.scratch.write_all_at(&kept, self.written).map_err(|error| {
+                Failure::new(Exit::Error, format!("cannot keep a copy of the readings: {error}"))
+                    .field("--to")
+                    .next("make room on that disk, or lower --limit")
+            })?;
+            self.places
+                .insert((self.containers.len(), evidence.modality), (self.written, kept.len()));
+            self.written += kept.len() as u64;
+            match evidence.modality {
+                Modality::Radiography => container.scan = Some(file),
+                _ => {
+                    container.pass = Some(file);
+                    container.portal = evidence.readings.iter().map(|range| range.device.to_string()).collect();
+                }
+            }
+        }
+        self.containers.extend((!measured.is_empty()).then_some(container));
+        Ok(!measured.is_empty())
+    }
+}
+
+/// With the latest evidence of each source, except rescans: only doubtful containers have one.
+fn container(name: &str, case: v1::Inspection, found: &[String]) -> Result<Container, InvalidField> {
+    let manifest = decode_stored_manifest(case.manifest.unwrap_or_default())?;
+    let spoke = case.evidence.into_iter().rev().filter(|one| one.total.is_some());
+    let mut recorded: Vec<Evidence> = spoke.map(decode_stored_evidence).collect::<Result<_, _>>()?;
+    let mut seen = BTreeSet::from([Modality::RadiographyAbove]);
+    recorded.retain(|one| seen.insert(one.modality));
+    let is_object = |family: &String| {
+        let visible = [
+            ThreatFamily::Narcotics,
+            ThreatFamily::Explosives,
+            ThreatFamily::Weapons,
+            ThreatFamily::People,
+        ];
+        visible.iter().any(|one| one.as_str() == family)
+    };
+    Ok(Container {
+        name: name.to_owned(),
+        class: if found.is_empty() {
+            HONEST.to_owned()
+        } else {
+            found.join(" and ")
+        },
+        hides_object: found.iter().any(is_object),
+        shipment_keys: manifest
+            .document
+            .iter()
+            .map(|document| document.digest.to_string())
+            .collect(),
+        manifest,
+        recorded,
+        ..Container::default()
+    })
+}
+
+impl Source for Stored {
+    fn containers(&self) -> &[Container] {
+        &self.containers
+    }
+
+    fn readings(&self, at: usize, modality: Modality) -> Result<Vec<ReadingContent>, String> {
+        let (offset, length) = self.places.get(&(at, modality)).ok_or("there are no such readings")?;
+        let mut kept = vec![0; *length];
+        self.scratch
+            .read_exact_at(&mut kept, *offset)
+            .map_err(|error| error.to_string())?;
+        let signed = encode_kept(&kept.into()).map_err(|error| error.to_string())?;
+        let content = |one: &v1::SignedReading| decode_reading(&one.body).map(|reading| reading.content);
+        signed
+            .iter()
+            .map(content)
+            .collect::<Result<_, _>>()
+            .map_err(|invalid| invalid.reason)
+    }
+
+    fn unreadable(&self) -> &[Unreadable] {
+        &self.unreadable
+    }
+}

@@ -1,0 +1,147 @@
+//! `portcullis commission`: its page of the manual as it is written, and folders that it must refuse or can only measure.
+
+use std::path::Path;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use crate::support::{Demo, Finished, PROGRAM, portcullis};
+
+const WITHIN: Duration = Duration::from_secs(900);
+const PAGE: &str = include_str!("../../../docs/commissioning.md");
+
+async fn run(arguments: &[&str]) -> Finished {
+    portcullis(arguments, WITHIN).await
+}
+
+fn read(file: &Path) -> Value {
+    serde_json::from_slice(&std::fs::read(file).unwrap()).unwrap()
+}
+
+/// The shell blocks of the page, with `--quick` added to each training.
+fn script() -> String {
+    let blocks = PAGE
+        .split("```sh\n")
+        .skip(1)
+        .map(|rest| rest.split("```").next().unwrap());
+    let commands = String::from_iter(blocks).replace("portcullis commission ", "portcullis commission --quick ");
+    format!("portcullis() {{ '{PROGRAM}' \"$@\" > \"$1-$2.json\"; }}\n{commands}")
+}
+
+#[tokio::test]
+async fn the_page_takes_a_site_from_a_folder_to_activation_and_the_hold_rate_is_as_stated() {
+    let folder = tempfile::tempdir().unwrap();
+    let arguments = "--nodes 1 --lanes 1 --containers 1";
+    assert!(PAGE.contains(&format!("portcullis demo {arguments}\n")));
+    let demo = Demo::start(&folder.path().join("demo"), &Vec::from_iter(arguments.split(' '))).await;
+    let shell = tokio::process::Command::new("bash")
+        .args(["-exc", &script()])
+        .current_dir(folder.path())
+        .env_clear()
+        .envs(std::env::vars_os().filter(|(name, _)| !name.to_string_lossy().starts_with("PORTCULLIS_")))
+        .env("PORTCULLIS_ENDPOINT", &demo.endpoints[0])
+        .env("PORTCULLIS_DEVICE_KEY", demo.dir.join("keys"))
+        .kill_on_drop(true)
+        .output();
+    let ran = tokio::time::timeout(WITHIN, shell).await.unwrap().unwrap();
+    assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
+    let [report, second, rollout, search] = ["result/report", "second/report", "policy-rollout", "inspection-search"]
+        .map(|name| read(&folder.path().join(format!("{name}.json"))));
+
+    let stated = &report["hold_rate"];
+    assert_eq!((&stated["count"], &stated["of"]), (&json!(3), &json!(30)), "{report}");
+    assert!(
+        report["detection"]["low"].as_f64() > stated["value"].as_f64(),
+        "{report}"
+    );
+    assert_eq!(rollout["rollout"]["state"], "running", "{rollout}");
+    let tiers = search["results"].as_array().unwrap().iter();
+    let tiers = Vec::from_iter(tiers.map(|one| one["inspection"]["conclusion"]["tier"].as_str().unwrap()));
+    let held = tiers.iter().filter(|tier| **tier != "release").count() as f64 / tiers.len() as f64;
+    let interval = stated["low"].as_f64().unwrap()..=stated["high"].as_f64().unwrap();
+    assert!(
+        tiers.len() == 24 && interval.contains(&held),
+        "{tiers:?} against {stated}"
+    );
+
+    let policies = run(&["policy", "ls", "--endpoint", &demo.endpoints[0]]).await.good();
+    assert_eq!(policies["policies"][0]["name"], "commissioned", "{policies}");
+    assert!(second["image_model"]["scans"].as_u64() >= Some(30), "{second}");
+    for report in [report, second] {
+        let families = report["thresholds"].as_array().unwrap();
+        let nuclear = families.iter().find(|one| one["family"] == "nuclear").unwrap();
+        assert_eq!(nuclear["before"], nuclear["after"]);
+    }
+    demo.interrupt().await;
+}
+
+#[tokio::test]
+async fn a_folder_that_cannot_train_is_measured_or_refused_with_the_cause() {
+    let folder = tempfile::tempdir().unwrap();
+    let [site, out] = ["site", "out"].map(|name| folder.path().join(name));
+    let (from, to) = (site.to_str().unwrap(), out.to_str().unwrap());
+    run(&["sample-site", "--to", from, "--containers", "24"]).await.good();
+    let commission =
+        async |more: &[&str]| run(&[&["commission", "--quick", "--from", from, "--to", to], more].concat()).await;
+    let refused = async |more: &[&str], cause: &str| {
+        let finished = commission(more).await;
+        assert!(
+            finished.code == Some(1) && finished.stderr.contains(cause),
+            "{finished:?}"
+        );
+        assert_eq!(
+            std::fs::read_dir(folder.path()).unwrap().count(),
+            1,
+            "nothing is left behind"
+        );
+    };
+    let with = |extension: &str| {
+        let files = std::fs::read_dir(&site).unwrap().map(|entry| entry.unwrap().path());
+        let mut files = Vec::from_iter(files.filter(|file| file.extension().unwrap() == extension));
+        files.sort();
+        files
+    };
+    refused(&["--hold-rate", "1"], "needs at least 100 honest scans").await;
+
+    let scans = with("jpg");
+    scans[1..].iter().for_each(|file| std::fs::remove_file(file).unwrap());
+    std::fs::copy(&scans[0], site.join("copy.jpg")).unwrap();
+    std::fs::write(site.join("<b>broken.png"), "no image").unwrap();
+    let passes = with("n42");
+    let quiet = Vec::from_iter(passes.iter().map(|file| std::fs::read_to_string(file).unwrap()));
+    for (file, xml) in passes.iter().zip(&quiet) {
+        let (background, pass) = xml.split_once("Foreground").unwrap();
+        std::fs::write(
+            file,
+            format!("{background}Foreground{}", pass.replace("<CountData>", "<CountData>9")),
+        )
+        .unwrap();
+    }
+    refused(&[], "held for: score for nuclear").await;
+
+    passes
+        .iter()
+        .zip(&quiet)
+        .for_each(|(file, xml)| std::fs::write(file, xml).unwrap());
+    let report = commission(&[]).await.good();
+    assert_eq!(report["image_model"], Value::Null);
+    assert_eq!(report["data"]["duplicates"][0]["file"], "copy.jpg");
+    assert_eq!(report["data"]["unreadable"][0]["file"], "<b>broken.png");
+    let injected = report["portal"]["injected"].as_array().unwrap();
+    let held = |nth: usize| injected[nth]["held"]["value"].as_f64().unwrap();
+    assert!(
+        held(0) < 0.5 && held(4) > 0.8,
+        "the weakest and the strongest source: {injected:?}"
+    );
+    let page = std::fs::read_to_string(out.join("report.html")).unwrap();
+    assert!(page.contains("No image model was trained") && page.contains("&lt;b&gt;broken.png"));
+}
+
+#[tokio::test]
+async fn outcomes_cannot_be_weighed_by_another_image_model() {
+    let finished = run(&["policy", "learn", "--outcomes", "a.jsonl", "--image-model", "a.model"]).await;
+    assert!(
+        finished.code == Some(2) && finished.stderr.contains("portcullis commission"),
+        "{finished:?}"
+    );
+}

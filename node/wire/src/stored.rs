@@ -1,0 +1,55 @@
+//! What the API shows of an inspection, read back by a client that judges it again.
+
+use portcullis_domain::evidence::{Evidence, Noted, ReadingRange, Score, Step};
+use portcullis_domain::id::{SampleNo, Timestamp};
+use portcullis_domain::manifest::Manifest;
+use portcullis_proto::v1 as pb;
+
+use crate::announcement::decode_manifest;
+use crate::invalid::{self, InvalidField};
+use crate::vocabulary::{decode_ability, decode_any_modality, decode_finding, decode_weights};
+
+/// Reads a manifest without its parties, whose names are sealed.
+///
+/// # Errors
+/// When a field is invalid.
+pub fn decode_stored_manifest(mut manifest: pb::Manifest) -> Result<Manifest, InvalidField> {
+    manifest.parties.clear();
+    decode_manifest(manifest, &[0; 16])
+}
+
+/// Reads evidence, with what it knew at the end of the pass as its only step. Findings of a later version are left out.
+///
+/// # Errors
+/// When a field is invalid or unknown.
+pub fn decode_stored_evidence(evidence: pb::Evidence) -> Result<Evidence, InvalidField> {
+    let total = evidence.total.unwrap_or_default();
+    let readings = evidence.readings.map(|range| {
+        invalid::parse("readings.device", &range.device).map(|device| ReadingRange {
+            device,
+            boot: range.boot,
+            first: range.first,
+            last: range.last,
+        })
+    });
+    let noted = |noted: pb::NotedFinding| {
+        Some(Noted {
+            sample: SampleNo(noted.sample),
+            finding: decode_finding(noted.finding?).ok()?,
+        })
+    };
+    Ok(Evidence {
+        modality: decode_any_modality(evidence.modality, &evidence.sensor_kind)?,
+        readings: readings.transpose()?,
+        digest: invalid::digest("digest", &evidence.digest)?,
+        interpreter: evidence.interpreter,
+        score: evidence.score_millionths.map(Score),
+        captured_at: Timestamp(evidence.captured_at_ms),
+        findings: evidence.findings.into_iter().filter_map(noted).collect(),
+        steps: vec![Step {
+            sample: SampleNo(total.sample),
+            ability: decode_ability("total.ability", total.ability)?,
+            weights: decode_weights(total.weights.unwrap_or_default()),
+        }],
+    })
+}
