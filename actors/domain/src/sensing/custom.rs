@@ -73,29 +73,8 @@ canonical!(newtype Score);
 const MILLION: u64 = 1_000_000;
 
 impl Score {
-    /// The greatest magnitude: 10^9 units. Up to it, a score survives the round trip through an `f64`.
+    /// The greatest magnitude: 10^9 units. Up to it, a score survives the round trip through a double.
     pub const MAX: Self = Self(1_000_000_000_000_000);
-
-    /// Rounds a value to millionths.
-    ///
-    /// # Errors
-    /// When it is not finite or exceeds [`Self::MAX`].
-    pub fn from_f64(value: f64) -> Result<Self, InvalidId> {
-        let score = Self((value * MILLION as f64).round() as i64);
-        match value.is_finite() && score.is_in_range() {
-            true => Ok(score),
-            false => Err(InvalidId::new(
-                "score",
-                &format!("{value:e}"),
-                "give a finite number from -1e9 to 1e9",
-            )),
-        }
-    }
-
-    /// The value in the sensor's own unit.
-    pub fn to_f64(self) -> f64 {
-        self.0 as f64 / MILLION as f64
-    }
 
     /// Whether its magnitude is at most [`Self::MAX`].
     pub fn is_in_range(self) -> bool {
@@ -126,18 +105,6 @@ mod tests {
         for text in ["", "Bio", "2bio", "bio-agent", "bio\0", "b\u{e4}r", &"x".repeat(24)] {
             assert!(text.parse::<CustomName>().is_err(), "{text:?}");
             assert!(from_bytes::<CustomName>(&to_bytes(&text.to_owned())).is_err());
-        }
-    }
-
-    #[test]
-    fn scores_are_exact_to_a_millionth_and_finite() {
-        for (value, text) in [(0.0, "0"), (-0.25, "-0.25"), (100.0, "100"), (1e-6, "0.000001")] {
-            assert_eq!(Score::from_f64(value).unwrap().to_string(), text);
-        }
-        let near_limit = Score(Score::MAX.0 - 1);
-        assert_eq!(Score::from_f64(near_limit.to_f64()), Ok(near_limit));
-        for value in [f64::NAN, f64::INFINITY, -1.1e9, f64::MIN] {
-            assert!(Score::from_f64(value).is_err(), "{value}");
         }
     }
 }

@@ -10,7 +10,7 @@ mod trace;
 
 use crate::base::codec::canonical;
 use crate::base::finding::Finding;
-use crate::base::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo, Timestamp};
+use crate::base::id::{DeviceId, Digest, InspectionNo, InvalidId, PassNo, SampleNo, Timestamp};
 use crate::freight::equipment::EquipmentId;
 use crate::sensing::evidence::{Ability, Modality, Score};
 
@@ -160,6 +160,30 @@ pub struct ScoreReading {
     pub score: Option<Score>,
     /// The quality of the measurement; [`Ability::Shielded`] without a score.
     pub ability: Ability,
+}
+
+/// Devices and models report floats, which end here.
+impl Score {
+    /// Rounds a value to millionths.
+    ///
+    /// # Errors
+    /// When it is not finite or exceeds [`Self::MAX`].
+    pub fn from_f64(value: f64) -> Result<Self, InvalidId> {
+        let score = Self((value * 1e6).round() as i64);
+        match value.is_finite() && score.is_in_range() {
+            true => Ok(score),
+            false => Err(InvalidId::new(
+                "score",
+                &format!("{value:e}"),
+                "give a finite number from -1e9 to 1e9",
+            )),
+        }
+    }
+
+    /// The value in the sensor's own unit.
+    pub fn to_f64(self) -> f64 {
+        self.0 as f64 / 1e6
+    }
 }
 
 /// The interpreter named by evidence that comes from a device's own scores.
@@ -356,4 +380,21 @@ pub struct MagneticSensor {
     pub noise_pt: u32,
     /// Magnitude of the field at each sample, picotesla.
     pub field_pt: Vec<i64>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn scores_are_exact_to_a_millionth_and_finite() {
+        for (value, text) in [(0.0, "0"), (-0.25, "-0.25"), (100.0, "100"), (1e-6, "0.000001")] {
+            assert_eq!(Score::from_f64(value).unwrap().to_string(), text);
+        }
+        let near_limit = Score(Score::MAX.0 - 1);
+        assert_eq!(Score::from_f64(near_limit.to_f64()), Ok(near_limit));
+        for value in [f64::NAN, f64::INFINITY, -1.1e9, f64::MIN] {
+            assert!(Score::from_f64(value).is_err(), "{value}");
+        }
+    }
 }
