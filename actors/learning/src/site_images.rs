@@ -111,14 +111,14 @@ pub fn train(
 fn growth(seed: u64, shipments: usize) -> Growth {
     Growth {
         seed,
-        trees: (100 + shipments / 2).min(300),
+        trees: (140 + shipments / 2).min(350),
         patience: 0,
         learning_rate: 0.12,
         leaves: 24,
         child_curvature: 3.0,
         l2: 10.0,
         row_share: 0.7,
-        feature_share: 0.2,
+        feature_share: 0.14,
     }
 }
 

@@ -1,0 +1,407 @@
+//! Threat image projection, and a model that is trained on one site's scans.
+
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+
+use portcullis_detectors::radiography::{
+    Bounds, ImageModel, ImageWeighing, RadiographyInterpreter, Signature, View, declared_heading,
+};
+use portcullis_detectors::{Interpretation, LearnedModel};
+use portcullis_domain::codec::to_bytes;
+use portcullis_domain::evidence::{Modality, ThreatFamily};
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::model::MODEL_BYTES_MAX;
+use portcullis_domain::reading::{EnergyImage, ImageStrip, ReadingContent, RowRange};
+use portcullis_domain::version::Version;
+use portcullis_learning::projection::{Shape, project};
+use portcullis_learning::scan_file::{Geometry, Scan};
+use portcullis_learning::site_images::{Examples, SiteError, train};
+use portcullis_simulator::{Condition, Outfit, PortOptions, PortPlan, ReadingSource, Visit};
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
+
+const SEED: u64 = 5;
+/// Tyres, coiled steel and furniture in cartons.
+const HEADINGS: [u16; 3] = [4011, 7210, 9401];
+/// Scans of each heading: those that are trained on, and all.
+const OF_HEADING: (usize, usize) = (5, 7);
+/// As many scans as give each three copies with objects.
+const FEW_COPIES: usize = 300;
+
+struct Honest {
+    visit: Visit,
+    strips: Vec<ImageStrip>,
+}
+
+struct Site {
+    examples: Vec<Examples>,
+    model: Arc<ImageModel>,
+    held_out: Vec<Honest>,
+}
+
+impl Honest {
+    fn of(visit: &Visit, condition: Condition) -> Self {
+        let source = ReadingSource::new(SEED, Outfit::Full).with_condition(condition);
+        let readings = source.readings(Modality::Radiography, visit);
+        let strips = readings.filter_map(|(_, content)| match content {
+            ReadingContent::ImageStrip(strip) => Some(strip),
+            _ => None,
+        });
+        Self {
+            strips: strips.collect(),
+            visit: visit.clone(),
+        }
+    }
+
+    fn manifest(&self) -> &Manifest {
+        &self.visit.announcement.manifest
+    }
+
+    fn declared_as(&self, code: &str) -> Manifest {
+        let mut manifest = self.manifest().clone();
+        manifest
+            .goods
+            .iter_mut()
+            .for_each(|item| item.commodity_code = code.into());
+        manifest
+    }
+}
+
+fn site() -> &'static Site {
+    static SITE: OnceLock<Site> = OnceLock::new();
+    SITE.get_or_init(|| {
+        let mut options = PortOptions::for_terminal("T1").unwrap();
+        (options.threat_permille, options.swapped_permille) = (Default::default(), 0);
+        let plan = PortPlan::new(SEED, 1_500, options);
+        let (mut examples, mut held_out) = (Vec::new(), Vec::new());
+        for heading in HEADINGS {
+            let of_heading = |visit: &&Visit| {
+                let manifest = &visit.announcement.manifest;
+                manifest.goods.len() == 1 && declared_heading(manifest) == Some(heading)
+            };
+            for (at, visit) in plan.visits().iter().filter(of_heading).take(OF_HEADING.1).enumerate() {
+                let (scan, shipment) = (Honest::of(visit, Condition::Plain), u64::from(visit.index));
+                if at < OF_HEADING.0 {
+                    examples.push(Examples::of(&scan.strips, scan.manifest(), shipment, FEW_COPIES, shipment).unwrap());
+                } else {
+                    held_out.push(scan);
+                }
+            }
+        }
+        assert_eq!((examples.len(), held_out.len()), (15, 6));
+        Site {
+            model: trained(&examples.iter().collect::<Vec<_>>()),
+            examples,
+            held_out,
+        }
+    })
+}
+
+/// Through its bytes, as a node gets it.
+fn trained(examples: &[&Examples]) -> Arc<ImageModel> {
+    let bytes = to_bytes(&train(examples, "a site", SEED, &|_, _| ()).unwrap());
+    match LearnedModel::read(&bytes).unwrap() {
+        LearnedModel::Image(model) => model,
+        LearnedModel::Manifest(_) => panic!("read as a manifest model"),
+    }
+}
+
+fn seen_from(view: View, model: &Arc<ImageModel>, strips: &[ImageStrip], manifest: &Manifest) -> Interpretation {
+    let mut interpreter = RadiographyInterpreter::seen_from(view).weighed_by(ImageWeighing::Learned(model.clone()));
+    for strip in strips {
+        interpreter.push_strip(strip);
+    }
+    interpreter.finish();
+    interpreter.interpret(manifest)
+}
+
+fn interpret(model: &Arc<ImageModel>, strips: &[ImageStrip], manifest: &Manifest) -> Interpretation {
+    seen_from(View::Side, model, strips, manifest)
+}
+
+fn detail(result: &Interpretation, code: FindingCode) -> Option<&str> {
+    let found = result.findings.iter().find(|finding| finding.code == code);
+    found.map(|finding| finding.detail.as_str())
+}
+
+fn first_mark_is_on(result: &Interpretation, object: Bounds) -> bool {
+    detail(result, FindingCode::DensityAnomaly).is_some_and(|mark| {
+        let numbers = mark
+            .split_once("(pixels ")
+            .unwrap()
+            .1
+            .split(|sign: char| !sign.is_ascii_digit());
+        let mark: Vec<u32> = numbers.filter_map(|number| number.parse().ok()).collect();
+        (0..2).all(|axis| mark[axis] < object[axis + 2] && object[axis] < mark[axis + 2])
+    })
+}
+
+/// How many of the four test shapes weigh more than `honest`, with the first mark on them.
+fn found(model: &Arc<ImageModel>, strips: &[ImageStrip], manifest: &Manifest, honest: i32, seed: u64) -> usize {
+    let is_found = |shape: &Shape| {
+        let projected = project(strips, manifest, *shape, seed).unwrap();
+        let result = interpret(model, &projected.strips, manifest);
+        result.weights.of(ThreatFamily::Narcotics) > honest && first_mark_is_on(&result, projected.bounds)
+    };
+    Shape::TESTING.into_iter().filter(is_found).count()
+}
+
+/// A featureless load of 6 by 2.4 m, with pixels as `pixel` makes them of a normal random number.
+fn even(pixel: impl Fn(f64) -> u16) -> ImageStrip {
+    let mut random = ChaCha8Rng::seed_from_u64(SEED);
+    let mut normal = || {
+        (0..12)
+            .map(|_| f64::from(random.next_u32()) / f64::from(u32::MAX))
+            .sum::<f64>()
+            - 6.0
+    };
+    ImageStrip {
+        first_column: 0,
+        columns_planned: Some(400),
+        width: 400,
+        height: 160,
+        column_um: 15_000,
+        row_um: 15_000,
+        container_rows: Some(RowRange { first: 0, end: 160 }),
+        energies: vec![EnergyImage {
+            endpoint_kev: 6_000,
+            references: None,
+            pixels: (0..400 * 160).map(|_| pixel(normal())).collect(),
+        }],
+    }
+}
+
+#[test]
+fn a_projected_object_has_the_photon_noise_of_its_own_darkness_and_changes_nothing_else() {
+    let honest = [even(|normal| (8_000.0 + 200.0 * normal) as u16)];
+    let (mut ratios, manifest) = (Vec::new(), Manifest::default());
+    for seed in 0..6 {
+        let projected = project(&honest, &manifest, Shape::Body, seed).unwrap();
+        let [left, top, right, bottom] = projected.bounds.map(|pixel| pixel as usize);
+        let (before, after) = (&honest[0].energies[0].pixels, &projected.strips[0].energies[0].pixels);
+        let near =
+            |at: usize| at / 160 + 4 >= left && at / 160 < right + 4 && at % 160 + 4 >= top && at % 160 < bottom + 4;
+        assert!((0..before.len()).all(|at| near(at) || before[at] == after[at]));
+        let middle =
+            (0..12 * 12).map(|at| (left.midpoint(right) - 6 + at / 12) * 160 + top.midpoint(bottom) - 6 + at % 12);
+        let pixel = |at: usize| f64::from(after[at]);
+        let level = middle.clone().map(pixel).sum::<f64>() / 144.0;
+        let variance = middle.map(|at| (pixel(at) - pixel(at + 1)).powi(2)).sum::<f64>() / 288.0;
+        assert!((2_000.0..5_500.0).contains(&level), "{level}");
+        ratios.push(variance / (200.0 * 200.0 * level / 8_000.0));
+    }
+    // Multiplying alone would leave less than half.
+    let ratio = ratios.iter().sum::<f64>() / 6.0;
+    assert!((0.7..1.5).contains(&ratio), "{ratios:?}");
+}
+
+#[test]
+fn an_object_in_an_8_bit_scan_has_only_its_grey_levels() {
+    let step = 60_000.0 / 243.0;
+    let honest = [even(|normal| ((40.0 + normal).round() * step).round() as u16)];
+    let projected = project(&honest, &Manifest::default(), Shape::Bags, 1).unwrap();
+    let levels = projected.strips[0].energies[0]
+        .pixels
+        .iter()
+        .map(|pixel| f64::from(*pixel) / step);
+    assert!(levels.clone().all(|level| (level - level.round()).abs() < 0.01));
+    assert!(levels.filter(|level| *level < 25.0).count() > 300);
+}
+
+#[test]
+fn training_and_testing_share_no_shape() {
+    assert!(Shape::TESTING.iter().all(|shape| !Shape::TRAINING.contains(shape)));
+}
+
+#[test]
+fn strips_that_are_no_image_give_an_error() {
+    let (manifest, mut short) = (Manifest::default(), even(|_| 9_000));
+    short.energies[0].pixels.pop();
+    let unlocated = ImageStrip {
+        container_rows: None,
+        ..even(|_| 9_000)
+    };
+    for strips in [
+        vec![],
+        vec![short.clone()],
+        vec![even(|_| 9_000), short],
+        vec![unlocated],
+    ] {
+        assert_eq!(project(&strips, &manifest, Shape::Bags, 1), None);
+        assert_eq!(
+            Examples::of(&strips, &manifest, 1, 30, 1).unwrap_err(),
+            SiteError::NoContainer
+        );
+    }
+}
+
+#[test]
+fn too_few_shipments_and_black_loads_give_no_model() {
+    let black = |shipment| Examples::of(&[even(|_| 0)], &Manifest::default(), shipment, FEW_COPIES, 1).unwrap();
+    let error = |examples: [Examples; 3]| train(&examples.each_ref(), "", 1, &|_, _| ()).unwrap_err();
+    assert_eq!(error([1, 1, 2].map(black)), SiteError::TooFew(2));
+    assert_eq!(error([1, 2, 3].map(black)), SiteError::Invisible);
+}
+
+#[test]
+fn shapes_that_were_not_trained_on_are_found_in_other_shipments_with_the_first_mark_on_them() {
+    let Site { model, held_out, .. } = site();
+    let results = held_out
+        .iter()
+        .map(|scan| interpret(model, &scan.strips, scan.manifest()));
+    let results: Vec<Interpretation> = results.collect();
+    assert!(
+        results
+            .iter()
+            .all(|result| detail(result, FindingCode::ModelAbstained).is_none()),
+        "{results:?}"
+    );
+    assert!(
+        results
+            .iter()
+            .all(|result| result.weights.of(ThreatFamily::Nuclear) < 3_000),
+        "{results:?}"
+    );
+    let honest = results
+        .iter()
+        .map(|result| result.weights.of(ThreatFamily::Narcotics))
+        .max()
+        .unwrap();
+    let each = (0..)
+        .zip(held_out)
+        .map(|(seed, scan)| found(model, &scan.strips, scan.manifest(), honest, seed));
+    let count: usize = each.sum();
+    assert!(count >= 12, "{count} of 24");
+}
+
+#[test]
+fn a_site_model_is_small_needs_cluster_version_3_and_is_refused_when_damaged() {
+    let bytes = to_bytes(&*site().model);
+    assert!(bytes.len() < MODEL_BYTES_MAX / 4);
+    assert_eq!(LearnedModel::read(&bytes).unwrap().since(), Version::V3);
+    let mut random = ChaCha8Rng::seed_from_u64(SEED);
+    for _ in 0..100 {
+        let at = random.next_u32() as usize % bytes.len();
+        assert!(LearnedModel::read(&bytes[..at]).is_err());
+    }
+    // The calibration, the references and the training range are at the end.
+    let scan = &site().held_out[2];
+    for back in (1..700).step_by(47) {
+        let mut damaged = bytes.clone();
+        damaged[bytes.len() - back..][..back.min(4)].fill(0x80);
+        if let Ok(LearnedModel::Image(model)) = LearnedModel::read(&damaged) {
+            let result = interpret(&model, &scan.strips, scan.manifest());
+            assert!(
+                ThreatFamily::ALL
+                    .iter()
+                    .all(|family| result.weights.of(*family).abs() <= 40_000)
+            );
+        }
+    }
+}
+
+#[test]
+fn the_model_abstains_on_another_scanner_and_leaves_top_views_to_the_rules() {
+    let Site { model, held_out, .. } = site();
+    let scan = Honest::of(&held_out[0].visit, Condition::EightBit);
+    let result = interpret(model, &scan.strips, scan.manifest());
+    let why = detail(&result, FindingCode::ModelAbstained).unwrap();
+    assert_eq!(why, "grey depth 8 bits; the model was trained on 16 bits");
+    let projected = project(&held_out[4].strips, held_out[4].manifest(), Shape::Bags, 1).unwrap();
+    let above = seen_from(View::Above, model, &projected.strips, held_out[4].manifest());
+    assert_eq!(detail(&above, FindingCode::ImageWeighed), None);
+}
+
+#[test]
+fn a_swapped_heading_weighs_for_undeclared_goods_and_an_unknown_one_is_not_judged() {
+    let Site { model, held_out, .. } = site();
+    assert_eq!(model.headings(), HEADINGS);
+    let (tyres, undeclared) = (&held_out[0], ThreatFamily::Undeclared);
+    // Chapters 40, 94 and 95 are taken for materials that weigh nearly alike.
+    let [honest, swapped, unknown] =
+        ["401110", "940161", "950300"].map(|code| interpret(model, &tyres.strips, &tyres.declared_as(code)));
+    assert_eq!(detail(&honest, FindingCode::GoodsMismatch), None);
+    let said = detail(&swapped, FindingCode::GoodsMismatch).unwrap();
+    assert!(
+        said.contains("heading 9401") && said.ends_with("most like heading 4011"),
+        "{said}"
+    );
+    assert!(swapped.weights.of(undeclared) > unknown.weights.of(undeclared) + 2_000);
+    assert!(honest.weights.of(undeclared) < unknown.weights.of(undeclared));
+    assert_eq!(detail(&unknown, FindingCode::GoodsMismatch), None);
+    assert!(
+        detail(&unknown, FindingCode::InputNotWeighed)
+            .unwrap()
+            .contains("0 scans of HS heading 9503")
+    );
+}
+
+#[test]
+fn the_recorded_signatures_of_like_goods_are_the_most_similar() {
+    let Site { model, held_out, .. } = site();
+    let signature =
+        |scan: &Honest| Signature::in_findings(&interpret(model, &scan.strips, scan.manifest()).findings).unwrap();
+    let signatures: Vec<Signature> = held_out.iter().map(signature).collect();
+    let to_tyres: Vec<u32> = signatures
+        .iter()
+        .map(|other| signatures[0].similarity_permille(other))
+        .collect();
+    assert_eq!(to_tyres[0], 1_000);
+    assert!(to_tyres[2..].iter().all(|other| *other < to_tyres[1]), "{to_tyres:?}");
+}
+
+#[test]
+fn real_finds_raise_the_score_of_what_looks_like_them() {
+    let Site {
+        model,
+        examples,
+        held_out,
+    } = site();
+    // The most suspicious place of an honest scan stands for something that projection does not imitate.
+    let scan = &held_out[1];
+    let find = |shipment| Examples::of_find(&scan.strips, scan.manifest(), shipment, None).unwrap();
+    let finds = [10_000, 10_001, 10_002].map(find);
+    let taught = trained(&examples.iter().chain(&finds).collect::<Vec<_>>());
+    let weight = |model| {
+        interpret(model, &scan.strips, scan.manifest())
+            .weights
+            .of(ThreatFamily::Narcotics)
+    };
+    assert!(
+        weight(&taught) > weight(model) + 500,
+        "{} and {}",
+        weight(&taught),
+        weight(model)
+    );
+}
+
+#[test]
+fn a_model_of_three_real_scans_finds_objects_in_the_fourth() {
+    let folder =
+        std::env::var_os("PORTCULLIS_TEST_DATA").map(|root| PathBuf::from(root).join("recorded/xray-original"));
+    let Some(folder) = folder.filter(|folder| folder.exists()) else {
+        return portcullis_test_support::Missing::OutsideData.skip("recorded/xray-original");
+    };
+    let read = |(number, size_type): (u64, &str)| {
+        let scan = Scan::read(&std::fs::read(folder.join(format!("{number:02}.jpg"))).unwrap()).unwrap();
+        let geometry = Geometry {
+            size_type: Some(size_type.to_owned()),
+            ..Geometry::default()
+        };
+        let manifest = Manifest {
+            size_type: size_type.into(),
+            ..Manifest::default()
+        };
+        (number, scan.strips(&geometry).unwrap(), manifest)
+    };
+    let [others @ .., (_, strips, manifest)] = [(0, "22G1"), (1, "22G1"), (3, "22G1"), (2, "45G1")].map(read);
+    let examples =
+        others.map(|(number, strips, manifest)| Examples::of(&strips, &manifest, number, 60, number).unwrap());
+    let model = trained(&examples.each_ref());
+    let result = interpret(&model, &strips, &manifest);
+    assert_eq!(detail(&result, FindingCode::ModelAbstained), None);
+    let honest = result.weights.of(ThreatFamily::Narcotics);
+    let count: usize = (0..4).map(|seed| found(&model, &strips, &manifest, honest, seed)).sum();
+    assert!(count >= 6, "{count} of 16");
+}
