@@ -1,0 +1,292 @@
+//! Physical examinations, laid out for a phone or tablet: the work list, where to look, photos and the result.
+
+mod briefing;
+mod history;
+mod multipart;
+mod photos;
+mod result;
+mod work_list;
+
+use axum::Router;
+use axum::extract::{Form, Path, Query};
+use axum::http::header::CONTENT_TYPE;
+use axum::response::Response;
+use axum::routing::{get, post};
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::examination_service_client::ExaminationServiceClient;
+use portcullis_proto::v1::get_inspection_request::Target;
+use tonic::{Code, Status};
+
+use crate::Backend;
+use crate::asking::Asking;
+use crate::controls::{Draft, FRESH, Problem, done, forbidden, notice, reason_form};
+use crate::form::Fields;
+use crate::frame::{Frame, View, failed, refused, said};
+use crate::language::say;
+use crate::words::container;
+
+const READ: &str = "ExaminationService/GetExamination";
+const RECORD: &str = "ExaminationService/RecordExamination";
+
+pub(crate) fn routes() -> Router<Backend> {
+    let script = (
+        [(CONTENT_TYPE, "text/javascript; charset=utf-8")],
+        include_str!("../assets/photos.js"),
+    );
+    Router::new()
+        .route("/examinations", get(work_list::page))
+        .route("/examinations/{inspection}", get(page).post(record))
+        .route("/examinations/{inspection}/referral", post(refer))
+        .route("/examinations/{inspection}/photos", post(photos::upload))
+        .route("/examinations/{inspection}/photos/{photo}", get(photos::get))
+        .route("/photos.js", get(move || async move { script }))
+}
+
+/// The records and photos of an inspection, for other pages. Empty if it has none, or the reader may not see them.
+pub(crate) async fn records(asking: &Asking, frame: &Frame, inspection: u64) -> Markup {
+    if !frame.may(READ) {
+        return Markup::default();
+    }
+    let content = match examination(asking, inspection).await {
+        Ok(found) if found.records.is_empty() && found.photos.is_empty() => return Markup::default(),
+        Ok(found) => html! { (history::all(&found)) (photos::gallery(&found)) },
+        Err(status) => said(&status),
+    };
+    html! { section.rule #records { header { h2 { (say!("exams-records")) } } (content) } }
+}
+
+async fn examination(asking: &Asking, inspection: u64) -> Result<pb::GetExaminationResponse, Status> {
+    let request = pb::GetExaminationRequest {
+        inspection,
+        consistency: FRESH,
+    };
+    let mut client = ExaminationServiceClient::new(asking.clone());
+    Ok(client.get_examination(request).await?.into_inner())
+}
+
+async fn page(
+    asking: Asking,
+    frame: Frame,
+    Path(inspection): Path<u64>,
+    Query(query): Query<Vec<(String, String)>>,
+) -> Response {
+    show(&asking, &frame, inspection, Fields(query).get("done"), None).await
+}
+
+async fn record(
+    asking: Asking,
+    frame: Frame,
+    Path(inspection): Path<u64>,
+    Form(sent): Form<Vec<(String, String)>>,
+) -> Response {
+    if !frame.may(RECORD) {
+        return forbidden(&frame, View::Examinations, &say!("exams-title"));
+    }
+    let mut draft = Draft::new(sent);
+    if !result::wants_another_find(&draft) {
+        match write(&asking, &frame, inspection, &draft).await {
+            Ok(()) => return done(&format!("/examinations/{inspection}"), "recorded"),
+            Err(problem) => draft.problem = Some(problem),
+        }
+    }
+    draft.respond(show(&asking, &frame, inspection, "", Some(&draft)).await)
+}
+
+async fn write(asking: &Asking, frame: &Frame, inspection: u64, draft: &Draft) -> Result<(), Problem> {
+    let (result, correction) = result::read(draft)?;
+    let request = pb::RecordExaminationRequest {
+        context: draft.context(frame),
+        inspection,
+        result: Some(result),
+        correction,
+    };
+    ExaminationServiceClient::new(asking.clone())
+        .record_examination(request)
+        .await?;
+    Ok(())
+}
+
+async fn refer(
+    asking: Asking,
+    frame: Frame,
+    Path(inspection): Path<u64>,
+    Form(sent): Form<Vec<(String, String)>>,
+) -> Response {
+    let (draft, back) = (Draft::new(sent), format!("/examinations/{inspection}"));
+    let request = pb::ReferInspectionRequest {
+        context: draft.context(&frame),
+        inspection,
+        channel: pb::Channel::Examination.into(),
+        reason: draft.get("reason").to_owned(),
+    };
+    match ExaminationServiceClient::new(asking).refer_inspection(request).await {
+        Ok(_) => done(&back, "referred"),
+        Err(status) => refused(&status, &back),
+    }
+}
+
+/// What an officer can do next.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Step {
+    Record,
+    /// It has a record, which can be corrected.
+    Correct,
+    /// It is due for an examination after its lane pass.
+    AwaitScan,
+    /// It is not held, so it needs a referral first.
+    Refer,
+    Withdrawn,
+}
+
+impl Step {
+    fn of(case: &pb::Inspection, examination: &pb::GetExaminationResponse) -> Self {
+        let can_open = matches!(case.stage(), pb::Stage::Held | pb::Stage::Seized | pb::Stage::Departed);
+        match case.stage() {
+            pb::Stage::Withdrawn => Self::Withdrawn,
+            _ if !examination.records.is_empty() && !examination.examination_due => Self::Correct,
+            _ if can_open => Self::Record,
+            _ if examination.examination_due || case.on_hold => Self::AwaitScan,
+            _ => Self::Refer,
+        }
+    }
+}
+
+async fn show(asking: &Asking, frame: &Frame, inspection: u64, done: &str, sent: Option<&Draft>) -> Response {
+    if !frame.may(READ) {
+        return forbidden(frame, View::Examinations, &say!("exams-title"));
+    }
+    let request = pb::GetInspectionRequest {
+        target: Some(Target::Inspection(inspection)),
+        consistency: FRESH,
+        ..pb::GetInspectionRequest::default()
+    };
+    let found = async {
+        let case = asking.inspections().get_inspection(request).await?.into_inner();
+        Ok::<_, Status>((
+            case.inspection.unwrap_or_default(),
+            examination(asking, inspection).await?,
+        ))
+    };
+    let (case, examination) = match found.await {
+        Ok(found) => found,
+        Err(status) if status.code() == Code::NotFound => return refused(&status, "/examinations"),
+        Err(status) => return failed(&status),
+    };
+    let step = Step::of(&case, &examination);
+    let confirmation = match done {
+        "recorded" => Some(say!("exams-done-recorded")),
+        "referred" => Some(say!("exams-done-referred")),
+        "photo" => Some(say!("photo-stored")),
+        _ => None,
+    };
+    let may_act = frame.may(RECORD) && frame.decides_at(&case.terminal);
+    let to_case = match step == Step::Correct && case.stage() == pb::Stage::Held && may_act {
+        true => say!("exams-decide"),
+        false => say!("exams-open-case"),
+    };
+    let content = html! {
+        (notice(confirmation))
+        header.page-head {
+            h1 { (container(&case.equipment_id)) }
+            a.btn href=(format!("/case/{inspection}")) { (to_case) }
+        }
+        div.examination {
+            div { (Box::pin(briefing::all(asking, frame, &case, recorded(&examination))).await) }
+            div {
+                (photos::section(frame, &examination, may_act && matches!(step, Step::Record | Step::Correct)))
+                @if may_act { (next(frame, &case, &examination, &custom_families(asking).await, sent)) }
+            }
+        }
+    };
+    let title = say!("exams-of", container = &case.equipment_id);
+    frame.page(View::Examinations, &title, "", &content)
+}
+
+/// The threat families that the active policy defines; none if it cannot be read.
+async fn custom_families(asking: &Asking) -> Vec<String> {
+    let found = asking.policies().get_policy(pb::GetPolicyRequest::default()).await;
+    let policy = found.ok().and_then(|found| found.into_inner().policy);
+    let names = policy
+        .into_iter()
+        .flat_map(|policy| policy.families)
+        .map(|rule| rule.custom_family);
+    names.filter(|name| !name.is_empty()).collect()
+}
+
+fn recorded(examination: &pb::GetExaminationResponse) -> Markup {
+    html! {
+        @if !examination.records.is_empty() {
+            section.rule #records { header { h2 { (say!("exams-records")) } } (history::all(examination)) }
+        }
+    }
+}
+
+fn next(
+    frame: &Frame,
+    case: &pb::Inspection,
+    examination: &pb::GetExaminationResponse,
+    custom: &[String],
+    sent: Option<&Draft>,
+) -> Markup {
+    let step = Step::of(case, examination);
+    let referral = || {
+        let action = format!("/examinations/{}/referral", case.number);
+        html! { div #refer { (reason_form(frame, &action, &[], &say!("exams-refer"))) } }
+    };
+    let last = examination.records.last().and_then(|record| record.result.as_ref());
+    html! {
+        section.rule {
+            @match (step, last) {
+                (Step::Correct, Some(last)) => {
+                    details.more open[sent.is_some()] {
+                        summary { (say!("exams-correct")) }
+                        (result::form(frame, case.number, sent.unwrap_or(&result::prefilled(last)), custom, true))
+                    }
+                    @if !matches!(case.stage(), pb::Stage::Seized | pb::Stage::Departed) {
+                        details.more { summary { (say!("exams-again")) } (referral()) }
+                    }
+                }
+                (Step::Record | Step::Correct, _) => {
+                    header { h2 { (say!("exams-result-title")) } }
+                    (result::form(frame, case.number, sent.unwrap_or(&Draft::new(Vec::new())), custom, false))
+                }
+                (Step::AwaitScan | Step::Refer | Step::Withdrawn, _) => {
+                    @if let Some(problem) = sent.and_then(|sent| sent.problem.as_ref()) { (problem.show()) }
+                    @match step {
+                        Step::AwaitScan => p { (say!("exams-after-scan")) },
+                        Step::Refer => { p { (say!("exams-not-held")) } (referral()) }
+                        _ => p { (say!("exams-withdrawn")) },
+                    }
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_page_offers_only_what_the_ledger_accepts() {
+        let step = |stage: pb::Stage, records: usize, examination_due: bool| {
+            let case = pb::Inspection {
+                stage: stage.into(),
+                ..Default::default()
+            };
+            let examination = pb::GetExaminationResponse {
+                records: vec![pb::ExaminationVersion::default(); records],
+                examination_due,
+                ..Default::default()
+            };
+            Step::of(&case, &examination)
+        };
+        assert_eq!(step(pb::Stage::Held, 0, false), Step::Record);
+        assert_eq!(step(pb::Stage::Held, 1, true), Step::Record);
+        assert_eq!(step(pb::Stage::Released, 1, false), Step::Correct);
+        assert_eq!(step(pb::Stage::UnderReview, 0, false), Step::Refer);
+        assert_eq!(step(pb::Stage::Queued, 0, true), Step::AwaitScan);
+        assert_eq!(step(pb::Stage::Withdrawn, 0, true), Step::Withdrawn);
+    }
+}

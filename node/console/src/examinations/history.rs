@@ -1,0 +1,78 @@
+//! The recorded results of a container's examinations.
+
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+
+use super::result::method;
+use crate::language::say;
+use crate::typed::decimal_text;
+use crate::words::{dated, family_named, person};
+
+/// All records, newest first.
+pub(super) fn all(examination: &pb::GetExaminationResponse) -> Markup {
+    let records = &examination.records;
+    let is_replaced = |at: usize| records.get(at + 1).is_some_and(|next| next.correction.is_some());
+    html! { @for (at, record) in records.iter().enumerate().rev() { (one(record, is_replaced(at))) } }
+}
+
+fn one(record: &pb::ExaminationVersion, replaced: bool) -> Markup {
+    let result = record.result.clone().unwrap_or_default();
+    html! {
+        article.examined.replaced[replaced] {
+            h3 {
+                @if result.nothing_found { (say!("exams-nothing-found")) } @else { (say!("exams-found")) }
+                @if replaced { " " span.sim { (say!("exams-replaced")) } }
+            }
+            @if !result.finds.is_empty() { ul { @for one in &result.finds { li { (find(one)) } } } }
+            dl.kv {
+                dt { (say!("exams-method")) }
+                dd { (method(result.method())) @if let Some(minutes) = result.minutes { ", " (minutes) " min" } }
+                @if let Some(examined) = result.examined_at_ms { dt { (say!("exams-examined")) } dd { (dated(examined)) } }
+                @if let Some(seal) = &result.new_seal { dt { (say!("exams-new-seal")) } dd { (seal) } }
+                @if !result.notes.is_empty() { dt { (say!("exams-notes")) } dd.typed { (result.notes) } }
+                @if let Some(reason) = &record.correction { dt { (say!("exams-correction")) } dd { (reason) } }
+                dt { (say!("exams-recorded")) } dd { (dated(record.recorded_at_ms)) ", " (person(&record.by)) }
+            }
+        }
+    }
+}
+
+fn find(find: &pb::ExaminationFind) -> Markup {
+    html! {
+        b { (family_named(find.family(), &find.custom_family)) ": " } (find.goods)
+        @if let Some(quantity) = find.quantity_thousandths { ", " (decimal_text(quantity, 3)) " " (find.unit) }
+        @if let Some(value) = &find.value { ", " (decimal_text(value.hundredths.unsigned_abs(), 2)) " " (value.currency) }
+        @if !find.hiding_place.is_empty() { br; (say!("find-place")) ": " (find.hiding_place) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_corrected_record_is_marked_as_replaced_and_notes_stay_text() {
+        let record = |notes: &str, correction: Option<&str>| pb::ExaminationVersion {
+            result: Some(pb::ExaminationResult {
+                notes: notes.to_owned(),
+                ..Default::default()
+            }),
+            correction: correction.map(str::to_owned),
+            ..Default::default()
+        };
+        let examination = pb::GetExaminationResponse {
+            records: vec![
+                record("first", None),
+                record("<b>second", None),
+                record("third", Some("flour")),
+            ],
+            ..Default::default()
+        };
+        let shown = all(&examination).into_string();
+        let replaced: Vec<_> = shown.split("<article").filter(|one| one.contains("Replaced")).collect();
+        assert!(
+            replaced.len() == 1 && replaced[0].contains("&lt;b&gt;second"),
+            "{shown}"
+        );
+    }
+}

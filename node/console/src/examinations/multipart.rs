@@ -1,0 +1,137 @@
+//! Reads a `multipart/form-data` body (RFC 7578) that is already in memory. Parts are not copied.
+
+use axum::body::Bytes;
+use memchr::memmem;
+
+/// The longest boundary (RFC 2046).
+const BOUNDARY_MAX: usize = 70;
+/// The most parts: the photos of an inspection, and a few fields.
+const PARTS_MAX: usize = 80;
+/// The longest headers of a part, in bytes.
+const HEADERS_MAX: usize = 4096;
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Part {
+    pub(super) name: String,
+    /// Set for a file field, and empty if no file was chosen.
+    pub(super) file_name: Option<String>,
+    pub(super) content: Bytes,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Unreadable {
+    /// Not such a body, or cut short.
+    Malformed,
+    TooManyParts,
+}
+
+pub(super) fn parts(content_type: &str, body: &Bytes) -> Result<Vec<Part>, Unreadable> {
+    let delimiter = format!("\r\n--{}", boundary(content_type).ok_or(Unreadable::Malformed)?);
+    let (next, opening) = (memmem::Finder::new(&delimiter), &delimiter.as_bytes()[2..]);
+    let mut rest = body.strip_prefix(opening).ok_or(Unreadable::Malformed)?;
+    let mut parts = Vec::new();
+    while !rest.starts_with(b"--") {
+        if parts.len() == PARTS_MAX {
+            return Err(Unreadable::TooManyParts);
+        }
+        let end = next.find(rest).ok_or(Unreadable::Malformed)?;
+        parts.push(part(body, &rest[..end]).ok_or(Unreadable::Malformed)?);
+        rest = &rest[end + delimiter.len()..];
+    }
+    Ok(parts)
+}
+
+fn boundary(content_type: &str) -> Option<&str> {
+    let mut pieces = content_type.split(';').map(str::trim);
+    if !pieces.next()?.eq_ignore_ascii_case("multipart/form-data") {
+        return None;
+    }
+    let mut parameters = pieces.filter_map(|piece| piece.split_once('='));
+    let (_, value) = parameters.find(|(name, _)| name.eq_ignore_ascii_case("boundary"))?;
+    Some(value.trim_matches('"')).filter(|value| (1..=BOUNDARY_MAX).contains(&value.len()))
+}
+
+fn part(body: &Bytes, bytes: &[u8]) -> Option<Part> {
+    let end = memmem::find(&bytes[..bytes.len().min(HEADERS_MAX)], b"\r\n\r\n")?;
+    let headers = String::from_utf8_lossy(bytes[..end].strip_prefix(b"\r\n")?);
+    let mut headers = headers.split("\r\n").filter_map(|line| line.split_once(':'));
+    let (_, disposition) = headers.find(|(name, _)| name.eq_ignore_ascii_case("content-disposition"))?;
+    // Browsers percent-encode quotes in values, so every second piece is a value.
+    let pieces: Vec<&str> = disposition.split('"').collect();
+    let parameter = |name: &str| {
+        let is_named = |before: &str| before.rsplit(';').next().is_some_and(|key| key.trim() == name);
+        let pair = pieces.chunks(2).find(|pair| is_named(pair[0]))?;
+        pair.get(1).map(|value| (*value).to_owned())
+    };
+    Some(Part {
+        name: parameter("name=")?,
+        file_name: parameter("filename="),
+        content: body.slice_ref(&bytes[end + 4..]),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+
+    use super::*;
+
+    const TYPE: &str = "multipart/form-data; boundary=--edge-of-a-part";
+
+    fn body(files: &[(String, Vec<u8>)]) -> Bytes {
+        let mut body = Vec::new();
+        for (name, content) in files {
+            let disposition = format!("Content-Disposition: form-data; name=\"photo\"; filename=\"{name}\"");
+            body.extend(format!("----edge-of-a-part\r\n{disposition}\r\nContent-Type: image/jpeg\r\n\r\n").bytes());
+            body.extend(content);
+            body.extend(b"\r\n");
+        }
+        body.extend(b"----edge-of-a-part--\r\n");
+        body.into()
+    }
+
+    #[test]
+    fn a_file_name_cannot_pose_as_a_parameter() {
+        let read = parts(TYPE, &body(&[("; name=".to_owned(), b"x".to_vec())])).unwrap();
+        assert_eq!(
+            (&*read[0].name, read[0].file_name.as_deref()),
+            ("photo", Some("; name="))
+        );
+    }
+
+    #[test]
+    fn other_types_and_too_many_parts_are_refused() {
+        let many = body(&vec![(String::new(), Vec::new()); PARTS_MAX + 1]);
+        assert_eq!(parts(TYPE, &many), Err(Unreadable::TooManyParts));
+        for other in ["text/plain; boundary=--edge-of-a-part", "multipart/form-data", ""] {
+            assert_eq!(parts(other, &body(&[])), Err(Unreadable::Malformed));
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn files_read_back_and_a_cut_body_is_refused(
+            files in vec(("[^\"\r\n]{0,20}", vec(prop_oneof![Just(b'\r'), Just(b'\n'), Just(b'-'), any::<u8>()], 0..80)), 0..4),
+            cut: prop::sample::Index,
+        ) {
+            let whole = body(&files);
+            let read = parts(TYPE, &whole).unwrap().into_iter();
+            let read: Vec<_> = read.map(|part| (part.file_name.unwrap(), part.content.to_vec())).collect();
+            prop_assert_eq!(read, files);
+            let short = whole.slice(..cut.index(whole.len() - 2));
+            prop_assert_eq!(parts(TYPE, &short), Err(Unreadable::Malformed));
+        }
+
+        #[test]
+        fn a_damaged_body_never_yields_more_than_it_holds(changes in vec((any::<prop::sample::Index>(), any::<u8>()), 1..6)) {
+            let mut damaged = body(&[("a.jpg".to_owned(), b"one".to_vec()), (String::new(), Vec::new())]).to_vec();
+            for (at, byte) in changes {
+                *at.get_mut(&mut damaged) = byte;
+            }
+            let size = damaged.len();
+            let read = parts(TYPE, &damaged.into()).unwrap_or_default();
+            prop_assert!(read.iter().map(|part| part.content.len()).sum::<usize>() < size);
+        }
+    }
+}

@@ -1,0 +1,267 @@
+//! The photos of an examination: showing and uploading them.
+
+use std::time::Duration;
+
+use axum::body::{Body, Bytes, to_bytes};
+use axum::extract::Path;
+use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE};
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse as _, Response};
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::examination_service_client::ExaminationServiceClient;
+use tokio::time::timeout;
+use tonic::Code;
+
+use super::multipart::{self, Part, Unreadable};
+use crate::asking::Asking;
+use crate::controls::{FRESH, Problem, done, forbidden};
+use crate::frame::{Frame, View, failed, refused, request_field};
+use crate::language::say;
+use crate::words::hex;
+
+/// The API's limits for one photo, in bytes, and for the photos of an inspection.
+const PHOTO_MAX: usize = 16 << 20;
+const PHOTOS_MAX: usize = 64;
+/// The largest upload request, in bytes.
+const UPLOAD_MAX: usize = 32 << 20;
+/// Less than a node's default call timeout, after which the browser would get no page.
+const RECEIVED_WITHIN: Duration = Duration::from_secs(8);
+
+pub(super) fn gallery(examination: &pb::GetExaminationResponse) -> Markup {
+    html! {
+        @if !examination.photos.is_empty() {
+            ul.photos {
+                @for (number, photo) in (1_u32..).zip(&examination.photos) {
+                    @let address = format!("/examinations/{}/photos/{}", examination.inspection, hex(photo));
+                    li { a href=(address) { img src=(address) alt=(say!("photo-number", number = number)); } }
+                }
+            }
+        }
+    }
+}
+
+/// The photos, and the form for more if `open` is set.
+pub(super) fn section(frame: &Frame, examination: &pb::GetExaminationResponse, open: bool) -> Markup {
+    let may_add = open && frame.may("ExaminationService/AddPhoto");
+    html! {
+        @if may_add || !examination.photos.is_empty() {
+            section.rule {
+                header { h2 { (say!("photo-title")) } }
+                div #photos { (gallery(examination)) }
+                @if may_add { (form(frame, examination.inspection)) }
+            }
+        }
+    }
+}
+
+fn form(frame: &Frame, inspection: u64) -> Markup {
+    html! {
+        form.stacked #photo method="post" action=(format!("/examinations/{inspection}/photos")) enctype="multipart/form-data"
+            data-sending=(say!("photo-sending")) data-sent=(say!("photo-stored")) data-failed=(say!("photo-connection-lost")) {
+            (request_field())
+            (frame.name_field())
+            label { span { (say!("photo-choose")) } input type="file" name="photo" accept="image/jpeg,image/png,image/webp" multiple required; }
+            div.row { button { (say!("photo-upload")) } span.s.m { (say!("photo-limits")) } }
+            div #upload-state aria-live="polite" {}
+        }
+        script type="module" src="/photos.js" {}
+    }
+}
+
+pub(super) async fn get(asking: Asking, frame: Frame, Path((inspection, photo)): Path<(u64, String)>) -> Response {
+    if !frame.may("ExaminationService/GetPhoto") {
+        return forbidden(&frame, View::Examinations, &say!("photo-title"));
+    }
+    let byte = |at: usize| u8::from_str_radix(photo.get(at..at + 2)?, 16).ok();
+    let digest: Option<Vec<u8>> = (0..photo.len()).step_by(2).map(byte).collect();
+    let request = pb::GetPhotoRequest {
+        inspection,
+        photo: digest.unwrap_or_default().into(),
+        consistency: FRESH,
+    };
+    let mut client = ExaminationServiceClient::new(asking).max_decoding_message_size(PHOTO_MAX + (1 << 20));
+    match client.get_photo(request).await.map(tonic::Response::into_inner) {
+        Ok(found) if found.erased => (StatusCode::GONE, say!("photo-erased")).into_response(),
+        Ok(found) => ([(CONTENT_TYPE, found.media_type)], found.content).into_response(),
+        Err(status) if matches!(status.code(), Code::NotFound | Code::InvalidArgument) => {
+            refused(&status, "/examinations")
+        }
+        Err(status) => failed(&status),
+    }
+}
+
+pub(super) async fn upload(
+    asking: Asking,
+    frame: Frame,
+    Path(inspection): Path<u64>,
+    headers: HeaderMap,
+    body: Body,
+) -> Response {
+    if !frame.may("ExaminationService/AddPhoto") {
+        return forbidden(&frame, View::Examinations, &say!("photo-title"));
+    }
+    let back = format!("/examinations/{inspection}");
+    let not_stored = |code: StatusCode, problem: &Problem, stored: usize| {
+        let content = html! {
+            div.sheet {
+                h1 { (say!("photo-not-stored")) }
+                (problem.show())
+                @if stored > 0 { p.gap { (say!("photo-some-stored", count = stored)) } }
+                p.gap { a.btn href=(back) { (say!("exams-back")) } }
+            }
+        };
+        (
+            code,
+            frame.page(View::Examinations, &say!("photo-not-stored"), "", &content),
+        )
+            .into_response()
+    };
+    let body = match receive(&headers, body).await {
+        Ok(body) => body,
+        Err((code, why)) => return not_stored(code, &Problem::Input(why), 0),
+    };
+    let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
+    let upload = match Upload::read(content_type.unwrap_or_default(), &body) {
+        Ok(upload) => upload,
+        Err(problem) => return not_stored(problem.code(), &problem, 0),
+    };
+    match store(&asking, &frame, inspection, upload).await {
+        Ok(()) => done(&back, "photo"),
+        Err((stored, problem)) => not_stored(problem.code(), &problem, stored),
+    }
+}
+
+/// A body that announces a size over the limit is not read at all.
+async fn receive(headers: &HeaderMap, body: Body) -> Result<Bytes, (StatusCode, String)> {
+    let too_large = || (StatusCode::PAYLOAD_TOO_LARGE, say!("photo-upload-too-large"));
+    let announced = headers
+        .get(CONTENT_LENGTH)
+        .and_then(|value| value.to_str().ok()?.parse::<usize>().ok());
+    if announced.is_some_and(|length| length > UPLOAD_MAX) {
+        return Err(too_large());
+    }
+    match timeout(RECEIVED_WITHIN, to_bytes(body, UPLOAD_MAX)).await {
+        Ok(body) => body.map_err(|_| too_large()),
+        Err(_) => Err((StatusCode::REQUEST_TIMEOUT, say!("photo-too-slow"))),
+    }
+}
+
+/// The form, with every file checked.
+struct Upload {
+    request: String,
+    officer: String,
+    photos: Vec<Bytes>,
+}
+
+impl Upload {
+    fn read(content_type: &str, body: &Bytes) -> Result<Self, Problem> {
+        let parts = multipart::parts(content_type, body).map_err(|why| match why {
+            Unreadable::Malformed => Problem::Input(say!("photo-incomplete")),
+            Unreadable::TooManyParts => Problem::Input(say!("photo-too-many")),
+        })?;
+        let field = |name: &str| {
+            let part = parts.iter().find(|part| part.name == name);
+            part.map_or_else(String::new, |part| String::from_utf8_lossy(&part.content).into_owned())
+        };
+        let is_chosen = |part: &&Part| part.file_name.as_ref().is_some_and(|name| !name.is_empty());
+        let files = parts.iter().filter(|part| part.name == "photo").filter(is_chosen);
+        let photos = files.map(checked).collect::<Result<Vec<_>, _>>()?;
+        if photos.is_empty() {
+            return Err(Problem::Input(say!("photo-none-chosen")));
+        }
+        Ok(Self {
+            request: field("request"),
+            officer: field("officer"),
+            photos,
+        })
+    }
+}
+
+/// The node checks the same. Checking here first refuses an upload as a whole, and names the file.
+fn checked(file: &Part) -> Result<Bytes, Problem> {
+    let name = file.file_name.as_deref().unwrap_or_default();
+    match &file.content[..] {
+        bytes if bytes.len() > PHOTO_MAX => Err(Problem::Input(say!("photo-too-large", name = name))),
+        [0xff, 0xd8, 0xff, _, ..]
+        | [0x89, b'P', b'N', b'G', b'\r', b'\n', 0x1a, b'\n', _, ..]
+        | [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'E', b'B', b'P', _, ..] => Ok(file.content.clone()),
+        _ => Err(Problem::Input(say!("photo-other-format", name = name))),
+    }
+}
+
+/// An error comes with the number of photos that were stored before it.
+async fn store(asking: &Asking, frame: &Frame, inspection: u64, upload: Upload) -> Result<(), (usize, Problem)> {
+    let mut client = ExaminationServiceClient::new(asking.clone());
+    if upload.photos.len() > 1 {
+        let request = pb::GetExaminationRequest {
+            inspection,
+            consistency: FRESH,
+        };
+        let known = client
+            .get_examination(request)
+            .await
+            .map_err(|status| (0, status.into()))?;
+        if known.get_ref().photos.len() + upload.photos.len() > PHOTOS_MAX {
+            return Err((0, Problem::Input(say!("photo-too-many"))));
+        }
+    }
+    for (at, photo) in upload.photos.into_iter().enumerate() {
+        let request = pb::AddPhotoRequest {
+            context: frame.context(&format!("{}-{at}", upload.request), &upload.officer),
+            inspection,
+            photo,
+        };
+        client.add_photo(request).await.map_err(|status| (at, status.into()))?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(files: &[(&str, &[u8])]) -> Result<usize, String> {
+        let mut body = Vec::new();
+        for (name, content) in files {
+            body.extend(
+                format!("--b\r\nContent-Disposition: form-data; name=\"photo\"; filename=\"{name}\"\r\n\r\n").bytes(),
+            );
+            body.extend(*content);
+            body.extend(b"\r\n");
+        }
+        body.extend(b"--b--");
+        let upload = Upload::read("multipart/form-data; boundary=b", &body.into());
+        upload
+            .map(|upload| upload.photos.len())
+            .map_err(|problem| problem.show().into_string())
+    }
+
+    #[test]
+    fn one_bad_file_refuses_the_upload_and_its_name_stays_text() {
+        let mut jpeg = b"\xff\xd8\xff\xe0".to_vec();
+        jpeg.resize(PHOTO_MAX, 0);
+        assert_eq!(read(&[("a.jpg", &jpeg), ("b.png", b"\x89PNG\r\n\x1a\n\0")]), Ok(2));
+        let refused = read(&[("a.jpg", &jpeg), ("<img src=x>.jpg", b"<svg/>")]).unwrap_err();
+        assert!(refused.contains("&lt;img src=x&gt;.jpg is not a JPEG"), "{refused}");
+        jpeg.push(0);
+        assert!(read(&[("a.jpg", &jpeg)]).unwrap_err().contains("larger than 16 MiB"));
+        assert!(read(&[("", b"")]).unwrap_err().contains("Choose"));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_upload_that_stalls_gets_a_message() {
+        let stalled = Body::from_stream(tonic::codegen::tokio_stream::pending::<std::io::Result<Bytes>>());
+        let (code, _) = receive(&HeaderMap::new(), stalled).await.unwrap_err();
+        assert_eq!(code, StatusCode::REQUEST_TIMEOUT);
+    }
+
+    #[tokio::test]
+    async fn a_request_over_the_limit_is_refused_whether_or_not_it_says_its_length() {
+        let mut headers = HeaderMap::new();
+        assert!(receive(&headers, vec![0; UPLOAD_MAX].into()).await.is_ok());
+        assert!(receive(&headers, vec![0; UPLOAD_MAX + 1].into()).await.is_err());
+        headers.insert(CONTENT_LENGTH, (UPLOAD_MAX + 1).into());
+        assert!(receive(&headers, Body::empty()).await.is_err());
+    }
+}

@@ -1,0 +1,331 @@
+//! The form for the result of an examination, and for its correction.
+
+use std::collections::BTreeSet;
+
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+
+use crate::controls::{Draft, Problem, REASON_MAX};
+use crate::frame::Frame;
+use crate::language::say;
+use crate::typed::{date_and_time, decimal, decimal_field};
+use crate::words::family;
+
+/// The API's limits: finds in a record, bytes of a text in the log, and characters of notes that always fit into 64 KiB.
+const FINDS_MAX: usize = 20;
+const TEXT_MAX: usize = 512;
+const NOTES_MAX: usize = 16_000;
+
+const METHODS: [(&str, pb::ExaminationMethod); 5] = [
+    ("tailgate", pb::ExaminationMethod::Tailgate),
+    ("partial", pb::ExaminationMethod::Partial),
+    ("full", pb::ExaminationMethod::Full),
+    ("dog", pb::ExaminationMethod::Dog),
+    ("sampling", pb::ExaminationMethod::Sampling),
+];
+
+const FAMILIES: [(&str, pb::ThreatFamily); 6] = [
+    ("narcotics", pb::ThreatFamily::Narcotics),
+    ("undeclared", pb::ThreatFamily::Undeclared),
+    ("weapons", pb::ThreatFamily::Weapons),
+    ("explosives", pb::ThreatFamily::Explosives),
+    ("nuclear", pb::ThreatFamily::Nuclear),
+    ("people", pb::ThreatFamily::People),
+];
+
+/// The keyword of a family that the port's policy defines starts with this.
+const CUSTOM: &str = "custom:";
+
+/// The fields of a find. Their names end in its number, as in `goods-1`.
+const FIND_FIELDS: [&str; 7] = ["family", "goods", "quantity", "unit", "value", "currency", "place"];
+
+pub(super) fn method(method: pb::ExaminationMethod) -> String {
+    match method {
+        pb::ExaminationMethod::Tailgate => say!("exams-tailgate"),
+        pb::ExaminationMethod::Partial => say!("exams-partial"),
+        pb::ExaminationMethod::Full => say!("exams-full"),
+        pb::ExaminationMethod::Dog => say!("exams-dog"),
+        pb::ExaminationMethod::Sampling => say!("exams-sampling"),
+        pb::ExaminationMethod::Unspecified => String::new(),
+    }
+}
+
+fn keyword<T: PartialEq>(table: &[(&str, T)], value: &T) -> String {
+    let found = table.iter().find(|(_, one)| one == value);
+    found.map(|(keyword, _)| (*keyword).to_owned()).unwrap_or_default()
+}
+
+fn named<T: Copy>(table: &[(&str, T)], keyword: &str) -> Option<T> {
+    table.iter().find(|(one, _)| *one == keyword).map(|(_, value)| *value)
+}
+
+/// A correction starts from the record that it replaces.
+pub(super) fn prefilled(result: &pb::ExaminationResult) -> Draft {
+    let found = if result.nothing_found { "no" } else { "yes" };
+    let fields = [
+        ("method", keyword(&METHODS, &result.method())),
+        ("found", found.to_owned()),
+        ("finds", result.finds.len().to_string()),
+        (
+            "minutes",
+            result.minutes.map(|minutes| minutes.to_string()).unwrap_or_default(),
+        ),
+        ("seal", result.new_seal.clone().unwrap_or_default()),
+        ("notes", result.notes.clone()),
+    ];
+    let mut fields = fields.map(|(name, value)| (name.to_owned(), value)).to_vec();
+    for (number, find) in (1..).zip(&result.finds) {
+        let value = find.value.as_ref();
+        let values = [
+            match find.custom_family.as_str() {
+                "" => keyword(&FAMILIES, &find.family()),
+                name => format!("{CUSTOM}{name}"),
+            },
+            find.goods.clone(),
+            find.quantity_thousandths
+                .map(|quantity| decimal_field(quantity, 3))
+                .unwrap_or_default(),
+            find.unit.clone(),
+            value
+                .map(|value| decimal_field(value.hundredths.unsigned_abs(), 2))
+                .unwrap_or_default(),
+            value.map(|value| value.currency.clone()).unwrap_or_default(),
+            find.hiding_place.clone(),
+        ];
+        fields.extend(FIND_FIELDS.iter().map(|name| format!("{name}-{number}")).zip(values));
+    }
+    Draft::new(fields)
+}
+
+/// How many finds the form has room for.
+fn rows(draft: &Draft) -> usize {
+    let rows = draft.get("finds").parse().unwrap_or(1_usize).clamp(1, FINDS_MAX);
+    (rows + usize::from(wants_another_find(draft))).min(FINDS_MAX)
+}
+
+pub(super) fn wants_another_find(draft: &Draft) -> bool {
+    !draft.get("another").is_empty()
+}
+
+/// `custom` are the families that the active policy adds to the built-in ones.
+pub(super) fn form(frame: &Frame, inspection: u64, draft: &Draft, custom: &[String], corrects: bool) -> Markup {
+    let (action, rows) = (format!("/examinations/{inspection}"), rows(draft));
+    let submit = if corrects {
+        say!("exams-record-correction")
+    } else {
+        say!("exams-record")
+    };
+    let choice = |name: &str, value: &str, label: &str| {
+        html! { label { input type="radio" name=(name) value=(value) checked[draft.get(name) == value] required; span { (label) } } }
+    };
+    html! {
+        form.stacked #result method="post" action=(format!("{action}#result")) {
+            // Enter in a field triggers the first submit button, which would otherwise add a find.
+            input.vh type="submit" tabindex="-1" aria-hidden="true";
+            (draft.head())
+            input type="hidden" name="finds" value=(rows);
+            fieldset.choose {
+                legend { (say!("exams-method")) }
+                @for (value, one) in METHODS { (choice("method", value, &method(one))) }
+            }
+            fieldset.choose {
+                legend { (say!("exams-result")) }
+                (choice("found", "no", &say!("exams-nothing-found")))
+                (choice("found", "yes", &say!("exams-found")))
+            }
+            div.finds.stacked {
+                @for number in 1..=rows { (find(draft, number, custom)) }
+                @if rows < FINDS_MAX {
+                    div { button name="another" value="1" formnovalidate formaction=(format!("{action}#find-{}", rows + 1)) { (say!("find-add")) } }
+                }
+            }
+            div.halves {
+                (draft.text("seal", &say!("exams-new-seal"), TEXT_MAX, false))
+                (draft.number("minutes", &say!("exams-minutes"), "1"))
+            }
+            label {
+                span { @if corrects { (say!("exams-time-if-changed")) } @else { (say!("exams-time-if-earlier")) } }
+                input type="datetime-local" name="at" value=(draft.get("at"));
+            }
+            (draft.area("notes", &say!("exams-notes-label"), NOTES_MAX, false))
+            @if corrects {
+                input type="hidden" name="corrects" value="1";
+                (draft.text("correction", &say!("exams-correction-reason"), REASON_MAX, true))
+            }
+            (frame.name_field())
+            button.go { (submit) }
+            p.s.m { (say!("exams-recording-means")) }
+        }
+    }
+}
+
+fn find(draft: &Draft, number: usize, custom: &[String]) -> Markup {
+    let name = |field: &str| format!("{field}-{number}");
+    // A corrected find keeps a family that the policy no longer has.
+    let own = draft.get(&name("family")).strip_prefix(CUSTOM);
+    let custom: BTreeSet<&str> = custom.iter().map(String::as_str).chain(own).collect();
+    let keywords: Vec<_> = custom.iter().map(|one| format!("{CUSTOM}{one}")).collect();
+    let mut families = vec![("", say!("input-choose"))];
+    families.extend(FAMILIES.map(|(keyword, one)| (keyword, family(one))));
+    families.extend(
+        keywords
+            .iter()
+            .map(String::as_str)
+            .zip(custom.into_iter().map(str::to_owned)),
+    );
+    html! {
+        fieldset.stacked.one-find id=(name("find")) {
+            legend { (say!("find-number", number = number)) }
+            (draft.select(&name("family"), &say!("find-category"), &families))
+            (draft.text(&name("goods"), &say!("find-goods"), TEXT_MAX, false))
+            div.halves {
+                (draft.number(&name("quantity"), &say!("find-quantity"), "0.001"))
+                (draft.text(&name("unit"), &say!("find-unit"), TEXT_MAX, false))
+                (draft.number(&name("value"), &say!("find-value"), "0.01"))
+                (draft.text(&name("currency"), &say!("find-currency"), 3, false))
+            }
+            (draft.text(&name("place"), &say!("find-place"), TEXT_MAX, false))
+        }
+    }
+}
+
+/// The result, and the reason if it is a correction.
+pub(super) fn read(draft: &Draft) -> Result<(pb::ExaminationResult, Option<String>), Problem> {
+    let method = named(&METHODS, draft.get("method")).ok_or_else(|| Problem::Input(say!("exams-no-method")))?;
+    let mut finds = Vec::new();
+    let corrects = !draft.get("corrects").is_empty();
+    // A correction to "nothing found" withdraws the finds that its form was filled with.
+    if !corrects || draft.get("found") != "no" {
+        for number in 1..=FINDS_MAX {
+            finds.extend(read_find(draft, number)?);
+        }
+    }
+    let nothing_found = match (draft.get("found"), finds.is_empty()) {
+        ("no", true) => true,
+        ("yes", false) => false,
+        ("no", false) => return Err(Problem::Input(say!("exams-finds-contradict"))),
+        ("yes", true) => return Err(Problem::Input(say!("exams-finds-missing"))),
+        _ => return Err(Problem::Input(say!("exams-no-result"))),
+    };
+    let result = pb::ExaminationResult {
+        method: method.into(),
+        examined_at_ms: draft.read("at", date_and_time, || say!("exams-no-time"))?,
+        minutes: draft.read("minutes", |text| text.parse().ok(), || say!("exams-no-minutes"))?,
+        finds,
+        nothing_found,
+        // Always sent, so that a correction can remove the seal.
+        new_seal: Some(draft.get("seal").to_owned()),
+        notes: draft.lines("notes"),
+    };
+    let correction = corrects.then(|| draft.get("correction").to_owned());
+    Ok((result, correction))
+}
+
+/// None if all its fields are empty.
+fn read_find(draft: &Draft, number: usize) -> Result<Option<pb::ExaminationFind>, Problem> {
+    let name = |field: &str| format!("{field}-{number}");
+    let texts = FIND_FIELDS.map(|field| draft.get(&name(field)));
+    if texts.iter().all(|text| text.is_empty()) {
+        return Ok(None);
+    }
+    let [family, goods, quantity, unit, value, currency, place] = texts;
+    let custom = family.strip_prefix(CUSTOM);
+    let family = named(&FAMILIES, family).or(custom.map(|_| pb::ThreatFamily::Custom));
+    let Some(family) = family.filter(|_| !goods.is_empty()) else {
+        return Err(Problem::Input(say!("find-incomplete", number = number)));
+    };
+    if quantity.is_empty() != unit.is_empty() {
+        return Err(Problem::Input(say!("find-quantity-and-unit", number = number)));
+    }
+    let is_code = currency.len() == 3 && currency.bytes().all(|byte| byte.is_ascii_alphabetic());
+    if value.is_empty() != currency.is_empty() || !(currency.is_empty() || is_code) {
+        return Err(Problem::Input(say!("find-value-and-currency", number = number)));
+    }
+    let amount = |field: &str, places: u32| {
+        let complaint = || {
+            say!(
+                "find-no-number",
+                number = number,
+                text = draft.get(&name(field)),
+                places = places
+            )
+        };
+        let parse = |text: &str| i64::try_from(decimal(text, places)?).ok();
+        draft.read(&name(field), parse, complaint)
+    };
+    Ok(Some(pb::ExaminationFind {
+        family: family.into(),
+        goods: goods.to_owned(),
+        quantity_thousandths: amount("quantity", 3)?.map(i64::unsigned_abs),
+        unit: unit.to_owned(),
+        value: amount("value", 2)?.map(|hundredths| pb::Amount {
+            hundredths,
+            currency: currency.to_ascii_uppercase(),
+        }),
+        hiding_place: place.to_owned(),
+        custom_family: custom.unwrap_or_default().to_owned(),
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::controls::draft;
+
+    const FOUND: [(&str, &str); 8] = [
+        ("method", "full"),
+        ("found", "yes"),
+        ("family-2", "narcotics"),
+        ("goods-2", "cocaine"),
+        ("quantity-2", "12.5"),
+        ("unit-2", "kg"),
+        ("value-2", "4000"),
+        ("currency-2", "eur"),
+    ];
+
+    fn problem(changes: &[(&str, &str)]) -> String {
+        let fields = [changes, &FOUND[..]].concat();
+        read(&draft(&fields)).err().unwrap().show().into_string()
+    }
+
+    #[test]
+    fn a_correction_that_changes_nothing_repeats_the_record() {
+        let (result, correction) = read(&draft(&FOUND)).ok().unwrap();
+        let [find] = &result.finds[..] else {
+            panic!("{result:?}")
+        };
+        assert_eq!((find.quantity_thousandths, correction), (Some(12_500), None));
+        let value = find.value.as_ref().unwrap();
+        assert_eq!((value.hundredths, &*value.currency), (400_000, "EUR"));
+        assert_eq!(read(&prefilled(&result)).ok().unwrap().0, result);
+        let (custom, _) = read(&draft(&[&[("family-2", "custom:ivory")], &FOUND[..]].concat()))
+            .ok()
+            .unwrap();
+        assert_eq!(custom.finds[0].custom_family, "ivory");
+        assert_eq!(read(&prefilled(&custom)).ok().unwrap().0, custom);
+    }
+
+    #[test]
+    fn a_contradictory_or_unreadable_form_is_refused_with_its_cause() {
+        assert!(problem(&[("found", "no")]).contains("Clear its fields"));
+        assert!(problem(&[("goods-2", "")]).contains("Find 2: choose a category"));
+        assert!(problem(&[("unit-2", "")]).contains("both a quantity and a unit"));
+        assert!(problem(&[("currency-2", "€")]).contains("three-letter"));
+        assert!(problem(&[("quantity-2", "1,200")]).contains("1,200"));
+        assert!(problem(&[("minutes", "-5")]).contains("minutes"));
+    }
+
+    #[test]
+    fn a_correction_to_nothing_found_withdraws_the_finds() {
+        let changes = [("found", "no"), ("corrects", "1"), ("correction", "flour")];
+        let (result, correction) = read(&draft(&[&changes[..], &FOUND].concat())).ok().unwrap();
+        assert!(result.nothing_found && result.finds.is_empty());
+        assert_eq!(correction.as_deref(), Some("flour"));
+    }
+
+    #[test]
+    fn the_form_grows_by_one_find_up_to_the_limit() {
+        let after = |finds: &str| rows(&draft(&[("finds", finds), ("another", "1")]));
+        assert_eq!([after("1"), after("20"), after("18446744073709551615")], [2, 20, 20]);
+    }
+}

@@ -1,0 +1,84 @@
+//! The containers that wait for an examination.
+
+use axum::extract::Query;
+use axum::response::Response;
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::examination_service_client::ExaminationServiceClient;
+
+use super::briefing::{dangerous_goods, first_place};
+use crate::asking::Asking;
+use crate::controls::{Draft, FRESH, address, forbidden};
+use crate::frame::{Frame, View, failed};
+use crate::language::say;
+use crate::verdict;
+use crate::words::{container, span, time};
+
+pub(super) async fn page(asking: Asking, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+    let title = say!("exams-title");
+    if !frame.may("ExaminationService/ListDueExaminations") {
+        return forbidden(&frame, View::Examinations, &title);
+    }
+    let query = Draft::new(query);
+    let (terminal, offset) = (query.get("terminal"), query.get("from").parse().unwrap_or(0_u32));
+    let request = pb::ListDueExaminationsRequest {
+        terminal: terminal.to_owned(),
+        offset,
+        consistency: FRESH,
+    };
+    let listed = match ExaminationServiceClient::new(asking)
+        .list_due_examinations(request)
+        .await
+    {
+        Ok(listed) => listed.into_inner(),
+        Err(status) => return failed(&status),
+    };
+    let next = offset as usize + listed.due.len();
+    let content = html! {
+        header.page-head {
+            div {
+                h1 { (say!("exams-waiting", count = listed.total)) }
+                p.m { (say!("exams-order")) }
+            }
+            form.filter method="get" action="/examinations" {
+                (query.text("terminal", &say!("exams-terminal"), 64, false))
+                button { (say!("exams-filter")) }
+            }
+        }
+        ul.cards #due { @for due in &listed.due { (card(frame.now(), due)) } }
+        @if next < listed.total as usize {
+            p.gap { a.btn href=(address("/examinations", &[("terminal", terminal), ("from", &next.to_string())])) { (say!("input-next-page")) } }
+        }
+    };
+    frame.page(View::Examinations, &title, "", &content)
+}
+
+fn card(now: u64, due: &pb::DueExamination) -> Markup {
+    let Some(case) = &due.inspection else {
+        return Markup::default();
+    };
+    let goods = case.manifest.iter().flat_map(|manifest| &manifest.goods);
+    let goods: Vec<_> = goods.take(3).map(|item| item.description.as_str()).collect();
+    html! {
+        li.urgent[due.radiation] {
+            header {
+                h2 { a href=(format!("/examinations/{}", case.number)) { (container(&case.equipment_id)) } }
+                span.nw { (say!("exams-waits-for", time = span(now.saturating_sub(due.since_ms)))) }
+            }
+            p.tags {
+                @if due.radiation { b.tag.alert { (say!("exams-radiation")) } }
+                @if let Some(numbers) = dangerous_goods(case) { b.tag.warn { (say!("exams-dangerous", numbers = numbers)) } }
+                @if due.required { span.tag { (say!("exams-required")) } }
+                @if case.exercise.is_some() { span.tag { (say!("exercise")) } }
+            }
+            p { (verdict::sentence(case)) }
+            dl.kv {
+                @if let Some(place) = first_place(case) { dt { (say!("exams-look")) } dd { (place) } }
+                @if !goods.is_empty() { dt { (say!("declared")) } dd { (goods.join("; ")) } }
+                @else if case.manifest.as_ref().is_some_and(|manifest| manifest.empty) { dt { (say!("declared")) } dd { (say!("exams-empty")) } }
+                dt { (say!("exams-terminal")) } dd { (case.terminal) }
+                @if let Some(due) = case.due_at_ms { dt { (say!("due-to-leave")) } dd { (time(due, now)) } }
+            }
+        }
+    }
+}

@@ -1,0 +1,121 @@
+//! Phased rollout: a shadow or canary run next to the active policy, and the candidates with their checkpoints.
+
+mod candidates;
+mod run;
+
+use axum::Router;
+use axum::extract::{Form, Query};
+use axum::response::Response;
+use axum::routing::get;
+use maud::html;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
+
+use crate::Backend;
+use crate::asking::Asking;
+use crate::controls::{Draft, FRESH, Problem, done, forbidden, notice};
+use crate::frame::{Frame, View, failed};
+use crate::language::say;
+use crate::words::hex;
+
+const PAGE: &str = "/rollout";
+
+pub(crate) fn routes() -> Router<Backend> {
+    Router::new().route(PAGE, get(page).post(change))
+}
+
+async fn page(asking: Asking, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+    show(&asking, &frame, &Draft::new(query)).await
+}
+
+async fn state(asking: &Asking) -> Result<pb::GetRolloutResponse, tonic::Status> {
+    let mut client = RolloutServiceClient::new(asking.clone());
+    Ok(client
+        .get_rollout(pb::GetRolloutRequest { consistency: FRESH })
+        .await?
+        .into_inner())
+}
+
+async fn change(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+    let mut draft = Draft::new(sent);
+    match write(&asking, &frame, &draft).await {
+        Ok(what) => done(PAGE, what),
+        Err(problem) => {
+            draft.problem = Some(problem);
+            draft.respond(show(&asking, &frame, &draft).await)
+        }
+    }
+}
+
+/// Returns the name of the confirmation.
+async fn write(asking: &Asking, frame: &Frame, draft: &Draft) -> Result<&'static str, Problem> {
+    let mut client = RolloutServiceClient::new(asking.clone());
+    let (context, reason) = (draft.context(frame), draft.get("reason").to_owned());
+    let state = state(asking).await?;
+    let is_named = |digest: &[u8]| hex(digest) == draft.get("policy");
+    let outdated = || Problem::Input(say!("rollout-outdated"));
+    if draft.get("do") == "stop" {
+        // Somebody may have started another candidate since the page was shown.
+        state
+            .rollout
+            .filter(|run| is_named(&run.policy_sha256))
+            .ok_or_else(outdated)?;
+        client.stop_rollout(pb::StopRolloutRequest { context, reason }).await?;
+        return Ok("stopped");
+    }
+    let mut digests = state.candidates.into_iter().map(|candidate| candidate.policy_sha256);
+    let sha256 = digests.find(|digest| is_named(digest)).ok_or_else(outdated)?;
+    let canary = match draft.get("do") {
+        "approve" => {
+            client
+                .approve_policy(pb::ApprovePolicyRequest {
+                    context,
+                    sha256,
+                    reason,
+                })
+                .await?;
+            return Ok("approved");
+        }
+        "shadow" => None,
+        "canary" => Some(candidates::canary(draft)?),
+        _ => return Err(outdated()),
+    };
+    let request = pb::StartRolloutRequest {
+        context,
+        sha256,
+        canary,
+        reason,
+    };
+    client.start_rollout(request).await?;
+    Ok("started")
+}
+
+async fn show(asking: &Asking, frame: &Frame, draft: &Draft) -> Response {
+    let title = say!("rollout-title");
+    if !frame.may("RolloutService/GetRollout") {
+        return forbidden(frame, View::Rollout, &title);
+    }
+    let state = match state(asking).await {
+        Ok(state) => state,
+        Err(status) => return failed(&status),
+    };
+    let confirmation = match draft.get("done") {
+        "started" => Some(say!("rollout-done-started")),
+        "stopped" => Some(say!("rollout-done-stopped")),
+        "approved" => Some(say!("rollout-done-approved")),
+        _ => None,
+    };
+    let lanes: Vec<_> = state.observe_only_lanes.iter().map(u32::to_string).collect();
+    let content = html! {
+        (notice(confirmation))
+        @if let Some(problem) = &draft.problem { (problem.show()) }
+        h1 { (title) }
+        p.gist.typed { (run::summary(&state)) }
+        @if !lanes.is_empty() { p.soon { (say!("rollout-observe-only", lanes = lanes.join(", "))) } }
+        div.desk {
+            div { @if let Some(run) = &state.rollout { (run::show(frame, &state.active_name, run)) } }
+            div { (candidates::all(frame, &state, draft)) }
+        }
+    };
+    frame.page(View::Rollout, &title, "", &content)
+}

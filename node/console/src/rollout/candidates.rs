@@ -1,0 +1,209 @@
+//! Proposed policies, their progress through the port's checkpoints, and the forms that move them on.
+
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+
+use super::PAGE;
+use crate::controls::{Draft, Problem, REASON_MAX, reason_form};
+use crate::frame::{Frame, request_field};
+use crate::language::say;
+use crate::typed::{decimal, decimal_field};
+use crate::words::{hex, person, span};
+
+pub(super) fn all(frame: &Frame, state: &pb::GetRolloutResponse, draft: &Draft) -> Markup {
+    let required = state.requirements.unwrap_or_default();
+    html! {
+        @for candidate in &state.candidates { (panel(frame, state, candidate, draft)) }
+        section.panel {
+            h2 { (say!("rollout-how-title")) }
+            @if required == pb::RolloutRequirements::default() { p { (say!("rollout-no-checkpoints")) } }
+            dl.kv.s {
+                dt { (say!("rollout-how-propose")) } dd { code { "portcullis policy propose" } }
+                dt { (say!("rollout-how-activate")) } dd { code { "portcullis policy activate" } }
+                dt { (say!("rollout-checkpoints")) } dd { code { "portcullis policy require" } }
+            }
+        }
+    }
+}
+
+/// A step towards activation.
+#[derive(Debug)]
+struct Checkpoint {
+    text: String,
+    required: bool,
+    met: bool,
+}
+
+fn checkpoints(required: &pb::RolloutRequirements, candidate: &pb::PolicyCandidate) -> [Checkpoint; 4] {
+    let (time, count) = (candidate.shadow_ms, candidate.shadow_containers);
+    let approvers: Vec<_> = candidate.approvals.iter().map(|one| person(&one.principal)).collect();
+    [
+        Checkpoint {
+            text: match &candidate.evaluation {
+                Some(one) => say!(
+                    "rollout-evaluated",
+                    held = one.held,
+                    honest = one.honest,
+                    detected = one.detected,
+                    threats = one.threats
+                ),
+                None => say!("rollout-not-evaluated"),
+            },
+            required: required.evaluation,
+            met: candidate.evaluation.is_some(),
+        },
+        Checkpoint {
+            text: match required.shadow_ms {
+                0 => say!("rollout-shadow-time", time = span(time)),
+                wanted => say!("rollout-shadow-time-of", time = span(time), wanted = span(wanted)),
+            },
+            required: required.shadow_ms > 0,
+            met: time >= required.shadow_ms.max(1),
+        },
+        Checkpoint {
+            text: match required.shadow_containers {
+                0 => say!("rollout-shadow-count", count = count),
+                wanted => say!("rollout-shadow-count-of", count = count, wanted = wanted),
+            },
+            required: required.shadow_containers > 0,
+            met: count >= required.shadow_containers.max(1),
+        },
+        Checkpoint {
+            text: match approvers.is_empty() {
+                true => say!("rollout-not-approved"),
+                false => say!("rollout-approved-by", who = approvers.join(", ")),
+            },
+            required: required.second_approver,
+            met: !approvers.is_empty(),
+        },
+    ]
+}
+
+fn panel(frame: &Frame, state: &pb::GetRolloutResponse, candidate: &pb::PolicyCandidate, draft: &Draft) -> Markup {
+    let digest = hex(&candidate.policy_sha256);
+    let running = state
+        .rollout
+        .as_ref()
+        .filter(|run| run.state() == pb::RolloutState::Running);
+    let may_start = frame.may("RolloutService/StartRollout")
+        && running.is_none_or(|run| run.policy_sha256 == candidate.policy_sha256);
+    let hidden = |action: &str| [("do", action.to_owned()), ("policy", digest.clone())];
+    let sent = Some(draft).filter(|draft| draft.get("do") == "canary" && draft.get("policy") == digest);
+    html! {
+        section.panel.candidate {
+            h2.free { (say!("rollout-candidate", name = &candidate.policy_name)) " " code.m { (digest[..digest.len().min(12)]) } }
+            ul.checkpoints aria-label=(say!("rollout-checkpoints")) {
+                @for checkpoint in checkpoints(&state.requirements.unwrap_or_default(), candidate) {
+                    li {
+                        @match (checkpoint.required, checkpoint.met) {
+                            (true, true) => b.tag { (say!("rollout-met")) },
+                            (true, false) => b.tag.warn { (say!("rollout-unmet")) },
+                            (false, _) => span.tag.m { (say!("rollout-optional")) },
+                        }
+                        span { (checkpoint.text) }
+                    }
+                }
+            }
+            @if frame.may("RolloutService/ApprovePolicy") {
+                details.more { summary { (say!("rollout-approve")) } (reason_form(frame, PAGE, &hidden("approve"), &say!("rollout-approve-now"))) }
+            }
+            @if may_start && running.is_none_or(|run| run.canary.is_some()) {
+                details.more { summary { (say!("rollout-run-shadow")) } (reason_form(frame, PAGE, &hidden("shadow"), &say!("rollout-start-shadow"))) }
+            }
+            @if may_start && candidate.unmet.is_empty() {
+                details.more open[sent.is_some()] {
+                    summary { (say!("rollout-run-canary")) }
+                    (canary_form(frame, &hidden("canary"), sent.unwrap_or(&suggested(candidate))))
+                }
+            }
+        }
+    }
+}
+
+/// The band starts as the interval of the evaluation.
+fn suggested(candidate: &pb::PolicyCandidate) -> Draft {
+    let band = candidate.evaluation.as_ref().and_then(|evaluation| evaluation.interval);
+    let fields = band
+        .iter()
+        .flat_map(|band| [("low", band.low_ppm), ("high", band.high_ppm)]);
+    Draft::new(
+        fields
+            .map(|(name, ppm)| (name.to_owned(), decimal_field(ppm.into(), 4)))
+            .collect(),
+    )
+}
+
+fn canary_form(frame: &Frame, hidden: &[(&str, String)], draft: &Draft) -> Markup {
+    html! {
+        form.stacked method="post" action=(PAGE) {
+            (request_field())
+            @for (name, value) in hidden { input type="hidden" name=(name) value=(value); }
+            div.halves {
+                (draft.number("share", &say!("rollout-share"), "0.0001"))
+                (draft.text("lanes", &say!("rollout-lanes"), 200, false))
+                (draft.number("low", &say!("rollout-low"), "0.0001"))
+                (draft.number("high", &say!("rollout-high"), "0.0001"))
+            }
+            (draft.text("reason", &say!("input-reason-for-the-log"), REASON_MAX, true))
+            (frame.name_field())
+            p.s.m { (say!("rollout-canary-means")) }
+            div { button { (say!("rollout-start-canary")) } }
+        }
+    }
+}
+
+pub(super) fn canary(draft: &Draft) -> Result<pb::Canary, Problem> {
+    let ppm = |name: &str, label: String| {
+        let ppm = decimal(draft.get(name), 4).and_then(|ppm| u32::try_from(ppm).ok());
+        ppm.filter(|ppm| *ppm <= 1_000_000)
+            .ok_or_else(|| Problem::Input(say!("rollout-no-percentage", field = label)))
+    };
+    let lanes = draft.get("lanes").split([',', ' ']).filter(|lane| !lane.is_empty());
+    let lanes: Result<_, _> = lanes.map(str::parse).collect();
+    Ok(pb::Canary {
+        share_ppm: ppm("share", say!("rollout-share"))?,
+        lanes: lanes.map_err(|_| Problem::Input(say!("rollout-no-lanes")))?,
+        band: Some(pb::HoldRateBand {
+            low_ppm: ppm("low", say!("rollout-low"))?,
+            high_ppm: ppm("high", say!("rollout-high"))?,
+        }),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::controls::draft;
+
+    #[test]
+    fn a_canary_is_given_in_percent() {
+        let fields = [("share", "12.5"), ("lanes", "2, 3"), ("low", "0"), ("high", "15")];
+        let read = canary(&draft(&fields)).ok().unwrap();
+        assert_eq!(
+            (read.share_ppm, read.lanes, read.band.unwrap().high_ppm),
+            (125_000, vec![2, 3], 150_000)
+        );
+        for change in [("share", "101"), ("share", ""), ("lanes", "two")] {
+            assert!(
+                canary(&draft(&[&[change], &fields[..]].concat())).is_err(),
+                "{change:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_checkpoint_is_met_when_its_requirement_is_reached() {
+        let required = pb::RolloutRequirements {
+            shadow_ms: 1000,
+            shadow_containers: 50,
+            ..Default::default()
+        };
+        let candidate = pb::PolicyCandidate {
+            shadow_ms: 1000,
+            shadow_containers: 49,
+            ..Default::default()
+        };
+        let states = checkpoints(&required, &candidate).map(|one| (one.required, one.met));
+        assert_eq!(states, [(false, false), (true, true), (true, false), (false, false)]);
+    }
+}

@@ -1,0 +1,183 @@
+//! The current or latest shadow or canary run, compared with the active policy.
+
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+
+use super::PAGE;
+use crate::controls::{case_link, reason_form};
+use crate::frame::{Frame, sentence};
+use crate::language::say;
+use crate::typed::{percent, short_date};
+use crate::words::{hex, number, person, tenths, tier, time};
+
+const TIERS: [pb::Tier; 3] = [pb::Tier::Release, pb::Tier::Review, pb::Tier::Exam];
+
+/// Which policy decides, in a sentence or two.
+pub(super) fn summary(state: &pb::GetRolloutResponse) -> String {
+    let active = &state.active_name;
+    let Some(run) = &state.rollout else {
+        return say!("rollout-none", active = active);
+    };
+    let name = &run.policy_name;
+    match (run.state(), &run.canary) {
+        (pb::RolloutState::Running, None) => say!("rollout-shadow-runs", name = name, active = active),
+        (pb::RolloutState::Running, Some(canary)) => {
+            let share = percent(canary.share_ppm);
+            let lanes: Vec<_> = canary.lanes.iter().map(u32::to_string).collect();
+            match lanes.is_empty() {
+                true => say!("rollout-canary-runs", name = name, share = share, active = active),
+                false => say!(
+                    "rollout-canary-runs-on",
+                    name = name,
+                    share = share,
+                    lanes = lanes.join(", "),
+                    active = active
+                ),
+            }
+        }
+        (pb::RolloutState::RolledBackHigh, _) => say!("rollout-rolled-back-high", name = name, active = active),
+        (pb::RolloutState::RolledBackLow, _) => say!("rollout-rolled-back-low", name = name, active = active),
+        (pb::RolloutState::Activated, _) => say!("rollout-activated", name = name, active = active),
+        _ => say!("rollout-ended", name = name, active = active),
+    }
+}
+
+fn rate(part: u64, all: u64) -> String {
+    match all {
+        0 => "–".to_owned(),
+        _ => format!("{} %", tenths(part as f64 * 100.0 / all as f64)),
+    }
+}
+
+/// `active` is the policy that is active now, which an ended run was not necessarily compared with.
+pub(super) fn show(frame: &Frame, active: &str, run: &pb::Rollout) -> Markup {
+    let running = run.state() == pb::RolloutState::Running;
+    let baseline = if running {
+        active.to_owned()
+    } else {
+        say!("rollout-active-then")
+    };
+    let change = |change: &pb::PolicyActivation| {
+        html! { (short_date(change.at_ms)) ", " (person(&change.principal)) @if !change.reason.is_empty() { ": " (change.reason) } }
+    };
+    let totals = [
+        (say!("rollout-compared"), number(run.containers)),
+        (
+            say!("rollout-held-by", name = &baseline),
+            rate(run.active_held, run.containers),
+        ),
+        (
+            say!("rollout-held-by", name = &run.policy_name),
+            rate(run.candidate_held, run.containers),
+        ),
+        (say!("rollout-disagreements"), number(run.disagreed)),
+    ];
+    html! {
+        section.rule #run {
+            header { h2 { @if run.canary.is_some() { (say!("rollout-canary-run")) } @else { (say!("rollout-shadow-run")) } } }
+            dl.totals { @for (label, value) in &totals { div { dt { (label) } dd { (value) } } } }
+            @if run.nuclear > 0 { p.problem { (say!("rollout-nuclear", count = run.nuclear)) } }
+            dl.kv.gap {
+                @if let Some(started) = &run.started { dt { (say!("rollout-started")) } dd { (change(started)) } }
+                @if let Some(ended) = &run.ended { dt { (say!("rollout-end")) } dd { (change(ended)) } }
+                @if let Some(band) = run.canary.as_ref().and_then(|canary| canary.band) {
+                    dt { (say!("rollout-rollback")) }
+                    dd { (say!("rollout-band", low = percent(band.low_ppm), high = percent(band.high_ppm))) }
+                }
+                @if run.skipped > 0 { dt { (say!("rollout-skipped")) } dd { (number(run.skipped)) } }
+            }
+            (matrix(&baseline, run))
+            @if running && frame.may("RolloutService/StopRollout") {
+                details.more {
+                    summary { (say!("rollout-stop")) }
+                    (reason_form(frame, PAGE, &[("do", "stop".to_owned()), ("policy", hex(&run.policy_sha256))], &say!("rollout-stop-now")))
+                }
+            }
+        }
+        (disagreements(frame.now(), &baseline, run))
+    }
+}
+
+/// The containers for each pair of tiers.
+fn matrix(baseline: &str, run: &pb::Rollout) -> Markup {
+    let count = |active: pb::Tier, candidate: pb::Tier| {
+        let pair = run
+            .counts
+            .iter()
+            .find(|one| (one.active(), one.candidate()) == (active, candidate));
+        pair.map_or(0, |one| one.containers)
+    };
+    html! {
+        table.gap.figures.matrix {
+            caption { (say!("rollout-matrix", active = baseline, name = &run.policy_name)) }
+            thead { tr { td {} @for candidate in TIERS { th.r scope="col" { (tier(candidate)) } } } }
+            tbody {
+                @for active in TIERS {
+                    tr {
+                        th scope="row" { (tier(active)) }
+                        @for candidate in TIERS {
+                            @let count = count(active, candidate);
+                            td.r.differs[active != candidate && count > 0] { (number(count)) }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn disagreements(now: u64, baseline: &str, run: &pb::Rollout) -> Markup {
+    html! {
+        section.rule #disagreements {
+            header { h2 { (say!("rollout-latest-disagreements")) } }
+            @if run.disagreements.is_empty() { p.m { (say!("rollout-agree")) } } @else {
+                table.stack.hitlist {
+                    thead { tr { th { (say!("holds-container")) } th { (baseline) } th { (run.policy_name) } th { (say!("rollout-because")) } } }
+                    tbody {
+                        @for one in &run.disagreements {
+                            tr {
+                                td { (case_link(&one.equipment_id, Some(one.inspection))) " " span.m.s { (time(one.at_ms, now)) } }
+                                td data-label=(baseline) { (tier(one.active())) }
+                                td data-label=(run.policy_name) { (tier(one.candidate())) }
+                                td { @if one.nuclear { b.tag.alert { (say!("rollout-nuclear-tag")) } " " } span lang="en" { (sentence(&one.because)) } }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_summary_says_which_policy_decides() {
+        let told = |state: pb::RolloutState, lanes: Option<Vec<u32>>| {
+            let canary = lanes.map(|lanes| pb::Canary {
+                share_ppm: 125_000,
+                lanes,
+                band: None,
+            });
+            summary(&pb::GetRolloutResponse {
+                active_name: "old".to_owned(),
+                rollout: Some(pb::Rollout {
+                    policy_name: "new".to_owned(),
+                    state: state.into(),
+                    canary,
+                    ..Default::default()
+                }),
+                ..Default::default()
+            })
+        };
+        assert!(told(pb::RolloutState::Running, None).contains("“old” decides every container"));
+        let canary = told(pb::RolloutState::Running, Some(vec![2, 3]));
+        assert!(
+            canary.contains("“new” decides 12.5 % of the containers on lanes 2, 3"),
+            "{canary}"
+        );
+        assert!(told(pb::RolloutState::RolledBackHigh, Some(Vec::new())).contains("rolled back"));
+    }
+}

@@ -1,0 +1,230 @@
+//! Search: one box for container numbers, inspections, traders, goods and dates, and filters that narrow the result.
+
+mod query;
+mod traders;
+
+use axum::Router;
+use axum::extract::Query;
+use axum::response::Response;
+use axum::routing::get;
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::get_inspection_request::Target;
+use portcullis_proto::v1::search_service_client::SearchServiceClient;
+use tonic::Code;
+
+use self::query::{FILTERS, OUTCOMES, Plan, Scope, TIERS};
+use crate::Backend;
+use crate::asking::Asking;
+use crate::controls::{Draft, Problem, address, case_link, forbidden};
+use crate::frame::{Frame, View};
+use crate::language::say;
+use crate::typed::short_date;
+use crate::words::{container, moment, stage, tier};
+
+pub(crate) use traders::trader_address;
+
+pub(crate) fn routes() -> Router<Backend> {
+    Router::new()
+        .route("/search", get(page))
+        .route("/search/trader", get(traders::page))
+}
+
+async fn page(asking: Asking, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+    let title = say!("lookup-title");
+    if !frame.may("SearchService/SearchInspections") && !frame.may(traders::SEARCH) {
+        return forbidden(&frame, View::Search, &title);
+    }
+    let mut draft = Draft::new(query);
+    let found = Box::pin(find(&asking, &frame, &draft)).await;
+    let found = found
+        .map_err(|problem| draft.problem = Some(problem))
+        .unwrap_or_default();
+    let content = html! {
+        h1 { (title) }
+        (form(&frame, &draft))
+        div #results {
+            @if let Some(problem) = &draft.problem { (problem.show()) }
+            (found)
+        }
+    };
+    draft.respond(frame.page(View::Search, &title, "", &content))
+}
+
+async fn find(asking: &Asking, frame: &Frame, draft: &Draft) -> Result<Markup, Problem> {
+    let plan = Plan::of(draft)?;
+    let (mut groups, mut no_goods) = (Vec::new(), None);
+    if frame.may("SearchService/SearchInspections") {
+        if let Some(number) = plan.inspection {
+            groups.extend(inspection(asking, number).await?);
+        }
+        for (scope, request) in &plan.searches {
+            let mut client = SearchServiceClient::new(asking.clone());
+            match client.search_inspections(request.clone()).await {
+                Ok(page) => groups.extend(group(draft, *scope, &plan.text, page.get_ref())),
+                // Text that cannot be a description of goods may still be a trader's name.
+                Err(status)
+                    if status.code() == Code::InvalidArgument
+                        && status.message().contains("(goods)")
+                        && plan.traders =>
+                {
+                    no_goods = Some(status)
+                }
+                Err(status) => return Err(status.into()),
+            }
+        }
+    }
+    if plan.traders && frame.may(traders::SEARCH) {
+        // The other results stand while the personal data store is unavailable.
+        let found = traders::group(asking, &plan.text, plan.filtered).await;
+        groups.extend(found.unwrap_or_else(|status| Some(Problem::Node(status).show())));
+    }
+    if let Some(status) = no_goods.filter(|_| groups.is_empty()) {
+        return Err(status.into());
+    }
+    let may_hold = plan.is_container_number() && frame.may("TargetingService/PlaceHold");
+    Ok(html! {
+        @if groups.is_empty() {
+            p.gist { (say!("lookup-nothing")) }
+            p.m { (say!("lookup-hint")) @if !frame.may(traders::SEARCH) { " " (say!("lookup-no-traders")) } }
+        }
+        @for one in groups { (one) }
+        @if may_hold { p.gap { a.btn href=(address("/targeting", &[("container", &plan.text)]) + "#hold") { (say!("lookup-hold")) } } }
+    })
+}
+
+async fn inspection(asking: &Asking, number: u64) -> Result<Option<Markup>, Problem> {
+    let request = pb::GetInspectionRequest {
+        target: Some(Target::Inspection(number)),
+        view: pb::InspectionView::Basic.into(),
+        ..Default::default()
+    };
+    let case = match asking.inspections().get_inspection(request).await {
+        Ok(found) => found.into_inner().inspection.unwrap_or_default(),
+        Err(status) if matches!(status.code(), Code::NotFound | Code::InvalidArgument) => return Ok(None),
+        Err(status) => return Err(status.into()),
+    };
+    Ok(Some(html! {
+        section.rule {
+            header { h2 { (say!("inspection")) " " (number) } }
+            p.tags {
+                a.case-link href=(format!("/case/{number}")) { (container(&case.equipment_id)) }
+                span { (stage(case.stage())) }
+                span.m { (moment(case.announced_at_ms, &short_date(case.announced_at_ms))) }
+            }
+        }
+    }))
+}
+
+/// None without results.
+fn group(draft: &Draft, scope: Scope, text: &str, page: &pb::SearchInspectionsResponse) -> Option<Markup> {
+    let title = match scope {
+        Scope::Container => say!("lookup-by-container", text = text),
+        Scope::Goods => say!("lookup-by-goods", text = text),
+        Scope::Code => say!("lookup-by-code", text = text),
+        Scope::All => say!("lookup-newest"),
+    };
+    let mut next = vec![
+        ("q", draft.get("q")),
+        ("in", scope.keyword()),
+        ("page", &page.next_page_token),
+    ];
+    next.extend(FILTERS.map(|name| (name, draft.get(name))));
+    (!page.results.is_empty()).then(|| {
+        html! {
+            section.rule {
+                header { h2.free { (title) } }
+                (results(&page.results))
+                @if !page.next_page_token.is_empty() { p.gap { a.btn href=(address("/search", &next)) { (say!("lookup-older")) } } }
+            }
+        }
+    })
+}
+
+pub(crate) fn outcome(outcome: pb::InspectionOutcome) -> String {
+    match outcome {
+        pb::InspectionOutcome::Pending => say!("lookup-pending"),
+        pb::InspectionOutcome::Held => say!("lookup-held"),
+        pb::InspectionOutcome::Released => say!("lookup-released"),
+        pb::InspectionOutcome::Seized => say!("lookup-seized"),
+        pb::InspectionOutcome::Withdrawn => say!("lookup-withdrawn"),
+        pb::InspectionOutcome::Observed => say!("lookup-observed"),
+        pb::InspectionOutcome::Unspecified => String::new(),
+    }
+}
+
+/// A table of inspections.
+pub(crate) fn results(results: &[pb::SearchResult]) -> Markup {
+    let (announced, origin, proposal) = (say!("lookup-announced"), say!("lookup-origin"), say!("proposal"));
+    html! {
+        table.stack.hitlist {
+            thead {
+                tr {
+                    th { (say!("holds-container")) } th { (say!("lookup-outcome")) } th { (say!("lookup-goods")) }
+                    th { (origin) } th { (proposal) } th { (announced) }
+                }
+            }
+            tbody {
+                @for result in results {
+                    @let case = result.inspection.clone().unwrap_or_default();
+                    tr {
+                        td { (case_link(&case.equipment_id, Some(case.number))) }
+                        td {
+                            @match result.outcome() {
+                                one @ (pb::InspectionOutcome::Held | pb::InspectionOutcome::Seized) => b { (outcome(one)) },
+                                other => (outcome(other)),
+                            }
+                        }
+                        td {
+                            (result.goods)
+                            @if !result.hs_code.is_empty() { " " span.m { (result.hs_code) } }
+                            @if result.goods_items > 1 { " " span.m { (say!("lookup-more-items", count = result.goods_items - 1)) } }
+                        }
+                        td data-label=(origin) { (result.origin) }
+                        td data-label=(proposal) { @if let Some(concluded) = &case.conclusion { (tier(concluded.tier())) } }
+                        td.nw data-label=(announced) { (moment(case.announced_at_ms, &short_date(case.announced_at_ms))) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn form(frame: &Frame, draft: &Draft) -> Markup {
+    let any = || ("", say!("lookup-any"));
+    let mut scopes = vec![
+        ("", say!("lookup-everywhere")),
+        (Scope::Container.keyword(), say!("lookup-in-containers")),
+        (Scope::Goods.keyword(), say!("lookup-goods")),
+        (Scope::Code.keyword(), say!("lookup-code")),
+    ];
+    if frame.may(traders::SEARCH) {
+        scopes.push((query::TRADERS, say!("lookup-traders")));
+    }
+    let outcomes: Vec<_> = [any()]
+        .into_iter()
+        .chain(OUTCOMES.map(|(keyword, one)| (keyword, outcome(one))))
+        .collect();
+    let names = [say!("tier-release"), say!("tier-review"), say!("tier-exam")];
+    let tiers: Vec<_> = [any()]
+        .into_iter()
+        .chain(TIERS.map(|(keyword, _)| keyword).into_iter().zip(names))
+        .collect();
+    let in_use = FILTERS.iter().chain(&["in"]).any(|name| !draft.get(name).is_empty());
+    html! {
+        details.more #filters open[in_use] {
+            summary { (say!("lookup-filters")) }
+            form.filters method="get" action="/search" aria-label=(say!("lookup-filters")) {
+                div.double { (draft.text("q", &say!("lookup-text"), 512, false)) }
+                (draft.select("in", &say!("lookup-in"), &scopes))
+                (draft.text("hs", &say!("lookup-code"), 400, false))
+                (draft.text("origin", &say!("lookup-origin-label"), 128, false))
+                (draft.date("since", &say!("lookup-since")))
+                (draft.date("until", &say!("lookup-until")))
+                (draft.select("outcome", &say!("lookup-outcome"), &outcomes))
+                (draft.select("tier", &say!("proposal"), &tiers))
+                button { (say!("lookup-apply")) }
+            }
+        }
+    }
+}

@@ -1,0 +1,274 @@
+//! Turns the text of the search box and the filters into requests. Text that can mean several things is searched as each of them.
+
+use jiff::civil::Date;
+use portcullis_proto::v1 as pb;
+
+use crate::controls::{Draft, Problem, period};
+use crate::language::say;
+use crate::typed::{self, is_digits};
+
+/// The fields that narrow a search.
+pub(super) const FILTERS: [&str; 6] = ["hs", "origin", "since", "until", "outcome", "tier"];
+/// The value of `in` for traders.
+pub(super) const TRADERS: &str = "trader";
+
+pub(super) const OUTCOMES: [(&str, pb::InspectionOutcome); 6] = [
+    ("pending", pb::InspectionOutcome::Pending),
+    ("held", pb::InspectionOutcome::Held),
+    ("released", pb::InspectionOutcome::Released),
+    ("seized", pb::InspectionOutcome::Seized),
+    ("withdrawn", pb::InspectionOutcome::Withdrawn),
+    ("observed", pb::InspectionOutcome::Observed),
+];
+pub(super) const TIERS: [(&str, pb::Tier); 3] = [
+    ("release", pb::Tier::Release),
+    ("review", pb::Tier::Review),
+    ("exam", pb::Tier::Exam),
+];
+
+/// Results on a page, and in each group of a page that has several.
+const PAGE: u32 = 50;
+const GROUP: u32 = 15;
+
+/// What the text is compared with.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scope {
+    Container,
+    Goods,
+    Code,
+    /// There is no text.
+    All,
+}
+
+impl Scope {
+    /// The value of `in`.
+    pub(super) fn keyword(self) -> &'static str {
+        match self {
+            Self::Container => "container",
+            Self::Goods => "goods",
+            Self::Code => "code",
+            Self::All => "",
+        }
+    }
+}
+
+pub(super) struct Plan {
+    /// The text without its dates.
+    pub(super) text: String,
+    pub(super) inspection: Option<u64>,
+    pub(super) searches: Vec<(Scope, pb::SearchInspectionsRequest)>,
+    pub(super) traders: bool,
+    /// A filter or a date is set.
+    pub(super) filtered: bool,
+}
+
+impl Plan {
+    pub(super) fn of(draft: &Draft) -> Result<Self, Problem> {
+        let (text, dates) = split_dates(draft.get("q"))?;
+        let base = filters(draft, &dates)?;
+        let filtered = base != pb::SearchInspectionsRequest::default();
+        let within = draft.get("in");
+        let possible = [
+            (Scope::Container, (3..=17).contains(&container_characters(&text))),
+            (Scope::Code, base.hs_codes.is_empty() && is_commodity_code(&text)),
+            (Scope::Goods, text.chars().any(char::is_alphabetic)),
+        ];
+        let scopes: Vec<Scope> = match within {
+            TRADERS if text.is_empty() => return Err(Problem::Input(say!("lookup-no-name"))),
+            _ if text.is_empty() => vec![Scope::All],
+            "" => possible
+                .iter()
+                .filter(|(_, fits)| *fits)
+                .map(|(scope, _)| *scope)
+                .collect(),
+            TRADERS => Vec::new(),
+            _ => match possible.iter().find(|(scope, _)| scope.keyword() == within) {
+                Some((Scope::Code, _)) if !base.hs_codes.is_empty() => {
+                    return Err(Problem::Input(say!("lookup-code-twice")));
+                }
+                Some((scope, _)) => vec![*scope],
+                None => {
+                    return Err(Problem::Input(say!(
+                        "lookup-unknown-value",
+                        field = "in",
+                        text = within
+                    )));
+                }
+            },
+        };
+        let mixed = within.is_empty() && !text.is_empty();
+        let request = |scope: Scope| {
+            let mut request = pb::SearchInspectionsRequest {
+                page_size: if mixed { GROUP } else { PAGE },
+                page_token: draft.get("page").to_owned(),
+                ..base.clone()
+            };
+            match scope {
+                Scope::Container => request.container.clone_from(&text),
+                Scope::Goods => request.goods.clone_from(&text),
+                Scope::Code => request.hs_codes.push(text.clone()),
+                Scope::All => {}
+            }
+            (scope, request)
+        };
+        let lower = text.to_ascii_lowercase();
+        let number = lower.strip_prefix("insp-").unwrap_or(&lower);
+        Ok(Self {
+            inspection: number.parse().ok().filter(|_| mixed && !filtered && is_digits(number)),
+            searches: scopes.into_iter().map(request).collect(),
+            traders: within == TRADERS || (mixed && text.chars().filter(|one| one.is_alphanumeric()).count() >= 3),
+            filtered,
+            text,
+        })
+    }
+
+    /// Whether the text has the shape of a whole ISO 6346 number.
+    pub(super) fn is_container_number(&self) -> bool {
+        let signs: Vec<char> = self.text.chars().filter(char::is_ascii_alphanumeric).collect();
+        container_characters(&self.text) == 11
+            && signs[..4].iter().all(char::is_ascii_alphabetic)
+            && signs[4..].iter().all(char::is_ascii_digit)
+    }
+}
+
+/// The number of letters and digits, or 0 if the text has other signs than these, spaces and hyphens.
+fn container_characters(text: &str) -> usize {
+    let mut signs = text.chars().filter(|sign| !matches!(sign, ' ' | '-'));
+    let count = signs.try_fold(0, |count, sign| sign.is_ascii_alphanumeric().then_some(count + 1));
+    count.unwrap_or(0)
+}
+
+fn is_commodity_code(text: &str) -> bool {
+    let digits = text.replace(['.', ' '], "");
+    is_digits(&digits) && (2..=10).contains(&digits.len())
+}
+
+/// Takes one date, or the two ends of a period, out of the text.
+fn split_dates(text: &str) -> Result<(String, Vec<Date>), Problem> {
+    let (mut words, mut dates) = (Vec::new(), Vec::new());
+    let text = text.replace("..", " ");
+    for word in text.split_whitespace() {
+        match typed::date(word) {
+            Some(date) => dates.push(date),
+            None if looks_like_a_date(word) => return Err(Problem::Input(say!("input-no-date", text = word))),
+            None => words.push(word),
+        }
+    }
+    match dates.len() {
+        0..=2 => Ok((words.join(" "), dates)),
+        _ => Err(Problem::Input(say!("lookup-too-many-dates"))),
+    }
+}
+
+/// Three numbers in the shape of a date. `8507.60.00` is a commodity code instead.
+fn looks_like_a_date(word: &str) -> bool {
+    let parts: Vec<&str> = word.split(['-', '.', '/']).collect();
+    let lengths: Vec<usize> = parts.iter().map(|part| part.len()).collect();
+    parts.iter().all(|part| is_digits(part))
+        && match lengths[..] {
+            [4, 1..=2, 1..=2] => !word.contains('.'),
+            [1..=2, 1..=2, 4] | [1, 1..=2, 2] | [2, 1, 2] => true,
+            [2, 2, 2] => word.contains('/'),
+            _ => false,
+        }
+}
+
+fn filters(draft: &Draft, dates: &[Date]) -> Result<pb::SearchInspectionsRequest, Problem> {
+    let (since_ms, until_ms) = match (draft.period("since", "until")?, dates) {
+        (fields, []) => fields,
+        ((None, None), dates) => period(dates.first().copied(), dates.last().copied())?,
+        _ => return Err(Problem::Input(say!("lookup-dates-twice"))),
+    };
+    let list = |name: &str, separators: &[char]| {
+        let values = draft.get(name).split(separators).map(str::trim);
+        values.filter(|value| !value.is_empty()).map(str::to_owned).collect()
+    };
+    Ok(pb::SearchInspectionsRequest {
+        hs_codes: list("hs", &[',', ';']),
+        origins: list("origin", &[',', ';', ' ']),
+        since_ms,
+        until_ms,
+        tiers: chosen(draft, "tier", &TIERS)?,
+        outcomes: chosen(draft, "outcome", &OUTCOMES)?,
+        ..Default::default()
+    })
+}
+
+fn chosen<T: Copy + Into<i32>>(draft: &Draft, name: &str, table: &[(&str, T)]) -> Result<Vec<i32>, Problem> {
+    let parse = |text: &str| {
+        table
+            .iter()
+            .find(|(keyword, _)| *keyword == text)
+            .map(|(_, value)| (*value).into())
+    };
+    let complaint = || say!("lookup-unknown-value", field = name, text = draft.get(name));
+    Ok(draft.read(name, parse, complaint)?.into_iter().collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::controls::draft;
+
+    fn plan(text: &str) -> Plan {
+        Plan::of(&draft(&[("q", text)])).ok().unwrap()
+    }
+
+    #[test]
+    fn text_is_searched_as_everything_that_it_can_mean() {
+        let read = |text: &str| {
+            let plan = plan(text);
+            let scopes: Vec<_> = plan.searches.iter().map(|(scope, _)| *scope).collect();
+            (plan.inspection, scopes, plan.traders)
+        };
+        assert_eq!(read("4565"), (Some(4565), vec![Scope::Container, Scope::Code], true));
+        assert_eq!(read("7"), (Some(7), vec![], false));
+        assert_eq!(read("INSP-12").0, Some(12));
+        assert_eq!(read("cocoa"), (None, vec![Scope::Container, Scope::Goods], true));
+        assert_eq!(read("Müller & Co."), (None, vec![Scope::Goods], true));
+        assert_eq!(read("8507.60.00"), (None, vec![Scope::Code], true));
+        assert_eq!(read(""), (None, vec![Scope::All], false));
+        assert!(plan("msku 123456-5").is_container_number() && !plan("cocoa butter").is_container_number());
+    }
+
+    #[test]
+    fn dates_in_the_text_become_the_period() {
+        let period = |text: &str| {
+            let (_, request) = plan(text).searches.pop().unwrap();
+            (request.goods, request.since_ms, request.until_ms)
+        };
+        let (monday, day) = (1_767_571_200_000, 86_400_000);
+        assert_eq!(period("5.1.2026"), (String::new(), Some(monday), Some(monday + day)));
+        let week = ("used tyres".to_owned(), Some(monday), Some(monday + 7 * day));
+        assert_eq!(period("used 2026-01-05..2026-01-11 tyres"), week);
+    }
+
+    #[test]
+    fn nothing_that_was_entered_is_ignored() {
+        let cases: [&[(&str, &str)]; 8] = [
+            &[("q", "1/5/2026")],
+            &[("q", "5.1.26")],
+            &[("q", "2026-02-30")],
+            &[("q", "2026-01-06 2026-01-05")],
+            &[("q", "2026-01-05"), ("since", "2026-01-01")],
+            &[("outcome", "lost")],
+            &[("q", "tea"), ("in", "ships")],
+            &[("q", "08"), ("in", "code"), ("hs", "09")],
+        ];
+        for fields in cases {
+            assert!(Plan::of(&draft(fields)).is_err(), "{fields:?}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn any_text_gives_a_problem_or_a_bounded_plan(text in "[0-9A-Zäß./ -]{0,24}") {
+            if let Ok(plan) = Plan::of(&draft(&[("q", &text)])) {
+                prop_assert!(plan.searches.len() <= 2);
+                prop_assert!(!plan.is_container_number() || plan.searches[0].0 == Scope::Container);
+            }
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! Traders by a part of their name, and the history of one.
+
+use axum::extract::Query;
+use axum::response::Response;
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use tonic::{Code, Status};
+
+use crate::asking::Asking;
+use crate::controls::{address, case_link, forbidden};
+use crate::form::Fields;
+use crate::frame::{Frame, View, failed, refused};
+use crate::language::say;
+use crate::selection::role;
+use crate::typed::short_date;
+use crate::words::{moment, number};
+
+pub(super) const SEARCH: &str = "PrivacyService/SearchParties";
+/// The most visits that the API returns.
+const VISITS_MAX: u32 = 200;
+
+/// The address of a trader's history.
+pub(crate) fn trader_address(name: &str) -> String {
+    address("/search/trader", &[("name", name)])
+}
+
+async fn search(
+    asking: &Asking,
+    text: &str,
+    limit: u32,
+    visit_limit: u32,
+) -> Result<pb::SearchPartiesResponse, Status> {
+    let request = pb::SearchPartiesRequest {
+        text: text.to_owned(),
+        limit,
+        visit_limit,
+        ..Default::default()
+    };
+    Ok(asking.privacy().search_parties(request).await?.into_inner())
+}
+
+/// None without results.
+pub(super) async fn group(asking: &Asking, text: &str, filtered: bool) -> Result<Option<Markup>, Status> {
+    let found = search(asking, text, 20, 1).await?;
+    let labels = [
+        say!("trader-visits"),
+        say!("trader-examined"),
+        say!("trader-finds"),
+        say!("trader-last"),
+    ];
+    Ok((!found.traders.is_empty()).then(|| {
+        html! {
+            section.rule #traders {
+                header { h2.free { (say!("lookup-by-trader", text = text)) } }
+                @if filtered { p.m { (say!("trader-unfiltered")) } }
+                table.stack.hitlist {
+                    thead { tr { th { (say!("trader-name")) } @for label in &labels { th { (label) } } } }
+                    tbody {
+                        @for trader in &found.traders {
+                            @let counts = [trader.visit_count, trader.examined_count, trader.found_count];
+                            tr {
+                                td { a href=(trader_address(&trader.name)) { (trader.name) } }
+                                @for (label, count) in labels.iter().zip(counts) { td data-label=(label) { (number(count.into())) } }
+                                td.nw data-label=(labels[3]) { @if let Some(last) = trader.visits.first() { (short_date(last.declared_at_ms)) } }
+                            }
+                        }
+                    }
+                }
+                @if found.truncated { p.m.gap { (say!("trader-more")) } }
+            }
+        }
+    }))
+}
+
+pub(super) async fn page(asking: Asking, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+    let title = say!("trader-history");
+    if !frame.may(SEARCH) {
+        return forbidden(&frame, View::Search, &title);
+    }
+    // An exact match comes first.
+    match search(&asking, Fields(query).get("name"), 1, VISITS_MAX).await {
+        Ok(found) => match found.traders.first() {
+            Some(trader) => frame.page(View::Search, &title, "", &history(trader)),
+            None => refused(&Status::not_found(say!("trader-unknown")), "/search"),
+        },
+        Err(status) if status.code() == Code::InvalidArgument => refused(&status, "/search"),
+        Err(status) => failed(&status),
+    }
+}
+
+fn history(trader: &pb::Trader) -> Markup {
+    let counts = [
+        (say!("trader-visits"), trader.visit_count),
+        (say!("trader-examined"), trader.examined_count),
+        (say!("trader-finds"), trader.found_count),
+    ];
+    let (declared, examination) = (say!("lookup-announced"), say!("trader-examination"));
+    html! {
+        p.m { (say!("trader-history")) }
+        h1.typed { (trader.name) }
+        dl.totals { @for (label, count) in &counts { div { dt { (label) } dd { (number((*count).into())) } } } }
+        section.rule #visits {
+            header { h2 { (say!("trader-newest", count = trader.visits.len())) } }
+            table.stack.hitlist {
+                thead { tr { th { (say!("holds-container")) } th { (say!("trader-role")) } th { (examination) } th { (declared) } } }
+                tbody {
+                    @for visit in &trader.visits {
+                        tr {
+                            td { (case_link(&visit.equipment_id, Some(visit.inspection))) }
+                            td { (visit.roles().map(role).collect::<Vec<_>>().join(", ")) }
+                            td data-label=(examination) {
+                                @match visit.found {
+                                    Some(true) => b { (say!("exams-found")) },
+                                    Some(false) => (say!("exams-nothing-found")),
+                                    None => span.m { (say!("trader-not-examined")) },
+                                }
+                            }
+                            td.nw data-label=(declared) { (moment(visit.declared_at_ms, &short_date(visit.declared_at_ms))) }
+                        }
+                    }
+                }
+            }
+            p.s.m.gap { (say!("trader-means")) }
+        }
+    }
+}

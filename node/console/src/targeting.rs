@@ -1,0 +1,69 @@
+//! Targeting: holds, rules, watch-list hits, the actions that take two officers, and the scan budget.
+
+mod approvals;
+mod backtest;
+mod budget;
+mod grounds;
+mod holds;
+mod rules;
+mod watchlists;
+
+use axum::Router;
+use axum::response::Response;
+use axum::routing::{get, post};
+use maud::{Markup, html};
+use portcullis_proto::v1::targeting_service_client::TargetingServiceClient;
+
+use crate::Backend;
+use crate::asking::Asking;
+use crate::controls::notice;
+use crate::frame::{Frame, View};
+use crate::language::say;
+
+pub(crate) use grounds::grounds;
+
+const HOLDS: &str = "/targeting";
+const RULES: &str = "/targeting/rules";
+const WATCHLISTS: &str = "/targeting/watchlists";
+
+pub(crate) fn routes() -> Router<Backend> {
+    Router::new()
+        .route(HOLDS, get(holds::page).post(holds::place))
+        .route("/targeting/approvals", post(approvals::approve))
+        .route(RULES, get(rules::page).post(rules::submit))
+        .route("/targeting/rules/retirement", post(rules::retire))
+        .route(WATCHLISTS, get(watchlists::page).post(watchlists::check))
+}
+
+fn client(asking: &Asking) -> TargetingServiceClient<Asking> {
+    TargetingServiceClient::new(asking.clone())
+}
+
+/// One of the three pages. `done` names what the request before it did.
+fn tab(frame: &Frame, current: &str, done: &str, content: &Markup) -> Response {
+    let tabs = [
+        (HOLDS, say!("holds-tab")),
+        (RULES, say!("rules-tab")),
+        (WATCHLISTS, say!("hits-tab")),
+    ];
+    let confirmation = match done {
+        "held" => Some(say!("holds-done")),
+        "tip-off" => Some(say!("holds-done-early")),
+        "requested" => Some(say!("approvals-done-requested")),
+        "approved" => Some(say!("approvals-done")),
+        "added" => Some(say!("rules-done-added")),
+        "retired" => Some(say!("rules-done-retired")),
+        _ => None,
+    };
+    let name = tabs.iter().find(|(address, _)| *address == current);
+    let title = name.map(|(_, name)| name.clone()).unwrap_or_default();
+    let content = html! {
+        (notice(confirmation))
+        h1 { (say!("targeting-title")) }
+        nav.subviews aria-label=(say!("targeting-title")) {
+            @for (address, name) in &tabs { a href=(address) aria-current=[(*address == current).then_some("page")] { (name) } }
+        }
+        (content)
+    };
+    frame.page(View::Targeting, &title, "", &content)
+}

@@ -1,0 +1,44 @@
+//! The day's scan budget.
+
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+
+use crate::language::say;
+use crate::typed::percent;
+use crate::words::{number, tenths};
+
+pub(super) fn panel(status: &pb::GetSelectionStatusResponse) -> Markup {
+    html! {
+        section.panel #budget {
+            h2 { (say!("budget-title")) }
+            @if status.selective { (usage(status)) } @else { p { (say!("budget-none", policy = &status.policy_name)) } }
+        }
+    }
+}
+
+fn usage(status: &pb::GetSelectionStatusResponse) -> Markup {
+    let days = [status.today.unwrap_or_default(), status.yesterday.unwrap_or_default()];
+    let (today, used) = (&days[0], days[0].random + days[0].risk);
+    let row = |label: String, value: fn(&pb::BudgetDay) -> String| {
+        html! { tr { th scope="row" { (label) } @for day in &days { td.r { (value(day)) } } } }
+    };
+    let random = status.random_scan_ppm + status.random_examination_ppm;
+    html! {
+        label {
+            span { (say!("budget-used", used = used, budget = tenths(today.budget))) }
+            meter value=(used) max=(format!("{:.1}", today.budget.max(1.0))) {}
+        }
+        @if today.exceeded { p.soon { (say!("budget-exceeded")) } }
+        table {
+            thead { tr { td {} th.r { (say!("budget-today")) } th.r { (say!("budget-yesterday")) } } }
+            tbody {
+                (row(say!("budget-containers"), |day| number(day.containers)))
+                (row(say!("budget-allowed"), |day| tenths(day.budget)))
+                (row(say!("budget-risk"), |day| number(day.risk)))
+                (row(say!("budget-random"), |day| number(day.random)))
+                (row(say!("budget-mandatory"), |day| number(day.mandatory)))
+            }
+        }
+        p.s.m { (say!("budget-means", policy = &status.policy_name, share = percent(status.budget_ppm), random = percent(random))) }
+    }
+}

@@ -1,0 +1,105 @@
+//! Why a container is selected, with the instructions of its rules and the note of its hold.
+
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+
+use super::client;
+use crate::asking::Asking;
+use crate::controls::FRESH;
+use crate::frame::{Frame, said};
+use crate::language::say;
+use crate::words::person;
+
+/// A list for other pages. Empty if nothing singles the container out, or the reader may not know.
+pub(crate) async fn grounds(asking: &Asking, frame: &Frame, inspection: u64) -> Markup {
+    if !frame.may("TargetingService/GetSelection") {
+        return Markup::default();
+    }
+    let request = pb::GetSelectionRequest {
+        inspection,
+        consistency: FRESH,
+    };
+    match client(asking).get_selection(request).await {
+        Ok(found) => list(found.get_ref()),
+        Err(status) => html! { p { (said(&status)) } },
+    }
+}
+
+fn list(found: &pb::GetSelectionResponse) -> Markup {
+    let grounds = found.selection.iter().flat_map(|selection| &selection.grounds);
+    // A hold that is in force is shown with its note.
+    let grounds =
+        grounds.filter(|ground| ground.kind != "everything" && (ground.kind != "hold" || found.hold.is_none()));
+    let grounds: Vec<_> = grounds.collect();
+    html! {
+        @if found.hold.is_some() || !grounds.is_empty() {
+            ul.grounds #grounds {
+                @if let Some(hold) = &found.hold {
+                    li { b { (say!("ground-hold", who = person(&hold.placed_by))) } " " span.typed { (hold.reason) } }
+                }
+                @for ground in grounds { li { (one(ground)) } }
+            }
+        }
+    }
+}
+
+fn one(ground: &pb::SelectionGround) -> Markup {
+    let rule = ground.rule.as_ref().and_then(|rule| rule.definition.as_ref());
+    let text = match (ground.kind.as_str(), rule) {
+        ("rule", Some(rule)) => say!("ground-rule", name = &rule.name),
+        ("rule_unknown", Some(rule)) => say!("ground-rule-unknown", name = &rule.name),
+        ("list", _) => say!("ground-list", name = &ground.list),
+        ("unscreened", _) => say!("ground-unscreened"),
+        ("hold", _) => say!("ground-earlier-hold"),
+        ("random", _) => say!("ground-random"),
+        ("risk" | "budget" | "manifest", _) => say!("ground-risk"),
+        ("referral", _) => say!("ground-referral"),
+        _ => return html! { span lang="en" { (ground.text) } },
+    };
+    html! {
+        b { (text) }
+        @if let Some(rule) = rule {
+            " " span.typed { (rule.reason) }
+            @if !rule.instructions.is_empty() { br; b { (say!("rules-instructions")) ": " } span.typed { (rule.instructions) } }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn scanning_everything_is_no_ground_and_instructions_stay_text() {
+        let shown = |ground: pb::SelectionGround| {
+            let selection = pb::SelectionRecord {
+                grounds: vec![ground],
+                ..Default::default()
+            };
+            let found = pb::GetSelectionResponse {
+                selection: Some(selection),
+                ..Default::default()
+            };
+            list(&found).into_string()
+        };
+        let of_kind = |kind: &str| pb::SelectionGround {
+            kind: kind.to_owned(),
+            ..Default::default()
+        };
+        assert_eq!(shown(of_kind("everything")), "");
+        let definition = pb::RuleDefinition {
+            name: "<i>".to_owned(),
+            instructions: "<b>open".to_owned(),
+            ..Default::default()
+        };
+        let rule = Some(pb::TargetingRule {
+            definition: Some(definition),
+            ..Default::default()
+        });
+        let told = shown(pb::SelectionGround {
+            rule,
+            ..of_kind("rule")
+        });
+        assert!(told.contains("&lt;i&gt;") && told.contains("&lt;b&gt;open"), "{told}");
+    }
+}

@@ -1,0 +1,290 @@
+//! Targeting rules: the list with their results, and the form that back-tests and adds one.
+
+use axum::extract::{Form, Query};
+use axum::response::Response;
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use tonic::Status;
+
+use super::backtest::Backtest;
+use super::{RULES, client, tab};
+use crate::asking::Asking;
+use crate::controls::{Draft, FRESH, Problem, done, forbidden, reason_form};
+use crate::frame::{Frame, View, failed, refused};
+use crate::language::say;
+use crate::typed::short_date;
+use crate::words::{number, person, source};
+
+/// The API's limit for a condition, a reason and instructions, in bytes.
+const TEXT_MAX: usize = 4096;
+const ADD: &str = "TargetingService/AddRule";
+const LIST: &str = "TargetingService/ListRules";
+
+const EXAMPLES: [&str; 3] = [
+    r#"goods.exists(g, g.hs_code.startsWith("08") && g.origin == "EC")"#,
+    r#"goods.exists(g, g.description.lowerAscii().contains("general cargo"))"#,
+    r#"!container.empty && size(seals) == 0"#,
+];
+
+/// The sensors that a rule can add, with the names of their fields.
+const SENSORS: [(&str, pb::Modality); 7] = [
+    ("radiography", pb::Modality::Radiography),
+    ("radiography-above", pb::Modality::RadiographyAbove),
+    ("radiation", pb::Modality::Radiation),
+    ("trace", pb::Modality::Trace),
+    ("nqr", pb::Modality::Nqr),
+    ("magnetometer", pb::Modality::Magnetometer),
+    ("weighbridge", pb::Modality::Weighbridge),
+];
+
+fn actions() -> [(&'static str, pb::Channel, String); 3] {
+    [
+        ("scan", pb::Channel::Scan, say!("rules-scan")),
+        ("examination", pb::Channel::Examination, say!("rules-examination")),
+        (
+            "document-check",
+            pb::Channel::DocumentCheck,
+            say!("rules-document-check"),
+        ),
+    ]
+}
+
+pub(super) async fn page(asking: Asking, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+    show(&asking, &frame, &Draft::new(query), None).await
+}
+
+/// Both buttons of the form lead here. Only "add" changes anything.
+pub(super) async fn submit(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+    let mut draft = Draft::new(sent);
+    let adds = draft.get("do") == "add";
+    if !frame.may(if adds { ADD } else { LIST }) {
+        return forbidden(&frame, View::Targeting, &say!("targeting-title"));
+    }
+    let outcome = match adds {
+        true => add(&asking, &frame, &draft).await.map(|()| None),
+        false => Backtest::run(&asking, &draft).await.map(Some),
+    };
+    match outcome {
+        Ok(None) => done(RULES, "added"),
+        Ok(tested) => show(&asking, &frame, &draft, tested).await,
+        Err(problem) => {
+            draft.problem = Some(problem);
+            draft.respond(show(&asking, &frame, &draft, None).await)
+        }
+    }
+}
+
+async fn add(asking: &Asking, frame: &Frame, draft: &Draft) -> Result<(), Problem> {
+    let request = pb::AddRuleRequest {
+        context: draft.context(frame),
+        definition: Some(definition(draft)?),
+    };
+    client(asking).add_rule(request).await?;
+    Ok(())
+}
+
+fn definition(draft: &Draft) -> Result<pb::RuleDefinition, Problem> {
+    let (from_ms, until_ms) = draft.period("first-day", "last-day")?;
+    let action = actions()
+        .into_iter()
+        .find(|(keyword, ..)| *keyword == draft.get("action"));
+    let sensors = SENSORS.iter().filter(|(name, _)| !draft.get(name).is_empty());
+    Ok(pb::RuleDefinition {
+        name: draft.get("name").to_owned(),
+        expression: draft.lines("expression"),
+        action: action.map(|(_, channel, _)| channel).unwrap_or_default().into(),
+        sensors: sensors.map(|(_, sensor)| (*sensor).into()).collect(),
+        reason: draft.lines("reason"),
+        instructions: draft.lines("instructions"),
+        owner: draft.get("owner").to_owned(),
+        from_ms,
+        until_ms,
+        ignore_unknown: draft.get("unknown") == "ignore",
+    })
+}
+
+pub(super) async fn retire(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+    let draft = Draft::new(sent);
+    let request = pb::RetireRuleRequest {
+        context: draft.context(&frame),
+        rule: draft.get("rule").to_owned(),
+        reason: draft.get("reason").to_owned(),
+    };
+    match client(&asking).retire_rule(request).await {
+        Ok(_) => done(RULES, "retired"),
+        Err(status) => refused(&status, RULES),
+    }
+}
+
+/// Newest first. The cluster keeps at most 1,000.
+async fn list(asking: &Asking, all: bool) -> Result<Vec<pb::TargetingRule>, Status> {
+    let mut rules: Vec<pb::TargetingRule> = Vec::new();
+    loop {
+        let request = pb::ListRulesRequest {
+            all,
+            after: rules.last().map_or(0, |rule| rule.number),
+            consistency: FRESH,
+        };
+        let page = client(asking).list_rules(request).await?.into_inner();
+        rules.extend(page.rules);
+        if !page.more {
+            rules.reverse();
+            return Ok(rules);
+        }
+    }
+}
+
+async fn show(asking: &Asking, frame: &Frame, draft: &Draft, tested: Option<Backtest>) -> Response {
+    if !frame.may(LIST) {
+        return forbidden(frame, View::Targeting, &say!("targeting-title"));
+    }
+    let all = !draft.get("all").is_empty();
+    let rules = match list(asking, all).await {
+        Ok(rules) => rules,
+        Err(status) => return failed(&status),
+    };
+    let content = html! {
+        div.desk.even {
+            div {
+                @if let Some(tested) = &tested { (tested.show()) }
+                section.rule #rules {
+                    header {
+                        h2 { @if all { (say!("rules-all")) } @else { (say!("rules-current")) } }
+                        @if all { a href=(RULES) { (say!("rules-hide-ended")) } } @else { a href=(format!("{RULES}?all=1")) { (say!("rules-show-ended")) } }
+                    }
+                    @if rules.is_empty() { p.m { (say!("rules-none")) } }
+                    ul.entries { @for rule in &rules { (entry(frame, rule)) } }
+                }
+            }
+            div { (form(frame, draft)) }
+        }
+    };
+    tab(frame, RULES, draft.get("done"), &content)
+}
+
+fn entry(frame: &Frame, rule: &pb::TargetingRule) -> Markup {
+    let definition = rule.definition.clone().unwrap_or_default();
+    let action = actions()
+        .into_iter()
+        .find(|(_, channel, _)| *channel == definition.action());
+    let controls: Vec<_> = action
+        .map(|(.., text)| text)
+        .into_iter()
+        .chain(definition.sensors().map(source))
+        .collect();
+    let (state, current) = match rule.state() {
+        pb::RuleState::Scheduled => (say!("rules-scheduled"), true),
+        pb::RuleState::Expired => (say!("rules-expired"), false),
+        pb::RuleState::Retired => (say!("rules-retired"), false),
+        pb::RuleState::Active | pb::RuleState::Unspecified => (say!("rules-active"), true),
+    };
+    html! {
+        li {
+            header {
+                h3 { (definition.name) }
+                span.tag { (state) }
+                span.m { (say!("rules-results", hits = number(rule.hits), examined = number(rule.examined), finds = number(rule.finds))) }
+            }
+            pre { (definition.expression) }
+            dl.kv {
+                dt { (say!("rules-action")) } dd { (controls.join(", ")) }
+                dt { (say!("rules-reason")) } dd.typed { (definition.reason) }
+                @if !definition.instructions.is_empty() { dt { (say!("rules-instructions")) } dd.typed { (definition.instructions) } }
+                dt { (say!("rules-owner")) } dd { (person(&definition.owner)) }
+                dt { (say!("rules-from")) } dd { (short_date(definition.from_ms.unwrap_or(rule.added_at_ms))) }
+                @if let Some(end) = rule.retired_at_ms.or(definition.until_ms) { dt { (say!("rules-until")) } dd { (short_date(end)) } }
+            }
+            @if current && frame.may("TargetingService/RetireRule") {
+                details.more {
+                    summary { (say!("rules-retire")) }
+                    @let hidden = [("rule", format!("rule-{}", rule.number))];
+                    (reason_form(frame, "/targeting/rules/retirement", &hidden, &say!("rules-retire-rule")))
+                }
+            }
+        }
+    }
+}
+
+fn form(frame: &Frame, draft: &Draft) -> Markup {
+    html! {
+        form.panel.stacked #rule method="post" action=(RULES) {
+            h2 { @if frame.may(ADD) { (say!("rules-new")) } @else { (say!("rules-try")) } }
+            (draft.head())
+            label {
+                span { (say!("rules-condition")) }
+                textarea.mono name="expression" maxlength=(TEXT_MAX) required spellcheck="false" autocapitalize="off" { (draft.get("expression")) }
+            }
+            details.more {
+                summary { (say!("rules-examples")) }
+                @for example in EXAMPLES { pre { (example) } }
+                p.s.m { (say!("rules-fields")) " " code { "portcullis rule fields" } }
+            }
+            div.halves { (draft.date("since", &say!("backtest-since"))) (draft.date("until", &say!("backtest-until"))) }
+            // The first submit button is also the one for Enter.
+            div { button name="do" value="test" formnovalidate formaction=(format!("{RULES}#backtest")) { (say!("backtest-run")) } }
+            @if frame.may(ADD) { (details(frame, draft)) } @else { p.s.m { (say!("rules-who-adds")) } }
+        }
+    }
+}
+
+/// What a rule needs besides its condition.
+fn details(frame: &Frame, draft: &Draft) -> Markup {
+    let unknown = [
+        ("review", say!("rules-document-check")),
+        ("ignore", say!("rules-unknown-ignore")),
+    ];
+    let options = ["first-day", "last-day", "owner"]
+        .into_iter()
+        .chain(SENSORS.map(|(name, _)| name));
+    let has_options = options.into_iter().any(|name| !draft.get(name).is_empty());
+    html! {
+        div.halves {
+            label { span { (say!("rules-name")) } input name="name" value=(draft.get("name")) maxlength="64" pattern="[!-~]+" required autocomplete="off"; }
+            (draft.select("action", &say!("rules-action"), &actions().map(|(keyword, _, text)| (keyword, text))))
+        }
+        (draft.area("reason", &say!("rules-reason"), TEXT_MAX, true))
+        (draft.area("instructions", &say!("rules-instructions-label"), TEXT_MAX, false))
+        (draft.select("unknown", &say!("rules-unknown"), &unknown))
+        details.more open[has_options] {
+            summary { (say!("rules-options")) }
+            div.stacked {
+                div.halves { (draft.date("first-day", &say!("rules-first-day"))) (draft.date("last-day", &say!("rules-last-day"))) }
+                (draft.text("owner", &say!("rules-owner"), 64, false))
+                fieldset.ticks {
+                    legend { (say!("rules-sensors")) }
+                    @for (name, sensor) in SENSORS {
+                        label { input type="checkbox" name=(name) value="1" checked[!draft.get(name).is_empty()]; (source(sensor)) }
+                    }
+                }
+            }
+        }
+        (frame.name_field())
+        button.go name="do" value="add" formaction=(format!("{RULES}#rule")) { (say!("rules-add")) }
+        p.s.m { (say!("rules-adding-means")) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::controls::draft;
+
+    #[test]
+    fn a_rule_applies_through_its_last_day_and_not_in_the_period_of_its_back_test() {
+        let fields = [
+            ("action", "examination"),
+            ("expression", "true\r\n&& true"),
+            ("trace", "1"),
+            ("since", "2020-01-01"),
+            ("last-day", "2026-01-05"),
+        ];
+        let rule = definition(&draft(&fields)).ok().unwrap();
+        assert_eq!((rule.from_ms, rule.until_ms), (None, Some(1_767_657_600_000)));
+        assert_eq!(
+            (rule.action(), &*rule.expression),
+            (pb::Channel::Examination, "true\n&& true")
+        );
+        assert_eq!(rule.sensors().collect::<Vec<_>>(), [pb::Modality::Trace]);
+        assert!(definition(&draft(&[("first-day", "2026-01-06"), ("last-day", "2026-01-05")])).is_err());
+    }
+}

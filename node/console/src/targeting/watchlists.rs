@@ -1,0 +1,176 @@
+//! Watch lists: open hits and their dismissal, the state of each list, and checking a name.
+
+use axum::extract::{Form, Query};
+use axum::response::Response;
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
+use tonic::Status;
+
+use super::{WATCHLISTS, approvals, tab};
+use crate::asking::Asking;
+use crate::controls::{Draft, FRESH, case_link, forbidden};
+use crate::frame::{Frame, View, failed};
+use crate::language::say;
+use crate::selection::role;
+use crate::typed::short_date;
+use crate::words::person;
+
+const LIST: &str = "WatchlistService/ListOpenHits";
+
+pub(super) async fn page(asking: Asking, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+    show(&asking, &frame, &Draft::new(query), None).await
+}
+
+/// A POST, so that the name stays out of addresses. The text is checked both as a name and as an identifier.
+pub(super) async fn check(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+    if !frame.may("WatchlistService/CheckName") {
+        return forbidden(&frame, View::Targeting, &say!("targeting-title"));
+    }
+    let mut draft = Draft::new(sent);
+    let text = vec![draft.get("name").to_owned()];
+    let request = pb::CheckNameRequest {
+        names: text.clone(),
+        identifiers: text,
+        ..Default::default()
+    };
+    let checked = WatchlistServiceClient::new(asking.clone()).check_name(request).await;
+    let checked = checked.map_err(|status| draft.problem = Some(status.into())).ok();
+    draft.respond(show(&asking, &frame, &draft, checked.map(tonic::Response::into_inner)).await)
+}
+
+async fn show(asking: &Asking, frame: &Frame, draft: &Draft, checked: Option<pb::CheckNameResponse>) -> Response {
+    if !frame.may(LIST) {
+        return forbidden(frame, View::Targeting, &say!("targeting-title"));
+    }
+    let found = async {
+        let mut client = WatchlistServiceClient::new(asking.clone());
+        let after = draft.get("after").parse().unwrap_or(0);
+        let hits = client
+            .list_open_hits(pb::ListOpenHitsRequest {
+                after,
+                consistency: FRESH,
+            })
+            .await?;
+        let lists = client.list_watchlists(pb::ListWatchlistsRequest::default()).await?;
+        Ok::<_, Status>((hits.into_inner(), lists.into_inner().lists))
+    };
+    let (open, lists) = match found.await {
+        Ok(found) => found,
+        Err(status) => return failed(&status),
+    };
+    let content = html! {
+        div.desk {
+            div {
+                section.rule #hits {
+                    header { h2 { (say!("hits-title")) } }
+                    p.m { @if open.inspections.is_empty() { (say!("hits-none")) } @else { (say!("hits-means")) } }
+                    ul.entries {
+                        @for case in &open.inspections {
+                            @for hit in case.hits.iter().filter(|hit| !hit.dismissed) { (entry(frame, case, hit)) }
+                        }
+                    }
+                    @if let Some(last) = open.inspections.last().filter(|_| open.more) {
+                        p.gap { a.btn href=(format!("{WATCHLISTS}?after={}", last.inspection)) { (say!("input-next-page")) } }
+                    }
+                }
+            }
+            div {
+                @if !lists.is_empty() {
+                    form.panel.stacked #check method="post" action=(format!("{WATCHLISTS}#check")) {
+                        h2 { (say!("hits-check-title")) }
+                        @if let Some(problem) = &draft.problem { (problem.show()) }
+                        (draft.text("name", &say!("hits-check-label"), 1000, true))
+                        div { button { (say!("hits-check")) } }
+                        @if let Some(checked) = &checked { (matches(checked)) }
+                    }
+                }
+                section.panel #lists {
+                    h2 { (say!("hits-lists")) }
+                    @for one in &lists { (list(one)) }
+                    p.s.m { (say!("hits-import")) " " code { "portcullis watchlist import" } }
+                }
+            }
+        }
+    };
+    tab(frame, WATCHLISTS, draft.get("done"), &content)
+}
+
+fn entry(frame: &Frame, case: &pb::ListHitsResponse, hit: &pb::WatchlistHit) -> Markup {
+    let listed = hit.listed.clone().unwrap_or_default();
+    let form = |button: String| {
+        approvals::form(
+            frame,
+            approvals::DISMISS,
+            &case.inspection.to_string(),
+            hit.number,
+            &button,
+        )
+    };
+    let may = frame.may("WatchlistService/DismissHit");
+    html! {
+        li {
+            header { h3 { (case_link(&case.equipment_id, Some(case.inspection))) } (closeness(&listed)) }
+            dl.kv { dt { (field(&hit.field)) } dd { b { (hit.declared) } } (listing(&listed)) }
+            @if !hit.dismissal_requested_by.is_empty() {
+                p { (say!("hits-dismissal-requested", who = person(&hit.dismissal_requested_by))) }
+                @if may && frame.name != hit.dismissal_requested_by { (form(say!("hits-approve-dismissal"))) }
+            } @else if may {
+                details.more { summary { (say!("hits-dismiss")) } (form(say!("hits-request-dismissal"))) }
+            }
+        }
+    }
+}
+
+fn field(field: &str) -> String {
+    match (
+        pb::PartyRole::from_str_name(&format!("PARTY_ROLE_{}", field.to_ascii_uppercase())),
+        field,
+    ) {
+        (Some(party), _) => role(party),
+        (_, "container") => say!("holds-container"),
+        (_, "seal") => say!("hits-seal"),
+        _ => say!("declared"),
+    }
+}
+
+fn closeness(listed: &pb::WatchlistMatch) -> Markup {
+    html! { @if listed.exact { b.tag.alert { (say!("hits-exact")) } } @else { span.tag { (say!("hits-score", score = listed.score)) } } }
+}
+
+/// Rows of a description list.
+fn listing(listed: &pb::WatchlistMatch) -> Markup {
+    html! {
+        dt { (say!("hits-listed")) }
+        dd { b { (listed.matched) } @if listed.entry_name != listed.matched { " (" (listed.entry_name) ")" } }
+        dt { (say!("hits-list")) }
+        dd { (listed.list) @if !listed.programmes.is_empty() { ": " (listed.programmes.join(", ")) } }
+        @if !listed.reason.is_empty() { dt { (say!("hits-why")) } dd lang="en" { (listed.reason) } }
+    }
+}
+
+fn matches(checked: &pb::CheckNameResponse) -> Markup {
+    let hits: Vec<_> = checked.checks.iter().flat_map(|check| &check.hits).collect();
+    let omitted: u32 = checked.checks.iter().map(|check| check.omitted).sum();
+    html! {
+        p role="status" { b { (say!("hits-found", count = hits.len() + omitted as usize)) } }
+        ul.entries { @for hit in hits { li { p { (closeness(hit)) } dl.kv { (listing(hit)) } } } }
+        @if omitted > 0 { p.m { (say!("and-more", count = omitted)) } }
+    }
+}
+
+fn list(list: &pb::Watchlist) -> Markup {
+    html! {
+        p {
+            b { (list.name) } " "
+            @if list.stale { b.tag.warn { (say!("hits-list-stale")) } " " }
+            @match list.state() {
+                pb::WatchlistState::Loading => span.tag { (say!("hits-list-loading")) },
+                pb::WatchlistState::Unreadable => b.tag.alert { (say!("hits-list-unreadable")) },
+                pb::WatchlistState::Ready | pb::WatchlistState::Unspecified => {}
+            }
+            br;
+            (say!("hits-list-facts", count = list.entries, date = short_date(list.imported_at_ms), who = person(&list.imported_by)))
+        }
+    }
+}

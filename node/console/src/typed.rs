@@ -1,0 +1,159 @@
+//! Dates, times and decimal numbers as people type them into forms. Dates and times are those of the port's time zone.
+
+use jiff::Timestamp;
+use jiff::civil::{Date, DateTime};
+
+use crate::language::{Language, language, number, zone};
+
+/// A date as `2026-01-05` or `5.1.2026`. Slashes are not accepted, since countries disagree on their order.
+pub(crate) fn date(text: &str) -> Option<Date> {
+    let parts: Vec<&str> = text.split(['-', '.']).collect();
+    let [year, month, day] = match (&parts[..], text.contains('-'), text.contains('.')) {
+        (&[year, month, day], true, false) | (&[day, month, year], false, true) => [year, month, day],
+        _ => return None,
+    };
+    if year.len() != 4 || ![year, month, day].into_iter().all(is_digits) {
+        return None;
+    }
+    let date = Date::new(year.parse().ok()?, month.parse().ok()?, day.parse().ok()?).ok()?;
+    (1970..9000).contains(&date.year()).then_some(date)
+}
+
+/// The first millisecond of a day.
+pub(crate) fn start_of(date: Date) -> u64 {
+    millis(date.at(0, 0, 0, 0)).unwrap_or(0)
+}
+
+/// The first millisecond after a day.
+pub(crate) fn end_of(date: Date) -> u64 {
+    date.tomorrow().map_or(u64::MAX, start_of)
+}
+
+/// The value of a `datetime-local` field, in milliseconds since 1970.
+pub(crate) fn date_and_time(text: &str) -> Option<u64> {
+    text.contains(':').then(|| millis(text.parse().ok()?))?
+}
+
+fn millis(local: DateTime) -> Option<u64> {
+    u64::try_from(zone().to_timestamp(local).ok()?.as_millisecond()).ok()
+}
+
+/// A time for tables, such as `2026-01-05 06:03`.
+pub(crate) fn short_date(at: u64) -> String {
+    let at = i64::try_from(at)
+        .ok()
+        .and_then(|at| Timestamp::from_millisecond(at).ok());
+    let local = zone().to_datetime(at.unwrap_or_default());
+    local.strftime("%Y-%m-%d %H:%M").to_string()
+}
+
+/// A number with a decimal point and at most `places` decimals, in units of the last place. A comma is refused: `1,200` has two readings.
+pub(crate) fn decimal(text: &str, places: u32) -> Option<u64> {
+    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
+    let digits = format!("{whole}{fraction}");
+    let missing = places.checked_sub(u32::try_from(fraction.len()).ok()?)?;
+    is_digits(&digits).then(|| digits.parse::<u64>().ok()?.checked_mul(10_u64.pow(missing)))?
+}
+
+/// The inverse of [`decimal`], for the value of a field.
+pub(crate) fn decimal_field(value: u64, places: u32) -> String {
+    let (whole, fraction) = split(value, places);
+    format!("{whole}{}{fraction}", if fraction.is_empty() { "" } else { "." })
+}
+
+/// The same number with the separators of the reader's language.
+pub(crate) fn decimal_text(value: u64, places: u32) -> String {
+    let (whole, fraction) = split(value, places);
+    let point = match language() {
+        _ if fraction.is_empty() => "",
+        Language::English => ".",
+        Language::German => ",",
+    };
+    format!("{}{point}{fraction}", number(whole))
+}
+
+/// Millionths as a percentage.
+pub(crate) fn percent(ppm: u32) -> String {
+    format!("{} %", decimal_text(ppm.into(), 4))
+}
+
+fn split(value: u64, places: u32) -> (u64, String) {
+    let unit = 10_u64.pow(places);
+    let fraction = format!("{:01$}", value % unit, places as usize);
+    (value / unit, fraction.trim_end_matches('0').to_owned())
+}
+
+pub(crate) fn is_digits(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::language::in_german;
+
+    #[test]
+    fn a_day_has_two_spellings_and_starts_at_the_ports_midnight() {
+        let day = date("2026-01-05").unwrap();
+        assert_eq!((date("5.1.2026"), date("05.01.2026")), (Some(day), Some(day)));
+        for other in [
+            "1/5/2026",
+            "5.1.26",
+            "2026-02-30",
+            "2026-01",
+            "2026.01.05",
+            "5-1-2026",
+            "2026-+1-05",
+        ] {
+            assert_eq!(date(other), None, "{other}");
+        }
+        assert_eq!((start_of(day), end_of(day)), (1_767_571_200_000, 1_767_657_600_000));
+        assert_eq!(in_german(|| start_of(day)), 1_767_571_200_000 - 3_600_000);
+        let morning = in_german(|| date_and_time("2026-01-05T07:30")).unwrap();
+        assert_eq!(short_date(morning), "2026-01-05 06:30");
+        assert_eq!(
+            (date_and_time("2026-01-05"), date_and_time("1960-01-01T00:00")),
+            (None, None)
+        );
+    }
+
+    #[test]
+    fn a_number_is_read_exactly_or_refused() {
+        assert_eq!(
+            [decimal("12.5", 3), decimal(".05", 2), decimal("7", 0)],
+            [Some(12_500), Some(5), Some(7)]
+        );
+        for other in [
+            "1,200",
+            "1.2345",
+            "-1",
+            "+1",
+            "1e3",
+            ".",
+            "",
+            "1.2.3",
+            "99999999999999999",
+        ] {
+            assert_eq!(decimal(other, 3), None, "{other}");
+        }
+        assert_eq!(decimal_text(1_234_500, 3), "1,234.5");
+        assert_eq!(
+            in_german(|| (decimal_text(1_234_500, 3), percent(5_000))),
+            ("1.234,5".into(), "0,5 %".into())
+        );
+    }
+
+    proptest! {
+        #[test]
+        fn a_number_reads_back_from_its_field(value: u64, places in 0_u32..4) {
+            prop_assert_eq!(decimal(&decimal_field(value, places), places), Some(value));
+        }
+
+        #[test]
+        fn every_accepted_day_ends_after_it_starts(text in "[0-9]{1,5}[-.][0-9ä]{1,2}[-.][0-9]{1,5}") {
+            prop_assert!(date(&text).is_none_or(|day| start_of(day) < end_of(day)));
+        }
+    }
+}
