@@ -68,7 +68,7 @@ impl Course {
                     self.on_documents.remove(&no);
                 }
             }
-            ("concluded", Some(no), _) => {
+            ("concluded" | "observed", Some(no), _) => {
                 self.on_documents.remove(&no);
                 self.double_concluded += u64::from(!self.concluded.insert(no));
                 if let Some(complete) = self.complete_at.remove(&no) {

@@ -10,6 +10,7 @@ mod progress;
 mod report;
 mod run;
 mod selective;
+mod showcase;
 
 pub(crate) use cluster::{Blueprint, Cluster};
 pub use cluster::{default_dir, key_file};

@@ -14,6 +14,7 @@ use portcullis_domain::policy::{Policy, Tier};
 use portcullis_proto::v1 as pb;
 use portcullis_server::clock::{PortTime, unix_ms};
 use portcullis_simulator::Assessment;
+use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -24,6 +25,7 @@ use super::pace::choose_speed;
 use super::progress::Progress;
 use super::report::{Containers, Latency, Report, Truth, decisions, replica};
 use super::selective::Selective;
+use super::showcase::Showcase;
 use crate::certificates::Certificates;
 use crate::cli::{Cargo, DemoArgs, Format, Sensors};
 use crate::simulated_port::{Nodes, Port, announce_all, follow, start_devices};
@@ -106,6 +108,7 @@ struct Demo<'a> {
     clock: PortTime,
     course: Course,
     selective: Option<Selective>,
+    showcase: Option<Showcase>,
     faults: Vec<crate::cli::FaultSpec>,
     injected: Vec<Injected>,
     restarts: Vec<(u64, Instant)>,
@@ -115,7 +118,9 @@ struct Demo<'a> {
 impl<'a> Demo<'a> {
     fn new(args: &'a DemoArgs, cluster: &'a mut Cluster, clock: PortClock, stop: CancellationToken) -> Self {
         let nodes = Nodes::new(&cluster.addresses());
-        let count = args.containers.unwrap_or(ENDLESS);
+        // Prepared cases are rare, so they are chosen from a long plan.
+        let shows = Showcase::is_wanted(args);
+        let count = args.containers.unwrap_or(ENDLESS).max(if shows { ENDLESS } else { 0 });
         let lanes = (args.lanes, args.sensors.outfit());
         let port = Port::new(args.seed, count, lanes, clock, nodes.clone(), stop);
         let port = Arc::new(port.with_cargo(args.cargo.unwrap_or_default().into()));
@@ -124,6 +129,7 @@ impl<'a> Demo<'a> {
         Self {
             args,
             cluster,
+            showcase: shows.then(|| Showcase::choose(&port.plan)),
             port,
             nodes,
             clock: PortTime::new(clock),
@@ -149,7 +155,7 @@ impl<'a> Demo<'a> {
 
         start_devices(&self.cluster.lanes, &self.cluster.keys, &self.port);
         let mut events = follow(self.nodes.clone(), self.port.stop.clone());
-        let announcing = tokio::spawn(announce_all(self.port.clone()));
+        let announcing = self.start_terminal();
         let wanted = self.args.containers.map(|count| count as usize);
         let mut ticks = tokio::time::interval(Duration::from_millis(100));
         let mut advanced = (0, Instant::now());
@@ -158,7 +164,12 @@ impl<'a> Demo<'a> {
                 event = events.recv() => {
                     let event = event.context("the event stream ended")?;
                     self.course.take_in(&event).map_err(|gap| anyhow::anyhow!("{gap}"))?;
-                    if let Some(selective) = &mut self.selective {
+                    if let Some(showcase) = &self.showcase {
+                        showcase.take_in(&event, &self.port);
+                    }
+                    // The simulated officer leaves the prepared cases to the visitor.
+                    let prepared = self.showcase.as_ref().is_some_and(|showcase| showcase.has(&event.equipment));
+                    if let Some(selective) = self.selective.as_mut().filter(|_| !prepared) {
                         selective.take_in(&event, &self.port);
                     }
                     for injected in &mut self.injected {
@@ -196,6 +207,17 @@ impl<'a> Demo<'a> {
         self.report(started, ready_s).await.map(Some)
     }
 
+    fn start_terminal(&self) -> JoinHandle<()> {
+        let (port, count) = (self.port.clone(), self.args.containers.unwrap_or(ENDLESS));
+        match &self.showcase {
+            Some(showcase) => tokio::spawn(announce_all(port.clone(), showcase.arrivals(port, count))),
+            None => {
+                let visits = port.plan.visits().to_vec();
+                tokio::spawn(announce_all(port, visits.into_iter()))
+            }
+        }
+    }
+
     /// Waits until there is a leader, every node is up and every actor has a home.
     async fn ready(&mut self, started: Instant) -> anyhow::Result<()> {
         let lanes = self.cluster.lanes.len();
@@ -227,7 +249,8 @@ impl<'a> Demo<'a> {
     }
 
     /// The policy that a new cluster starts with knows only the basic detectors; lanes with all of them get one that was
-    /// learned for them, before the first container comes. A scan budget adds a selection section to either.
+    /// learned for them, before the first container comes. A scan budget adds a selection section to either. What the
+    /// prepared cases need follows the policy.
     async fn choose_policy(&self) -> anyhow::Result<()> {
         let selection = self.selective.as_ref().map(|selective| selective.section.clone());
         let (policy, reason) = match (self.args.sensors, &selection) {
@@ -242,8 +265,13 @@ impl<'a> Demo<'a> {
                 refused.context("adding the manifest model")?;
             }
         }
-        let refused = self.nodes.activate(&Policy { selection, ..policy }, reason).await;
-        refused.context("activating the demo's policy")
+        let policy = Policy { selection, ..policy };
+        let refused = self.nodes.activate(&policy, reason).await;
+        refused.context("activating the demo's policy")?;
+        match &self.showcase {
+            Some(showcase) => Box::pin(showcase.prepare(&self.nodes, &policy)).await,
+            None => Ok(()),
+        }
     }
 
     /// A refused examination fails a demo that reports. In an open-ended one, a person may have been faster.
@@ -312,6 +340,11 @@ impl<'a> Demo<'a> {
                     self.progress.say(&format!("who        {person}"));
                 }
             }
+        }
+        if let Some(container) = self.showcase.as_ref().and_then(Showcase::tip_off) {
+            self.progress.say(&format!(
+                "tip-off    {container} hides narcotics; put it on hold under Targeting, and it arrives"
+            ));
         }
         let identity = self.cluster.certificates.as_ref().map(Certificates::operator);
         let identity = identity.map_or_else(String::new, |file| format!(" --identity {}", file.display()));

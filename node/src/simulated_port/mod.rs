@@ -5,6 +5,7 @@
 //! | `lanes` | lane definitions and device keys |
 //! | `device` | lane controllers and detectors that attach over gRPC and sign their readings |
 //! | `terminal` | the terminal operating system, which announces containers |
+//! | `parties` | fictional names for importers, declarants and carriers |
 //! | `officer` | records examinations from the ground truth |
 //! | `scene` | synchronises the lanes with the faults of a drill |
 //! | `rpc` | calls with deadlines and failover between nodes |
@@ -13,6 +14,7 @@
 mod device;
 mod lanes;
 mod officer;
+mod parties;
 mod rpc;
 mod scene;
 mod terminal;
@@ -21,6 +23,7 @@ mod watch;
 pub(crate) use device::{Port, start_devices};
 pub(crate) use lanes::{demo_lanes, simulated_lane};
 pub(crate) use officer::examine;
+pub(crate) use parties::with_names;
 pub(crate) use rpc::{CALL_WITHIN, Nodes, demo_asks, host_of};
 pub(crate) use scene::Scene;
 pub(crate) use terminal::{announce, announce_all, announcement};

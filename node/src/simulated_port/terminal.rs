@@ -13,10 +13,10 @@ use tokio::sync::Semaphore;
 use super::device::Port;
 
 /// The terminal system of the simulated port: announces each container when it is due, and again until it has an answer.
-pub(crate) async fn announce_all(port: Arc<Port>) {
+pub(crate) async fn announce_all(port: Arc<Port>, visits: impl Iterator<Item = Visit>) {
     let begin = port.clock.now();
     let at_once = Arc::new(Semaphore::new(16));
-    for visit in port.plan.visits() {
+    for visit in visits {
         let due = begin.plus_millis(visit.ready_after_ms);
         let wait = due.millis_since(port.clock.now());
         tokio::select! {
@@ -26,7 +26,7 @@ pub(crate) async fn announce_all(port: Arc<Port>) {
         let Ok(permit) = at_once.clone().acquire_owned().await else {
             return;
         };
-        let request = announcement(visit, begin);
+        let request = announcement(&visit, begin);
         let (port, index) = (port.clone(), visit.index as usize);
         tokio::spawn(async move {
             let _permit = permit;

@@ -1,0 +1,284 @@
+//! What an open-ended demo prepares, so that every page of the console has something to show. The containers are visits of the
+//! simulated port that arrive early; they are scanned and judged like any other.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+use anyhow::Context;
+use portcullis_domain::evidence::ThreatFamily;
+use portcullis_domain::policy::Policy;
+use portcullis_proto::v1 as pb;
+use portcullis_simulator::{PortPlan, Shielding, SourceKind, Visit};
+use portcullis_wire::policy::encode_policy;
+
+use crate::cli::{DemoArgs, Sensors};
+use crate::simulated_port::{Happened, Nodes, Port, announce, announcement, demo_asks, with_names};
+
+/// A demo with fewer containers has no prepared cases.
+const CONTAINERS_MIN: u32 = 20;
+/// The shadow policy sends containers to review this much earlier, in milli-decibans.
+const SHADOW_SHIFT: i32 = 4_000;
+
+const FRUIT_IMPORTER: &str = "Lindqvarn Fruit Import AB";
+const FRUIT_ORIGINS: [&str; 4] = ["CO", "CR", "EC", "PA"];
+/// A spelling of a name on `WATCH_LIST`.
+const LISTED_IMPORTER: &str = "Sarwenko Shipping Group";
+const WATCH_LIST: &str = "Name,Type,Aliases,Reason
+Zarvenko Shipping LLC,company,Brellik Marine,undervaluation
+Oxhollow Chemicals FZE,company,,precursor diversion
+Quillon Star,vessel,,tip-off
+";
+const SAFETY_INSTRUCTION: &str = "Do not open the container. Keep people 30 m away, and have the truck parked in isolation bay R1. \
+    Call the radiation protection officer on extension 555. (An example: each port sets its own instruction.)";
+
+/// The prepared cases. One that the port's plan does not have is left out.
+pub(super) struct Showcase {
+    /// The visits that arrive at once, with their names.
+    early: Vec<Visit>,
+    /// One of them, which is put on hold.
+    held: Option<String>,
+    /// It arrives when somebody puts it on hold.
+    tip_off: Option<Visit>,
+    /// It is on hold and never arrives.
+    awaited: Option<Visit>,
+}
+
+impl Showcase {
+    /// A demo that reports on its containers keeps to its plan, and the cases need every sensor.
+    pub(super) fn is_wanted(args: &DemoArgs) -> bool {
+        !args.until_done && args.sensors == Sensors::All && args.containers.is_none_or(|count| count >= CONTAINERS_MIN)
+    }
+
+    pub(super) fn choose(plan: &PortPlan) -> Self {
+        let mut pool: Vec<&Visit> = plan.visits().iter().filter(|visit| is_plain(visit)).collect();
+        // Takes the visit with the highest score, among those that have one.
+        let mut take = |importer: Option<&str>, score: &dyn Fn(&Visit) -> Option<u64>| {
+            let scores = pool
+                .iter()
+                .enumerate()
+                .filter_map(|(at, visit)| Some((score(visit)?, Reverse(at))));
+            let (_, Reverse(at)) = scores.max()?;
+            let mut visit = with_names(pool.remove(at), importer);
+            visit.ready_after_ms = 0;
+            Some(visit)
+        };
+        let narcotics =
+            |visit: &Visit| Some(hidden_g(visit, ThreatFamily::Narcotics)? * if is_fruit(visit) { 10 } else { 1 });
+        let honest = |visit: &Visit, wanted: bool| (wanted && visit.truth.is_honest()).then_some(0);
+        let tip_off = take(Some(FRUIT_IMPORTER), &narcotics);
+        let held = take(None, &|visit| {
+            hidden_g(visit, ThreatFamily::Weapons).filter(|_| !visit.announcement.manifest.empty)
+        });
+        let early = [
+            take(None, &bare_source_cps),
+            take(Some(FRUIT_IMPORTER), &narcotics),
+            held.clone(),
+            take(None, &|visit| {
+                hidden_g(visit, ThreatFamily::Undeclared).filter(|_| is_dangerous(visit))
+            }),
+            take(Some(LISTED_IMPORTER), &|visit| honest(visit, is_dangerous(visit))),
+            take(Some(FRUIT_IMPORTER), &|visit| honest(visit, is_fruit(visit))),
+            take(Some(FRUIT_IMPORTER), &|visit| honest(visit, is_fruit(visit))),
+        ];
+        Self {
+            early: early.into_iter().flatten().collect(),
+            held: held.map(|visit| visit.equipment.to_string()),
+            tip_off,
+            awaited: take(None, &|visit| Some(visit.index.into())),
+        }
+    }
+
+    /// What the terminal announces: the prepared cases, and then the rest of the plan.
+    pub(super) fn arrivals(&self, port: Arc<Port>, count: u32) -> impl Iterator<Item = Visit> + use<> {
+        let taken: Vec<u32> = self.visits().map(|visit| visit.index).collect();
+        let others = (0..port.plan.visits().len()).filter(move |at| !taken.contains(&(*at as u32)));
+        let others = others.map(move |at| with_names(&port.plan.visits()[at], None));
+        self.early.clone().into_iter().chain(others).take(count as usize)
+    }
+
+    fn visits(&self) -> impl Iterator<Item = &Visit> {
+        self.early.iter().chain(&self.tip_off).chain(&self.awaited)
+    }
+
+    pub(super) fn has(&self, equipment: &str) -> bool {
+        self.visits().any(|visit| visit.equipment.as_str() == equipment)
+    }
+
+    /// The container that arrives when it is put on hold.
+    pub(super) fn tip_off(&self) -> Option<&str> {
+        self.tip_off.as_ref().map(|visit| visit.equipment.as_str())
+    }
+
+    /// Announces the container of the tip-off once it is on hold. Announcing is idempotent.
+    pub(super) fn take_in(&self, event: &Happened, port: &Arc<Port>) {
+        let is_named = |visit: &&Visit| event.kind == "hold_placed" && visit.equipment.as_str() == event.equipment;
+        if let Some(visit) = self
+            .tip_off
+            .as_ref()
+            .filter(is_named)
+            .filter(|_| event.inspections.is_empty())
+        {
+            let (port, request) = (port.clone(), announcement(visit, port.clock.now()));
+            tokio::spawn(async move { announce(&port, request, 0).await });
+        }
+    }
+
+    /// Sets the safety instruction, and adds the watch list, the rules, the holds and the shadow policy.
+    pub(super) async fn prepare(&self, nodes: &Nodes, active: &Policy) -> anyhow::Result<()> {
+        let instruction = pb::SetSafetyInstructionRequest {
+            context: Some(demo_asks("safety-instruction")),
+            text: SAFETY_INSTRUCTION.to_owned(),
+        };
+        nodes
+            .write(&instruction)
+            .await
+            .context("setting the safety instruction")?;
+        let list = pb::ImportWatchlistRequest {
+            context: Some(demo_asks("watch-list")),
+            name: "port-alerts".to_owned(),
+            files: vec![pb::WatchlistFile {
+                name: "port-alerts.csv".to_owned(),
+                content: WATCH_LIST.into(),
+            }],
+            max_age_days: Some(365),
+            ..Default::default()
+        };
+        nodes.write(&list).await.context("importing the watch list")?;
+        for rule in self.rules(active) {
+            let request = pb::AddRuleRequest {
+                context: Some(demo_asks(&format!("rule-{}", rule.name))),
+                definition: Some(rule),
+            };
+            nodes.write(&request).await.context("adding a rule")?;
+        }
+        let awaited = self.awaited.as_ref().map(|visit| visit.equipment.to_string());
+        let holds = [
+            (
+                self.held.clone(),
+                "Police tip-off: weapons may be hidden among the cargo.",
+            ),
+            (
+                awaited,
+                "Customs at the port of loading reports a replaced seal. Expected with next week's vessel.",
+            ),
+        ];
+        for (equipment_id, reason) in holds {
+            let Some(equipment_id) = equipment_id else { continue };
+            let request = pb::PlaceHoldRequest {
+                context: Some(demo_asks(&format!("hold-{equipment_id}"))),
+                equipment_id,
+                reason: reason.to_owned(),
+            };
+            nodes.write(&request).await.context("placing a hold")?;
+        }
+        start_shadow(nodes, active).await.context("starting the shadow policy")
+    }
+
+    fn rules(&self, active: &Policy) -> Vec<pb::RuleDefinition> {
+        let scan = |name: &str, expression: String, reason: &str, instructions: &str| pb::RuleDefinition {
+            name: name.to_owned(),
+            expression,
+            action: pb::Channel::Scan.into(),
+            reason: reason.to_owned(),
+            instructions: instructions.to_owned(),
+            ignore_unknown: true,
+            ..Default::default()
+        };
+        let mut rules = vec![scan(
+            "fruit-latin-america",
+            format!("goods.exists(g, g.hs_code.startsWith(\"08\") && g.origin in {FRUIT_ORIGINS:?})"),
+            "Cocaine was found in fruit on this route twice last quarter.",
+            "Check the reefer unit, the floor and the pallets behind the first row.",
+        )];
+        if active.selection.is_some() {
+            let numbers: Vec<&str> = self.early.iter().map(|visit| visit.equipment.as_str()).collect();
+            let expression = format!("container.number in {numbers:?}");
+            rules.push(scan(
+                "demo-cases",
+                expression,
+                "The demo scans its prepared cases whatever the budget.",
+                "",
+            ));
+        }
+        rules
+    }
+}
+
+async fn start_shadow(nodes: &Nodes, active: &Policy) -> Result<(), tonic::Status> {
+    let mut candidate = Policy {
+        name: "earlier-review".to_owned(),
+        ..active.clone()
+    };
+    for family in &mut candidate.families {
+        family.review -= SHADOW_SHIFT;
+    }
+    let proposal = pb::ProposePolicyRequest {
+        context: Some(demo_asks("candidate")),
+        policy: Some(encode_policy(&candidate)),
+        evaluation: None,
+    };
+    nodes.write(&proposal).await?;
+    let start = pb::StartRolloutRequest {
+        context: Some(demo_asks("shadow")),
+        sha256: candidate.digest().0.to_vec().into(),
+        canary: None,
+        reason: "How many more reviews does a lower threshold cost?".to_owned(),
+    };
+    nodes.write(&start).await
+}
+
+/// Nothing distracts from what the case is to show: the number is in order, and so is the declared mass.
+fn is_plain(visit: &Visit) -> bool {
+    let truth = &visit.truth;
+    visit.equipment.findings().is_empty()
+        && truth.painted == visit.equipment
+        && !truth.careless_mass
+        && truth.families.len() <= 1
+}
+
+fn hidden_g(visit: &Visit, family: ThreatFamily) -> Option<u64> {
+    let hidden = visit.truth.concealed.iter().find(|one| one.family == family);
+    hidden.map(|one| one.mass_g)
+}
+
+fn bare_source_cps(visit: &Visit) -> Option<u64> {
+    hidden_g(visit, ThreatFamily::Nuclear)?;
+    let mut sources = visit.truth.sources.iter();
+    let source = sources.find(|one| one.kind == SourceKind::Industrial && one.shielding == Shielding::None)?;
+    Some(source.gamma_cps.into())
+}
+
+fn is_fruit(visit: &Visit) -> bool {
+    let mut goods = visit.announcement.manifest.goods.iter();
+    goods.any(|item| item.commodity_code.starts_with("08") && FRUIT_ORIGINS.contains(&item.origin.as_str()))
+}
+
+fn is_dangerous(visit: &Visit) -> bool {
+    let mut goods = visit.announcement.manifest.goods.iter();
+    goods.any(|item| item.dangerous_goods.is_some()) && visit.truth.sources.is_empty()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use portcullis_simulator::PortOptions;
+
+    use super::*;
+    use crate::simulated_port::TERMINAL;
+
+    #[test]
+    fn each_case_has_a_container_of_its_own() {
+        for seed in [1, 7] {
+            let showcase = Showcase::choose(&PortPlan::new(
+                seed,
+                5_000,
+                PortOptions::for_terminal(TERMINAL).unwrap(),
+            ));
+            let numbers: BTreeSet<_> = showcase.visits().map(|visit| &visit.equipment).collect();
+            assert_eq!(numbers.len(), 9, "seed {seed}");
+            assert!(showcase.early.iter().any(|visit| bare_source_cps(visit).is_some()));
+            assert!(showcase.tip_off.is_some_and(|visit| !visit.truth.is_honest()));
+        }
+    }
+}
