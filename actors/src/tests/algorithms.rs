@@ -1,8 +1,11 @@
 //! Opaque readings go to an external algorithm, whose result or failure is recorded with the pass.
 
+use std::sync::Arc;
+
 use portcullis_domain::command::ExternalBody;
 use portcullis_domain::evidence::{Evidence, Modality, Score, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
+use portcullis_domain::inspection::Inspection;
 use portcullis_domain::lane::DeviceKind;
 use portcullis_domain::message::FromDevice;
 use portcullis_domain::placement::ActorKey;
@@ -10,6 +13,7 @@ use portcullis_domain::policy::{Algorithm, Coefficient, Policy, Requirement, Sco
 use portcullis_domain::reading::ReadingContent;
 
 use super::port::*;
+use crate::Reinterpreter;
 
 fn requiring(model: &str) -> Policy {
     let (mut policy, name) = (Policy::first(), "sniffer".parse().unwrap());
@@ -42,8 +46,8 @@ fn requiring(model: &str) -> Policy {
     policy
 }
 
-/// One pass in which the sensor sends two readings of so many bytes: the tier, and the evidence of that sensor.
-async fn scanned(model: &str, bytes: usize) -> (Tier, Vec<Evidence>) {
+/// One pass in which the sensor sends two readings of so many bytes.
+async fn pass(model: &str, bytes: usize) -> (Arc<Port>, Arc<Inspection>) {
     let (port, policy) = (Port::new(), requiring(model));
     let modality = policy.sensor_kinds[0].modality();
     let _node = port.one_node().await;
@@ -71,6 +75,13 @@ async fn scanned(model: &str, bytes: usize) -> (Tier, Vec<Evidence>) {
     port.until_concluded(no).await;
     let case = port.case(no);
     assert_eq!(case.passes.0, 1);
+    (port, case)
+}
+
+/// The tier of such a pass, and the evidence of that sensor.
+async fn scanned(model: &str, bytes: usize) -> (Tier, Vec<Evidence>) {
+    let (_, case) = pass(model, bytes).await;
+    let modality = requiring(model).sensor_kinds[0].modality();
     let evidence = case.evidence.iter().map(|recorded| Evidence::clone(&recorded.evidence));
     let own = evidence.filter(|one| one.modality == modality).collect();
     (case.conclusion.as_ref().unwrap().verdict.tier, own)
@@ -93,4 +104,20 @@ async fn a_timeout_holds_the_container_without_aborting_its_pass() {
         (tier, finding.code, &*finding.field),
         (Tier::Review, FindingCode::AlgorithmFailed, "timeout")
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_candidate_scores_stored_readings_only_with_an_algorithm_that_has_not_seen_them() {
+    let (port, case) = pass("stalls", 15).await;
+    let candidate = |model| Reinterpreter::new(&port.ledger(), requiring(model).into());
+    assert!(candidate("stalls").inputs(&case).is_empty());
+    let (candidate, shared) = (candidate("length"), Shared(Arc::clone(&port)));
+    let [recorded] = candidate.inputs(&case)[..] else {
+        panic!("one sensor")
+    };
+    let stored = [(recorded, Arc::clone(&port.blobs.lock().unwrap()[&recorded.digest]))];
+    let evidence = candidate.evidence(&case, &stored, &shared, &shared).await.unwrap();
+    let again = case.with_evidence(&evidence, case.evidence[0].entry, port.now());
+    assert_eq!(again.evidence.len(), case.evidence.len());
+    assert_eq!(port.ledger().verdict_of(&again, candidate.policy()).tier, Tier::Exam);
 }

@@ -90,7 +90,7 @@ impl LedgerView for Replica {
 }
 
 /// What all nodes have in common.
-struct Shared(Arc<Port>);
+pub(super) struct Shared(pub(super) Arc<Port>);
 
 impl Proposer for Shared {
     fn propose(&self, body: CommandBody, _: String) -> BoxFuture<'_, Result<Outcome, ProposeError>> {
