@@ -126,7 +126,7 @@ impl Certificates {
                 reason: "part of the demo".to_owned(),
                 secret: secret.clone(),
             };
-            let maker = Identity::read(Files::one(&self.file(&link_maker(id).parse()?)), Vec::new())?;
+            let maker = Identity::read(Files::one(self.file(&link_maker(id).parse()?)), Vec::new())?;
             let node = connect_as(&endpoint(address)?, maker).await?;
             // This node may not have applied the maker's grant yet.
             let end = Instant::now() + GRANTED_WITHIN;

@@ -1,56 +1,100 @@
-//! The pages in a real browser: two officers let a container go while a node is killed.
+//! The web console in a real browser: a whole shift, in the plain demo and with TLS. `support/console.py` has the steps.
 
+use std::ffi::OsString;
 use std::process::Stdio;
 use std::time::Duration;
 
 use portcullis_test_support::Missing;
-use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
-use tokio::process::Command;
+use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines};
+use tokio::process::{Child, ChildStdout, Command};
 
 use crate::monitoring::kill;
 use crate::python_client::interpreter;
 use crate::support::{DEADLINE, Demo, eventually, portcullis};
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_officers_let_a_container_go_in_the_browser_while_the_leader_is_killed() {
-    let Some(python) = interpreter("axe_playwright_python").await else {
-        return;
-    };
-    let browser = Command::new("sh")
-        .args(["-c", "command -v chromium"])
-        .output()
-        .await
-        .unwrap();
-    let browser = String::from_utf8(browser.stdout).unwrap();
-    if browser.is_empty() {
-        Missing::Program("chromium").skip("not installed");
-        return;
+/// The smallest demo that has its prepared cases and its tip-off.
+const SMALL: [&str; 4] = ["--lanes", "3", "--containers", "20"];
+
+/// Python with Playwright, and Chromium.
+struct Tools {
+    python: OsString,
+    browser: String,
+}
+
+/// The running script.
+struct Shift {
+    script: Child,
+    said: Lines<BufReader<ChildStdout>>,
+}
+
+impl Tools {
+    async fn find() -> Option<Self> {
+        let python = interpreter("axe_playwright_python").await?;
+        let found = Command::new("sh").args(["-c", "command -v chromium"]).output().await;
+        let browser = String::from_utf8(found.unwrap().stdout).unwrap().trim().to_owned();
+        if browser.is_empty() {
+            Missing::Program("chromium").skip("not installed");
+            return None;
+        }
+        Some(Self { python, browser })
     }
+
+    async fn start(self, script: &str, demo: &Demo, addresses: &[&str]) -> Shift {
+        let tip = demo.line("tip-off ").await;
+        let script = format!("{}/tests/support/{script}", env!("CARGO_MANIFEST_DIR"));
+        let mut script = Command::new(self.python)
+            .args(["-B", &script, &self.browser, tip.split_whitespace().nth(1).unwrap()])
+            .args(addresses)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .kill_on_drop(true)
+            .spawn()
+            .unwrap();
+        let said = BufReader::new(script.stdout.take().unwrap()).lines();
+        Shift { script, said }
+    }
+}
+
+impl Shift {
+    async fn reaches(&mut self, step: &str) {
+        // Each step of the script has a deadline of its own, and says what it has missed.
+        let line = tokio::time::timeout(Duration::from_secs(600), self.said.next_line()).await;
+        assert_eq!(line.expect("the browser goes on").unwrap().as_deref(), Some(step));
+    }
+
+    async fn ends(mut self) {
+        self.reaches("done").await;
+        assert!(self.script.wait().await.unwrap().success());
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_shift_is_worked_on_a_phone_in_the_plain_demo() {
+    let Some(tools) = Tools::find().await else { return };
     let dir = tempfile::tempdir().unwrap();
-    let demo = Demo::start(dir.path(), &["--lanes", "3", "--tls"]).await;
+    let demo = Demo::start(dir.path(), &[&SMALL[..], &["--nodes", "1"]].concat()).await;
+    tools
+        .start("console.py", &demo, &[&demo.endpoints[0]])
+        .await
+        .ends()
+        .await;
+    demo.interrupt().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_shift_is_worked_with_tls_and_two_officers_release_a_container_while_the_leader_is_killed() {
+    let Some(tools) = Tools::find().await else { return };
+    let dir = tempfile::tempdir().unwrap();
+    let demo = Demo::start(dir.path(), &[&SMALL[..], &["--tls"]].concat()).await;
     let link = async |who: &str| {
         let line = demo.line(&format!(" {who}: ")).await;
         let link = line.split(' ').find(|word| word.contains("/login?link="));
         link.unwrap().to_owned()
     };
     let (first, second) = (link("officer").await, link("senior-officer").await);
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/support/console.py");
-    let mut officers = Command::new(python)
-        .args([script, browser.trim(), &first, &second])
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .kill_on_drop(true)
-        .spawn()
-        .unwrap();
-    let mut said = BufReader::new(officers.stdout.take().unwrap()).lines();
-    let next = async |said: &mut tokio::io::Lines<BufReader<tokio::process::ChildStdout>>| {
-        // Each step of the script has a deadline of its own, and says what it has missed.
-        tokio::time::timeout(Duration::from_secs(300), said.next_line())
-            .await
-            .expect("the browser goes on")
-            .unwrap()
-    };
-    assert_eq!(next(&mut said).await.as_deref(), Some("first"));
+    let mut shift = tools.start("console.py", &demo, &[&first, &second]).await;
+    shift.reaches("first").await;
+    downloads_are_logged_with_their_inspection(&demo).await;
     let identity = format!("{}/certificates/person-operator.pem", demo.dir.display());
     let status = [
         "cluster",
@@ -66,11 +110,42 @@ async fn two_officers_let_a_container_go_in_the_browser_while_the_leader_is_kill
         leader.flatten().ok_or(format!("{status:?}"))
     })
     .await;
+    let address = format!("{}\n", demo.endpoints[leader as usize - 1]);
+    let input = shift.script.stdin.as_mut().unwrap();
+    input.write_all(address.as_bytes()).await.unwrap();
+    shift.reaches("watching").await;
     kill(&demo, &[leader]);
-    let other = &demo.endpoints[leader as usize % 3];
-    let mut go = officers.stdin.take().unwrap();
-    go.write_all(format!("{other}\n").as_bytes()).await.unwrap();
-    assert_eq!(next(&mut said).await.as_deref(), Some("done"));
-    assert!(officers.wait().await.unwrap().success());
+    shift.ends().await;
     demo.interrupt().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rules_holds_hits_corrections_and_a_canary_are_handled_in_the_browser() {
+    let Some(tools) = Tools::find().await else { return };
+    let dir = tempfile::tempdir().unwrap();
+    let demo = Demo::start(dir.path(), &[&SMALL[..], &["--nodes", "1"]].concat()).await;
+    let desk = tools.start("console_desk.py", &demo, &[&demo.endpoints[0]]).await;
+    desk.ends().await;
+    demo.interrupt().await;
+}
+
+/// After the shift, an officer downloads the tip-off's readings, and an administrator finds that under the inspection.
+async fn downloads_are_logged_with_their_inspection(demo: &Demo) {
+    let by = async |who: &str, arguments: &[&str]| {
+        let identity = format!("{}/certificates/{who}.pem", demo.dir.display());
+        let connection = ["--endpoint", &demo.endpoints[0], "--identity", &identity];
+        portcullis(&[arguments, &connection].concat(), DEADLINE).await.good()
+    };
+    let tip = demo.line("tip-off ").await;
+    let (container, to) = (tip.split_whitespace().nth(1).unwrap(), demo.dir.join("download"));
+    let saved = by(
+        "person-officer-3",
+        &["inspection", "readings", container, "--to", to.to_str().unwrap()],
+    )
+    .await;
+    let number = saved["inspection"].to_string();
+    let log = by("system-admin-of-operator", &["access", "log", "--inspection", &number]).await;
+    let looks = log["looks"].as_array().unwrap().iter();
+    let downloads = looks.filter(|one| one["name"] == "person/officer-3" && one["what"] == "readings");
+    assert_eq!(downloads.count(), saved["saved"].as_array().unwrap().len(), "{log}");
 }

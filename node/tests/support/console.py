@@ -1,116 +1,256 @@
-"""Two officers in a browser, as `node/tests/cluster/console.rs` has them.
+"""A shift in the web console, run by `node/tests/cluster/console.rs`.
 
-    console.py BROWSER FIRST_LINK SECOND_LINK
+    console.py BROWSER CONTAINER URL                       the plain demo, on a phone
+    console.py BROWSER CONTAINER OFFICER_LINK SENIOR_LINK  the demo with TLS, on a desktop
 
-They let go a container that the engine wants opened. Between the two the test kills the leader, when it has read "first" on standard output,
-and answers with the address of another node. Every page is looked at for what people with disabilities cannot use.
+CONTAINER is the demo's tip-off. With TLS, two officers then release another container while the leader is killed: the script prints
+"first", reads the leader's URL, prints "watching" once it has a page open there, and expects that node to stop.
 """
 
-import ctypes
 import re
+import struct
 import sys
 import time
+import zlib
 
-from axe_playwright_python.sync_playwright import Axe
-from playwright.sync_api import BrowserContext, Page, expect, sync_playwright
+from browser import DESKTOP, MARKUP, PHONE, Officer, keep_priority
+from image_tools import use_image_tools
+from playwright.sync_api import Browser, FilePayload, expect, sync_playwright
 
-PAGES = ["/lanes", "/queue", "/cluster", "/policies", "/log", "/log/3", "/alarms", "/me"]
-PR_CAPBSET_DROP, CAP_SYS_NICE = 24, 23
-
-
-def keep_priority() -> None:
-    """Started by root, Chromium raises its own priority, and starves the nodes of every test on a small machine."""
-    if sys.platform == "linux":
-        ctypes.CDLL(None).prctl(PR_CAPBSET_DROP, CAP_SYS_NICE, 0, 0, 0)
+VIEWS = ["Lanes", "Alarms", "Policies", "Rollout", "Cluster", "Log"]
+PHOTO_MAX = 16 << 20
 
 
-def visit(page: Page, address: str) -> None:
-    """Fails with what is shown instead of the page."""
-    answer = page.goto(address)
-    assert answer and answer.ok and page.url == address, f"{address}: {page.inner_text('body')}"
+def photo(name: str, content: bytes) -> FilePayload:
+    return {"name": name, "mimeType": "image/png", "buffer": content}
 
 
-def accessible(page: Page) -> None:
-    """Fails with what is wrong."""
-    found = Axe().run(page)
-    serious = [one for one in found.response["violations"] if one["impact"] in ("serious", "critical")]
-    assert not serious, f"{page.url}: {found.generate_report()}"
+def png() -> bytes:
+    """A grey square."""
+    chunks = [
+        b"IHDR" + struct.pack(">IIBBBBB", 16, 16, 8, 0, 0, 0, 0),
+        b"IDAT" + zlib.compress((b"\0" + b"\x80" * 16) * 16),
+        b"IEND",
+    ]
+    framed = (struct.pack(">I", len(one) - 4) + one + struct.pack(">I", zlib.crc32(one)) for one in chunks)
+    return b"\x89PNG\r\n\x1a\n" + b"".join(framed)
 
 
-def log_in(context: BrowserContext, link: str) -> Page:
-    page = context.new_page()
-    page.on("pageerror", lambda error: sys.exit(f"{page.url}: {error}"))
-    visit(page, link)
-    page.get_by_role("button", name="Log in").click()
-    expect(page.locator("body")).to_contain_text("Log out")
-    return page
+def hold(ana: Officer, container: str) -> str:
+    """Acts on the tip-off, waits for the scan, and returns the address of the case."""
+    ana.navigate("Targeting")
+    form = ana.page.locator("form#hold")
+    form.locator("[name=container]").fill(container)
+    form.locator("[name=reason]").fill(f"Tip-off {MARKUP}")
+    if form.locator("[name=officer]").count() > 0:
+        form.locator("[name=officer]").fill("ana")
+    ana.press("Place hold")
+    ana.sees("#holds", f"Tip-off {MARKUP}")
+    ana.check()
+    ana.navigate("Queue")
+    row = ana.page.locator("#cases tr", has_text=container)
+    expect(row.locator(".tier")).to_be_visible(timeout=120_000)
+    ana.sees("#cases tbody tr", "Radiation")
+    ana.check()
+    case = row.locator("a").first.get_attribute("href")
+    assert case
+    return case
 
 
-def held(page: Page, base: str) -> str:
-    """The address of a case that the engine wants opened."""
+def review(ana: Officer, container: str, case: str) -> None:
+    """Takes the case, leaves a note, and refers it."""
+    if ana.page.get_by_role("button", name="Log out").count() == 0:
+        # A browser that does not know the officer yet asks before it reserves.
+        ana.page.context.clear_cookies()
+        ana.press(f"Take {container}")
+        ana.page.get_by_label("Your name").fill("ana")
+        ana.press("Take")
+    else:
+        ana.press(f"Take {container}")
+    ana.press("Give back")
+    ana.press(f"Take {container}")
+    assert ana.page.url == ana.base + case
+    ana.sees("#headline", "hold")
+    expect(ana.page.locator(".film img").first).to_be_visible()
+    expect(ana.page.get_by_role("radio", name="Release")).to_have_count(0)
+    use_image_tools(ana)
+    ana.page.locator("#notes textarea[name=text]").fill(f"Note {MARKUP}")
+    ana.press("Add note")
+    ana.sees("#notes", f"Note {MARKUP}")
+    ana.check()
+    ana.page.get_by_role("radio", name="Refer for examination").check()
+    expect(ana.page.locator("option", has_text="Prohibited goods found")).to_be_disabled()
+    ana.sign("Refer for examination", "Intelligence or tip-off")
+    ana.sees("#decide", "Awaiting examination")
+
+
+def examine(ana: Officer, unscripted: Officer, container: str) -> None:
+    """Records a find with a photo. Scripts shrink photos, so the limits are tried without them."""
+    ana.navigate("Examinations")
+    ana.check()
+    with ana.page.expect_navigation():
+        ana.page.locator("main a", has_text=container).first.click()
+    for content, why in [(b"not a photo", "JPEG"), (png() + bytes(PHOTO_MAX), "16 MiB")]:
+        unscripted.visit(ana.page.url.removeprefix(ana.base))
+        unscripted.page.locator("form#photo [type=file]").set_input_files(photo(f"{MARKUP}.png", content))
+        unscripted.press("Upload")
+        unscripted.sees(".problem", why)
+        assert unscripted.page.locator("#injected").count() == 0
+    ana.page.locator("form#photo [type=file]").set_input_files(photo(f"{MARKUP}.png", png()))
+    expect(ana.page.locator("#photos img")).to_have_count(1)
+    form = ana.page.locator("form#result")
+    form.locator("[name=method][value=full]").check()
+    form.locator("[name=found][value=yes]").check()
+    form.locator("[name=family-1]").select_option("narcotics")
+    for name, value in {"goods-1": "cocaine", "quantity-1": "12.5", "unit-1": "kg", "notes": MARKUP}.items():
+        form.locator(f"[name={name}]").fill(value)
+    ana.check()
+    ana.press("Record result")
+    ana.sees("#records", "cocaine")
+    ana.sees("#records", MARKUP)
+
+
+def seize(ana: Officer, container: str, case: str) -> None:
+    """Seizes the container and moves on; then finds the case again and prints it."""
+    ana.visit(case)
+    ana.sign("Seize", "Prohibited goods found")
+    ana.sees("#headline", "Seized")
+    ana.press("Take next case")
+    assert re.fullmatch(r"/case/\d+", ana.page.url.removeprefix(ana.base)) and not ana.page.url.endswith(case)
+    ana.sees("#radiation", "Radiation")
+    ana.check()
+    with ana.page.expect_navigation():
+        ana.page.locator("header.bar [name=q]").fill(container[:8])
+        ana.page.keyboard.press("Enter")
+    ana.check()
+    with ana.page.expect_navigation():
+        ana.page.locator(f"#results a[href='{case}']").first.click()
+    ana.page.emulate_media(media="print")
+    printed = ana.page.inner_text("body")
+    for part in ["Seized", "Prohibited goods found", "cocaine", f"Note {MARKUP}", ana.page.text_content(".who")]:
+        assert part and part in printed, f"{part}: {printed}"
+    assert "Check and sign" not in printed and ana.page.pdf().startswith(b"%PDF")
+    ana.page.emulate_media(media="screen")
+
+
+def supervise(ana: Officer, ben: Officer, case: str) -> None:
+    """The senior officer adds a rule, approves the reversal of the seizure, and hands the case back."""
+    ben.visit("/targeting/rules")
+    expression = f"goods.exists(g, g.description.contains('{MARKUP}'))"
+    rule = {"name": "tip", "expression": expression, "reason": MARKUP, "instructions": MARKUP}
+    for name, value in rule.items():
+        ben.page.locator(f"form#rule [name={name}]").fill(value)
+    ben.press("Add rule")
+    assert ben.page.locator(".problem").count() == 0, ben.page.inner_text(".problem")
+    ana.visit("/targeting/rules")
+    ana.sees("#rules", expression)
+    ana.check()
+
+    ana.visit(case)
+    ana.sign("Reverse the seizure", "Seized in error")
+    ana.sees("#headline", "Seized")
+    expect(ana.page.locator("[value=reverse_seizure]")).to_have_count(0)
+    ben.visit(case)
+    ben.sign("Reverse the seizure", "Seized in error")
+    expect(ben.page.locator("#headline")).not_to_contain_text("Seized")
+    ben.page.locator("#decide summary", has_text="Reassign").click()
+    ben.page.locator("#reassign [name=to]").fill(ana.page.inner_text(".who"))
+    ben.press("Reassign case")
+    ana.visit(case)
+    ana.sees("#decide", "yours for")
+
+
+def look_around(ana: Officer, case: str) -> None:
+    """The other views, and a case in German."""
+    for view in VIEWS:
+        ana.navigate(view)
+        ana.check()
+    for path in ["/log/3", "/me", "/targeting/watchlists"]:
+        ana.visit(path)
+        ana.check()
+    ana.visit(case)
+    ana.press("Deutsch")
+    ana.sees("#decide", "Ihre Entscheidung")
+    ana.check()
+    ana.press("English")
+
+
+def takes_two(ana: Officer) -> str:
+    """Opens a case that only two officers can release."""
     for _ in range(60):
-        visit(page, f"{base}/queue")
-        cases = page.locator("tr", has=page.locator(".exam"))
-        if cases.count() > 0:
-            address = cases.first.locator("a").first.get_attribute("href")
-            assert address
-            return address
+        ana.visit("/queue")
+        links = ana.page.locator("#cases tr", has=ana.page.locator(".exam")).locator("td.box a").all()
+        for case in [link.get_attribute("href") or "" for link in links]:
+            ana.visit(case)
+            if ana.page.get_by_role("radio", name="Release 2 officers").count() > 0:
+                return case
         time.sleep(1)
     sys.exit("no container was held within a minute")
 
 
-def release(page: Page, keys: bool) -> None:
-    """Signs a release: by keyboard alone, or with scripts off, by two pages."""
-    page.locator("[value='1'][name=ruling]").check()
-    page.locator("[name=code]").select_option(index=2)
-    page.locator("[name=reason]").fill("<script>papers</script> =1+1 seen")
-    page.get_by_role("button", name="Check and sign").press("Enter")
-    sign = page.get_by_role("button", name="Sign", exact=True)
-    if keys:
-        sign.press("Enter")
-    else:
-        sign.click()
+def release_during_failover(ana: Officer, ben: Officer) -> None:
+    """The second officer, who has no scripts, signs on the node that the first one's page has offered."""
+    case = takes_two(ana)
+    ana.sign("Release", "Explained by documents or seal")
+    ana.sees("#decide", "Awaiting another officer")
+    print("first", flush=True)
+    ana.base = sys.stdin.readline().strip().replace("http:", "https:")
+    ana.visit(case)
+    print("watching", flush=True)
+    notice = ana.page.locator("#offline")
+    expect(notice).to_be_visible()
+    with ana.page.expect_navigation():
+        notice.get_by_role("link").first.click()
+    assert ana.page.url.endswith(case) and not ana.page.url.startswith(ana.base)
+    ben.base = ana.page.url.removesuffix(case)
+    for _ in range(60):
+        ben.page.goto(ben.base + case)
+        if ben.page.locator("#decide").count() > 0:
+            break
+        time.sleep(0.5)
+    told = ben.page.inner_text("#decide")
+    assert "as second officer" in told and MARKUP not in told, told
+    ben.sign("Release", "Explained by documents or seal")
+    ben.sees("#headline", "Released")
+    ben.visit("/me")
+    figures = ben.page.locator("tr", has_text="Confirmed by another officer")
+    assert figures.locator("td").last.inner_text() == "1", ben.page.inner_text("main")
+
+
+def officers(browser: Browser, addresses: list[str]) -> tuple[Officer, Officer]:
+    """An officer, and a senior officer whose browser runs no scripts."""
+    base = re.sub(r"/login.*", "", addresses[0])
+    if len(addresses) == 1:
+        ana, ben = Officer.arrive(browser, base, PHONE), Officer.arrive(browser, base, PHONE, scripts=False)
+        ana.visit("/queue")
+        ben.visit("/me")
+        ben.page.get_by_label("Your name").fill("ben")
+        ben.press("Continue")
+        return ana, ben
+    secure = base.replace("http:", "https:")
+    ana, ben = Officer.arrive(browser, secure, DESKTOP), Officer.arrive(browser, secure, DESKTOP, scripts=False)
+    ana.log_in(addresses[0].removeprefix(base))
+    ben.log_in(addresses[1].removeprefix(base))
+    return ana, ben
 
 
 def main() -> None:
-    """Goes through it once."""
-    browser, first_link, second_link = sys.argv[1:]
+    program, container, *addresses = sys.argv[1:]
     keep_priority()
     expect.set_options(timeout=30_000)
-    base = re.sub(r"/login.*", "", first_link)
     with sync_playwright() as playwright:
-        chromium = playwright.chromium.launch(executable_path=browser, args=["--no-sandbox"])
-        ana = log_in(chromium.new_context(), first_link)
-        case = held(ana, base)
-        for page in [*PAGES, case]:
-            visit(ana, base + page)
-            accessible(ana)
-        # Whose browser is German reads German.
-        eva = chromium.new_context(locale="de-DE", storage_state=ana.context.storage_state()).new_page()
-        visit(eva, base + case)
-        accessible(eva)
-        assert "Ihre Entscheidung" in eva.inner_text("#decide") and "Röntgenbild" in eva.inner_text("main")
-        eva.close()
-
-        release(ana, keys=True)
-        expect(ana.locator("#decide")).to_contain_text("Waits for another officer")
-        ana.close()
-
-        # The second one has no scripts, and another node once the leader is gone.
-        plain = chromium.new_context(java_script_enabled=False)
-        ben = log_in(plain, second_link)
-        print("first", flush=True)
-        other = sys.stdin.readline().strip()
-        visit(ben, other + case)
-        told = ben.inner_text("#decide")
-        assert "as second officer" in told and "=1+1" not in told, told
-        release(ben, keys=False)
-        expect(ben.locator("main")).to_contain_text("free to leave")
-        told = ben.inner_text("#decide")
-        assert told.count("<script>papers</script> =1+1 seen") == 2, told
-        visit(ben, f"{other}/me")
-        figures = ben.locator("tr", has_text="Another officer decided the same")
-        assert figures.locator("td").last.inner_text() == "1", ben.inner_text("main")
+        # The demo's certificates come from a CA of its own, which the browser does not know.
+        flags = ["--no-sandbox", "--ignore-certificate-errors"]
+        browser = playwright.chromium.launch(executable_path=program, args=flags)
+        ana, ben = officers(browser, addresses)
+        case = hold(ana, container)
+        review(ana, container, case)
+        examine(ana, ben, container)
+        seize(ana, container, case)
+        supervise(ana, ben, case)
+        look_around(ana, case)
+        if len(addresses) > 1:
+            release_during_failover(ana, ben)
         print("done", flush=True)
 
 
