@@ -289,9 +289,11 @@ impl Inspection {
         !over && self.adjudications.is_empty()
     }
 
-    /// Whether people may know that it is an exercise: one that is not marked is to be judged like any other case.
+    /// Whether people may know that it is an exercise: one that is not marked is to be judged like any other case, unless
+    /// it would start a real radiation response.
     pub fn is_known_exercise(&self) -> bool {
-        Exercise::of(&self.findings).is_some_and(|exercise| !(exercise.unmarked && self.is_undecided()))
+        Exercise::of(&self.findings)
+            .is_some_and(|exercise| !(exercise.unmarked && self.is_undecided()) || self.radiation_alarm().is_some())
     }
 
     /// Where the evidence of the manifest stands, as it was weighed last.
