@@ -194,10 +194,7 @@ pub(crate) fn next_step(case: &pb::Inspection) -> Option<String> {
 pub(crate) fn finding(finding: &pb::Finding) -> Markup {
     let meaning = of_code("finding", &finding.code, "");
     let english = (language() != Language::English).then_some("en");
-    let names_it = matches!(
-        finding.code.as_str(),
-        "SUBSTANCE_FOUND" | "NQR_LINE_FOUND" | "ALGORITHM_SCORED"
-    );
+    let names_it = matches!(finding.code.as_str(), "NQR_LINE_FOUND" | "ALGORITHM_SCORED");
     html! {
         @match meaning { Some(meaning) => (meaning), None => span lang=[english] { (finding.meaning) } }
         @if !finding.detail.is_empty() { " " span.m lang=[english] { @if names_it { (finding.field) ": " } (finding.detail) } }

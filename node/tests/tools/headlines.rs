@@ -1,0 +1,275 @@
+//! Headlines of simulated cases, compared with what the simulator hid. No cluster: the events of each case are replayed.
+#![expect(clippy::print_stdout, reason = "the long run reports its figures")]
+
+use portcullis_config::{all_detectors_policy, shipped_models};
+use portcullis_console::Report;
+use portcullis_detectors::{LearnedModel, LearnedModels};
+use portcullis_domain::event::{Actor, Event, Leaf};
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::id::{CommandNo, Digest, EntryNo, InspectionNo, PassNo, Timestamp};
+use portcullis_domain::inspection::{Inspection, Ruling};
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::policy::{Policy, Tier};
+use portcullis_domain::rebuilding::{advance, open};
+use portcullis_domain::second_look::worth_another;
+use portcullis_learning::screening::{Given, Screening, screen};
+use portcullis_proto::v1 as pb;
+use portcullis_simulator::{Outfit, PortOptions, PortPlan, ReadingSource, Visit};
+use portcullis_wire::audience::Audience;
+use portcullis_wire::inspection::{InspectionView, encode_inspection_for};
+
+const NO: InspectionNo = InspectionNo(1);
+
+fn leaf(number: u64, event: Event) -> Leaf {
+    Leaf {
+        number: CommandNo(number),
+        at: Timestamp::ZERO,
+        actor: Actor::External {
+            source: "tos".parse().unwrap(),
+            request: "1".parse().unwrap(),
+            principal: "ana".parse().unwrap(),
+        },
+        event,
+    }
+}
+
+fn then(case: &Inspection, event: Event) -> Inspection {
+    let (mut case, number) = (case.clone(), case.version.0 + 1);
+    advance(&mut case, EntryNo(number), leaf(number, event));
+    case
+}
+
+/// Screens a visit with every detector, and from above too if the policy orders a rescan.
+fn concluded(policy: &Policy, models: &LearnedModels, source: &ReadingSource, visit: &Visit) -> Inspection {
+    let readings = |modality| (modality, source.readings(modality, visit).map(|(_, one)| one).collect());
+    let mut given = Given {
+        equipment: Some(visit.equipment.clone()),
+        manifest: Manifest::clone(&visit.announcement.manifest),
+        declared: true,
+        sensors: Outfit::Full.modalities().iter().copied().map(readings).collect(),
+    };
+    let announced = Event::Announced {
+        inspection: NO,
+        announcement: visit.announcement.clone(),
+        findings: Vec::new(),
+    };
+    let case = open(EntryNo(1), leaf(1, announced)).unwrap();
+    let mut screened = screen(policy, models, &given, Timestamp::ZERO);
+    let first = Vec::from_iter(&screened.evidence);
+    if worth_another(policy, &case.as_case(&first, Timestamp::ZERO, &[]), &screened.verdict).is_some() {
+        given.sensors.push(readings(Modality::RadiographyAbove));
+        screened = screen(policy, models, &given, Timestamp::ZERO);
+    }
+    let Screening { evidence, verdict, .. } = screened;
+    let conclusion = Event::Concluded {
+        inspection: NO,
+        equipment: visit.equipment.clone(),
+        policy: policy.digest(),
+        evidence: (0..).take(evidence.len()).collect(),
+        verdict,
+    };
+    let recorded = Event::EvidenceRecorded {
+        inspection: NO,
+        pass: PassNo(1),
+        evidence,
+        completes_pass: true,
+    };
+    then(&then(&case, recorded), conclusion)
+}
+
+/// The case as it was concluded and after each thing that officers can do to it, with the status that it then has.
+fn courses(case: &Inspection, tier: Tier) -> Vec<(Inspection, &'static str)> {
+    let (inspection, equipment) = (NO, case.equipment.clone());
+    let ruled = |case: &Inspection, ruling| {
+        let (equipment, reason) = (equipment.clone(), "seen".to_owned());
+        then(
+            case,
+            Event::Adjudicated {
+                inspection,
+                equipment,
+                ruling,
+                reason,
+            },
+        )
+    };
+    let hold = Event::HoldPlaced {
+        inspection: Some(NO),
+        equipment: equipment.clone(),
+        note: Digest::of(b"tip-off"),
+    };
+    let held = ruled(case, Ruling::Hold);
+    let released = ruled(&held, Ruling::Release);
+    let status = match tier {
+        Tier::Release => "Released.",
+        Tier::Review => "Held for review.",
+        Tier::Exam => "Held for examination.",
+    };
+    let seized = ruled(&held, Ruling::Seize);
+    vec![
+        (case.clone(), status),
+        (then(case, hold), "On hold."),
+        (seized, "Seized."),
+        (held, "Held for examination."),
+        (then(&released, Event::Departed { inspection, equipment }), "Departed."),
+        (released, "Released by an officer."),
+    ]
+}
+
+#[derive(Debug, Default)]
+struct Tally {
+    /// Containers that were screened.
+    containers: u32,
+    /// Of these, the ones that need an officer.
+    cases: u32,
+    /// Of these, the ones that a score decided.
+    by_score: u32,
+    /// Of these, the ones where an image decided and an object is hidden.
+    by_image: u32,
+    /// Of these, the ones whose first mark overlaps a hidden object.
+    on_object: u32,
+}
+
+/// The text of the first mark in the console's table, or an empty one.
+fn first_mark(page: &str) -> &str {
+    let row = page
+        .split_once("data-mark=\"1\"")
+        .and_then(|(_, rest)| rest.split_once("</tr>"));
+    row.map_or("", |(row, _)| row)
+}
+
+/// Screens containers until so many of them need an officer.
+fn check(seed: u64, cases: u32) -> Tally {
+    let policy = all_detectors_policy().unwrap();
+    let models = LearnedModels::of(&policy, |digest| {
+        let mut shipped = shipped_models()
+            .into_iter()
+            .map(|bytes| LearnedModel::read(bytes).unwrap());
+        shipped.find(|model| model.digest() == *digest)
+    });
+    let options = PortOptions {
+        threat_permille: [120, 80, 80, 100, 80, 80],
+        ..PortOptions::for_terminal("T1").unwrap()
+    };
+    let source = ReadingSource::new(seed, Outfit::Full);
+    let shown = |case: &Inspection| {
+        let shown = encode_inspection_for(
+            Audience::Customs,
+            case,
+            Some(&policy),
+            InspectionView::Full,
+            Timestamp::ZERO,
+        );
+        let report = Report {
+            case: &shown,
+            readings: &[],
+            not_checked: &[],
+            inputs: &[],
+        };
+        (report.html(), shown)
+    };
+    let mut tally = Tally::default();
+    for visit in PortPlan::new(seed, 5 * cases, options).visits() {
+        if tally.cases == cases {
+            break;
+        }
+        tally.containers += 1;
+        let case = concluded(&policy, &models, &source, visit);
+        let tier = case.conclusion.as_ref().unwrap().verdict.tier;
+        for (case, status) in courses(&case, tier) {
+            let (page, shown) = shown(&case);
+            let headline = shown.headline.unwrap();
+            assert_eq!(headline.sentence, format!("{status} {}", headline.reason));
+            let in_console = format!("{status}</b> {}</p>", headline.reason);
+            assert!(
+                page.contains(&in_console),
+                "the console words this differently: {in_console}"
+            );
+        }
+        tally.cases += u32::from(tier != Tier::Release);
+
+        let (page, shown) = shown(&case);
+        let headline = shown.headline.unwrap();
+        let Some(pb::reason::Reason::ScoreReached(score)) = headline.cause.unwrap().reason else {
+            continue;
+        };
+        let sums = shown.explanation.unwrap().families;
+        let sum = sums.iter().find(|sum| sum.family == score.family).unwrap();
+        let largest = sum
+            .contributions
+            .iter()
+            .max_by_key(|one| one.adds_milli_decibans)
+            .unwrap();
+        // The base rate alone can be above a threshold that a rescan has lowered.
+        let largest = Some(largest.modality).filter(|_| largest.adds_milli_decibans > 0);
+        assert_eq!(
+            headline.decisive.as_ref().map(|one| one.modality),
+            largest,
+            "{}",
+            headline.sentence
+        );
+        tally.by_score += 1;
+
+        let Some(decisive) = headline.decisive else { continue };
+        let truth = match decisive.modality() {
+            pb::Modality::Radiography => source.sensors().scan_truth(visit),
+            pb::Modality::RadiographyAbove => source.sensors().scan_truth_above(visit),
+            _ => None,
+        };
+        let Some(hidden) = truth.map(|truth| truth.hidden).filter(|hidden| !hidden.is_empty()) else {
+            continue;
+        };
+        // A headline about the whole load cites no place. The first mark is then the first of the image that decided.
+        let image = shown
+            .evidence
+            .iter()
+            .find(|one| one.modality == decisive.modality)
+            .unwrap();
+        let mut marks = image.findings.iter().filter_map(|one| one.finding.as_ref()?.place);
+        let place = decisive
+            .finding
+            .and_then(|finding| finding.place)
+            .or_else(|| marks.next());
+        if let Some(place) = place {
+            let tenths = (place.from_front_mm + 50) / 100;
+            let position = format!(">{}.{} m from the front", tenths / 10, tenths % 10);
+            assert!(
+                first_mark(&page).contains(&position),
+                "{position}: {}",
+                first_mark(&page)
+            );
+        }
+        let hit = place.and_then(|place| place.pixels).is_some_and(|mark| {
+            let mark = portcullis_simulator::PixelBox {
+                columns: mark.column..mark.column + mark.width,
+                rows: mark.row..mark.row + mark.height,
+            };
+            hidden.iter().any(|object| object.bounds.overlaps(&mark))
+        });
+        tally.by_image += 1;
+        tally.on_object += u32::from(hit);
+        if !hit {
+            println!("{}, {}: {}", visit.equipment, visit.truth.summary(), headline.sentence);
+        }
+    }
+    println!("{tally:?}");
+    tally
+}
+
+#[test]
+fn a_headline_gives_the_current_status_the_largest_contribution_and_the_hidden_object() {
+    let tally = check(3, 12);
+    assert!(
+        tally.by_image >= 2 && 2 * tally.on_object >= tally.by_image,
+        "{tally:?}"
+    );
+}
+
+#[test]
+#[ignore = "takes two minutes; see docs/case.md"]
+fn in_two_hundred_cases_nine_of_ten_first_marks_are_on_the_hidden_object() {
+    let tally = check(45, 200);
+    assert!(
+        tally.cases == 200 && 10 * tally.on_object >= 9 * tally.by_image,
+        "{tally:?}"
+    );
+}
