@@ -22,7 +22,8 @@ function swap(html) {
   template.innerHTML = html;
   for (const fresh of [...template.content.children]) {
     const old = document.getElementById(fresh.id);
-    const focused = old?.contains(document.activeElement) && document.activeElement !== document.body;
+    // A click into a scrollable table focuses it, which must not stop its updates.
+    const focused = old?.querySelector(':focus:not(.wide), :focus-visible');
     const busy = focused || old?.querySelector('details.switch[open]');
     if (old && !busy && !old.isEqualNode(fresh)) old.replaceWith(fresh);
   }

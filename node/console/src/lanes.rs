@@ -86,7 +86,7 @@ async fn wall(asking: &Asking, frame: &Frame) -> Result<Markup, tonic::Status> {
         div #wall {
             (totals(frame, &listed))
             @if listed.lanes.is_empty() { (none_yet()) } @else {
-                div.wide {
+                div.wide tabindex="0" role="group" aria-label=(say!("lanes")) {
                     table.wall aria-label=(say!("lanes")) {
                         thead {
                             tr {
