@@ -145,7 +145,7 @@ fn scans(examples: &[Example]) -> Markup {
     html! {
         @if !examples.is_empty() {
             h2 { "Examples" }
-            p { "The median detection and the median miss of each shape, among scans that nothing else holds; then recorded scans. Dashed blue: the projected threat. Orange: the model's marks." }
+            p { "The median detection and the median miss of each shape, without scans that are held at any threshold; then recorded scans. Dashed blue: the projected threat. Orange: the model's marks." }
             .scans {
                 @for example in examples {
                     figure {
