@@ -116,11 +116,15 @@ async fn decide_in_the_console(port: &Port, number: &Value) {
     let case = format!("/case/{number}");
     let queue = get(OFFICER, "/queue", &[]).await;
     assert!(
-        queue.contains("Selected for a document check.") && queue.contains("Without a scan 1"),
+        queue.contains("Selected for a document check (declaration risk score).") && queue.contains("Without a scan 1"),
         "{queue}"
     );
     let page = get(OFFICER, &case, &["--header", "Accept-Language: de"]).await;
-    for part in ["Zur Dokumentenprüfung ausgewählt.", DECLARANT, "name=\"ruling\""] {
+    for part in [
+        "Zur Dokumentenprüfung ausgewählt (Risikowert der Anmeldung).",
+        DECLARANT,
+        "name=\"ruling\"",
+    ] {
         assert!(page.contains(part), "{part}: {page}");
     }
     let page = get(TERMINAL, &case, &[]).await;
@@ -136,7 +140,7 @@ async fn decide_in_the_console(port: &Port, number: &Value) {
     .await;
     assert!(answer.contains(" 303"), "{answer}");
     let page = get(OFFICER, &case, &[]).await;
-    assert!(page.contains("This container is free to leave."), "{page}");
+    assert!(page.contains("Released by an officer."), "{page}");
     eventually("the selection is counted", async || {
         let metrics = get(OFFICER, "/metrics", &[]).await;
         let counted = "portcullis_selections_total{channel=\"document_check\"} 1";

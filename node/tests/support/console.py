@@ -214,7 +214,8 @@ def release_during_failover(ana: Officer, ben: Officer) -> None:
     ben.sees("#headline", "Released")
     ben.visit("/me")
     figures = ben.page.locator("tr", has_text="Confirmed by another officer")
-    assert figures.locator("td").last.inner_text() == "1", ben.page.inner_text("main")
+    # The reversal of the seizure, and this release.
+    assert figures.locator("td").last.inner_text() == "2", ben.page.inner_text("main")
 
 
 def officers(browser: Browser, addresses: list[str]) -> tuple[Officer, Officer]:
