@@ -118,7 +118,6 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
 
     cluster.node(1).kill().await;
     cluster.node(1).start();
-    cluster.ready().await;
     let replayed = cluster.inspection(1, held.number).await.inspection.unwrap();
     assert_eq!(
         replayed.conclusion, held.conclusion,
