@@ -406,7 +406,7 @@ fn conclusion(ledger: &Ledger, case: &Inspection) -> Option<ActorBody> {
     let canary = ledger.rollout().running().map(|run| run.started.entry);
     let assessed = case.rollout.assessment.as_ref();
     if assessed.is_some_and(|one| Some(one.run) == canary && one.policy != digest) {
-        info!(inspection = %case.no, "the active policy holds it as nuclear, and overrules the canary");
+        info!(inspection = %case.no, "the active policy overrules the canary");
     }
     let case = &*case.as_judged_by(digest);
     let verdict = ledger.verdict_of(case, policy);

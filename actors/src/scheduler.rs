@@ -10,7 +10,7 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::LaneLoad;
 use portcullis_domain::outcome::Refusal;
 use portcullis_domain::placement::ActorKey;
-use portcullis_domain::schedule::{Candidate, PlanRules, Waiting, plan};
+use portcullis_domain::schedule::{Assignment, Candidate, PlanRules, Waiting, plan};
 use tokio::time::Instant;
 use tracing::info;
 
@@ -207,7 +207,7 @@ impl SchedulerActor {
                 needs: case.needs(policy),
             });
         let steps = block_in_place_if(queued.len() > MANY, || {
-            plan(now, &waiting.collect::<Vec<_>>(), &lanes, &PlanRules::default())
+            plan_with_modes(ledger, now, waiting.collect(), &lanes)
         });
         for step in steps {
             info!(inspection = %step.inspection, lane = %step.lane, "assigning");
@@ -258,4 +258,27 @@ impl SchedulerActor {
             })
             .collect()
     }
+}
+
+/// An observe-only lane takes no rescan. Where there is one, rescans are planned first, on the other lanes.
+fn plan_with_modes(ledger: &Ledger, now: Timestamp, waiting: Vec<Waiting>, lanes: &[Candidate]) -> Vec<Assignment> {
+    let rules = PlanRules::default();
+    let enforces = |lane: &Candidate| !ledger.is_observe_only(lane.lane);
+    if lanes.iter().all(enforces) {
+        return plan(now, &waiting, lanes, &rules);
+    }
+    let is_rescan = |one: &Waiting| {
+        ledger
+            .inspection(one.inspection)
+            .is_some_and(|case| case.second_look.is_some())
+    };
+    let (rescans, others): (Vec<_>, Vec<_>) = waiting.into_iter().partition(is_rescan);
+    let mut lanes = lanes.to_vec();
+    let enforcing = Vec::from_iter(lanes.iter().filter(|lane| enforces(lane)).cloned());
+    let mut steps = plan(now, &rescans, &enforcing, &rules);
+    for lane in &mut lanes {
+        lane.slot_free &= steps.iter().all(|step| step.lane != lane.lane);
+    }
+    steps.extend(plan(now, &others, &lanes, &rules));
+    steps
 }

@@ -115,7 +115,8 @@ async fn a_container_that_the_canary_never_assesses_is_concluded_under_the_activ
     port.until_concluded(no).await;
     let case = port.case(no);
     let conclusion = case.conclusion.as_ref().unwrap();
-    let waited_ms = conclusion.at.millis_since(case.evidence.last().unwrap().at);
+    // The port's clock runs ten times as fast as the timers.
+    let waited_ms = conclusion.at.millis_since(case.evidence.last().unwrap().at) / 10;
     assert!((10_000..13_000).contains(&waited_ms), "{waited_ms}");
     assert_eq!(conclusion.policy, Policy::first().digest());
     assert_eq!(port.ledger().rollout().running().unwrap().tally.skipped, 1);

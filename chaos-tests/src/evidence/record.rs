@@ -131,8 +131,13 @@ impl Replayed {
                 }
                 (_, None) => {}
             }
-            let rollback = matches!(leaf.event, Event::CanaryRolledBack { .. }).then_some(&leaf.event);
-            if replayed.ledger.rollback_due().as_ref() != rollback {
+            let ends = matches!(
+                leaf.event,
+                Event::CanaryRolledBack { .. } | Event::RolloutStopped { .. }
+            );
+            let rollback = (ends && leaf.actor == Actor::Cluster).then_some(&leaf.event);
+            if !matches!(leaf.event, Event::DriftAlarmed { .. }) && replayed.ledger.rollback_due().as_ref() != rollback
+            {
                 let why = "disagrees with the hold rate of the canary about its rollback";
                 replayed.false_alarms.push((*entry, why));
             }

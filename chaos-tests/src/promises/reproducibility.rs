@@ -21,7 +21,7 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Found {
             (&before.event, &leaf.event),
             (
                 Event::Concluded { .. } | Event::Observed { .. } | Event::DriftAlarmed { .. },
-                Event::DriftAlarmed { .. }
+                Event::DriftAlarmed { .. } | Event::RolloutStopped { .. }
             ) | (Event::CanaryAssessed { .. }, Event::CanaryRolledBack { .. })
         );
         let next = leaf.number > before.number && !matches!(leaf.event, Event::DriftAlarmed { .. });

@@ -38,8 +38,8 @@ pub struct Inference {
 
 #[derive(Debug)]
 struct Shared {
-    /// Each server with the models that it lists.
-    servers: Vec<(Vec<String>, Client)>,
+    /// Each server with the models that it lists, and a client each for lanes and for background work, so that they share no slots.
+    servers: Vec<(Vec<String>, [Client; 2])>,
     health: Mutex<BTreeMap<Model, Health>>,
     background_slot: Semaphore,
     warned: Seldom,
@@ -63,8 +63,8 @@ impl Inference {
     /// When a URL, a CA file or a token file is unusable.
     pub fn new(sections: &[ModelServerSection]) -> anyhow::Result<Self> {
         let servers = sections.iter().enumerate().map(|(index, section)| {
-            let client = Client::new(settings(section)).with_context(|| format!("model_servers[{index}]"))?;
-            Ok((section.models.clone(), client))
+            let client = || Client::new(settings(section)).with_context(|| format!("model_servers[{index}]"));
+            Ok((section.models.clone(), [client()?, client()?]))
         });
         let shared = Shared {
             servers: servers.collect::<anyhow::Result<_>>()?,
@@ -92,7 +92,7 @@ impl Inference {
         let listed = servers().find(|(models, _)| models.contains(&model.name));
         let server = listed.or_else(|| servers().find(|(models, _)| models.is_empty()));
         server
-            .map(|(_, client)| client)
+            .map(|(_, clients)| &clients[usize::from(self.background)])
             .ok_or_else(|| Cause::NotConfigured.because("the node has no entry for this model in [[model_servers]]"))
     }
 
@@ -196,7 +196,10 @@ fn models_for(ledger: &Ledger, node: NodeId) -> BTreeSet<Model> {
     let runs_lanes = ledger.nodes().any(|(id, record)| id == node && record.capacity > 0);
     let active = ledger.policy().map(|(_, policy)| policy).filter(|_| runs_lanes);
     let candidate = ledger.rollout().running().and_then(|run| ledger.policy_of(&run.policy));
-    let algorithms = active.into_iter().chain(candidate).flat_map(|policy| algorithm::of(policy));
+    let algorithms = active
+        .into_iter()
+        .chain(candidate)
+        .flat_map(|policy| algorithm::of(policy));
     algorithms.map(|algorithm| algorithm.model).collect()
 }
 

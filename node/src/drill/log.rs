@@ -9,9 +9,11 @@ use portcullis_domain::audit::{Audit, Promise};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Actor, Event, Leaf};
-use portcullis_domain::id::{CommandNo, Digest, InspectionNo, Timestamp};
+use portcullis_domain::fusion::Verdict;
+use portcullis_domain::id::{CommandNo, Digest, InspectionNo, SampleNo, Timestamp};
 use portcullis_domain::inspection::Ruling;
 use portcullis_domain::merkle::leaf_hash;
+use portcullis_domain::policy::Tier;
 use portcullis_proto::v1;
 use tokio::time::sleep;
 use tonic::{Code, Status};
@@ -122,7 +124,12 @@ impl Log {
     fn take_in_redacted(&mut self, event: &v1::Event, hash: &[u8]) -> Result<(), Status> {
         let invalid = |what: &str| Status::data_loss(format!("its {what} is invalid"));
         let hash = Digest(hash.try_into().map_err(|_| invalid("hash"))?);
-        if let (Some(may_leave), [inspection]) = (event.may_leave, &event.inspections[..]) {
+        let observed = matches!(event.details, Some(v1::event::Details::Observed(_)));
+        if observed {
+            self.conclusions += 1;
+        }
+        if let (Some(may_leave), [inspection]) = (event.may_leave.or(observed.then_some(false)), &event.inspections[..])
+        {
             let inspection = InspectionNo(*inspection);
             let equipment = event.equipment_id.parse().map_err(|_| invalid("container"))?;
             let leaf = Leaf {
@@ -130,6 +137,20 @@ impl Log {
                 at: Timestamp(event.at_ms),
                 actor: Actor::Cluster,
                 event: match may_leave {
+                    // The audit does not read the proposal.
+                    _ if observed => Event::Observed {
+                        inspection,
+                        equipment,
+                        policy: hash,
+                        evidence: Vec::new(),
+                        verdict: Verdict {
+                            tier: Tier::Review,
+                            scores: Default::default(),
+                            at_sample: SampleNo(0),
+                            stopped: false,
+                            reasons: Vec::new(),
+                        },
+                    },
                     true => Event::Adjudicated {
                         inspection,
                         equipment,

@@ -62,6 +62,7 @@ impl Audience {
         match event {
             _ if self == Self::Customs => Disclosure::Whole,
             E::Selected { .. }
+            | E::Observed { .. }
             | E::HoldPlaced {
                 inspection: Some(_), ..
             } => Disclosure::PublicFields,
@@ -145,7 +146,6 @@ impl Audience {
             | E::SessionsEnded { .. }
             | E::LaneSwitched { .. }
             | E::LaneModeSet { .. }
-            | E::Observed { .. }
             | E::SecondLookGranted { .. }
             | E::DrillBegan { .. }
             | E::DrillEnded { .. }
@@ -309,11 +309,27 @@ mod tests {
     #[test]
     fn other_events_are_the_same_for_everybody() {
         let targeting = [samples::targeting_events(), samples::candidate_events()].concat();
-        for event in samples::events().into_iter().filter(|event| !targeting.contains(event)) {
+        for event in samples::events()
+            .into_iter()
+            .filter(|event| !targeting.contains(event) && !matches!(event, Event::Observed { .. }))
+        {
             assert_eq!(
                 entry(Audience::Logistics, event.clone()),
                 entry(Audience::Customs, event)
             );
+        }
+    }
+
+    #[test]
+    fn only_customs_gets_the_proposal_of_an_observe_only_lane() {
+        for (audience, told) in [(Audience::Logistics, false), (Audience::Customs, true)] {
+            let shown = entry(audience, samples::observing_events().remove(1));
+            let event = shown.event.unwrap();
+            let Some(Details::Observed(observed)) = event.details else {
+                panic!("{event:?}")
+            };
+            assert_eq!((observed.proposal.is_some(), !shown.leaf.is_empty()), (told, told));
+            assert_eq!((observed.inspection, event.may_leave), (event.inspections[0], None));
         }
     }
 

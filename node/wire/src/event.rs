@@ -56,7 +56,8 @@ pub fn encode_event_for(audience: Audience, entry: EntryNo, leaf: &Leaf) -> pb::
     match audience.disclosure(&leaf.event) {
         Disclosure::Withheld | Disclosure::Clearance => outline,
         Disclosure::PublicFields => pb::Event {
-            details: targeting::encode_public_details(&leaf.event),
+            details: targeting::encode_public_details(&leaf.event)
+                .or_else(|| rollout::encode_public_details(&leaf.event)),
             ..outline
         },
         disclosure @ (Disclosure::Whole | Disclosure::Redacted) => pb::Event {

@@ -277,6 +277,13 @@ impl Ledger {
                 ),
             ));
         }
+        if case.second_look.is_some() && self.is_observe_only(id) {
+            return Err(Refusal::new(
+                RefusalReason::LaneUnable,
+                "lane",
+                format!("{id} is observe-only, and cannot take the rescan of {}", case.no),
+            ));
+        }
         let (_, policy) = self.policy_in_force()?;
         if case.passes.0 >= policy.passes_max {
             return Err(Refusal::new(

@@ -53,7 +53,7 @@ canonical!(struct Candidate { entry, evaluation, shadow_ms, shadow_containers, a
 /// How a run ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ending {
-    /// A person stopped it.
+    /// A person stopped it, or the ledger did because it assessed no containers.
     Stopped,
     /// Its hold rate left the band.
     RolledBack(Side),
@@ -81,9 +81,11 @@ pub struct Run {
     /// Its comparisons.
     pub tally: Tally,
     test: BandTest,
+    /// How many of a canary's latest containers were all concluded without an assessment.
+    unassessed: u32,
 }
 
-canonical!(struct Run { policy, canary, started, ended, cursor, tally, test });
+canonical!(struct Run { policy, canary, started, ended, cursor, tally, test, unassessed });
 
 impl Rollout {
     /// The run that is under way.

@@ -790,7 +790,7 @@ pub enum Event {
         /// Why; may be empty.
         reason: String,
     },
-    /// A person ended the run.
+    /// A person ended the run, or the ledger ended a canary that assessed no containers.
     RolloutStopped {
         /// The candidate.
         policy: Digest,

@@ -415,6 +415,51 @@ fn a_canary_releases_by_its_own_models_but_nothing_that_the_active_policy_holds_
 }
 
 #[test]
+fn a_canary_releases_nothing_for_which_the_active_policy_lacks_evidence() {
+    let mut port = Port::new(None);
+    port.start(&lenient(), canary(1_000_000, &[])).unwrap();
+    let opaque = |one: &mut Evidence| {
+        if one.modality == Modality::Radiography {
+            one.steps[0].ability = portcullis_domain::evidence::Ability::Shielded;
+        }
+    };
+    assert_eq!(port.screen(BOX, opaque), (Stage::UnderReview, true));
+    assert_eq!((port.run().tally.disagreed(), port.run().tally.nuclear), (1, 0));
+    port.check_rollout();
+}
+
+#[test]
+fn a_canary_that_holds_for_a_blind_portal_does_not_replace_a_nuclear_detection() {
+    let mut port = Port::new(None);
+    let mut candidate = moved(50_000);
+    candidate.required[0].degraded_is_enough = false;
+    port.start(&candidate, canary(1_000_000, &[])).unwrap();
+    let source = |one: &mut Evidence| {
+        one.steps[0].ability = portcullis_domain::evidence::Ability::Degraded;
+        weighing(Modality::Radiation, ThreatFamily::Nuclear, 20_000)(one);
+    };
+    assert_eq!(port.screen(BOX, source), (Stage::UnderReview, true));
+    assert_eq!((port.run().tally.candidate_held(), port.run().tally.nuclear), (1, 1));
+}
+
+#[test]
+fn a_canary_that_misses_five_containers_in_a_row_is_stopped_with_an_alarm() {
+    let mut port = Port::new(None);
+    port.start(&moved(1), canary(1_000_000, &[])).unwrap();
+    for number in 1..=10 {
+        assert_eq!(port.ending(), None);
+        port.measure(&container(number), clean);
+        if number == 5 {
+            port.assess(&container(number), clean).unwrap();
+        }
+        port.finish(&container(number));
+    }
+    assert_eq!(port.ending(), Some(Ending::Stopped));
+    assert!(port.ledger.alarms().stands(&"rollout:canary".parse().unwrap()));
+    port.check_rollout();
+}
+
+#[test]
 fn an_assessment_cannot_drop_a_refused_reading_or_bring_other_readings() {
     let mut port = Port::new(None);
     port.start(&moved(1), canary(1_000_000, &[])).unwrap();

@@ -12,6 +12,20 @@ use crate::inspection::{encode_conclusion, encode_evidence};
 use crate::policy::encode_policy_for;
 use crate::rollout::{encode_canary, encode_comparison, encode_evaluation, encode_requirements};
 
+/// The fields that every reader of the log may know; none for an event without such fields.
+pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
+    match event {
+        Event::Observed {
+            inspection, equipment, ..
+        } => Some(Details::Observed(of::Observed {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            proposal: None,
+        })),
+        _ => None,
+    }
+}
+
 /// None for an event about something else.
 pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<Details> {
     Some(match &leaf.event {

@@ -7,7 +7,7 @@ use portcullis_domain::rollout::{Band, Canary, Comparison, Requirements, Side};
 
 use super::{SECRET, concluded};
 
-/// Those that every reader of the log gets.
+/// Those about an observe-only lane.
 pub(crate) fn observing_events() -> Vec<Event> {
     let case = concluded(&Policy::first());
     let conclusion = case.conclusion.as_deref().unwrap();
@@ -29,7 +29,9 @@ pub(crate) fn observing_events() -> Vec<Event> {
 
 /// Those for customs alone.
 pub(crate) fn candidate_events() -> Vec<Event> {
-    let (case, policy, reason) = (concluded(&Policy::first()), Policy::first().digest(), || SECRET.to_owned());
+    let (case, policy, reason) = (concluded(&Policy::first()), Policy::first().digest(), || {
+        SECRET.to_owned()
+    });
     let verdict = &case.conclusion.as_deref().unwrap().verdict;
     let comparison = Comparison::of(&case, EntryNo(7), Timestamp(9), verdict, Some(verdict));
     let canary = Canary {

@@ -2,9 +2,8 @@
 //!
 //! Lanes measure and interpret under the active policy. A container of the canary is then *assessed*: its readings are
 //! interpreted again with the candidate's models. The ledger so has both verdicts, and leaves a container to the active policy
-//! if that holds it as nuclear. A container that is not assessed is concluded under the active policy, too.
+//! if that holds it as nuclear or lacks evidence (P7). A container that is not assessed is concluded under the active policy, too.
 
-use crate::base::finding::FindingCode;
 use crate::base::id::{Digest, EntryNo, InspectionNo, PassNo};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::ledger::validation::invalid;
@@ -15,6 +14,9 @@ use crate::screening::policy::Policy;
 use crate::screening::rollout::Comparison;
 use crate::sensing::evidence::Evidence;
 
+/// A canary is stopped when so many of its containers in a row were not assessed: each has blocked its lane until the timeout.
+const UNASSESSED_MAX: u32 = 5;
+
 impl Ledger {
     /// Whether a container belongs to the canary, is ready for its conclusion, and is not assessed yet.
     pub fn awaits_assessment(&self, case: &Inspection) -> bool {
@@ -22,7 +24,9 @@ impl Ledger {
             return false;
         };
         let assessment = case.rollout.assessment.as_ref();
-        run.canary.as_ref().is_some_and(|one| one.takes(run.started.entry, case))
+        run.canary
+            .as_ref()
+            .is_some_and(|one| one.takes(run.started.entry, case))
             && assessment.is_none_or(|one| one.run != run.started.entry)
             && self
                 .second_look_due(case, active, &self.verdict_of(case, active))
@@ -37,9 +41,8 @@ impl Ledger {
             return Some((digest, active));
         };
         let candidate = self.policies.get(&run.policy)?;
-        let nuclear = case.nuclear_tier(&self.verdict_of(case, active));
-        // A hold for another reason is not enough: the officer would not learn of the nuclear one.
-        let lenient = case.nuclear_tier(&self.verdict_of(&case.as_judged_by(run.policy), candidate)) < nuclear;
+        let proposed = self.verdict_of(&case.as_judged_by(run.policy), candidate);
+        let lenient = case.overrules(&self.verdict_of(case, active), &proposed);
         Some(match mutant!(CanaryLowersNuclear, false, lenient) {
             true => (digest, active),
             false => (run.policy, candidate),
@@ -72,9 +75,16 @@ impl Ledger {
         })
     }
 
-    /// The event that has to follow the last one in the log, if that took the canary's hold rate out of its band.
+    /// The event that has to follow the last one in the log, if that took the canary's hold rate out of its band or showed
+    /// that it cannot assess containers.
     pub fn rollback_due(&self) -> Option<Event> {
         let run = self.rollout.running()?;
+        if run.unassessed >= UNASSESSED_MAX {
+            return Some(Event::RolloutStopped {
+                policy: run.policy,
+                reason: format!("{UNASSESSED_MAX} containers in a row were not assessed in time; check its models"),
+            });
+        }
         Some(Event::CanaryRolledBack {
             side: run.test.breach()?,
             policy: run.policy,
@@ -99,22 +109,15 @@ fn check_reinterpreted(case: &Inspection, one: &Evidence, before: &[Evidence]) -
             false => refuse("it does not come from the recorded readings"),
         };
     };
-    let mut doubts = recorded.findings.iter().filter(|noted| noted.finding.code.is_about_delivery());
+    let mut doubts = recorded
+        .findings
+        .iter()
+        .filter(|noted| noted.finding.code.is_about_delivery());
     if (one.digest, one.captured_at) != (recorded.digest, recorded.captured_at) {
         refuse("it does not come from the recorded readings")
     } else if !doubts.all(|doubt| one.findings.contains(doubt)) {
         refuse("it drops a finding about refused or missing readings")
     } else {
         Ok(())
-    }
-}
-
-impl FindingCode {
-    /// Whether a lane notes it about the delivery of readings, so that the stored readings do not show it.
-    pub fn is_about_delivery(self) -> bool {
-        matches!(
-            self,
-            Self::ReadingGap | Self::ReadingRefused | Self::DeviceLost | Self::ClockOff | Self::ReadingStray
-        )
     }
 }

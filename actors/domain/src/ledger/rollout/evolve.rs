@@ -57,7 +57,11 @@ impl Ledger {
                     cursor: spot.entry,
                     tally: Default::default(),
                     test: Default::default(),
+                    unassessed: 0,
                 });
+            }
+            Event::RolloutStopped { policy, reason } if actor == Actor::Cluster => {
+                self.end_canary(spot, policy, Ending::Stopped, reason);
             }
             Event::RolloutStopped { reason, .. } => self.end_run(Ending::Stopped, &Activation::at(spot, actor, reason)),
             Event::ShadowCompared { comparisons, .. } => comparisons.iter().for_each(|one| self.count(one)),
@@ -111,6 +115,7 @@ impl Ledger {
     fn count(&mut self, comparison: &Comparison) {
         let Some(run) = &mut self.rollout.run else { return };
         run.tally.add(comparison);
+        run.unassessed = 0;
         match (&run.canary, comparison.candidate) {
             (Some(canary), Some(tier)) => run.test.observe(canary.band, tier > Tier::Release),
             (Some(_), None) => {}
@@ -130,6 +135,7 @@ impl Ledger {
             && let Some(run) = &mut self.rollout.run
         {
             run.tally.skipped += 1;
+            run.unassessed += 1;
         }
     }
 
@@ -142,12 +148,16 @@ impl Ledger {
             side.as_str(),
             canary.band
         );
+        self.end_canary(spot, policy, Ending::RolledBack(side), reason);
+    }
+
+    fn end_canary(&mut self, spot: Spot, policy: Digest, ending: Ending, reason: String) {
         let name = self.policies.get(&policy).map_or("", |policy| &policy.name);
         let detail = format!("the canary of policy {name} was rolled back: {reason}");
         let key = AlarmKey::Rollout(RolloutAlarm::Canary);
         self.alarms.forget(&key);
         self.alarms.raise(key, spot.entry, spot.at, detail);
-        self.end_run(Ending::RolledBack(side), &Activation::at(spot, Actor::Cluster, reason));
+        self.end_run(ending, &Activation::at(spot, Actor::Cluster, reason));
         if let Some(candidate) = self.rollout.candidates.get_mut(&policy) {
             candidate.approvals.clear();
         }

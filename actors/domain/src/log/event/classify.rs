@@ -252,7 +252,9 @@ impl Event {
             | Self::AlarmShelved { alarm, .. } => Subjects {
                 inspections: Vec::new(),
                 equipment: match alarm {
-                    AlarmKey::Exit(equipment) | AlarmKey::Alone(equipment) | AlarmKey::Radiation(equipment) => Some(equipment.clone()),
+                    AlarmKey::Exit(equipment) | AlarmKey::Alone(equipment) | AlarmKey::Radiation(equipment) => {
+                        Some(equipment.clone())
+                    }
                     _ => None,
                 },
                 lane: match alarm {
@@ -317,6 +319,9 @@ impl Event {
         match self {
             Self::Concluded { verdict, .. } => Some(verdict.tier == Tier::Release),
             Self::Adjudicated { ruling, .. } | Self::Ruled { ruling, .. } => Some(*ruling == Ruling::Release),
+            Self::Selected {
+                stage: Stage::Observed, ..
+            } => None,
             Self::Selected { stage, .. } | Self::Approved { stage: Some(stage), .. } => Some(*stage == Stage::Released),
             Self::ExaminationRecorded {
                 examination,

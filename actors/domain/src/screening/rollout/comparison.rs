@@ -57,15 +57,39 @@ impl Comparison {
             at,
             active: active.tier,
             candidate: candidate.as_ref().map(|one| one.tier),
-            nuclear: candidate
-                .as_ref()
-                .is_some_and(|one| case.nuclear_tier(one) < case.nuclear_tier(&active)),
+            nuclear: candidate.as_ref().is_some_and(|one| case.lowers_nuclear(&active, one)),
             reason: stricter.and_then(|one| one.reasons.first().cloned()),
         }
     }
 }
 
 impl Inspection {
+    /// Whether the active policy's verdict stands against a canary's: for a nuclear reason, or because evidence that it
+    /// requires is missing, blind, stale, drifting or not authentic (P7).
+    pub(crate) fn overrules(&self, active: &Verdict, candidate: &Verdict) -> bool {
+        let unmet = active.reasons.iter().filter(|reason| match reason {
+            Reason::Missing { .. } | Reason::NotSeen { .. } | Reason::Stale { .. } | Reason::Drifting { .. } => true,
+            Reason::Found { code, .. } => code.is_about_delivery(),
+            Reason::Score { .. } | Reason::PassesExhausted { .. } | Reason::NothingAgainst => false,
+        });
+        unmet.map(Reason::tier).any(|tier| tier > candidate.tier) || self.lowers_nuclear(active, candidate)
+    }
+
+    /// A hold for another reason is not enough: the officer would not learn of the nuclear one, and no alarm would be raised.
+    fn lowers_nuclear(&self, active: &Verdict, candidate: &Verdict) -> bool {
+        let detected = |verdict: &Verdict| {
+            let detections = verdict.reasons.iter().filter(|reason| match reason {
+                Reason::Found { code, .. } => !code.is_about_delivery(),
+                other => matches!(other, Reason::Score { .. }),
+            });
+            self.nuclear_tier(&Verdict {
+                reasons: detections.cloned().collect(),
+                ..verdict.clone()
+            })
+        };
+        self.nuclear_tier(candidate) < self.nuclear_tier(active) || detected(candidate) < detected(active)
+    }
+
     /// The highest tier that a verdict has for a nuclear reason: the nuclear score, a finding of the radiation portal, or a
     /// portal that was missing, blind, stale or drifting.
     pub fn nuclear_tier(&self, verdict: &Verdict) -> Tier {
@@ -91,6 +115,16 @@ impl Inspection {
             Reason::Drifting { .. } | Reason::PassesExhausted { .. } | Reason::NothingAgainst => false,
         });
         nuclear.map(Reason::tier).max().unwrap_or(Tier::Release)
+    }
+}
+
+impl FindingCode {
+    /// Whether a lane notes it about the delivery of readings, so that the stored readings do not show it.
+    pub fn is_about_delivery(self) -> bool {
+        matches!(
+            self,
+            Self::ReadingGap | Self::ReadingRefused | Self::DeviceLost | Self::ClockOff | Self::ReadingStray
+        )
     }
 }
 
