@@ -144,6 +144,11 @@ impl Draft {
         }
     }
 
+    /// Whether the cluster did not respond. The reads of a whole page would then fail too, so the form is shown by itself.
+    pub(crate) fn is_interrupted(&self) -> bool {
+        matches!(&self.problem, Some(Problem::Node(status)) if may_have_happened(status) || status.code() == Code::Unavailable)
+    }
+
     /// The page that shows this form, with the HTTP status of its problem.
     pub(crate) fn respond(&self, mut page: Response) -> Response {
         if let Some(problem) = &self.problem {
@@ -182,6 +187,12 @@ pub(crate) fn notice(text: Option<String>) -> Markup {
 /// Redirects to a page that confirms what was done. The fragment replaces that of the form, which a browser would keep.
 pub(crate) fn done(page: &str, what: &str) -> Response {
     Redirect::to(&format!("{page}?done={what}#top")).into_response()
+}
+
+/// A page with only a form, which needs no call.
+pub(crate) fn form_page(frame: &Frame, view: View, title: &str, form: &Markup) -> Response {
+    let content = html! { h1 { (title) } div.out.gap { (form) } };
+    frame.page(view, title, "", &content)
 }
 
 /// The page for a role without access. It makes no call, since a denied one counts as a security event.

@@ -20,7 +20,7 @@ use tonic::{Code, Status};
 
 use crate::Backend;
 use crate::asking::Asking;
-use crate::controls::{Draft, FRESH, Problem, done, forbidden, notice, reason_form};
+use crate::controls::{Draft, FRESH, Problem, done, forbidden, form_page, notice, reason_form};
 use crate::form::Fields;
 use crate::frame::{Frame, View, failed, refused, said};
 use crate::language::say;
@@ -48,7 +48,7 @@ pub(crate) async fn records(asking: &Asking, frame: &Frame, inspection: u64) -> 
     if !frame.may(READ) {
         return Markup::default();
     }
-    let content = match examination(asking, inspection).await {
+    let content = match examination(asking, inspection, FRESH).await {
         Ok(found) if found.records.is_empty() && found.photos.is_empty() => return Markup::default(),
         Ok(found) => html! { (history::all(&found)) (photos::gallery(&found)) },
         Err(status) => said(&status),
@@ -56,10 +56,10 @@ pub(crate) async fn records(asking: &Asking, frame: &Frame, inspection: u64) -> 
     html! { section.rule #records { header { h2 { (say!("exams-records")) } } (content) } }
 }
 
-async fn examination(asking: &Asking, inspection: u64) -> Result<pb::GetExaminationResponse, Status> {
+async fn examination(asking: &Asking, inspection: u64, consistency: i32) -> Result<pb::GetExaminationResponse, Status> {
     let request = pb::GetExaminationRequest {
         inspection,
-        consistency: FRESH,
+        consistency,
     };
     let mut client = ExaminationServiceClient::new(asking.clone());
     Ok(client.get_examination(request).await?.into_inner())
@@ -152,26 +152,47 @@ impl Step {
     }
 }
 
+async fn load(
+    asking: &Asking,
+    inspection: u64,
+    consistency: i32,
+) -> Result<(pb::Inspection, pb::GetExaminationResponse), Status> {
+    let request = pb::GetInspectionRequest {
+        target: Some(Target::Inspection(inspection)),
+        consistency,
+        ..pb::GetInspectionRequest::default()
+    };
+    let case = asking.inspections().get_inspection(request).await?.into_inner();
+    Ok((
+        case.inspection.unwrap_or_default(),
+        examination(asking, inspection, consistency).await?,
+    ))
+}
+
+/// The form in the mode in which it was sent. A write that did land must not come back as a correction under its request id.
+fn as_sent(frame: &Frame, inspection: u64, draft: &Draft) -> Response {
+    let form = result::form(frame, inspection, draft, &[], !draft.get("corrects").is_empty());
+    form_page(frame, View::Examinations, &say!("exams-result-title"), &form)
+}
+
 async fn show(asking: &Asking, frame: &Frame, inspection: u64, done: &str, sent: Option<&Draft>) -> Response {
     if !frame.may(READ) {
         return forbidden(frame, View::Examinations, &say!("exams-title"));
     }
-    let request = pb::GetInspectionRequest {
-        target: Some(Target::Inspection(inspection)),
-        consistency: FRESH,
-        ..pb::GetInspectionRequest::default()
+    if let Some(draft) = sent.filter(|draft| draft.is_interrupted()) {
+        return as_sent(frame, inspection, draft);
+    }
+    // Without a leader, what this node knows is better than nothing.
+    let found = match load(asking, inspection, FRESH).await {
+        Err(status) if status.code() == Code::Unavailable => {
+            load(asking, inspection, pb::Consistency::Local.into()).await
+        }
+        found => found,
     };
-    let found = async {
-        let case = asking.inspections().get_inspection(request).await?.into_inner();
-        Ok::<_, Status>((
-            case.inspection.unwrap_or_default(),
-            examination(asking, inspection).await?,
-        ))
-    };
-    let (case, examination) = match found.await {
+    let (case, examination) = match found {
         Ok(found) => found,
         Err(status) if status.code() == Code::NotFound => return refused(&status, "/examinations"),
-        Err(status) => return failed(&status),
+        Err(status) => return sent.map_or_else(|| failed(&status), |draft| as_sent(frame, inspection, draft)),
     };
     let step = Step::of(&case, &examination);
     let confirmation = match done {
@@ -267,6 +288,20 @@ fn next(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn an_unconfirmed_result_comes_back_as_it_was_sent() {
+        let mut sent = crate::controls::draft(&[("request", "first-id"), ("notes", "false floor")]);
+        sent.problem = Some(Status::unknown("OUTCOME_UNKNOWN: no leader").into());
+        assert!(sent.is_interrupted());
+        let page = as_sent(&Frame::of("person/ana", &[READ, RECORD]), 7, &sent).into_body();
+        let page = axum::body::to_bytes(page, usize::MAX).await.unwrap();
+        let page = String::from_utf8_lossy(&page);
+        assert!(
+            page.contains("first-id") && page.contains("false floor") && !page.contains("corrects"),
+            "{page}"
+        );
+    }
 
     #[test]
     fn the_page_offers_only_what_the_ledger_accepts() {

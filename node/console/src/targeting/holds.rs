@@ -8,7 +8,7 @@ use tonic::Status;
 
 use super::{HOLDS, approvals, budget, client, tab};
 use crate::asking::Asking;
-use crate::controls::{Draft, FRESH, address, case_link, done, forbidden};
+use crate::controls::{Draft, FRESH, address, case_link, done, forbidden, form_page};
 use crate::frame::{Frame, View, failed};
 use crate::language::say;
 use crate::words::{person, stage, time};
@@ -45,6 +45,9 @@ pub(super) async fn place(asking: Asking, frame: Frame, Form(sent): Form<Vec<(St
 async fn show(asking: &Asking, frame: &Frame, draft: &Draft) -> Response {
     if !frame.may("TargetingService/ListHolds") {
         return forbidden(frame, View::Targeting, &say!("targeting-title"));
+    }
+    if draft.is_interrupted() {
+        return form_page(frame, View::Targeting, &say!("targeting-title"), &form(frame, draft));
     }
     let found = async {
         let mut client = client(asking);

@@ -9,7 +9,7 @@ use tonic::Status;
 use super::backtest::Backtest;
 use super::{RULES, client, tab};
 use crate::asking::Asking;
-use crate::controls::{Draft, FRESH, Problem, done, forbidden, reason_form};
+use crate::controls::{Draft, FRESH, Problem, done, forbidden, form_page, reason_form};
 use crate::frame::{Frame, View, failed, refused};
 use crate::language::say;
 use crate::typed::short_date;
@@ -137,6 +137,9 @@ async fn list(asking: &Asking, all: bool) -> Result<Vec<pb::TargetingRule>, Stat
 async fn show(asking: &Asking, frame: &Frame, draft: &Draft, tested: Option<Backtest>) -> Response {
     if !frame.may(LIST) {
         return forbidden(frame, View::Targeting, &say!("targeting-title"));
+    }
+    if draft.is_interrupted() {
+        return form_page(frame, View::Targeting, &say!("targeting-title"), &form(frame, draft));
     }
     let all = !draft.get("all").is_empty();
     let rules = match list(asking, all).await {
