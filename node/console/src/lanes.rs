@@ -171,6 +171,7 @@ fn row(frame: &Frame, lane: &pb::Lane, alike: &[String], near: &BTreeMap<u64, St
         (None, ..) => say!("no-node-runs-it"),
         (_, _, Some(_)) => say!("scanning"),
         (_, false, None) => say!("closed"),
+        (_, true, None) if !lane.absent.is_empty() => say!("lane-not-ready"),
         (_, true, None) => say!("free"),
     };
     let name = |inspection: u64| near.get(&inspection).map_or("", String::as_str);
@@ -179,7 +180,7 @@ fn row(frame: &Frame, lane: &pb::Lane, alike: &[String], near: &BTreeMap<u64, St
         tr id=(format!("lane-{}", definition.lane)) {
             td.no { (definition.lane) }
             td.nw.status {
-                @if lane.node.is_none() { b.late { (state) } } @else { (state) }
+                @if lane.node.is_none() { b.late { (state) } } @else if lane.open && !lane.absent.is_empty() { b.soon { (state) } } @else { (state) }
                 @if lane.observe_only { " " span.sim title=(say!("lane-observes-means")) { (say!("lane-observes")) } }
                 br; span.s.m { (definition.terminal) @if let Some(node) = lane.node { ", " (say!("on-node", node = node)) } }
             }

@@ -140,7 +140,7 @@ async fn decide_in_the_console(port: &Port, number: &Value) {
     .await;
     assert!(answer.contains(" 303"), "{answer}");
     let page = get(OFFICER, &case, &[]).await;
-    assert!(page.contains("Released by an officer."), "{page}");
+    assert!(page.contains("Released by an officer"), "{page}");
     eventually("the selection is counted", async || {
         let metrics = get(OFFICER, "/metrics", &[]).await;
         let counted = "portcullis_selections_total{channel=\"document_check\"} 1";

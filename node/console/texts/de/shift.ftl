@@ -259,6 +259,7 @@ missing = Nicht verbunden: { $devices }
 drifts = Drift: { $devices }
 lane-observes = Nur Beobachtung
 lane-observes-means = Diese Spur zeichnet auf und schlägt vor, hält aber keinen Container an
+lane-not-ready = Nicht bereit
 lane-controller = Spursteuerung
 close-lane = Schließen
 close-lane-number = Spur { $lane } schließen

@@ -217,6 +217,7 @@ missing = Not connected: { $devices }
 drifts = Drifting: { $devices }
 lane-observes = Observe-only
 lane-observes-means = This lane records and proposes, but stops no container
+lane-not-ready = Not ready
 lane-controller = Lane controller
 close-lane = Close
 close-lane-number = Close lane { $lane }
