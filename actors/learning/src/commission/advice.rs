@@ -85,6 +85,11 @@ fn limits(report: &Report, policy: &Policy, members: &[Member<'_>], options: &Op
     if report.detection.is_some() {
         limits.push("Projected threats are synthetic shapes. Real concealment can be harder to find.".to_owned());
     }
+    if report.algorithm.is_some() {
+        let limit = "The algorithm's weights were calibrated on these scans, with other shapes, so the policy's hold rate \
+                     and detection are partly in-sample.";
+        limits.push(limit.to_owned());
+    }
     if report.portal.is_some() {
         limits.push(
             "Injected sources use the interpreter's own spectra, so results for spectrometers are optimistic."

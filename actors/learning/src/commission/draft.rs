@@ -20,13 +20,10 @@ pub(super) fn draft(containers: &[Container], options: &Options) -> (Policy, Vec
         external::add(&mut policy, model);
     }
     if options.release_unseen {
-        let unseen: Vec<Modality> = policy
-            .modalities()
-            .filter(|one| policy.sensor_for(*one) == Modality::Radiography)
-            .collect();
-        policy.required.retain(|one| !unseen.contains(&one.modality));
-        changes
-            .push("An X-ray image is not required: a load that the beam did not penetrate can be released.".to_owned());
+        policy.required.retain(|one| one.modality != Modality::Radiography);
+        let change = "An X-ray image is not required: a container can be released if the beam did not penetrate its load, \
+                      and also if the scanner sent no image.";
+        changes.push(change.to_owned());
     }
     (policy, changes)
 }

@@ -34,6 +34,7 @@ use portcullis_domain::policy::{InvalidPolicy, Policy};
 use portcullis_domain::reading::ReadingContent;
 use thiserror::Error;
 
+use crate::Estimate;
 use crate::recorded::{Rate, Unreadable};
 use external::Guarded;
 use figures::Figures;
@@ -79,7 +80,7 @@ pub struct Options {
     pub base: Base,
     /// An external algorithm for X-ray images, to calibrate and add.
     pub algorithm: Option<Model>,
-    /// Do not hold a container only because the X-ray scanner could not see through it.
+    /// Do not require an X-ray image. External algorithms stay required.
     pub release_unseen: bool,
     /// Fewer training examples and tests.
     pub quick: bool,
@@ -331,7 +332,9 @@ fn measure(
 /// The hold rate of honest containers, unless it is far above the requested one or, if thresholds were `set`, far below.
 fn checked_rate(figures: &Figures<'_>, honest: &[&Trial<'_>], set: bool) -> Result<Option<Rate>, CommissionError> {
     let requested = figures.hold_rate;
-    let is_far = |Rate { share, .. }: &Rate| {
+    // The stated interval is wider with few shipments, which must not excuse a miss.
+    let is_far = |rate: &Rate| {
+        let share = Estimate::exact(rate.count, rate.of);
         (share.value > requested * FAR && share.low > requested)
             || (set && share.value < requested / FAR && share.high < requested)
     };

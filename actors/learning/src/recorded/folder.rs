@@ -64,7 +64,7 @@ pub struct Folder {
     pub visits: Vec<Visit>,
     /// Files that should be of use and are not. Scans and passes are not opened yet.
     pub unreadable: Vec<Unreadable>,
-    /// Scans and passes that the labels do not name, and declarations without a scan or pass.
+    /// Scans and passes that the labels do not name, and declarations or backgrounds without a scan or pass.
     pub unused: Vec<String>,
 }
 
@@ -102,7 +102,7 @@ impl Folder {
         };
         let labels = match listing.labels()? {
             Some(file) => folder.labelled(directory, file, &listing)?,
-            None => unlabelled(&listing),
+            None => unlabelled(&listing, &mut folder.unused),
         };
         let declared = folder.declarations(directory, &listing);
         folder.sort_into_visits(labels, &declared);
@@ -181,21 +181,46 @@ impl Folder {
     }
 }
 
-/// Every scan and pass as honest. A record with `background` in its name serves the passes beside it.
-fn unlabelled(listing: &Listing) -> Vec<Label> {
+/// Every scan and pass as honest. A record with `background` in its name serves the pass that the rest of its name matches, or else,
+/// as the only such record, the other passes beside it. Those that serve none are added to `unused`.
+fn unlabelled(listing: &Listing, unused: &mut Vec<String>) -> Vec<Label> {
     fn split(file: &str) -> (&str, &str) {
         file.rsplit_once('/').unwrap_or(("", file))
     }
+    let key = |file: &str| {
+        let (directory, name) = split(stem(file));
+        let name = name.to_lowercase().replace("background", "");
+        let name = name.trim_matches(['_', '-', '.', ' ']);
+        (
+            directory.to_owned(),
+            container_number(name).unwrap_or_else(|| name.to_owned()),
+        )
+    };
     let is_background = |file: &&str| split(file).1.to_lowercase().contains("background");
     let (backgrounds, passes): (Vec<&str>, Vec<&str>) = listing.with(Content::Record).partition(is_background);
-    let backgrounds: BTreeMap<&str, &str> = backgrounds.into_iter().map(|file| (split(file).0, file)).collect();
-    let pass = |file: &str| Label {
-        background: backgrounds.get(split(file).0).map(|file| (*file).to_owned()),
-        ..Label::of_file(file.to_owned(), Kind::Counts)
-    };
+    let of_passes: BTreeSet<_> = passes.iter().map(|file| key(file)).collect();
+    let (mut own, mut shared) = (BTreeMap::<_, Vec<&str>>::new(), BTreeMap::<_, Vec<&str>>::new());
+    for &file in &backgrounds {
+        if of_passes.contains(&key(file)) {
+            own.entry(key(file)).or_default().push(file);
+        } else if container_number(split(file).1).is_none() {
+            shared.entry(split(file).0).or_default().push(file);
+        }
+    }
     let scans = listing.with(Content::Scan);
-    let scans = scans.map(|file| Label::of_file(file.to_owned(), Kind::Image));
-    scans.chain(passes.into_iter().map(pass)).collect()
+    let mut labels = Vec::from_iter(scans.map(|file| Label::of_file(file.to_owned(), Kind::Image)));
+    let mut idle = BTreeSet::from_iter(backgrounds);
+    for file in passes {
+        let candidates = own.get(&key(file)).or_else(|| shared.get(split(file).0));
+        let background = candidates.filter(|all| all.len() == 1).map(|all| all[0]);
+        background.inspect(|background| _ = idle.remove(background));
+        labels.push(Label {
+            background: background.map(str::to_owned),
+            ..Label::of_file(file.to_owned(), Kind::Counts)
+        });
+    }
+    unused.extend(idle.into_iter().map(str::to_owned));
+    labels
 }
 
 fn visit(key: &str, scan: Option<Label>, pass: Option<Label>, papers: Option<&Declared>) -> Visit {
@@ -297,6 +322,22 @@ mod tests {
         assert_eq!(scan.geometry.size_type.as_deref(), Some("45G1"));
         assert_eq!(pass.background.as_deref(), Some("portal/Background.n42"));
         assert!(read.visits[1].declared.is_none() && read.unreadable.is_empty() && read.unused.is_empty());
+    }
+
+    #[test]
+    fn a_pass_gets_its_own_background_and_never_one_of_several() {
+        let names = [
+            "a.n42",
+            "a_background.n42",
+            "b.n42",
+            "background-1.n42",
+            "background-2.n42",
+        ];
+        let read = folder(&names.map(|name| (name, &b""[..])));
+        let passes = read.visits.iter().flat_map(|visit| &visit.pass);
+        let backgrounds = Vec::from_iter(passes.map(|pass| pass.background.as_deref()));
+        assert_eq!(backgrounds, [Some("a_background.n42"), None]);
+        assert_eq!(read.unused, names[3..]);
     }
 
     #[test]

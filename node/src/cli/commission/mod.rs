@@ -41,8 +41,8 @@ const LISTED_MAX: usize = 10;
 #[derive(Debug, Clone, Args)]
 #[command(group = ArgGroup::new("input").args(["from", "from_cluster"]).required(true))]
 pub struct CommissionArgs {
-    /// Directory of X-ray images, portal records (N42.42) and declarations, with an optional labels.csv. Whatever has no
-    /// label is presumed honest.
+    /// Directory of X-ray images, portal records (N42.42) and declarations, with an optional labels.csv. With labels, only
+    /// the listed files are used; without, all are presumed honest.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["since", "until", "limit"])]
     pub from: Option<PathBuf>,
     /// Use the cluster's stored readings, with examination results as real finds.
@@ -67,8 +67,9 @@ pub struct CommissionArgs {
     /// else the built-in one, reduced to the sensors in the data.
     #[arg(long, value_name = "FILE")]
     pub base: Option<PathBuf>,
-    /// Do not hold a container only because the X-ray beam did not penetrate its load.
-    #[arg(long)]
+    /// Do not require an X-ray image: neither a load that the beam did not penetrate nor a failed scanner holds a
+    /// container. An external algorithm of the base policy stays required, and still holds both.
+    #[arg(long, conflicts_with = "algorithm")]
     pub release_unseen: bool,
     /// External algorithm for X-ray images, to calibrate and add to the policy.
     #[arg(long, value_name = "NAME:VERSION", requires = "model_server")]
@@ -255,8 +256,9 @@ fn refusal(error: CommissionError) -> Failure {
                 percent(reached.share.value).trim_end_matches(" %")
             );
             let acceptable = (0.0001..=0.5).contains(&reached.share.value).then_some(instead);
-            let unseen =
-                unseen.then(|| "to release loads that the beam did not penetrate: --release-unseen".to_owned());
+            let unseen = unseen.then(|| {
+                "to release containers without a usable image, even if the scanner fails: --release-unseen".to_owned()
+            });
             let lines = listed.chain([advice.to_owned()]).chain(unseen).chain(acceptable);
             lines.fold(failure.field("--hold-rate"), Failure::next)
         }

@@ -27,6 +27,7 @@ pub(super) struct Out {
     directory: PathBuf,
     /// It, or the nearest one above it that exists.
     existing: PathBuf,
+    replace: bool,
 }
 
 impl Out {
@@ -39,6 +40,7 @@ impl Out {
         let out = Self {
             directory: directory.to_owned(),
             existing: existing.to_owned(),
+            replace,
         };
         out.scratch()?;
         if directory.exists() {
@@ -87,7 +89,9 @@ impl Out {
             let file = Path::new(MODELS).join(format!("{name}.model"));
             contents.extend(find(&digest).map(|model| (file, model.bytes())));
         }
-        self.publish(&contents).map_err(|error| self.unwritable(&error))
+        // Another run may have written it meanwhile.
+        let out = Self::check(&self.directory, self.replace)?;
+        out.publish(&contents).map_err(|error| self.unwritable(&error))
     }
 
     fn publish(&self, contents: &[(PathBuf, Vec<u8>)]) -> io::Result<()> {
@@ -103,12 +107,23 @@ impl Out {
             self.directory.parent().map(fs::create_dir_all).transpose()?;
             return fs::rename(new, &self.directory);
         }
-        for part in PARTS.iter().rev().filter(|part| self.directory.join(part).exists()) {
-            fs::rename(self.directory.join(part), draft.path().join(part))?;
+        let old = PARTS.iter().rev().filter(|part| self.directory.join(part).exists());
+        let mut moves = Vec::from_iter(old.map(|part| (self.directory.join(part), draft.path().join(part))));
+        moves.extend(PARTS.map(|part| (new.join(part), self.directory.join(part))));
+        for (done, (from, to)) in moves.iter().enumerate() {
+            if let Err(error) = fs::rename(from, to) {
+                let undone = moves[..done]
+                    .iter()
+                    .rev()
+                    .try_for_each(|(from, to)| fs::rename(to, from));
+                if undone.is_err() {
+                    // It has what is left of the earlier result.
+                    _ = draft.keep();
+                }
+                return Err(error);
+            }
         }
-        PARTS
-            .iter()
-            .try_for_each(|part| fs::rename(new.join(part), self.directory.join(part)))
+        Ok(())
     }
 
     fn unwritable(&self, error: &io::Error) -> Failure {

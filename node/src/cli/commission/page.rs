@@ -273,7 +273,7 @@ fn files(data: &Data) -> Markup {
         ("Looking alike, counted as one shipment", copied(&data.look_alike)),
         ("Judged, but unfit for training", failed(&data.untrained)),
         (
-            "Unused: not in the labels, or a declaration without readings",
+            "Unused: not in the labels, or a declaration or background of no reading",
             data.unused.clone(),
         ),
     ];

@@ -23,6 +23,7 @@ use crate::cli::search::Period;
 use crate::cli::{inspection, readings};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::output::remark;
 
 /// Containers, and where their readings are.
 pub(super) struct Stored {
@@ -74,7 +75,7 @@ pub(super) async fn fetch(
         ..Default::default()
     };
     // Readings that retention has deleted count, or the search would go on through all of history.
-    let mut tried = 0;
+    let (mut tried, mut undecided) = (0, 0);
     while tried < limit {
         let page = cluster.ask(&request).await?;
         for result in &page.results {
@@ -88,7 +89,9 @@ pub(super) async fn fetch(
             };
             let seized = (result.outcome() == v1::InspectionOutcome::Seized).then(|| vec!["seized".to_owned()]);
             let found = finds.remove(&number).or(seized).unwrap_or_default();
-            tried += usize::from(stored.add(cluster, number, &found).await?);
+            let added = stored.add(cluster, number, &found).await?;
+            tried += usize::from(added);
+            undecided += usize::from(added && found.is_empty() && result.outcome() == v1::InspectionOutcome::Held);
             steps.at("Copying readings", tried as u64, limit as u64);
         }
         if page.next_page_token.is_empty() {
@@ -98,6 +101,12 @@ pub(super) async fn fetch(
     }
     for (number, found) in finds.iter().rev().take(limit) {
         stored.add(cluster, *number, found).await?;
+    }
+    if undecided > 0 {
+        remark(format!(
+            "{undecided} containers still await an officer and are presumed honest, even if one is a threat or an \
+             exercise. To leave them out, choose a period whose cases are closed with --until."
+        ));
     }
     Ok(stored)
 }
@@ -168,6 +177,7 @@ fn container(name: &str, case: v1::Inspection, found: &[String]) -> Result<Conta
         ];
         visible.iter().any(|one| one.as_str() == family)
     };
+    let documents = manifest.document.iter().map(|document| document.digest.to_string());
     Ok(Container {
         name: name.to_owned(),
         class: if found.is_empty() {
@@ -176,11 +186,7 @@ fn container(name: &str, case: v1::Inspection, found: &[String]) -> Result<Conta
             found.join(" and ")
         },
         hides_object: found.iter().any(is_object),
-        shipment_keys: manifest
-            .document
-            .iter()
-            .map(|document| document.digest.to_string())
-            .collect(),
+        shipment_keys: documents.chain([case.equipment_id]).collect(),
         manifest,
         recorded,
         ..Container::default()
