@@ -43,6 +43,11 @@ const HOUSE: &[(&str, &str, Option<&[&str]>)] = &[
         "portcullis-personal",
         Some(&["portcullis-domain", "portcullis-watchlist"]),
     ),
+    (
+        "node/inference",
+        "portcullis-inference",
+        Some(&["portcullis-detectors", "portcullis-domain", "portcullis-identity"]),
+    ),
     ("node/search", "portcullis-search", Some(&["portcullis-domain"])),
     (
         "actors/watchlist",
@@ -72,6 +77,7 @@ const HOUSE: &[(&str, &str, Option<&[&str]>)] = &[
             "portcullis-detectors",
             "portcullis-domain",
             "portcullis-identity",
+            "portcullis-inference",
             "portcullis-proto",
             "portcullis-rules",
             "portcullis-search",
@@ -92,6 +98,7 @@ const HOUSE: &[(&str, &str, Option<&[&str]>)] = &[
             "portcullis-detectors",
             "portcullis-domain",
             "portcullis-identity",
+            "portcullis-inference",
             "portcullis-learning",
             "portcullis-proto",
             "portcullis-rules",

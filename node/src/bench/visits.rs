@@ -189,7 +189,7 @@ impl Visits {
                 ruling: Ruling::Release,
                 reason: "looked at it".to_owned(),
             })?,
-            Stage::Released | Stage::Seized | Stage::Departed | Stage::Withdrawn => {
+            Stage::Released | Stage::Observed | Stage::Seized | Stage::Departed | Stage::Withdrawn => {
                 self.external(ExternalBody::ReportDeparture {
                     equipment: case.equipment.clone(),
                 })?
@@ -224,6 +224,7 @@ impl Visits {
             readings: measured.then(range).transpose()?,
             digest,
             interpreter: "bench/1".to_owned(),
+            score: None,
             captured_at: now,
             findings: Vec::new(),
             steps: vec![Step {

@@ -88,7 +88,7 @@ pub struct TargetArg {
 }
 
 impl TargetArg {
-    async fn number(&self, cluster: &Cluster) -> Result<u64, Failure> {
+    pub(super) async fn number(&self, cluster: &Cluster) -> Result<u64, Failure> {
         let container = match inspection::target(&self.target, false)? {
             Target::Inspection(number) => return Ok(number),
             container @ Target::EquipmentId(_) => container,

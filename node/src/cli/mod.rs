@@ -70,8 +70,8 @@ use clap::parser::ValueSource;
 use clap::{CommandFactory as _, FromArgMatches as _};
 
 pub use access::AccessCommand;
-pub use algorithm::AlgorithmCommand;
 pub use alarm::AlarmCommand;
+pub use algorithm::AlgorithmCommand;
 pub use amend::AmendArgs;
 pub use args::{
     AnnounceArgs, Cli, ClientCommand, ClusterCommand, Command, ConfigCommand, DemoArgs, DeviceCheckArgs, DeviceCommand,
@@ -84,11 +84,11 @@ pub use bench::{
     MonthArgs, NodesArgs, OtherSystem, PaceArgs, ReadArgs, ReadConsistency, RestartArgs, SearchBenchArgs, StreamArgs,
     Target,
 };
+pub use casework::CaseworkCommand;
 pub use commission::{CommissionArgs, SampleSiteArgs};
 pub use debug::DebugCommand;
 pub use doctor::DoctorArgs;
 pub use drill::DrillCommand;
-pub use casework::CaseworkCommand;
 pub use examination::ExaminationCommand;
 pub use fault_spec::{FaultKind, FaultSpec};
 pub use hold::HoldCommand;

@@ -34,6 +34,8 @@ async fn a_departed_inspection_is_shown_with_its_timeline_after_restart_and_with
     (as_it_was.version, as_it_was.facts) = (case.version, case.facts);
     as_it_was.departed_at_ms = case.departed_at_ms;
     as_it_was.adjudications.clone_from(&case.adjudications);
+    assert_ne!(case.headline, as_it_was.headline, "the headline states the new status");
+    as_it_was.headline.clone_from(&case.headline);
     assert_eq!(case, as_it_was, "manifest, evidence, conclusion and explanation stay");
     let story: Vec<&str> = by_number.timeline.iter().map(|event| event.kind.as_str()).collect();
     assert_eq!((story[0], story[story.len() - 1]), ("announced", "departed"));

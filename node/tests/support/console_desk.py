@@ -11,9 +11,8 @@ import time
 import zlib
 from random import Random
 
-from playwright.sync_api import FilePayload, Locator, expect, sync_playwright
-
 from browser import DESKTOP, MARKUP, PHONE, Officer, keep_priority
+from playwright.sync_api import FilePayload, Locator, expect, sync_playwright
 
 
 def png(width: int, height: int) -> bytes:

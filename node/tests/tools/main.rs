@@ -5,8 +5,10 @@
 mod support;
 
 mod bench;
+mod commission;
 mod demo;
 mod documents;
+mod headlines;
 mod judging;
 mod packages;
 mod screening;

@@ -102,6 +102,8 @@ fn kind(reason: RefusalReason) -> Kind {
         | R::DrillNotNow
         | R::OwnRuling
         | R::CaseChanged
+        | R::RolloutRunning
+        | R::CheckpointUnmet
         | R::ControlOutstanding
         | R::LegalHold
         | R::LastAdministrator => Kind::Precondition,

@@ -91,9 +91,9 @@ impl Lanes {
                 }
                 self.leave(*inspection);
             }
-            Event::Concluded { inspection, .. } | Event::Observed { inspection, .. } | Event::SecondLookGranted { inspection, .. } => {
-                self.leave(*inspection)
-            }
+            Event::Concluded { inspection, .. }
+            | Event::Observed { inspection, .. }
+            | Event::SecondLookGranted { inspection, .. } => self.leave(*inspection),
             Event::NodeUp { aborted, .. } | Event::NodeDown { aborted, .. } | Event::Placed { aborted, .. } => {
                 for inspection in aborted {
                     self.leave(*inspection);

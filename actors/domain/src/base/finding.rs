@@ -163,6 +163,8 @@ finding_codes! {
     212 ContainerLocated "CONTAINER_LOCATED" "The container was located in the image.",
     213 EmptyVerified "EMPTY_VERIFIED" "The image confirms that the container is empty.",
     214 RowsDead "ROWS_DEAD" "Detector rows are dead, and were interpolated.",
+    215 GoodsMismatch "GOODS_MISMATCH" "The load does not look like earlier scans of the declared goods.",
+    216 LoadSignature "LOAD_SIGNATURE" "The appearance of the load was recorded, to find similar scans.",
     // About trace detection.
     220 CalibrantMissing "CALIBRANT_MISSING" "The calibrant ion, the reference for drift times, was not found.",
     221 BlankMissing "BLANK_MISSING" "No blank was analysed before the swab.",
@@ -175,6 +177,11 @@ finding_codes! {
     240 SelectedForCheck "SELECTED_FOR_CHECK" "The container is selected for a document check.",
     241 SelectedForExamination "SELECTED_FOR_EXAMINATION" "The container is selected for a physical examination.",
     242 OnHold "ON_HOLD" "An officer has put the container on hold.",
+    // About external algorithms.
+    250 SensorScored "SENSOR_SCORED" "The sensor reported a score.",
+    253 AlgorithmScored "ALGORITHM_SCORED" "An external algorithm scored the readings.",
+    254 AlgorithmRegion "ALGORITHM_REGION" "An external algorithm marked a region of the image.",
+    255 AlgorithmFailed "ALGORITHM_FAILED" "An external algorithm gave no usable result.",
 }
 
 impl FindingCode {
@@ -201,8 +208,14 @@ impl FindingCode {
             | Self::ContainerLocated
             | Self::EmptyVerified
             | Self::RowsDead
+            | Self::GoodsMismatch
+            | Self::LoadSignature
             | Self::SelectedForCheck
             | Self::SelectedForExamination
+            | Self::SensorScored
+            | Self::AlgorithmScored
+            | Self::AlgorithmRegion
+            | Self::AlgorithmFailed
             | Self::OnHold => Version::V3,
             _ => Version::V1,
         }
@@ -213,7 +226,7 @@ impl FindingCode {
         version < self.since()
             && matches!(
                 self,
-                Self::ContainerLocated | Self::EmptyVerified | Self::CurrencyConverted
+                Self::ContainerLocated | Self::EmptyVerified | Self::CurrencyConverted | Self::LoadSignature
             )
     }
 
@@ -231,7 +244,8 @@ impl FindingCode {
             Self::GammaUnexplained => Self::SourceUnknown,
             Self::GainCorrected => Self::CalibrationOdd,
             Self::ModelAbstained => Self::ModelUnreadable,
-            Self::ContainerLocated => Self::OutlineUnknown,
+            Self::ContainerLocated | Self::LoadSignature => Self::OutlineUnknown,
+            Self::GoodsMismatch => Self::DensityAnomaly,
             Self::EmptyVerified => Self::MassUnknown,
             Self::RowsDead => Self::ColumnsMissing,
             other => other,
@@ -268,8 +282,12 @@ impl FindingCode {
                 | Self::ImageWeighed
                 | Self::RecognitionAlarm
                 | Self::LoadInEmpty
+                | Self::GoodsMismatch
                 | Self::SubstanceFound
                 | Self::TraceAlarm
+                | Self::SensorScored
+                | Self::AlgorithmScored
+                | Self::AlgorithmRegion
         )
     }
 }

@@ -81,6 +81,8 @@ reasons! {
     47 UnknownRule "UNKNOWN_RULE" "There is no such targeting rule.",
     48 UnknownList "UNKNOWN_LIST" "There is no such watch list.",
     49 LegalHold "LEGAL_HOLD" "A legal hold prevents the erasure.",
+    50 RolloutRunning "ROLLOUT_RUNNING" "Another candidate policy runs in shadow or as a canary.",
+    51 CheckpointUnmet "CHECKPOINT_UNMET" "The policy has not passed a checkpoint that the port requires.",
 }
 
 impl fmt::Display for RefusalReason {

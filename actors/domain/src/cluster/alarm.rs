@@ -146,7 +146,9 @@ impl fmt::Display for AlarmKey {
         match self {
             Self::Exit(equipment) | Self::Alone(equipment) | Self::Radiation(equipment) => write!(f, "{equipment}"),
             Self::Drift(chart) => write!(f, "{chart}"),
-            Self::Node(node) | Self::Clock(node) | Self::Disk(node) | Self::Archive(node) | Self::Algorithm(node) => write!(f, "{}", node.0),
+            Self::Node(node) | Self::Clock(node) | Self::Disk(node) | Self::Archive(node) | Self::Algorithm(node) => {
+                write!(f, "{}", node.0)
+            }
             Self::Lost(readings) => write!(f, "{readings}"),
             Self::Security(threat) => f.write_str(threat.as_str()),
             Self::Draw => f.write_str("changed"),
@@ -317,7 +319,13 @@ impl Alarms {
             match known.returned_at.is_some()
                 || matches!(
                     key,
-                    AlarmKey::Exit(_) | AlarmKey::Alone(_) | AlarmKey::Radiation(_) | AlarmKey::Security(_) | AlarmKey::Draw | AlarmKey::Rollout(_) | AlarmKey::Observing(_)
+                    AlarmKey::Exit(_)
+                        | AlarmKey::Alone(_)
+                        | AlarmKey::Radiation(_)
+                        | AlarmKey::Security(_)
+                        | AlarmKey::Draw
+                        | AlarmKey::Rollout(_)
+                        | AlarmKey::Observing(_)
                 ) {
                 true => drop(self.0.remove(key)),
                 false => known.acknowledged = Some(response),
@@ -337,7 +345,11 @@ impl Alarms {
         let of_nodes = |key: &AlarmKey| {
             matches!(
                 key,
-                AlarmKey::Node(_) | AlarmKey::Clock(_) | AlarmKey::Disk(_) | AlarmKey::Archive(_) | AlarmKey::Algorithm(_)
+                AlarmKey::Node(_)
+                    | AlarmKey::Clock(_)
+                    | AlarmKey::Disk(_)
+                    | AlarmKey::Archive(_)
+                    | AlarmKey::Algorithm(_)
             )
         };
         self.0 = std::mem::take(&mut self.0)

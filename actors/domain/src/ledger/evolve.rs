@@ -483,7 +483,10 @@ impl Ledger {
     }
 
     pub(super) fn follow(&mut self, spot: Spot, no: InspectionNo, by: &Actor, event: Event) {
-        let measured = matches!(event, Event::Concluded { .. } | Event::Observed { .. } | Event::EvidenceAfterConclusion { .. });
+        let measured = matches!(
+            event,
+            Event::Concluded { .. } | Event::Observed { .. } | Event::EvidenceAfterConclusion { .. }
+        );
         let ruled = matches!(event, Event::Adjudicated { .. } | Event::Ruled { .. });
         self.cases.change(no, |case| case.follow(spot, by, event));
         if measured {

@@ -5,5 +5,6 @@ mod outcomes;
 mod policies;
 mod public_declarations;
 mod risk;
+mod site_images;
 mod spreadsheets;
 mod worlds;

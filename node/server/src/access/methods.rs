@@ -4,7 +4,7 @@ use portcullis_domain::access::Role::{
     self, Administrator, Analyst, Auditor, Monitor, Observer, Officer, Operator, PrivacyOfficer, SeniorOfficer, System,
     Viewer,
 };
-use portcullis_domain::command::{ExternalBody, TargetingCommand};
+use portcullis_domain::command::{ExternalBody, RolloutCommand, TargetingCommand};
 use portcullis_domain::targeting::Action;
 
 /// Who may call a method.
@@ -77,6 +77,15 @@ pub const METHODS: &[(&str, Who)] = &[
     ("AlarmService/AcknowledgeAlarm", Who::Roles(ANSWERS)),
     ("AlarmService/ListAlarms", Who::Roles(READERS)),
     ("AlarmService/ShelveAlarm", Who::Roles(ANSWERS)),
+    ("CaseworkService/AddNote", Who::Roles(JUDGES)),
+    ("CaseworkService/GetCasework", Who::Roles(CUSTOMS)),
+    ("CaseworkService/GetSafetyInstruction", Who::Roles(READERS)),
+    ("CaseworkService/ReassignInspection", Who::Roles(&[SeniorOfficer])),
+    ("CaseworkService/RetractNote", Who::Roles(JUDGES)),
+    (
+        "CaseworkService/SetSafetyInstruction",
+        Who::Roles(&[SeniorOfficer, Administrator]),
+    ),
     ("ClusterService/DrainNode", Who::Roles(RUNS)),
     ("ClusterService/FinishUpgrade", Who::Roles(&[Administrator])),
     ("ClusterService/GetDiagnostics", Who::Roles(RUNS)),
@@ -101,6 +110,7 @@ pub const METHODS: &[(&str, Who)] = &[
     ("ExaminationService/AddPhoto", Who::Roles(JUDGES)),
     ("ExaminationService/GetExamination", Who::Roles(CUSTOMS)),
     ("ExaminationService/GetPhoto", Who::Roles(CUSTOMS)),
+    ("ExaminationService/ListDueExaminations", Who::Roles(CUSTOMS)),
     ("ExaminationService/ListOutcomes", Who::Roles(CUSTOMS)),
     ("ExaminationService/RecordExamination", Who::Roles(JUDGES)),
     ("ExaminationService/ReferInspection", Who::Roles(JUDGES)),
@@ -177,6 +187,25 @@ pub const METHODS: &[(&str, Who)] = &[
         "ReadingService/SetRetention",
         Who::Roles(&[SeniorOfficer, Administrator]),
     ),
+    (
+        "RolloutService/ApprovePolicy",
+        Who::Roles(&[Analyst, SeniorOfficer, Administrator]),
+    ),
+    (
+        "RolloutService/GetRollout",
+        Who::Roles(&[Viewer, Officer, SeniorOfficer, Analyst, Auditor, Administrator]),
+    ),
+    ("RolloutService/ProposePolicy", Who::Roles(&[Analyst, Administrator])),
+    (
+        "RolloutService/SetLaneMode",
+        Who::Roles(&[SeniorOfficer, Administrator]),
+    ),
+    ("RolloutService/SetRolloutRequirements", Who::Roles(&[Administrator])),
+    ("RolloutService/StartRollout", Who::Roles(&[Analyst, Administrator])),
+    (
+        "RolloutService/StopRollout",
+        Who::Roles(&[Analyst, SeniorOfficer, Operator, Administrator]),
+    ),
     ("SearchService/SearchInspections", Who::Roles(READERS)),
     ("TargetingService/AddRule", Who::Roles(TARGETERS)),
     ("TargetingService/GetSelection", Who::Roles(CUSTOMS)),
@@ -193,6 +222,7 @@ pub const METHODS: &[(&str, Who)] = &[
     ("WatchlistService/DismissHit", Who::Roles(JUDGES)),
     ("WatchlistService/ImportWatchlist", Who::Roles(TARGETERS)),
     ("WatchlistService/ListHits", Who::Roles(CUSTOMS)),
+    ("WatchlistService/ListOpenHits", Who::Roles(CUSTOMS)),
     ("WatchlistService/ListWatchlists", Who::Roles(CUSTOMS)),
     ("WatchlistService/RemoveWatchlist", Who::Roles(TARGETERS)),
 ];
@@ -284,6 +314,14 @@ pub fn of_command(body: &ExternalBody) -> Who {
         ExternalBody::AddPolicy(_) | ExternalBody::ActivatePolicy { .. } | ExternalBody::AdoptPolicy { .. } => {
             "PolicyService/ActivatePolicy"
         }
+        ExternalBody::Rollout(command) => match command {
+            RolloutCommand::Propose { .. } => "RolloutService/ProposePolicy",
+            RolloutCommand::Approve { .. } => "RolloutService/ApprovePolicy",
+            RolloutCommand::Start { .. } => "RolloutService/StartRollout",
+            RolloutCommand::Stop { .. } => "RolloutService/StopRollout",
+            RolloutCommand::Require { .. } => "RolloutService/SetRolloutRequirements",
+            RolloutCommand::SetLaneMode { .. } => "RolloutService/SetLaneMode",
+        },
         ExternalBody::ResetChart { .. } => "PolicyService/ResetChart",
         ExternalBody::AcknowledgeAlarm { .. } => "AlarmService/AcknowledgeAlarm",
         ExternalBody::ShelveAlarm { .. } => "AlarmService/ShelveAlarm",
@@ -323,6 +361,10 @@ pub fn of_command(body: &ExternalBody) -> Who {
             TargetingCommand::Erase { .. } => "PrivacyService/ErasePersonalData",
             TargetingCommand::SetLegalHold { .. } => "PrivacyService/SetLegalHold",
             TargetingCommand::SetPrivacyRetention { .. } => "PrivacyService/SetPrivacyRetention",
+            TargetingCommand::AddNote { .. } => "CaseworkService/AddNote",
+            TargetingCommand::RetractNote { .. } => "CaseworkService/RetractNote",
+            TargetingCommand::Reassign { .. } => "CaseworkService/ReassignInspection",
+            TargetingCommand::SetSafetyInstruction(_) => "CaseworkService/SetSafetyInstruction",
         },
     };
     who(&format!("/portcullis.v1.{method}")).unwrap_or(Who::Roles(&[]))

@@ -124,6 +124,9 @@ fn changes_of(event: &Event) -> Vec<Change> {
         | Event::Selected {
             inspection, equipment, ..
         }
+        | Event::NoteAdded {
+            inspection, equipment, ..
+        }
         | Event::PhotoAdded {
             inspection, equipment, ..
         } if !records.is_empty() => {

@@ -17,6 +17,7 @@ use portcullis_proto::internal::v1::membership_service_server::MembershipService
 use portcullis_proto::internal::v1::personal_records_server::PersonalRecordsServer;
 use portcullis_proto::v1::access_service_server::AccessServiceServer;
 use portcullis_proto::v1::alarm_service_server::AlarmServiceServer;
+use portcullis_proto::v1::casework_service_server::CaseworkServiceServer;
 use portcullis_proto::v1::cluster_service_server::ClusterServiceServer;
 use portcullis_proto::v1::drill_service_server::DrillServiceServer;
 use portcullis_proto::v1::examination_service_server::ExaminationServiceServer;
@@ -27,6 +28,7 @@ use portcullis_proto::v1::login_service_server::LoginServiceServer;
 use portcullis_proto::v1::policy_service_server::PolicyServiceServer;
 use portcullis_proto::v1::privacy_service_server::PrivacyServiceServer;
 use portcullis_proto::v1::reading_service_server::ReadingServiceServer;
+use portcullis_proto::v1::rollout_service_server::RolloutServiceServer;
 use portcullis_proto::v1::search_service_server::SearchServiceServer;
 use portcullis_proto::v1::targeting_service_server::TargetingServiceServer;
 use portcullis_proto::v1::watchlist_service_server::WatchlistServiceServer;
@@ -101,6 +103,7 @@ pub(super) fn serve(
         .add_service(LaneServiceServer::new(gateway.clone()).max_decoding_message_size(limit))
         .add_service(LogServiceServer::new(gateway.clone()).max_decoding_message_size(limit))
         .add_service(PolicyServiceServer::new(gateway.clone()).max_decoding_message_size(limit))
+        .add_service(RolloutServiceServer::new(gateway.clone()).max_decoding_message_size(limit))
         .add_service(SearchServiceServer::new(gateway.clone()).max_decoding_message_size(64 << 10))
         .add_service(TargetingServiceServer::new(gateway.clone()).max_decoding_message_size(64 << 10))
         .add_service(
@@ -110,6 +113,7 @@ pub(super) fn serve(
             ExaminationServiceServer::new(gateway.clone())
                 .max_decoding_message_size(portcullis_wire::photo::PHOTO_BYTES_MAX + (1 << 20)),
         )
+        .add_service(CaseworkServiceServer::new(gateway.clone()).max_decoding_message_size(64 << 10))
         .add_service(PrivacyServiceServer::new(gateway.clone()).max_decoding_message_size(64 << 10))
         .add_service(PersonalRecordsServer::new(ReplicaService(gateway.personal())))
         .add_service(AccessServiceServer::new(gateway.clone()).max_decoding_message_size(64 << 10))
@@ -181,10 +185,11 @@ const ALONE: [&str; 5] = [
     TargetingServiceServer::<Gateway>::NAME,
 ];
 /// The node as a whole, and services that are of little use without a majority.
-const TOGETHER: [&str; 11] = [
+const TOGETHER: [&str; 13] = [
     "",
     AccessServiceServer::<Gateway>::NAME,
     AlarmServiceServer::<Gateway>::NAME,
+    CaseworkServiceServer::<Gateway>::NAME,
     DrillServiceServer::<Gateway>::NAME,
     ExaminationServiceServer::<Gateway>::NAME,
     InspectionServiceServer::<Gateway>::NAME,
@@ -192,6 +197,7 @@ const TOGETHER: [&str; 11] = [
     LoginServiceServer::<Gateway>::NAME,
     PolicyServiceServer::<Gateway>::NAME,
     PrivacyServiceServer::<Gateway>::NAME,
+    RolloutServiceServer::<Gateway>::NAME,
     WatchlistServiceServer::<Gateway>::NAME,
 ];
 

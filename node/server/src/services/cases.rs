@@ -1,14 +1,15 @@
 //! What waits for officers, in the order in which it has to be decided.
 
 use portcullis_actors::block_in_place;
-use portcullis_domain::explanation::{explain, why_waiting, why_waiting_in_public};
+use portcullis_domain::explanation::explain;
 use portcullis_domain::id::{InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Tier;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::audience::Audience;
-use portcullis_wire::inspection::{InspectionView, encode_inspection_for, encode_sum};
+use portcullis_wire::casework::encode_radiation_alarm;
+use portcullis_wire::inspection::{InspectionView, encode_headline, encode_inspection_for, encode_sum};
 use portcullis_wire::vocabulary::encode_tier;
 use tonic::Status;
 
@@ -46,8 +47,14 @@ impl Core {
                 .filter(|case| request.terminal.is_empty() || case.terminal.as_str() == request.terminal)
                 .map(|case| (case.decide_by(), case))
                 .collect();
-            // Those without a time come last.
-            waiting.sort_by_key(|(by, case)| (by.unwrap_or(Timestamp(u64::MAX)), case.no));
+            // Radiation alarms come first, and cases without a deadline last.
+            waiting.sort_by_cached_key(|(by, case)| {
+                (
+                    case.radiation_alarm().is_none(),
+                    by.unwrap_or(Timestamp(u64::MAX)),
+                    case.no,
+                )
+            });
             let late = waiting.iter().filter(|(by, _)| by.is_some_and(|by| by < now)).count();
             let counts = [Some(Tier::Exam), Some(Tier::Review), Some(Tier::Release), None].map(|tier| {
                 let of_tier = waiting.iter().filter(|(_, case)| concluded(case) == tier);
@@ -105,30 +112,19 @@ fn encode(
         .as_ref()
         .and_then(|conclusion| ledger.policy_of(&conclusion.policy));
     let explained = policy.and_then(|policy| explain(policy, case));
-    let waits = match audience {
-        Audience::Customs => why_waiting(case),
-        Audience::Logistics => why_waiting_in_public(case),
-    };
-    // Next to a hold or a selection, the conclusion is mentioned only if the evidence itself speaks against a release.
-    let by_evidence = case
-        .conclusion
-        .as_ref()
-        .map(|one| one.verdict.without_outstanding().tier);
-    let judged = explained
-        .as_ref()
-        .filter(|_| waits.is_none() || by_evidence > Some(Tier::Release));
-    let because: Vec<String> = waits
-        .into_iter()
-        .chain(judged.map(|one| one.sentence.clone()))
-        .collect();
+    let headline = encode_headline(audience, case, explained.as_ref());
     pb::WaitingCase {
-        inspection: Some(shown(ledger, now, case, InspectionView::Basic, audience)),
+        because: headline.sentence.clone(),
+        inspection: Some(pb::Inspection {
+            headline: Some(headline),
+            ..shown(ledger, now, case, InspectionView::Basic, audience)
+        }),
         decide_by_ms: by.map_or(0, |by| by.0),
-        because: because.join(" "),
         worst: explained
             .as_ref()
             .and_then(|explained| Some(encode_sum(explained.sums.first()?))),
         goods: goods(case),
+        radiation: case.radiation_alarm().map(encode_radiation_alarm),
     }
 }
 

@@ -5,6 +5,7 @@ mod access;
 mod alarms;
 mod attach;
 mod cases;
+mod casework;
 mod closed;
 mod cluster;
 mod copies;
@@ -25,6 +26,7 @@ mod policies;
 mod privacy;
 mod readings;
 mod request;
+mod rollout;
 mod rules;
 mod search;
 mod selections;
@@ -117,6 +119,8 @@ pub struct Parts {
     pub logins: Logins,
     /// Who has looked at what.
     pub looks: Looks,
+    /// The model servers.
+    pub inference: crate::inference::Inference,
     /// How long calls take.
     pub calls: Durations,
     /// What happened in the port.
@@ -215,6 +219,7 @@ impl Gateway {
                 core: core(),
                 calls: parts.calls,
                 counted: parts.counted,
+                inference: parts.inference.clone(),
                 archive: parts.archive.clone(),
                 identity: parts.identity,
                 disk: parts.disk,

@@ -90,7 +90,8 @@ impl Ledger {
         let run = self.run_of(run)?;
         let ascending = comparisons.is_sorted_by(|a, b| a.entry < b.entry);
         if run.canary.is_some() || !ascending || !(1..=COMPARISONS_MAX).contains(&comparisons.len()) {
-            let why = format!("a shadow run records 1 to {COMPARISONS_MAX} comparisons at a time, in the order of the log");
+            let why =
+                format!("a shadow run records 1 to {COMPARISONS_MAX} comparisons at a time, in the order of the log");
             return Err(Refusal::new(RefusalReason::InvalidArgument, "comparisons", why));
         }
         if comparisons.iter().any(|one| one.entry < run.cursor) {

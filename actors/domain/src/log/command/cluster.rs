@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use crate::base::codec::canonical;
-use crate::base::id::{BootId, ClusterId, CommandNo, Digest, EntryNo, Epoch, Incarnation, InspectionNo, NodeId, PassNo};
+use crate::base::id::{
+    BootId, ClusterId, CommandNo, Digest, EntryNo, Epoch, Incarnation, InspectionNo, NodeId, PassNo,
+};
 use crate::cluster::alarm::AlarmKey;
 use crate::cluster::placement::ActorKey;
 use crate::screening::policy::Policy;

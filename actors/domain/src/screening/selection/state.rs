@@ -7,6 +7,7 @@ use super::{CERTAIN_PPM, Channel, Controls, Hold, Selection};
 use crate::base::codec::canonical;
 use crate::base::finding::FindingCode;
 use crate::base::id::{Digest, EntryNo, Timestamp};
+use crate::screening::casework::Note;
 use crate::screening::examination::ExaminationRecord;
 use crate::screening::fusion::{Reason, Verdict};
 use crate::screening::inspection::{Inspection, Stage};
@@ -36,6 +37,8 @@ pub struct Targeting {
     pub examinations: Vec<Arc<ExaminationRecord>>,
     /// Commitments to the photos of its examinations.
     pub photos: Vec<Digest>,
+    /// Officers' notes and marks, oldest first.
+    pub notes: Vec<Note>,
     /// The watch-list hits that were dismissed.
     pub dismissed: Vec<Digest>,
     /// What was required at the conclusion, which so re-derives after later changes.
@@ -44,7 +47,7 @@ pub struct Targeting {
 
 canonical!(struct Targeting {
     selection, selected, stale, hold, review_due, examination_due, waived, suspended, examinations, photos,
-    dismissed, concluded_under
+    dismissed, concluded_under, notes
 });
 
 /// What targeting adds to the policy for a conclusion.
