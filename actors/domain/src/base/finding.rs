@@ -442,6 +442,11 @@ mod tests {
             F::SelectedForCheck,
             F::SelectedForExamination,
             F::OnHold,
+            // These occur only under a policy with sensor kinds, which itself needs version 3.
+            F::SensorScored,
+            F::AlgorithmScored,
+            F::AlgorithmRegion,
+            F::AlgorithmFailed,
         ];
         for version in Version::ALL {
             for code in FindingCode::ALL {
