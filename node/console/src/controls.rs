@@ -53,6 +53,7 @@ impl Problem {
             Self::Node(status) => match status.code() {
                 Code::InvalidArgument => StatusCode::UNPROCESSABLE_ENTITY,
                 Code::PermissionDenied | Code::Unauthenticated => StatusCode::FORBIDDEN,
+                Code::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
                 _ if may_have_happened(status) => StatusCode::SERVICE_UNAVAILABLE,
                 _ => StatusCode::CONFLICT,
             },

@@ -33,11 +33,12 @@ impl Ledger {
         }
         let open =
             |alarm: &Alarm| alarm.returned_at.is_none() && alarm.acknowledged.is_none() && !alarm.is_shelved(now);
-        // A security alarm takes no margin away, and a drill with a forging detector raises one itself.
+        // A security alarm takes no margin away, and a drill with a forging detector raises one itself. A radiation
+        // alarm is about cargo.
         let mut blocking = self
             .alarms
             .iter()
-            .filter(|(key, _)| !matches!(key, AlarmKey::Security(_)));
+            .filter(|(key, _)| !matches!(key, AlarmKey::Security(_) | AlarmKey::Radiation(_)));
         if let Some((key, _)) = blocking.find(|(_, alarm)| open(alarm)) {
             return Some(format!("the alarm {key} is open; see to it first (`alarm ls`)"));
         }
