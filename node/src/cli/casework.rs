@@ -53,7 +53,7 @@ Example:
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Reserve a case for another officer for an hour, whoever has it now. For senior officers.
+    /// Reserve a case for another officer for an hour, overriding any existing reservation. For senior officers.
     #[command(after_help = "\
 Example:
   portcullis inspection reassign 126 --to person/ana")]

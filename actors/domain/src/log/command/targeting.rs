@@ -118,7 +118,7 @@ pub enum TargetingCommand {
         /// The entry that added the note.
         note: EntryNo,
     },
-    /// Reserves a case for another officer, whoever has it now.
+    /// Reserves a case for another officer, overriding any existing reservation.
     Reassign {
         /// The inspection.
         inspection: InspectionNo,
