@@ -377,7 +377,8 @@ fn reports_read_the_same_rows_and_events_whatever_the_batches() {
     };
     let mut simulated = Log::default();
     write_log(month, ClusterId([1; 16]), &mut |bytes| {
-        simulated.0.push(codec::from_bytes(&bytes).unwrap())
+        simulated.0.push(codec::from_bytes(&bytes)?);
+        Ok(())
     })
     .unwrap();
     let overlapping = Period {

@@ -1,9 +1,9 @@
 //! `bench audit`: how fast `audit verify` checks a long log, and how much memory it needs. The ledger writes the log, and the
 //! verification runs in a process of its own.
 
-use std::io::Read as _;
 use std::path::Path;
-use std::process::{Command as Process, ExitCode, Stdio};
+use std::pin::pin;
+use std::process::{ExitCode, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
@@ -20,7 +20,10 @@ use portcullis_domain::selection::{Inputs, SelectionPolicy};
 use portcullis_domain::version::Version;
 use portcullis_tlog::{Checkpoint, KeyChain, Signer, origin};
 use serde_json::{Value, json};
+use tokio::process::Command as Process;
+use tokio::time::timeout;
 
+use super::bed::{Bed, Interrupt};
 use super::cpu;
 use super::visits::{BOOT, NODE, Visits};
 use crate::cli::{AuditBenchArgs, BenchSelection, Exit, GlobalOptions, print_document};
@@ -41,22 +44,36 @@ struct Port {
     leaves: Vec<Vec<u8>>,
 }
 
-pub(super) fn run(global: &GlobalOptions, args: &AuditBenchArgs) -> anyhow::Result<ExitCode> {
+struct Measured {
+    /// What `audit verify` printed.
+    report: Value,
+    elapsed: Duration,
+    cpu_s: f64,
+    /// The peak of resident memory.
+    memory_mb: f64,
+    pack_mb: u64,
+}
+
+pub(super) async fn run(global: &GlobalOptions, args: &AuditBenchArgs) -> anyhow::Result<ExitCode> {
     ensure!(
         !global.endpoints_given,
         "bench audit needs no cluster: leave out --endpoint"
     );
-    let temporary = tempfile::tempdir().context("creating a temporary directory")?;
-    let pack = args.dir.as_deref().unwrap_or(temporary.path()).join("pack");
-    eprintln!("writing a log of {} inspections", args.inspections);
-    let key = write(&pack, args)?;
-    eprintln!("verifying");
-    let (report, elapsed, cpu_s, memory_mb) = verify(&pack, &key)?;
+    let measured = Bed::run(args.dir.as_deref(), async |bed| measure(bed, args).await);
+    let Some(Measured {
+        report,
+        elapsed,
+        cpu_s,
+        memory_mb,
+        pack_mb,
+    }) = measured.await?
+    else {
+        return Ok(Exit::Interrupted.into());
+    };
     let count = |name: &str| report["checked"][name].as_u64().unwrap_or(0);
     let seconds = elapsed.as_secs_f64();
     let entries_per_s = (count("entries") as f64 / seconds).round();
     let proof_us = proof_us();
-    let pack_mb = super::restart::size_of(&pack)? / 1_000_000;
     let document = json!({
         "inspections": count("inspections"), "entries": count("entries"), "draws": count("draws"),
         "conclusions": count("conclusions"), "seconds": seconds, "cpu_s": cpu_s, "entries_per_s": entries_per_s,
@@ -76,8 +93,19 @@ pub(super) fn run(global: &GlobalOptions, args: &AuditBenchArgs) -> anyhow::Resu
     Ok(Exit::Ok.into())
 }
 
+async fn measure(bed: &mut Bed, args: &AuditBenchArgs) -> anyhow::Result<Measured> {
+    bed.expect(2);
+    bed.say(&format!("writing a log of {} inspections", args.inspections));
+    let pack = bed.dir().join("pack");
+    let (target, args) = (pack.clone(), args.clone());
+    let key = bed.blocking(move |interrupt| write(&target, &args, interrupt)).await?;
+    bed.step();
+    bed.say("verifying");
+    verify(&pack, &key).await
+}
+
 /// Writes the pack, and returns the verifier key of its log.
-fn write(pack: &Path, args: &AuditBenchArgs) -> anyhow::Result<String> {
+fn write(pack: &Path, args: &AuditBenchArgs, interrupt: &Interrupt) -> anyhow::Result<String> {
     let mut port = Port {
         ledger: Ledger::new(),
         visits: Visits::new(|number| number.to_le_bytes().to_vec().into())?,
@@ -90,6 +118,7 @@ fn write(pack: &Path, args: &AuditBenchArgs) -> anyhow::Result<String> {
     port.found(cluster, args.selection)?;
     let mut waiting = std::collections::VecDeque::new();
     for number in 0..args.inspections {
+        interrupt.check()?;
         port.now += CONTAINER_MS;
         let equipment = port.visits.container(number)?;
         let announcement = port.visits.announce(equipment.clone())?;
@@ -219,34 +248,35 @@ fn examination(inspection: InspectionNo) -> ExternalBody {
     })
 }
 
-/// The report, the elapsed time, the processor seconds and the peak memory in MB.
-fn verify(pack: &Path, key: &str) -> anyhow::Result<(Value, Duration, f64, f64)> {
+async fn verify(pack: &Path, key: &str) -> anyhow::Result<Measured> {
     let mut process = Process::new(std::env::current_exe().context("finding this program")?);
     process.args(["audit", "verify", "-o", "json", "--key", key]).arg(pack);
+    process.stdout(Stdio::piped()).kill_on_drop(true);
     let begun = Instant::now();
-    let mut child = process
-        .stdout(Stdio::piped())
-        .spawn()
-        .context("starting audit verify")?;
+    let child = process.spawn().context("starting audit verify")?;
+    let pid = child.id().context("audit verify has exited")?;
+    let mut exited = pin!(child.wait_with_output());
     let (mut cpu_time, mut memory_mb) = (Duration::ZERO, 0.0);
-    let status = loop {
-        cpu_time = cpu::used(child.id()).unwrap_or(cpu_time);
-        memory_mb = cpu::peak_resident_mb(child.id()).unwrap_or(memory_mb);
-        match child.try_wait()? {
-            Some(status) => break status,
-            None => std::thread::sleep(Duration::from_millis(10)),
+    let output = loop {
+        cpu_time = cpu::used(pid).unwrap_or(cpu_time);
+        memory_mb = cpu::peak_resident_mb(pid).unwrap_or(memory_mb);
+        if let Ok(output) = timeout(Duration::from_millis(10), &mut exited).await {
+            break output?;
         }
     };
     let elapsed = begun.elapsed();
-    ensure!(status.success(), "audit verify rejects a log that the ledger wrote");
-    let mut report = String::new();
-    child.stdout.take().context("its output")?.read_to_string(&mut report)?;
-    Ok((
-        serde_json::from_str(&report)?,
+    ensure!(
+        output.status.success(),
+        "audit verify rejects a log that the ledger wrote: {}",
+        String::from_utf8_lossy(&output.stdout)
+    );
+    Ok(Measured {
+        report: serde_json::from_slice(&output.stdout)?,
         elapsed,
-        cpu_time.as_secs_f64(),
+        cpu_s: cpu_time.as_secs_f64(),
         memory_mb,
-    ))
+        pack_mb: super::restart::size_of(pack)? / 1_000_000,
+    })
 }
 
 /// Microseconds to verify one proof, which no audit of a draw can do without.

@@ -4,10 +4,12 @@ use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use indicatif::{ProgressBar, ProgressStyle};
 use tempfile::TempDir;
 use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 
 use super::etcd;
 use super::machine::Machine;
@@ -35,14 +37,55 @@ pub(super) struct Bed {
     pub(super) machine: Machine,
     pub(super) systems: Vec<System>,
     bar: Option<ProgressBar>,
+    threads: TaskTracker,
+    interrupt: Interrupt,
+}
+
+/// Tells blocking work that the benchmark was interrupted.
+#[derive(Clone, Default)]
+pub(super) struct Interrupt(CancellationToken);
+
+impl Interrupt {
+    /// Fails once the work should stop.
+    pub(super) fn check(&self) -> anyhow::Result<()> {
+        ensure!(!self.0.is_cancelled(), "interrupted");
+        Ok(())
+    }
 }
 
 impl Bed {
+    /// Runs a benchmark in a new bed, and cleans up. Returns `None` after SIGINT or SIGTERM.
+    ///
+    /// # Errors
+    /// When the folder cannot be used, or the benchmark fails.
+    pub(super) async fn run<T>(
+        dir: Option<&Path>,
+        measure: impl AsyncFnOnce(&mut Self) -> anyhow::Result<T>,
+    ) -> anyhow::Result<Option<T>> {
+        let interrupted = portcullis_client::signal::asked_to_stop();
+        let mut bed = Self::make(dir)?;
+        let result = tokio::select! {
+            result = Box::pin(measure(&mut bed)) => Some(result),
+            () = interrupted => None,
+        };
+        bed.end().await;
+        result.transpose()
+    }
+
+    /// Runs `work` on its own thread. It must check the [`Interrupt`] often, because the cleanup waits for it.
+    pub(super) async fn blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Interrupt) -> anyhow::Result<T> + Send + 'static,
+    ) -> anyhow::Result<T> {
+        let interrupt = self.interrupt.clone();
+        self.threads.spawn_blocking(move || work(&interrupt)).await?
+    }
+
     /// A bed without systems.
     ///
     /// # Errors
     /// When the folder cannot be used.
-    pub(super) fn make(dir: Option<&Path>) -> anyhow::Result<Self> {
+    fn make(dir: Option<&Path>) -> anyhow::Result<Self> {
         let folder = match dir {
             None => Folder::Temporary(
                 tempfile::Builder::new()
@@ -65,6 +108,8 @@ impl Bed {
             machine,
             systems: Vec::new(),
             bar: None,
+            threads: TaskTracker::new(),
+            interrupt: Interrupt::default(),
         })
     }
 
@@ -155,7 +200,10 @@ impl Bed {
     }
 
     /// Ends every process and removes what is temporary.
-    pub(super) async fn end(mut self) {
+    async fn end(mut self) {
+        self.interrupt.0.cancel();
+        self.threads.close();
+        self.threads.wait().await;
         if let Some(bar) = self.bar.take() {
             bar.finish_and_clear();
         }

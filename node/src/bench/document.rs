@@ -120,15 +120,10 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
         Some(file) => std::fs::read(file).with_context(|| format!("--file: reading {}", file.display()))?,
         None => generated(args.containers).into_bytes(),
     };
-    let asked_to_stop = portcullis_client::signal::asked_to_stop();
-    let mut bed = Bed::make(args.bed.dir.as_deref())?;
-    let outcome = tokio::select! {
-        outcome = Box::pin(measure(&mut bed, args, content)) => Some(outcome),
-        () = asked_to_stop => None,
-    };
-    let machine = bed.machine.clone();
-    bed.end().await;
-    let Some(measured) = outcome.transpose()? else {
+    let measured = Bed::run(args.bed.dir.as_deref(), async |bed| {
+        Ok((measure(bed, args, content).await?, bed.machine.clone()))
+    });
+    let Some((measured, machine)) = measured.await? else {
         return Ok(Exit::Interrupted.into());
     };
     let passes = |of: &Passes| format!("{} passes, median {} ms, longest {} ms", of.count, of.p50_ms, of.max_ms);

@@ -25,6 +25,7 @@ mod report;
 mod reporting;
 mod restart;
 mod search;
+mod single_node;
 mod stages;
 mod submit;
 mod system;
@@ -57,7 +58,10 @@ pub fn run(global: &GlobalOptions, command: BenchCommand) -> anyhow::Result<Exit
             runtime.shutdown_background();
             Ok(ExitCode::SUCCESS)
         }
-        BenchCommand::Audit(args) => audit::run(global, &args),
+        BenchCommand::Audit(args) => {
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+            runtime.block_on(audit::run(global, &args))
+        }
         BenchCommand::Document(args) => {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
             runtime.block_on(LocalSet::new().run_until(document::run(global, &args)))
@@ -103,17 +107,9 @@ async fn measure(global: &GlobalOptions, command: BenchCommand) -> anyhow::Resul
         | BenchCommand::EchoServer { .. }
         | BenchCommand::Tied { .. } => None,
     };
-    let asked_to_stop = portcullis_client::signal::asked_to_stop();
-    let mut bed = Bed::make(dir)?;
-    let outcome = tokio::select! {
-        outcome = Box::pin(on(&mut bed, global, &command)) => Some(outcome),
-        () = asked_to_stop => None,
-    };
-    bed.end().await;
-    let Some(outcome) = outcome else {
+    let Some(report) = Bed::run(dir, async |bed| on(bed, global, &command).await).await? else {
         return Ok(Exit::Interrupted.into());
     };
-    let report = outcome?;
     print_document(global, || report.json(), |screen| report.text(screen))?;
     for wrong in &report.wrong {
         eprintln!("portcullis: {wrong}");

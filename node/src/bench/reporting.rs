@@ -1,14 +1,12 @@
 //! `bench report`: one node with a simulated month. How long each report takes, and how much memory the reports need.
 
-use std::collections::BTreeMap;
-use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use portcullis_consensus::{HistoryWriter, Member, Settings};
-use portcullis_domain::id::{ClusterId, Timestamp};
+use portcullis_consensus::{HistoryWriter, Settings};
+use portcullis_domain::id::Timestamp;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::report_cell::Content;
 use portcullis_proto::v1::report_service_client::ReportServiceClient;
@@ -20,11 +18,10 @@ use tokio::time::{Instant, sleep};
 use tonic::Code;
 use tonic::transport::Channel;
 
-use super::bed::Bed;
+use super::bed::{Bed, Interrupt};
 use super::grpc::connect;
-use super::restart::until;
-use super::system::System;
-use crate::cli::{Exit, GlobalOptions, NodesArgs, ReportBenchArgs, print_document};
+use super::single_node::{MemoryGrowth, SingleNode};
+use crate::cli::{Exit, GlobalOptions, ReportBenchArgs, print_document};
 use crate::screen::Column;
 
 /// How often each report is timed.
@@ -46,19 +43,13 @@ pub(super) async fn run(global: &GlobalOptions, args: &ReportBenchArgs) -> anyho
         !global.endpoints_given,
         "bench report starts its own node: leave out --endpoint"
     );
-    let interrupted = portcullis_client::signal::asked_to_stop();
-    let mut bed = Bed::make(args.dir.as_deref())?;
-    let measured = tokio::select! {
-        measured = Box::pin(measure(&mut bed, args)) => Some(measured),
-        () = interrupted => None,
-    };
-    bed.end().await;
+    let measured = Bed::run(args.dir.as_deref(), async |bed| measure(bed, args).await);
     let Some(Measured {
         rows,
         memory_mb,
         index_s,
         counted,
-    }) = measured.transpose()?
+    }) = measured.await?
     else {
         return Ok(Exit::Interrupted.into());
     };
@@ -106,22 +97,15 @@ pub(super) async fn run(global: &GlobalOptions, args: &ReportBenchArgs) -> anyho
 }
 
 /// Writes the scenario as the history of node 1, and returns its number of entries.
-fn write(cluster: ClusterId, data: &Path, address: String, scenario: Scenario) -> anyhow::Result<u64> {
-    let mut writer = HistoryWriter::create(&Settings::new(
-        data,
-        cluster,
-        1,
-        Arc::new(|| Some(Timestamp(unix_ms()))),
-    ))?;
-    let mut written = Ok(());
-    let history = write_log(scenario, cluster, &mut |leaf| {
-        if written.is_ok() {
-            written = writer.push(leaf.into());
-        }
+fn write(node: &SingleNode, scenario: Scenario, interrupt: &Interrupt) -> anyhow::Result<u64> {
+    let clock = Arc::new(|| Some(Timestamp(unix_ms())));
+    let mut writer = HistoryWriter::create(&Settings::new(&node.data, node.cluster, 1, clock))?;
+    let history = write_log(scenario, node.cluster, &mut |leaf| {
+        interrupt.check()?;
+        Ok(writer.push(leaf.into())?)
     })?;
-    written?;
     let entries = writer.size();
-    writer.finish(&history.ledger, BTreeMap::from([(1, Member::new(address))]))?;
+    writer.finish(&history.ledger, node.members())?;
     Ok(entries)
 }
 
@@ -137,18 +121,11 @@ async fn measure(bed: &mut Bed, args: &ReportBenchArgs) -> anyhow::Result<Measur
         containers: args.inspections,
         ..Scenario::month(7)
     };
-    let (cluster, within) = (ClusterId(rand::random()), Duration::from_secs(args.within_s));
-    let alone = NodesArgs {
-        nodes: 1,
-        dir: None,
-        set: Vec::new(),
-        tls: false,
-    };
-    let system = System::portcullis_of(bed.dir(), &alone, false, cluster)?;
-    let (address, data) = (system.address(1)?.to_owned(), bed.dir().join("node-1/data"));
-    bed.systems.push(system);
-    let member = address.clone();
-    let entries = tokio::task::spawn_blocking(move || write(cluster, &data, member, scenario)).await??;
+    let (node, within) = (SingleNode::configure(bed)?, Duration::from_secs(args.within_s));
+    let target = node.clone();
+    let entries = bed
+        .blocking(move |interrupt| write(&target, scenario, interrupt))
+        .await?;
     bed.step();
 
     bed.say("the node builds its indexes");
@@ -159,12 +136,8 @@ async fn measure(bed: &mut Bed, args: &ReportBenchArgs) -> anyhow::Result<Measur
         ..Default::default()
     };
     let begun = Instant::now();
-    bed.systems[0].start().await?;
-    until(&mut bed.systems[0], &address, within, |status| {
-        status.indexed >= entries
-    })
-    .await?;
-    let kpi = report(&connect(&address)?, &request(pb::ReportKind::Kpi), within).await?;
+    node.start(bed, entries, within).await?;
+    let kpi = report(&connect(&node.address)?, &request(pb::ReportKind::Kpi), within).await?;
     let index_s = begun.elapsed().as_secs_f64().round();
     let counts = kpi
         .sections
@@ -179,15 +152,8 @@ async fn measure(bed: &mut Bed, args: &ReportBenchArgs) -> anyhow::Result<Measur
 
     // A new process, which holds no memory from the build.
     bed.say("reporting");
-    let system = &mut bed.systems[0];
-    system.stop().await;
-    system.start().await?;
-    until(system, &address, within, |status| status.indexed >= entries).await?;
-    let pid = system.server(1)?.pid().context("the node runs")?;
-    let peak = || super::cpu::peak_resident_mb(pid).context("this system does not report the memory of a process");
-    // Resets the peak to what is resident now.
-    std::fs::write(format!("/proc/{pid}/clear_refs"), "5").context("resetting the peak memory of the node")?;
-    let (idle, channel, mut rows) = (peak()?, connect(&address)?, Vec::new());
+    let memory = MemoryGrowth::from_now(node.start(bed, entries, within).await?)?;
+    let (channel, mut rows) = (connect(&node.address)?, Vec::new());
     let by_sensor = pb::GetReportRequest {
         compare_sensors: vec!["quantum".to_owned()],
         ..request(pb::ReportKind::Kpi)
@@ -209,7 +175,7 @@ async fn measure(bed: &mut Bed, args: &ReportBenchArgs) -> anyhow::Result<Measur
         seconds.sort_unstable_by(f64::total_cmp);
         rows.push((name, seconds));
     }
-    let memory_mb = (peak()? - idle).round();
+    let memory_mb = memory.mb()?;
     bed.step();
     Ok(Measured {
         rows,

@@ -15,7 +15,7 @@ use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
 use portcullis_proto::v1::log_service_client::LogServiceClient;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::bed::Bed;
+use super::bed::{Bed, Interrupt};
 use super::body::Series;
 use super::closed::{Cargo, Past};
 use super::grpc::connect;
@@ -54,8 +54,8 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &RestartArg
     // The last node is left empty; it catches up over the network.
     let (empty, kept) = folders.split_last().context("there are nodes")?;
     let (closed, kept) = (args.closed, kept.to_vec());
-    let written = tokio::task::spawn_blocking(move || write(cluster, &kept, &members, closed, |_| None));
-    let entries = written.await.context("writing the history")??;
+    let written = bed.blocking(move |interrupt| write(cluster, &kept, &members, closed, |_| None, interrupt));
+    let entries = written.await.context("writing the history")?;
     let history_bytes = size_of(&bed.dir().join("node-1/data"))?;
     bed.step();
 
@@ -122,6 +122,7 @@ pub(super) fn write(
     members: &BTreeMap<u64, Member>,
     closed: u64,
     mut cargo: impl FnMut(u64) -> Option<Cargo>,
+    interrupt: &Interrupt,
 ) -> anyhow::Result<u64> {
     let mut writers = Vec::new();
     for (node, folder) in folders {
@@ -142,6 +143,7 @@ pub(super) fn write(
     };
     push(past.leaves())?;
     for number in 0..closed {
+        interrupt.check()?;
         push(past.inspection(number, cargo(number))?)?;
     }
     for writer in writers {

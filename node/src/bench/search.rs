@@ -1,14 +1,12 @@
 //! `bench search`: one node with a long history. How long searches take, and what rebuilding the index costs in time, memory and
 //! write latency.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use portcullis_consensus::Member;
-use portcullis_domain::id::{ClusterId, Digest};
+use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{GoodsItem, TEXT_MAX};
 use portcullis_domain::text_file;
 use portcullis_proto::v1 as pb;
@@ -24,9 +22,9 @@ use super::bed::Bed;
 use super::body::{Series, Template};
 use super::closed::Cargo;
 use super::grpc::connect;
-use super::restart::{size_of, until, write};
-use super::system::System;
-use crate::cli::{Exit, GlobalOptions, NodesArgs, SearchBenchArgs, print_document};
+use super::restart::{size_of, write};
+use super::single_node::{MemoryGrowth, SingleNode};
+use crate::cli::{Exit, GlobalOptions, SearchBenchArgs, print_document};
 use crate::screen::{Column, Screen};
 
 /// How often each search is timed.
@@ -94,14 +92,8 @@ pub(super) async fn run(global: &GlobalOptions, args: &SearchBenchArgs) -> anyho
         Some(path) => catalogue(path).with_context(|| format!("--goods {}", path.display()))?,
         None => GOODS.map(|(code, text)| (code.to_owned(), text.to_owned())).to_vec(),
     };
-    let interrupted = portcullis_client::signal::asked_to_stop();
-    let mut bed = Bed::make(args.dir.as_deref())?;
-    let measured = tokio::select! {
-        measured = Box::pin(measure(&mut bed, args, catalogue)) => Some(measured),
-        () = interrupted => None,
-    };
-    bed.end().await;
-    let Some(measured) = measured.transpose()? else {
+    let measured = Bed::run(args.dir.as_deref(), async |bed| measure(bed, args, catalogue).await);
+    let Some(measured) = measured.await? else {
         return Ok(Exit::Interrupted.into());
     };
     let rows = measured.rows.iter().map(|row| {
@@ -123,49 +115,29 @@ pub(super) async fn run(global: &GlobalOptions, args: &SearchBenchArgs) -> anyho
 async fn measure(bed: &mut Bed, args: &SearchBenchArgs, catalogue: Catalogue) -> anyhow::Result<Measured> {
     bed.expect(4);
     bed.say(&format!("writing a history of {} closed inspections", args.closed));
-    let (cluster, closed, within) = (
-        ClusterId(rand::random()),
-        args.closed,
-        Duration::from_secs(args.within_s),
-    );
-    let alone = NodesArgs {
-        nodes: 1,
-        dir: None,
-        set: Vec::new(),
-        tls: false,
-    };
-    let system = System::portcullis_of(bed.dir(), &alone, false, cluster)?;
-    let (address, data) = (system.address(1)?.to_owned(), bed.dir().join("node-1/data"));
-    bed.systems.push(system);
-    let (folders, members) = ([(1, data.clone())], BTreeMap::from([(1, Member::new(address.clone()))]));
+    let (closed, within) = (args.closed, Duration::from_secs(args.within_s));
+    let node = SingleNode::configure(bed)?;
+    let (cluster, folders, members) = (node.cluster, [(1, node.data.clone())], node.members());
     let cargo = move |number| Some(cargo(&catalogue, number));
-    let entries = tokio::task::spawn_blocking(move || write(cluster, &folders, &members, closed, cargo)).await??;
+    let written = bed.blocking(move |interrupt| write(cluster, &folders, &members, closed, cargo, interrupt));
+    let entries = written.await?;
     bed.step();
 
     bed.say("the node builds its indexes");
-    bed.systems[0].start().await?;
-    until(&mut bed.systems[0], &address, within, |status| {
-        status.indexed >= entries
-    })
+    node.start(bed, entries, within).await?;
+    let newest = search(
+        &connect(&node.address)?,
+        &pb::SearchInspectionsRequest::default(),
+        within,
+    )
     .await?;
-    let newest = search(&connect(&address)?, &pb::SearchInspectionsRequest::default(), within).await?;
     let searches = searches(newest.first().context("the history is empty")?)?;
     bed.step();
 
     // A new process, which holds no memory from the first build.
     bed.say("searching");
-    let system = &mut bed.systems[0];
-    system.stop().await;
-    system.start().await?;
-    until(system, &address, within, |status| status.indexed >= entries).await?;
-    let pid = system.server(1)?.pid().context("the node runs")?;
-    let peak = || super::cpu::peak_resident_mb(pid).context("this system does not report the memory of a process");
-    let resident = || {
-        // Resets the peak to what is resident now.
-        std::fs::write(format!("/proc/{pid}/clear_refs"), "5").context("resetting the peak memory of the node")?;
-        peak()
-    };
-    let (idle, channel) = (resident()?, connect(&address)?);
+    let pid = node.start(bed, entries, within).await?;
+    let (memory, channel) = (MemoryGrowth::from_now(pid)?, connect(&node.address)?);
     let (mut rows, mut before) = (Vec::new(), Vec::new());
     for (name, request) in &searches {
         let (mut latencies, mut results) = (Vec::new(), Vec::new());
@@ -177,7 +149,7 @@ async fn measure(bed: &mut Bed, args: &SearchBenchArgs, catalogue: Catalogue) ->
         rows.push(Row::new(name, Some(results.len()), latencies));
         before.push(results);
     }
-    let search_memory_mb = (peak()? - idle).round();
+    let search_memory_mb = memory.mb()?;
     let mut quiet = Vec::new();
     let (series, mut number) = (Series::random(), 0);
     let template = Template::new(&series.announce(), series);
@@ -198,8 +170,8 @@ async fn measure(bed: &mut Bed, args: &SearchBenchArgs, catalogue: Catalogue) ->
     bed.step();
 
     bed.say("rebuilding the search index under writes");
-    let idle = resident()?;
-    let index = data.join("search");
+    let memory = MemoryGrowth::from_now(pid)?;
+    let index = node.data.join("search");
     let (index_mb, begun) = (size_of(&index)? / 1_000_000, Instant::now());
     std::fs::remove_dir_all(&index).with_context(|| format!("deleting {}", index.display()))?;
     let rebuilt = std::cell::Cell::new(None);
@@ -225,7 +197,7 @@ async fn measure(bed: &mut Bed, args: &SearchBenchArgs, catalogue: Catalogue) ->
         rows,
         rebuild_s: (rebuilt.get().unwrap_or_default().as_secs_f64() * 10.0).round() / 10.0,
         search_memory_mb,
-        rebuild_memory_mb: (peak()? - idle).round(),
+        rebuild_memory_mb: memory.mb()?,
         index_mb,
         same_results: before == after,
     })

@@ -27,7 +27,7 @@ fn write_history(port: &Port, period: Period) -> Truth {
         bias: Some(Bias::Delay),
         ..Scenario::month(1)
     };
-    let history = write_log(scenario, cluster, &mut |leaf| writer.push(leaf.into()).unwrap()).unwrap();
+    let history = write_log(scenario, cluster, &mut |leaf| Ok(writer.push(leaf.into())?)).unwrap();
     writer
         .finish(
             &history.ledger,

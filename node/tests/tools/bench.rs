@@ -25,6 +25,12 @@ async fn bench(arguments: &[&str]) -> Value {
         .args(arguments)
         .args(["-o", "json"])
         .env("TMPDIR", dir.path());
+    // The default election timeout is for dedicated machines. The other benchmarks start one node, or none.
+    if !["audit", "report", "search"].contains(&arguments[0]) {
+        for setting in ["heartbeat_ms=100", "election_min_ms=400", "election_max_ms=600"] {
+            command.args(["--set", &format!("raft.{setting}")]);
+        }
+    }
     let output = tokio::time::timeout(WITHIN, command.output())
         .await
         .expect("it ends in time")
@@ -195,6 +201,67 @@ async fn searches_are_timed_and_writes_succeed_while_the_index_is_rebuilt() {
         (&1.into(), &10.into())
     );
     assert!(number(row("write during a rebuild"), "p50_ms") > 0.0, "{report}");
+}
+
+#[tokio::test]
+async fn every_report_is_timed_and_the_kpis_count_every_inspection() {
+    let report = bench(&["report", "--inspections", "500"]).await;
+    assert_eq!(report["counted"], 500, "{report}");
+    let rows = report["rows"].as_array().unwrap();
+    assert_eq!(
+        Vec::from_iter(rows.iter().map(|row| row["report"].as_str().unwrap())),
+        [
+            "kpi",
+            "kpi by sensor",
+            "fairness",
+            "transparency",
+            "compliance",
+            "forecast"
+        ]
+    );
+}
+
+#[tokio::test]
+async fn the_audit_verifies_a_draw_for_each_container_that_a_budget_selects() {
+    for (selection, draws) in [("portal", 300), ("documents", 300), ("none", 0)] {
+        let report = bench(&["audit", "--inspections", "300", "--selection", selection]).await;
+        assert_eq!(
+            (&report["inspections"], &report["draws"]),
+            (&300.into(), &draws.into()),
+            "{report}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn sigterm_ends_a_benchmark_that_is_writing_its_log_and_leaves_no_file() {
+    for (name, written) in [
+        ("audit", ".incomplete-pack-"),
+        ("report", "data"),
+        ("search", "data"),
+        ("restart", "data"),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        let mut command = program();
+        command.args(["bench", name]).env("TMPDIR", dir.path());
+        let mut child = command.stdout(Stdio::null()).spawn().unwrap();
+        eventually("it writes its log", async || {
+            has_directory(dir.path(), written)
+                .then_some(())
+                .ok_or_else(|| name.to_owned())
+        })
+        .await;
+        let pid = Pid::from_raw(i32::try_from(child.id().unwrap()).unwrap()).unwrap();
+        kill_process(pid, Signal::TERM).unwrap();
+        let status = tokio::time::timeout(Duration::from_secs(30), child.wait()).await;
+        assert_eq!(status.expect(name).unwrap().code(), Some(130), "{name}");
+        assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0, "{name}");
+    }
+}
+
+fn has_directory(below: &Path, prefix: &str) -> bool {
+    let mut entries = std::fs::read_dir(below).into_iter().flatten().flatten();
+    entries.any(|entry| entry.file_name().to_string_lossy().starts_with(prefix) || has_directory(&entry.path(), prefix))
 }
 
 #[tokio::test]

@@ -232,16 +232,13 @@ fn coverage(id: &str, title: &str, months: &mut dyn Iterator<Item = Scenario>) -
 fn through_ledger(month: Scenario, pooled: &Truth, tick: &dyn Fn()) -> Result<Section, Error> {
     let run = |bias| {
         tick();
-        let mut leaves = Vec::new();
+        let mut leaves: Vec<Leaf> = Vec::new();
         let history = write_log(Scenario { bias, ..month }, ClusterId([1; 16]), &mut |bytes| {
-            leaves.push(bytes)
+            leaves.push(codec::from_bytes(&bytes)?);
+            Ok(())
         });
         let truth = history.map_err(|error| Error::Source(error.into()))?.truth;
-        let leaves: Result<Vec<Leaf>, _> = leaves.into_iter().map(|bytes| codec::from_bytes(&bytes)).collect();
-        Ok::<_, Error>((
-            MemorySource::of_log(leaves.map_err(|error| Error::Source(error.into()))?),
-            truth,
-        ))
+        Ok::<_, Error>((MemorySource::of_log(leaves), truth))
     };
     let (source, truth) = run(None)?;
     let (report, lanes) = (

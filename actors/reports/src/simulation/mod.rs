@@ -11,7 +11,7 @@ use portcullis_domain::id::Timestamp;
 use crate::period::{DAY_MS, Period};
 
 pub use evaluation::{Settings, evaluate};
-pub use port::{History, Refused, write_log};
+pub use port::{History, Refused, Sink, write_log};
 pub use traffic::{BIASED_ORIGIN, Truth, simulate};
 
 /// Some days of a port with eight lanes, of which 5 to 8 have NQR. A tenth of the containers is scanned, and 2 % are examined at

@@ -33,7 +33,7 @@ const TERMINAL: &str = "T1";
 /// The weight of an image for each tier, in milli-decibans. They are so far apart that the manifest's risk changes no tier.
 const IMAGE_WEIGHT: [i32; 3] = [0, 30_000, 60_000];
 
-/// The ledger refused a step of the simulation, which is a bug.
+/// The ledger refused a step of the simulation, which is a bug, or a leaf could not be written.
 #[derive(Debug, thiserror::Error)]
 #[error("the simulated port cannot go on: {0}")]
 pub struct Refused(String);
@@ -55,8 +55,11 @@ struct Port<'a> {
     /// From when on each lane is free.
     free_at: BTreeMap<LaneId, Timestamp>,
     truth: Truth,
-    write: &'a mut dyn FnMut(Vec<u8>),
+    write: &'a mut Sink<'a>,
 }
+
+/// Takes each leaf of a log. An error ends the simulation.
+pub type Sink<'a> = dyn FnMut(Vec<u8>) -> Result<(), Box<dyn std::error::Error + Send + Sync>> + 'a;
 
 impl From<InvalidId> for Refused {
     fn from(error: InvalidId) -> Self {
@@ -67,8 +70,8 @@ impl From<InvalidId> for Refused {
 /// Hands each leaf of the scenario's decision log to `write`, in order.
 ///
 /// # Errors
-/// When the ledger refuses a step.
-pub fn write_log(scenario: Scenario, cluster: ClusterId, write: &mut dyn FnMut(Vec<u8>)) -> Result<History, Refused> {
+/// When the ledger refuses a step, or `write` fails.
+pub fn write_log(scenario: Scenario, cluster: ClusterId, write: &mut Sink<'_>) -> Result<History, Refused> {
     let mut port = Port {
         ledger: Ledger::new(),
         now: scenario.period.from,
@@ -466,7 +469,9 @@ impl Port<'_> {
         if let Outcome::Refused(refusal) = &application.outcome {
             return Err(Refused(format!("{refusal:?}")));
         }
-        application.into_entries().for_each(|entry| (self.write)(entry.bytes));
+        for entry in application.into_entries() {
+            (self.write)(entry.bytes).map_err(|error| Refused(error.to_string()))?;
+        }
         Ok(())
     }
 }

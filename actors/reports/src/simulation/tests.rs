@@ -72,7 +72,8 @@ fn the_log_of_the_real_ledger_gives_the_true_counts_and_times() {
     };
     let mut leaves: Vec<Leaf> = Vec::new();
     let truth = write_log(month, ClusterId([1; 16]), &mut |bytes| {
-        leaves.push(codec::from_bytes(&bytes).unwrap())
+        leaves.push(codec::from_bytes(&bytes)?);
+        Ok(())
     })
     .unwrap()
     .truth;
