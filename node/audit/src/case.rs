@@ -59,6 +59,19 @@ pub(crate) fn verify(
     }
     checker.finish(report);
     let case = case?;
+    let draw = case
+        .inspection
+        .targeting
+        .selection
+        .as_ref()
+        .and_then(|one| one.draw.as_ref());
+    if let Some(draw) = draw.filter(|draw| draw.visit != no) {
+        report.not_checked.push(format!(
+            "The key and the visit of the random draw, which the case claims to inherit from the withdrawn {}. A period pack \
+             shows these.",
+            draw.visit
+        ));
+    }
     let selection = case.inspection.targeting.selection.iter();
     for rule in selection.flat_map(|selection| selection.rules()) {
         let adds = |(_, leaf): &(_, Leaf)| matches!(leaf.event, Event::RuleAdded { rule: added, .. } if added == rule);

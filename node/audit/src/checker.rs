@@ -78,7 +78,7 @@ impl<'a> Checker<'a> {
         if in_scope {
             scope.add(leaf);
         }
-        self.note(entry, leaf);
+        self.note(entry, leaf, before(state));
         rederive(state, proved)?;
         if let Some(breach) = self.invariants.breaches().first() {
             let what = breach.what.split_once(": ").map_or(&*breach.what, |(_, what)| what);
@@ -141,14 +141,22 @@ impl<'a> Checker<'a> {
         Ok(None)
     }
 
-    fn note(&mut self, entry: u64, leaf: &Leaf) {
+    fn note(&mut self, entry: u64, leaf: &Leaf, before: &Ledger) {
         let mut note = |what| self.notes.entry(what).or_insert((entry, 0)).1 += 1;
         if leaf.at < std::mem::replace(&mut self.now, leaf.at) {
             note("Log time went back, as it does after a wrong clock");
         }
+        if before.may_be_one_person(leaf) {
+            note("One person can have logged in as both officers of a four-eyes ruling");
+        }
         match leaf.event {
             Event::Ruled { first: None, .. } => note("One officer made an emergency ruling that normally takes two"),
             Event::LeftUnreleased { .. } => note("A container left without a release"),
+            Event::Departed { inspection, .. }
+                if (before.inspection(inspection)).is_some_and(|case| before.awaits_removal_order(case)) =>
+            {
+                note("A seized container left, and nobody had authorized its removal")
+            }
             Event::Restored { .. } => {
                 note("The cluster was restored from a backup; entries after that backup are lost")
             }

@@ -153,8 +153,9 @@ fn limits(pack: &Pack, kept: &[Checkpoint], report: &Report) -> Vec<String> {
             }
         }
         Scope::Case { .. } => limits.push(
-            "Whether these are all entries of the case, and what depends on other containers: the scan budget, drift alarms, \
-             the share of a canary, and rules that the selection does not name. A period pack shows these."
+            "Whether these are all entries of the case, whether its policy and cluster version were the ones in effect, and what \
+             depends on other containers: the scan budget, drift alarms, the share of a canary, and rules that the selection \
+             does not name. A period pack shows these."
                 .to_owned(),
         ),
     }

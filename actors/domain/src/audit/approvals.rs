@@ -32,7 +32,13 @@ impl Approvals {
                 }
                 let requested = match self.0.insert(action.clone(), None) {
                     Some(request) => request.is_some_and(|(by, ends)| by == *first && leaf.at < ends),
-                    None => !seen.is_all(),
+                    None => match *action {
+                        Action::Waive { inspection }
+                        | Action::ReverseSeizure { inspection }
+                        | Action::DismissHit { inspection, .. } => !seen.all_of(inspection),
+                        // A hold can be older than the announcement.
+                        Action::LiftHold { .. } => !seen.is_all(),
+                    },
                 };
                 if !requested {
                     found(format!("there is no current request of {first} to {action}"));

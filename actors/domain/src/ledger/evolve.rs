@@ -11,7 +11,6 @@ use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, Leaf};
 use crate::screening::drift::DriftAlarm;
 use crate::screening::inspection::Inspection;
-use crate::screening::ruling::Awaited;
 use crate::sensing::evidence::Evidence;
 use crate::sensing::lane::Lane;
 
@@ -160,18 +159,9 @@ impl Ledger {
             Event::Adjudicated {
                 inspection,
                 ref equipment,
-                ruling,
                 ..
             } => {
-                // A third officer makes a pair with the one whom they agree with.
-                let agrees = match self.cases.get(inspection).and_then(|case| case.awaited(at)) {
-                    Some(Awaited::Third { first, second, .. }) => [first, second]
-                        .into_iter()
-                        .find(|one| one.ruling == ruling)
-                        .map(|one| one.by.clone()),
-                    _ => None,
-                };
-                if let (Some(first), Actor::External { principal, .. }) = (agrees, &actor) {
+                if let (Some(first), Actor::External { principal, .. }) = (self.first_of_pair(&event, at), &actor) {
                     self.check_pair(spot, equipment, &first, principal);
                 }
                 self.follow(spot, inspection, &actor, event);

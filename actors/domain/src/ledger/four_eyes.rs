@@ -15,7 +15,8 @@ use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::log::course::Spot;
-use crate::screening::ruling::WAITS_MS;
+use crate::log::event::{Actor, Event, Leaf};
+use crate::screening::ruling::{Awaited, WAITS_MS};
 
 /// After a session has ended, a ruling made in it can wait for a second officer, and then for a third.
 const REMEMBERED_MS: u64 = 2 * WAITS_MS;
@@ -48,6 +49,29 @@ impl Ledger {
     pub(super) fn shared_origin(&self, one: &Principal, other: &Principal) -> Option<String> {
         let others = self.origins_of(other);
         self.origins_of(one).into_iter().find(|origin| others.contains(origin))
+    }
+
+    /// The first officer, if the event is a second one's agreement. A third officer agrees with one of two.
+    pub(super) fn first_of_pair(&self, event: &Event, at: Timestamp) -> Option<Principal> {
+        match event {
+            Event::Ruled { first, .. } => first.as_ref().map(|first| first.adjudication.by.clone()),
+            Event::Adjudicated { inspection, ruling, .. } => match self.cases.get(*inspection)?.awaited(at)? {
+                Awaited::Third { first, second, .. } => {
+                    let agreeing = [first, second].into_iter().find(|one| one.ruling == *ruling);
+                    agreeing.map(|one| one.by.clone())
+                }
+                Awaited::Second { .. } => None,
+            },
+            _ => None,
+        }
+    }
+
+    /// Whether the next entry is a four-eyes ruling in which one person can have acted as both officers.
+    pub fn may_be_one_person(&self, leaf: &Leaf) -> bool {
+        match (self.first_of_pair(&leaf.event, leaf.at), &leaf.actor) {
+            (Some(first), Actor::External { principal, .. }) => self.shared_origin(&first, principal).is_some(),
+            _ => false,
+        }
     }
 
     /// Refuses a response to an alarm from somebody whom it is about.

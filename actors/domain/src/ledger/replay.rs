@@ -12,6 +12,7 @@ use super::{Decision, Ledger};
 use crate::base::id::{Digest, EntryNo, InspectionNo};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::log::event::{Actor, Event, Leaf};
+use crate::screening::inspection::Stage;
 use crate::screening::ruling::{Awaited, FirstRuling, WAITS_MS};
 use crate::screening::selection::{Draw, Selection};
 use crate::sensing::model::Model;
@@ -144,6 +145,13 @@ impl Ledger {
                     }
                 };
             }
+            // Otherwise one entry would put any container before an officer, past its selection or its seizure.
+            Event::Disputed { inspection, .. }
+            | Event::Amended {
+                inspection,
+                reopened: true,
+                ..
+            } => return self.check_reopened(*inspection),
             Event::Adjudicated { inspection, .. } => self.open_seal(*inspection, None)?,
             Event::Ruled { inspection, first, .. } => self.open_seal(*inspection, first.as_ref())?,
             Event::RulingsDiffer { inspection, first, .. } => self.open_seal(*inspection, Some(first))?,
@@ -152,6 +160,13 @@ impl Ledger {
         match self.decide_again(leaf)? {
             Some(decision) => compare(decision, &leaf.event),
             None => Ok(()),
+        }
+    }
+
+    fn check_reopened(&self, no: InspectionNo) -> Result<(), String> {
+        match self.known_inspection(no).map_err(refused)?.stage {
+            Stage::Released => Ok(()),
+            stage => Err(format!("it revokes a release, but the container is {stage}")),
         }
     }
 

@@ -1,12 +1,13 @@
 use std::fs;
 use std::sync::Arc;
 
-use portcullis_domain::event::{Actor, Event, Leaf};
+use portcullis_domain::event::{Actor, Amendment, Event, Leaf};
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::policy::Tier;
 use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::selection::{Controls, Draw, Selection, draw};
+use portcullis_domain::targeting::Action;
 
 use super::assert_fails;
 use super::port::{Log, SUSPECT, log, trust, weighing};
@@ -148,6 +149,65 @@ fn a_container_that_is_queued_without_its_selection_is_named() {
         *queued = true;
     }
     assert_fails(&log.period().verified(), Some(entry), "skips its selection");
+}
+
+#[test]
+fn a_dispute_or_amendment_that_takes_a_container_past_its_selection_is_named() {
+    let mut log = log();
+    let entry = log.last("profiled");
+    let inspection = log.leaves[entry].event.subjects().inspections[0];
+    let disputed = Event::Disputed {
+        inspection,
+        equipment: SUSPECT.parse().unwrap(),
+        findings: Vec::new(),
+    };
+    let amended = Event::Amended {
+        inspection,
+        equipment: SUSPECT.parse().unwrap(),
+        amendment: Amendment::default(),
+        declaration: None,
+        replaces: None,
+        findings: Vec::new(),
+        reopened: true,
+    };
+    log.leaves[entry].actor = log.leaves[entry - 1].actor.clone();
+    for event in [disputed, amended] {
+        log.leaves[entry].event = event;
+        assert_both_fail(&log, entry, ["revokes a release"; 2]);
+    }
+}
+
+#[test]
+fn a_selection_by_somebody_other_than_the_cluster_is_named() {
+    let officer = log().leaves.last().unwrap().actor.clone();
+    assert_caught("selected", ["is not selected yet", "no officer's referral"], |leaf| {
+        leaf.actor = officer
+    });
+}
+
+#[test]
+fn a_waiver_that_nobody_requested_is_named() {
+    let log = log();
+    let inspection = log.leaves[log.last("concluded")].event.subjects().inspections[0];
+    assert_caught("approved", ["waive", "no current request"], |leaf| {
+        if let Event::Approved { action, .. } = &mut leaf.event {
+            *action = Action::Waive { inspection };
+        }
+    });
+}
+
+#[test]
+fn a_draw_that_claims_an_earlier_visit_fails_a_period_and_is_unchecked_in_a_case() {
+    let (mut log, key, equipment) = (log(), SecretKey([2; 32]), SUSPECT.parse().unwrap());
+    let (entry, visit) = (log.last("selected"), InspectionNo(1));
+    let proof = key.prove(&draw::input(&equipment, visit));
+    selection(&mut log.leaves[entry]).draw = Draw::verified(key.public(), &equipment, visit, proof);
+    assert_fails(&log.period().verified(), Some(entry), "not this visit's draw");
+    let unchecked = log.case(&[]).verified().not_checked;
+    assert!(
+        unchecked.iter().any(|line| line.contains("claims to inherit")),
+        "{unchecked:#?}"
+    );
 }
 
 #[test]

@@ -7,12 +7,14 @@ mod port;
 
 use std::fs;
 
+use portcullis_domain::command::{ExternalBody, TargetingCommand};
 use portcullis_domain::event::{Actor, Event};
 use portcullis_domain::id::{BootId, InspectionNo, NodeId};
-use portcullis_domain::inspection::Stage;
+use portcullis_domain::inspection::{Ruling, Stage};
+use portcullis_domain::selection::Channel;
 use portcullis_tlog::{Endorsement, KeyChain, Signer, Trust};
 
-use self::port::{HONEST, NOTE, SUSPECT, log, signer};
+use self::port::{HONEST, NOTE, SUSPECT, decide, log, log_with, signer};
 use crate::{FileCount, Kind, Omission, Pack, Report, Writer, verify};
 
 #[track_caller]
@@ -130,4 +132,36 @@ fn a_node_failure_that_aborts_several_passes_is_part_of_the_case() {
         Some(Stage::Queued),
         "{report:#?}"
     );
+}
+
+#[test]
+fn a_referral_after_a_release_passes() {
+    let log = log_with(-1000, |inspection| {
+        let refer = TargetingCommand::Refer {
+            inspection,
+            channel: Channel::Examination,
+            reason: "a tip".to_owned(),
+        };
+        vec![("ana", ExternalBody::Targeting(refer))]
+    });
+    for report in [log.period().verified(), log.case(&[]).verified()] {
+        assert!(report.verified && report.checked.selections == 2, "{report:#?}");
+    }
+}
+
+#[test]
+fn a_seized_container_that_leaves_without_an_authorized_removal_is_noted() {
+    let log = log_with(60_000, |inspection| {
+        let equipment = SUSPECT.parse().unwrap();
+        vec![
+            ("ana", decide(inspection, Ruling::Seize)),
+            ("tos", ExternalBody::ReportDeparture { equipment }),
+        ]
+    });
+    for report in [log.period().verified(), log.case(&[]).verified()] {
+        assert!(
+            report.verified && report.notes[0].starts_with("A seized container left"),
+            "{report:#?}"
+        );
+    }
 }

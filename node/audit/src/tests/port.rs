@@ -123,18 +123,31 @@ pub(super) fn log() -> Log {
         port.external(officer, ExternalBody::Targeting(lift));
     }
     for officer in ["ana", "ben"] {
-        let release = ExternalBody::Decide {
-            inspection,
-            ruling: Ruling::Release,
-            reason: "nothing inside".to_owned(),
-            facts: CommandNo(0),
-            alone: false,
-            salt: [4; 16],
-        };
-        port.external(officer, release);
+        port.external(officer, decide(inspection, Ruling::Release));
     }
     port.depart(SUSPECT);
     port.log
+}
+
+/// The suspect container is scanned and concluded with this weight. Then people send the commands that `then` gives for it.
+pub(super) fn log_with(narcotics: i32, then: impl FnOnce(InspectionNo) -> Vec<(&'static str, ExternalBody)>) -> Log {
+    let mut port = Port::default();
+    port.found();
+    for (by, body) in then(port.scan(SUSPECT, narcotics)) {
+        port.external(by, body);
+    }
+    port.log
+}
+
+pub(super) fn decide(inspection: InspectionNo, ruling: Ruling) -> ExternalBody {
+    ExternalBody::Decide {
+        inspection,
+        ruling,
+        reason: "examined".to_owned(),
+        facts: CommandNo(0),
+        alone: false,
+        salt: [4; 16],
+    }
 }
 
 impl Port {

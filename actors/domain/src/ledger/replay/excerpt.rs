@@ -7,7 +7,7 @@ use crate::base::id::{Digest, EntryNo, InspectionNo};
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event, Leaf};
 use crate::screening::fusion::{Reason, Verdict};
-use crate::screening::inspection::Inspection;
+use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::selection::{Channel, Ground, Selection, manifest_risk};
 use crate::screening::targeting::Evaluation;
 use crate::sensing::evidence::Weights;
@@ -54,7 +54,14 @@ impl Ledger {
             | Event::RulingsDiffer { .. }
             | Event::Ruled { .. }
             | Event::Adjudicated { .. }
+            | Event::Disputed { .. }
+            | Event::Amended { .. }
             | Event::Departed { .. } => self.rederive_of_case(leaf),
+            Event::EvidenceAfterConclusion {
+                inspection,
+                reopened: true,
+                ..
+            } => self.check_reopened(*inspection),
             Event::Concluded {
                 inspection,
                 policy,
@@ -73,9 +80,16 @@ impl Ledger {
                 inspection, verdict, ..
             } => self.check_verdict(*inspection, None, verdict),
             Event::Selected {
-                inspection, selection, ..
-            } if leaf.actor == Actor::Cluster => {
-                self.check_selection(self.known_inspection(*inspection).map_err(refused)?, selection)
+                inspection,
+                selection,
+                stage,
+                ..
+            } => {
+                let case = self.known_inspection(*inspection).map_err(refused)?;
+                match leaf.actor {
+                    Actor::Cluster => self.check_selection(case, selection),
+                    _ => self.check_referral(case, selection, *stage),
+                }
             }
             _ => Ok(()),
         }
@@ -112,6 +126,20 @@ impl Ledger {
                 "its tier, scores or reasons do not follow from the evidence: the evidence gives {}, the log has {}",
                 derived.tier, verdict.tier
             )),
+        }
+    }
+
+    /// A selection that the cluster did not make can only add a control to its own.
+    fn check_referral(&self, case: &Inspection, selection: &Selection, stage: Stage) -> Result<(), String> {
+        let referred = selection.grounds.iter().any(|one| matches!(one, Ground::Referral(_)));
+        let keeps_earlier = match &case.targeting.selection {
+            Some(earlier) => earlier.draw == selection.draw && selection.grounds.starts_with(&earlier.grounds),
+            None => selection.draw.is_none(),
+        };
+        let selected = case.stage != Stage::Announced && !self.awaits_selection(case);
+        match referred && keeps_earlier && selected && stage != Stage::Released {
+            true => Ok(()),
+            false => Err("only the cluster selects containers, and this is no officer's referral".to_owned()),
         }
     }
 
