@@ -105,7 +105,7 @@ pub struct OfficerRuling {
     pub by: Principal,
     /// What was decided.
     pub ruling: Ruling,
-    /// What the system proposed; none once the container was examined.
+    /// What the system proposed at the time; none once the container was examined, and for the reversal of a seizure.
     pub proposed: Option<Tier>,
 }
 
@@ -158,7 +158,8 @@ impl Facts {
         }
     }
 
-    fn of(case: &Inspection, timeline: Timeline) -> Self {
+    fn of(tracked: &Tracked) -> Self {
+        let (case, timeline) = (&tracked.case, tracked.timeline);
         let manifest: &Manifest = &case.manifest;
         let main = manifest.goods.iter().rev().max_by_key(|item| item.gross_mass_g);
         let conclusion = case.conclusion.as_deref();
@@ -168,6 +169,7 @@ impl Facts {
         let selection = case.targeting.selection.as_deref();
         let mut grounds = selection.iter().flat_map(|one| &one.grounds);
         let weighed = case.manifest_evidence().and_then(|evidence| evidence.total());
+        let rulings = case.adjudications.iter().zip(&tracked.proposals);
         Self {
             no: case.no,
             announced_at: case.announced_at,
@@ -186,7 +188,11 @@ impl Facts {
             sensors: measured
                 .filter_map(|one| Some((one.modality, one.total()?.ability)))
                 .collect(),
-            rulings: rulings(case, tier),
+            rulings: Vec::from_iter(rulings.map(|(one, proposed)| OfficerRuling {
+                by: one.by.clone(),
+                ruling: one.ruling,
+                proposed: *proposed,
+            })),
             examination: case.targeting.examinations.last().map(|record| {
                 let mut families: Vec<_> = record.examination.finds.iter().map(|find| find.family).collect();
                 families.sort_unstable();
@@ -287,7 +293,12 @@ impl Selected {
     }
 }
 
-fn rulings(case: &Inspection, tier: Option<Tier>) -> Vec<OfficerRuling> {
+/// What the system proposes to an officer now; none once the container was examined.
+fn proposal(case: &Inspection) -> Option<Tier> {
+    let tier = case
+        .conclusion
+        .as_ref()
+        .map(|one| one.verdict.without_outstanding().tier);
     let required = case.targeting.selection.as_ref().map(|one| match &one.controls {
         controls if controls.examine => Tier::Exam,
         controls if controls.review => Tier::Review,
@@ -299,11 +310,5 @@ fn rulings(case: &Inspection, tier: Option<Tier>) -> Vec<OfficerRuling> {
         matches!(finding.code, GoodsDiffer | GoodsLate | EvidenceAfterConclusion)
     });
     let proposed = tier.max(required).max(reopened.then_some(Tier::Review));
-    let examined = case.targeting.examinations.first().map(|record| record.at);
-    let each = case.adjudications.iter().map(|one| OfficerRuling {
-        by: one.by.clone(),
-        ruling: one.ruling,
-        proposed: proposed.filter(|_| examined.is_none_or(|at| one.at < at)),
-    });
-    each.collect()
+    proposed.filter(|_| case.targeting.examinations.is_empty())
 }

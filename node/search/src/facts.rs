@@ -3,7 +3,7 @@
 use portcullis_domain::codec::{self, Canonical};
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo};
-use portcullis_reports::facts::{Facts, Timeline};
+use portcullis_reports::facts::Facts;
 use portcullis_reports::source::is_administrative;
 use rusqlite::Connection;
 
@@ -38,11 +38,6 @@ pub(crate) fn store(db: &Connection, rows: impl Iterator<Item = (InspectionNo, O
         };
     }
     Ok(())
-}
-
-/// The timeline in a stored fact row.
-pub(crate) fn timeline(record: &[u8]) -> Result<Timeline, Error> {
-    decode(record).map(|facts: Facts| facts.timeline)
 }
 
 /// SQLite has no checksums, and SHA-256 would take most of the time of a report. This one, FNV-1a over words, detects damage.

@@ -6,7 +6,7 @@ use std::collections::btree_map::Entry;
 use portcullis_domain::codec;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{Digest, EntryNo, InspectionNo};
-use portcullis_reports::facts::{Timeline, Tracked};
+use portcullis_reports::facts::Tracked;
 use rusqlite::{Connection, OptionalExtension as _};
 
 use crate::error::Error;
@@ -99,8 +99,8 @@ impl Pending {
                 self.bytes += bytes.len();
                 let case = record::decode(&bytes)?;
                 let terms = Terms::of(&case);
-                let timeline = fact.map_or(Ok(Timeline::new(case.announced_at)), |fact| facts::timeline(&fact))?;
-                place.insert((Tracked { case, timeline }, Some(terms)))
+                let facts = fact.map(|fact| facts::decode(&fact)).transpose()?;
+                place.insert((Tracked::resume(case, facts), Some(terms)))
             }
         };
         Ok(Some(case))

@@ -3,9 +3,10 @@
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, LaneId, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
+use portcullis_domain::policy::Tier;
 use portcullis_domain::rebuilding;
 
-use super::Facts;
+use super::{Facts, proposal};
 
 /// When an inspection moved on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,6 +44,8 @@ pub struct Tracked {
     pub case: Inspection,
     /// Its timeline.
     pub timeline: Timeline,
+    /// What the system proposed at the time of each ruling.
+    pub(super) proposals: Vec<Option<Tier>>,
 }
 
 impl Timeline {
@@ -93,7 +96,22 @@ impl Tracked {
     pub fn open(entry: EntryNo, leaf: Leaf) -> Option<Self> {
         let case = rebuilding::open(entry, leaf)?;
         let timeline = Timeline::new(case.ready_at.max(case.announced_at));
-        Some(Self { case, timeline })
+        Some(Self {
+            case,
+            timeline,
+            proposals: Vec::new(),
+        })
+    }
+
+    /// Continues from a stored inspection and its fact row, which an exercise lacks.
+    pub fn resume(case: Inspection, facts: Option<Facts>) -> Self {
+        Self {
+            timeline: (facts.as_ref()).map_or(Timeline::new(case.announced_at), |facts| facts.timeline),
+            proposals: (facts.iter().flat_map(|facts| &facts.rulings))
+                .map(|one| one.proposed)
+                .collect(),
+            case,
+        }
     }
 
     /// Applies the next entry that has the inspection among its subjects.
@@ -112,7 +130,10 @@ impl Tracked {
             self.timeline.ready_at = ready_at.max(self.case.announced_at);
             self.timeline.queued_at = self.timeline.queued_at.filter(|_| ready_at <= at);
         }
+        let is_ruling = matches!(leaf.event, Event::Adjudicated { .. } | Event::Ruled { .. });
+        let proposed = is_ruling.then(|| proposal(&self.case)).flatten();
         rebuilding::advance(&mut self.case, entry, leaf);
+        self.proposals.resize(self.case.adjudications.len(), proposed);
         if self.case.stage != before {
             self.timeline.change(before, self.case.stage, at);
         }
@@ -120,6 +141,6 @@ impl Tracked {
 
     /// Its fact row; none for an exercise.
     pub fn facts(&self) -> Option<Facts> {
-        (!self.case.is_simulated()).then(|| Facts::of(&self.case, self.timeline))
+        (!self.case.is_simulated()).then(|| Facts::of(self))
     }
 }

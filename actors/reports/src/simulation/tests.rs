@@ -1,11 +1,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::sync::Arc;
 
 use portcullis_domain::audit::Audit;
 use portcullis_domain::codec;
-use portcullis_domain::event::Leaf;
+use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::id::{ClusterId, InspectionNo};
+use portcullis_domain::inspection::Stage;
+use portcullis_domain::policy::Tier;
 use portcullis_domain::selection::{CERTAIN_PPM, Channel};
 use portcullis_test_support::Missing;
 
@@ -215,4 +218,38 @@ fn on_public_declarations_the_estimates_are_those_of_fairlearn_and_cover_the_lab
     assert_eq!(lasting(&fair), [""; 0]);
     // 44 % of chapter 33 comes from there, so the bias reaches it too.
     assert_eq!(lasting(&biased), ["origin JP (selected)", "goods 33 (selected)"]);
+}
+
+#[test]
+fn a_later_referral_does_not_turn_an_earlier_release_into_an_override() {
+    let month = Scenario {
+        containers: 1000,
+        ..Scenario::month(1)
+    };
+    let mut leaves: Vec<Leaf> = Vec::new();
+    write_log(month, ClusterId([1; 16]), &mut |bytes| {
+        leaves.push(codec::from_bytes(&bytes)?);
+        Ok(())
+    })
+    .unwrap();
+    let rows = MemorySource::of_log(leaves.clone()).rows;
+    let reviewed = |row: &&Facts| matches!(&row.rulings[..], [one] if one.proposed == Some(Tier::Review));
+    let row = rows
+        .values()
+        .filter(|row| row.examination.is_none())
+        .find(reviewed)
+        .unwrap();
+    let is_own = |leaf: &Leaf| leaf.event.subjects().inspections == [row.no];
+    leaves.retain(|leaf| is_own(leaf) && leaf.event.kind() != "departed");
+    let mut referral = leaves
+        .iter()
+        .find(|leaf| leaf.event.kind() == "selected")
+        .unwrap()
+        .clone();
+    if let Event::Selected { selection, stage, .. } = &mut referral.event {
+        (Arc::make_mut(selection).controls.examine, *stage) = (true, Stage::Held);
+    }
+    leaves.push(referral);
+    let referred = &MemorySource::of_log(leaves).rows[&row.no];
+    assert_eq!((referred.stage, &referred.rulings), (Stage::Held, &row.rulings));
 }
