@@ -98,6 +98,15 @@ pub struct Selected {
     pub policy: u32,
 }
 
+/// Why a container is due for an examination, with the probability of that in millionths.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Due {
+    /// Its selection or its scan demands one.
+    Demanded(u32),
+    /// It is in the random sample, which stands for all containers whose examination nothing demands.
+    Random(u32),
+}
+
 /// One ruling of an officer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OfficerRuling {
@@ -224,6 +233,18 @@ impl Facts {
     /// It has a conclusion, and not only from the passive sensors that every container passes.
     pub fn is_scanned(&self) -> bool {
         self.tier.is_some() && self.selection.is_none_or(|one| one.scan)
+    }
+
+    /// None if it is not due, or only because an officer chose it: such a choice has no known probability.
+    pub fn due_for_examination(&self) -> Option<Due> {
+        let selection = self.selection?;
+        if selection.examine_ppm == CERTAIN_PPM {
+            Some(Due::Demanded(CERTAIN_PPM))
+        } else if self.tier == Some(Tier::Exam) && !self.timeline.observed {
+            Some(Due::Demanded(selection.outcome_ppm))
+        } else {
+            (selection.drawn == Some(Channel::Examination)).then_some(Due::Random(selection.examine_ppm))
+        }
     }
 
     /// It is released or seized.

@@ -9,7 +9,7 @@ use portcullis_domain::fusion::{Reason, Verdict};
 use portcullis_domain::id::{Digest, EntryNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, RecordedEvidence, Ruling, Stage};
 use portcullis_domain::selection::{Ground, Selection};
-use portcullis_reports::facts::{Country, Facts, Tracked};
+use portcullis_reports::facts::{Country, Due, Facts, Tracked};
 
 use crate::table::{Row, Table, Value, table};
 
@@ -101,7 +101,7 @@ table! {
         finding_codes: Texts = Value::set(case.findings.iter().map(|finding| finding.code.to_string()));
         channel: Text = facts.selection.map(|one| one.channel.as_str());
         random_draw: Text = facts.selection.and_then(|one| one.drawn).map(|channel| channel.as_str());
-        examination_ppm: Int = facts.selection.map(|one| one.outcome_ppm);
+        examination_ppm: Int = facts.due_for_examination().map(|(Due::Demanded(ppm) | Due::Random(ppm))| ppm);
         scanned: Bool = facts.is_scanned();
         tier: Text = facts.tier.map(|tier| tier.as_str());
         observed: Bool = facts.timeline.observed;

@@ -4,11 +4,10 @@
 //! probability enter the sum: mandatory ones, those that a scan demands, and the random sample. Officers' own choices have no
 //! known probability, so the random sample stands for those containers as well.
 
-use portcullis_domain::policy::Tier;
-use portcullis_domain::selection::{CERTAIN_PPM, Channel};
+use portcullis_domain::selection::CERTAIN_PPM;
 
 use crate::document::{Cell, Measure, Unit};
-use crate::facts::Facts;
+use crate::facts::{Due, Facts};
 use crate::stats::{MIN_OBSERVATIONS, Rate, enough, weighted_count_interval};
 
 /// With fewer finds in the random sample, the ratio of finds to estimated threats is too high on average.
@@ -78,12 +77,10 @@ impl Misses {
         self.covered += 1;
         self.found += u64::from(facts.outcome() == Some(true));
         self.heaviest = self.heaviest.max(weight(selection.examine_ppm));
-        if selection.examine_ppm == CERTAIN_PPM {
-            self.demanded.add(1.0, facts.outcome());
-        } else if facts.tier == Some(Tier::Exam) && !facts.timeline.observed {
-            self.demanded.add(weight(selection.outcome_ppm), facts.outcome());
-        } else if selection.drawn == Some(Channel::Examination) {
-            self.random.add(weight(selection.examine_ppm), facts.outcome());
+        match facts.due_for_examination() {
+            Some(Due::Demanded(ppm)) => self.demanded.add(weight(ppm), facts.outcome()),
+            Some(Due::Random(ppm)) => self.random.add(weight(ppm), facts.outcome()),
+            None => {}
         }
     }
 
