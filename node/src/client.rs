@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use portcullis_client::identity::is_encrypted;
-use portcullis_client::nodes::{Nodes, Unanswered, read_again_after};
+use portcullis_client::nodes::{Attempt, Nodes, Unanswered, read_again_after};
 use portcullis_identity::tls::UNNAMED_NODE;
 use portcullis_proto::{Call, v1};
 use tonic::transport::Channel;
@@ -61,8 +61,13 @@ impl Cluster {
 
     /// Asks until there is an answer that asking again would not change, or the time is up.
     pub(crate) async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, Failure> {
+        self.ask_with(request, Attempt::Share).await
+    }
+
+    /// The same, with a choice of how long the first nodes have.
+    pub(crate) async fn ask_with<R: Call>(&self, request: &R, attempt: Attempt) -> Result<R::Answer, Failure> {
         let call = request.request_id().map_or(CallKind::Read, CallKind::Write);
-        let answer = self.nodes.ask(request).await;
+        let answer = self.nodes.ask_with(request, attempt).await;
         answer.map_err(|unanswered| self.given_up(&unanswered, call))
     }
 

@@ -59,10 +59,18 @@ pub struct MemorySource {
 }
 
 /// Whether [`Source::events`] has an event: lanes, nodes, policies, models, rules, lists, approvals, alarms, roles, retention and
-/// drills, but not the routine of inspections and sessions.
+/// drills, but nothing that grows with traffic: every report reads all of these.
 pub fn is_administrative(event: &Event) -> bool {
     match event {
-        Event::SessionUsed { .. } | Event::DrillMarked { .. } | Event::ShadowCompared { .. } => false,
+        Event::LoginLinkMade { .. }
+        | Event::SessionBegan { .. }
+        | Event::SessionUsed { .. }
+        | Event::SessionsEnded { .. }
+        | Event::DocumentStored(_)
+        | Event::WebhooksAdvanced { .. }
+        | Event::ShareQueried { .. }
+        | Event::DrillMarked { .. }
+        | Event::ShadowCompared { .. } => false,
         Event::Placed { key, .. } => matches!(key, ActorKey::Lane(_)),
         Event::NodeUp { .. }
         | Event::NodeDown { .. }

@@ -60,6 +60,15 @@ pub struct Unanswered {
     pub unknown: bool,
 }
 
+/// How much of the timeout a node gets in the first round.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Attempt {
+    /// An equal share, so that a node that hangs leaves time for the others.
+    Share,
+    /// All that is left, for a request that takes long on every node.
+    Whole,
+}
+
 /// The nodes of a cluster, as far as they can be asked.
 #[derive(Debug)]
 pub struct Nodes {
@@ -126,13 +135,18 @@ impl Nodes {
     /// Asks until there is an answer that asking again would not change, or the time is up. A write is safe to repeat, because
     /// it is repeated under its request id.
     pub async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, Unanswered> {
+        self.ask_with(request, Attempt::Share).await
+    }
+
+    /// The same, with a choice of how long the first nodes have.
+    pub async fn ask_with<R: Call>(&self, request: &R, attempt: Attempt) -> Result<R::Answer, Unanswered> {
         let body = Bytes::from(request.encode_to_vec());
         let again_after = match request.request_id() {
             Some(_) => write_again_after,
             None => read_again_after,
         };
         let call = |channel, limit| call_raw(channel, R::METHOD, body.clone(), limit);
-        let answer = self.ask_each(again_after, &call).await?;
+        let answer = self.ask_each(again_after, attempt, &call).await?;
         decode(answer).map_err(|status| Unanswered {
             status,
             nobody: false,
@@ -143,6 +157,7 @@ impl Nodes {
     fn ask_each<'a>(
         &'a self,
         again_after: fn(&Status) -> Option<Duration>,
+        attempt: Attempt,
         call: &'a (dyn Fn(Channel, Duration) -> BoxFuture<'static, Result<Bytes, Status>> + Sync),
     ) -> BoxFuture<'a, Result<Bytes, Unanswered>> {
         Box::pin(async move {
@@ -158,9 +173,12 @@ impl Nodes {
                 // While a CA is replaced, one node may refuse a certificate that the next one takes.
                 let (mut refused, mut taken) = (None, false);
                 for number in 0..self.nodes.len() {
-                    // In the first round a node that hangs must leave time for the others.
                     let left = end.saturating_duration_since(Instant::now());
-                    let sharers = if round == 0 { self.nodes.len() - number } else { 1 };
+                    let sharers = if round == 0 && attempt == Attempt::Share {
+                        self.nodes.len() - number
+                    } else {
+                        1
+                    };
                     let limit = left / u32::try_from(sharers).unwrap_or(1);
                     last = match self.connect(number).await {
                         Err(status) => status,
@@ -250,7 +268,9 @@ mod tests {
         let nodes = Nodes::new([dead_port().as_str(), &dead_port()], LIMIT).unwrap();
         let started = Instant::now();
         let unanswered = nodes
-            .ask_each(write_again_after, &|_, _| unreachable!("nobody is there"))
+            .ask_each(write_again_after, Attempt::Share, &|_, _| {
+                unreachable!("nobody is there")
+            })
             .await
             .unwrap_err();
         assert!(started.elapsed() < Duration::from_secs(4));
@@ -279,8 +299,23 @@ mod tests {
             let answer: BoxFuture<'static, _> = Box::pin(std::future::ready(answer));
             answer
         };
-        let answer = nodes.ask_each(write_again_after, &call).await.unwrap();
+        let answer = nodes.ask_each(write_again_after, Attempt::Share, &call).await.unwrap();
         assert_eq!((&answer[..], tries.into_inner()), (&b"7"[..], 3));
+    }
+
+    #[tokio::test]
+    async fn the_first_of_two_nodes_gets_half_the_timeout_or_the_whole() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (live, hour) = (listener.local_addr().unwrap().to_string(), Duration::from_secs(3600));
+        let nodes = Nodes::new([live.as_str(), &live], hour).unwrap();
+        for attempt in [Attempt::Share, Attempt::Whole] {
+            let call = |_, limit| {
+                assert_eq!(limit > hour / 2, attempt == Attempt::Whole);
+                let answer: BoxFuture<'static, _> = Box::pin(std::future::ready(Ok(Bytes::new())));
+                answer
+            };
+            nodes.ask_each(read_again_after, attempt, &call).await.unwrap();
+        }
     }
 
     #[test]

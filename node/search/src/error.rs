@@ -17,6 +17,9 @@ pub enum Error {
         /// What is wrong with it.
         source: CodecError,
     },
+    /// Nobody waits for the report any more.
+    #[error("the report was cancelled")]
+    Cancelled,
     /// The disk is full or failing, or the database is locked. A retry may succeed.
     #[error("the search index cannot be used: {0}; check the free space and permissions of the data directory")]
     Storage(String),

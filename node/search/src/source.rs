@@ -13,6 +13,14 @@ use crate::error::Error;
 use crate::facts::decode;
 use crate::read::Reader;
 
+/// A report checks whether it is cancelled after so many rows.
+const ROWS_PER_CHECK: u64 = 1024;
+
+struct Snapshot<'a> {
+    reader: &'a Reader<'a>,
+    is_cancelled: &'a dyn Fn() -> bool,
+}
+
 fn column<T: Canonical>(row: &Row<'_>, at: usize) -> Result<T, Error> {
     decode(
         row.get_ref(at)?
@@ -25,28 +33,37 @@ impl Reader<'_> {
     /// Computes something from the tables of reports.
     ///
     /// # Errors
-    /// The outer one when the database cannot be read; the inner one when `report` refuses its request.
+    /// The outer one when the database cannot be read, or once `is_cancelled`; the inner one when `report` refuses its request.
     pub fn report<T>(
         &self,
+        is_cancelled: &dyn Fn() -> bool,
         report: impl FnOnce(&dyn Source) -> Result<T, source::Error>,
     ) -> Result<Result<T, source::Error>, Error> {
-        match report(self) {
+        let reader = self;
+        match report(&Snapshot { reader, is_cancelled }) {
             Err(source::Error::Source(error)) => Err(error
                 .downcast()
                 .map_or_else(|other| Error::Storage(other.to_string()), |own| *own)),
             other => Ok(other),
         }
     }
+}
 
+impl Snapshot<'_> {
     fn scan(
         &self,
         select: &str,
         params: impl Params,
         mut visit: impl FnMut(&Row<'_>) -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let mut statement = self.0.prepare(select)?;
+        let mut statement = self.reader.0.prepare(select)?;
         let mut rows = statement.query(params)?;
+        let mut count: u64 = 0;
         while let Some(row) = rows.next()? {
+            if count.is_multiple_of(ROWS_PER_CHECK) && (self.is_cancelled)() {
+                return Err(Error::Cancelled);
+            }
+            count += 1;
             visit(row)?;
         }
         Ok(())
@@ -59,9 +76,9 @@ impl From<Error> for source::Error {
     }
 }
 
-impl Source for Reader<'_> {
+impl Source for Snapshot<'_> {
     fn inspections(&self, period: Period, visit: &mut dyn FnMut(&Facts)) -> Result<(), source::Error> {
-        let bounds = self.bounds(Some(period.from), Some(period.until))?;
+        let bounds = self.reader.bounds(Some(period.from), Some(period.until))?;
         Ok(self.scan(
             "SELECT record FROM fact WHERE no >= ? AND no < ? ORDER BY no",
             bounds,

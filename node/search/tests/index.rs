@@ -397,7 +397,9 @@ fn reports_read_the_same_rows_and_events_whatever_the_batches() {
         for batch in [3, 10_000] {
             let directory = tempfile::tempdir().unwrap();
             let index = log.indexed(directory.path(), batch);
-            assert_eq!(index.read(|reader| reader.report(all)).unwrap().unwrap(), expected);
+            let report = |cancelled: bool| index.read(|reader| reader.report(&|| cancelled, all));
+            assert!(matches!(report(true), Err(Error::Cancelled)));
+            assert_eq!(report(false).unwrap().unwrap(), expected);
         }
     }
 }

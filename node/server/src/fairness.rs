@@ -50,9 +50,7 @@ async fn lead(consensus: &Consensus, index: &SearchIndex, port_time: &PortTime) 
             check_candidates(consensus, index, &view).await?;
             if checked != Some(midnight) {
                 let period = Period::last_days(DEFAULT_DAYS, midnight);
-                let read = index.read(view.log_size, move |reader| {
-                    reader.report(|source| lasting_disparities(source, period, now))
-                });
+                let read = index.report(view.log_size, move |source| lasting_disparities(source, period, now));
                 let lasting = read.await??;
                 let commands =
                     consensus.peek(|ledger| alarm_commands(ledger.alarms().get(&AlarmKey::Fairness), &lasting));
@@ -79,9 +77,7 @@ async fn lead(consensus: &Consensus, index: &SearchIndex, port_time: &PortTime) 
 
 async fn check_candidates(consensus: &Consensus, index: &SearchIndex, view: &View) -> anyhow::Result<()> {
     for (policy, containers) in Vec::from_iter(view.ledger.due_fairness_checks()) {
-        let read = index.read(view.log_size, move |reader| {
-            reader.report(|source| shadow_disparities(source, policy))
-        });
+        let read = index.report(view.log_size, move |source| shadow_disparities(source, policy));
         let disparities = u32::try_from(read.await??.len())?;
         let check = FairnessCheck {
             containers,

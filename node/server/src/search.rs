@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use portcullis_consensus::{Blocking, Consensus, Consistency, LogLoad};
 use portcullis_domain::id::Digest;
+use portcullis_reports::source::{self, Source};
 use portcullis_search::{Cursor, Error, Index, Reader};
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{Instant, timeout};
@@ -18,6 +19,8 @@ use crate::tasks;
 const DIRECTORY: &str = "search";
 /// Queries that run at once; others wait.
 const READERS: usize = 4;
+/// So many of them can be reports, which take seconds.
+const REPORTS: usize = 2;
 /// How long a query waits for the index to catch up, and then for its turn.
 const WAIT: Duration = Duration::from_secs(2);
 /// The pause between batches while no query waits, which lets changes to one inspection be written together.
@@ -37,7 +40,7 @@ pub(crate) enum QueryError {
     )]
     Behind { indexed: u64, size: u64 },
     /// All readers are busy.
-    #[error("this node runs at most {READERS} searches at once; retry")]
+    #[error("this node runs at most {READERS} searches at once, and {REPORTS} reports among them; retry")]
     Busy,
     /// The database failed.
     #[error(transparent)]
@@ -57,6 +60,7 @@ struct Shared {
     wanted: watch::Sender<u64>,
     lost: Notify,
     readers: Arc<Semaphore>,
+    reports: Arc<Semaphore>,
 }
 
 impl SearchIndex {
@@ -67,6 +71,7 @@ impl SearchIndex {
             wanted: watch::Sender::new(0),
             lost: Notify::new(),
             readers: Arc::new(Semaphore::new(READERS)),
+            reports: Arc::new(Semaphore::new(REPORTS)),
         }))
     }
 
@@ -113,6 +118,24 @@ impl SearchIndex {
             shared.lost.notify_one();
         }
         result?
+    }
+
+    /// The same for a report, which is cancelled when the future is dropped.
+    pub(crate) async fn report<T: Send + 'static>(
+        &self,
+        size: u64,
+        report: impl FnOnce(&dyn Source) -> Result<T, source::Error> + Send + 'static,
+    ) -> Result<Result<T, source::Error>, QueryError> {
+        let Ok(Ok(permit)) = timeout(WAIT, Arc::clone(&self.0.reports).acquire_owned()).await else {
+            return Err(QueryError::Busy);
+        };
+        let dropped = CancellationToken::new();
+        let _guard = dropped.clone().drop_guard();
+        let query = move |reader: &Reader<'_>| {
+            let _permit = permit;
+            reader.report(&|| dropped.is_cancelled(), report)
+        };
+        self.read(size, query).await
     }
 }
 

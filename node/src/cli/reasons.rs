@@ -76,7 +76,11 @@ const OTHERS: &[(&str, &str)] = &[
     ),
     (
         "TOO_MANY_READERS",
-        "The node has reached its limit of concurrent downloads of readings; retry, or use another node.",
+        "The node has reached its limit of concurrent downloads of readings, searches or reports; retry, or use another node.",
+    ),
+    (
+        "REPORT_TIMEOUT",
+        "The report did not finish in time; choose a shorter period, or raise both --timeout and the node's limits.call_ms.",
     ),
     (
         "ARCHIVE_UNAVAILABLE",

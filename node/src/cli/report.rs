@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
+use portcullis_client::nodes::Attempt;
 use portcullis_console::{report_cell_text, report_csv, report_html, report_json};
 use portcullis_proto::v1;
 use portcullis_proto::v1::report_cell::Content;
@@ -80,7 +81,8 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ReportArgs
         shifts: args.shifts.unwrap_or(0),
         ..Default::default()
     };
-    let report = cluster.ask(&request).await?.report.unwrap_or_default();
+    let response = cluster.ask_with(&request, Attempt::Whole).await?;
+    let report = response.report.unwrap_or_default();
     for (file, render) in args.to.iter().zip(renderers) {
         files::write(file, render(&report))?;
     }

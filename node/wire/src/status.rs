@@ -197,6 +197,15 @@ pub fn unavailable(reason: &str, detail: &str, retry_after: Duration) -> Status 
     passing(Code::Unavailable, reason, detail, retry_after, &[])
 }
 
+/// A read that needs more time than the call has.
+pub fn timed_out(reason: &str, detail: &str) -> Status {
+    Status::with_error_details(
+        Code::DeadlineExceeded,
+        message(reason, "", cut(detail)),
+        details(reason, &[]),
+    )
+}
+
 /// A write that may have taken or may still take effect.
 pub fn unknown(detail: &str) -> Status {
     let detail = cut(detail);

@@ -15,6 +15,7 @@ use portcullis_reports::{compliance, fairness, forecast, transparency};
 use portcullis_wire::report::encode_report;
 use portcullis_wire::report_request::{ReportRequest, decode_report_request};
 use portcullis_wire::{InvalidField, status};
+use tokio::time::{Instant, timeout_at};
 use tonic::{Code, Request, Response, Status};
 
 use super::search::unanswered;
@@ -35,6 +36,7 @@ impl ReportService for Gateway {
         request: Request<pb::GetReportRequest>,
     ) -> Result<Response<pb::GetReportResponse>, Status> {
         let asked = Asked::of(&self.core, &request);
+        let deadline = Instant::now() + asked.within;
         let request = request.into_inner();
         let has = |roles| self.core.access.has_role(&asked.caller, roles);
         let roles = match request.kind() {
@@ -55,10 +57,15 @@ impl ReportService for Gateway {
         let now = self.core.now(&view.ledger);
         let request = decode_report_request(request, now).map_err(|invalid| status::invalid(&invalid))?;
         let (core, size) = (self.core.clone(), view.log_size);
-        let computed = self.queries.index.read(size, move |reader| {
-            reader.report(|source| compute(source, request, &view.ledger, &core.config, now, by_officer))
+        let computed = self.queries.index.report(size, move |source| {
+            compute(source, request, &view.ledger, &core.config, now, by_officer)
         });
-        let document = computed.await.map_err(unanswered)?.map_err(|error| match error {
+        let computed = timeout_at(deadline, computed).await.map_err(|_| {
+            let why = "the report did not finish in time; choose a shorter period, or raise both the timeout of the \
+                       client and limits.call_ms of the node";
+            status::timed_out("REPORT_TIMEOUT", why)
+        })?;
+        let document = computed.map_err(unanswered)?.map_err(|error| match error {
             Error::Request { field, why } => status::invalid(&InvalidField::new(field, why)),
             Error::Source(error) => status::internal(&error.to_string()),
         })?;
