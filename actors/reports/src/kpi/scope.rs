@@ -6,7 +6,7 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{LaneId, Timestamp};
 
 use super::lanes::{self, Lanes};
-use crate::period::Period;
+use crate::period::{DAY_MS, Period};
 use crate::source::{Error, Source};
 
 /// What the report covers.
@@ -77,6 +77,10 @@ pub(super) fn resolve(
             notes.push(format!(
                 "The compared period is {period}. Times and holds of the later period look better while its slowest cases are open."
             ));
+            // A period that ends now is not a whole number of days.
+            let unequal = period.millis().abs_diff(request.period.millis()) >= DAY_MS;
+            let caveat = "The periods differ in length, so compare rates, not counts or total costs.";
+            notes.extend(unequal.then(|| caveat.to_owned()));
             notes.extend((!whole_port).then(|| format!("Both columns cover {}.", names(&own))));
             vec![
                 scope("This period".to_owned(), request.period, own, whole_port),

@@ -282,6 +282,12 @@ fn two_periods_are_compared_unless_they_overlap_and_unknown_lanes_are_refused() 
         measure(&document, "throughput", "containers_per_day", "value").value,
         1000.0
     );
+    let warns = |document: &Document| document.notes.iter().any(|note| note.contains("differ in length"));
+    let shorter = Request {
+        comparison: Some(Comparison::Period(Period::last_days(5, halves[0].until))),
+        ..request
+    };
+    assert!(!warns(&document) && warns(&report(&source, &shorter, None, month().end()).unwrap()));
     let overlapping = Period::last_days(5, halves[0].from.plus_millis(HOUR_MS));
     let group = |lanes: &[u32]| Some(Comparison::Lanes(lanes.iter().copied().map(LaneId).collect()));
     for (lanes, comparison, why) in [
