@@ -1,25 +1,16 @@
-//! The sections of the KPI report, with the definition of every figure.
+//! The sections with a row for each metric and a column for each scope.
 
-use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::Tier;
 use portcullis_domain::selection::Channel;
 
-use super::costs::CostRates;
-use super::lanes::availability;
-use super::tally::{Durations, LaneWork, Tally, Volume};
-use crate::document::{Cell, Chart, ChartKind, Column, Measure, Row, Section, Unit};
-use crate::period::{DAY_MS, Date, HOUR_MS};
+use super::{AVAILABILITY, FALSE_ALARMS, HIT_RATE, chart, section};
+use crate::document::{Cell, ChartKind, Column, Measure, Row, Section, Unit};
+use crate::kpi::costs::CostRates;
+use crate::kpi::lanes::availability;
+use crate::kpi::tally::{Durations, Tally};
+use crate::period::DAY_MS;
 use crate::stats::{Rate, difference, enough, poisson_interval};
 
-/// Days without a container get a row, unless there would be more rows than this.
-const DAYS_FILLED_MAX: u64 = 1000;
-const FALSE_ALARMS: &str = "Scanned containers whose evidence called for a review or an examination, of all scanned containers \
-                            that were released with nothing found.";
-const AVAILABILITY: &str = "Seconds in which a lane was open and a node ran it, of the seconds in which it existed. A failed \
-                            device counts only once the lane is closed. The interval reflects the variation between days.";
-const HIT_RATE: &str = "Containers with a find, of those with an examination record.";
-
-/// A section with a row for each metric and a column for each scope.
 struct Metrics<'a> {
     tallies: &'a [Tally],
     section: Section,
@@ -60,44 +51,7 @@ impl<'a> Metrics<'a> {
     }
 }
 
-fn section(id: &str, title: &str, label: &str, notes: &[&str]) -> Section {
-    Section {
-        id: id.to_owned(),
-        title: title.to_owned(),
-        label: label.to_owned(),
-        notes: notes.iter().map(ToString::to_string).collect(),
-        ..Section::default()
-    }
-}
-
-fn chart(kind: ChartKind, columns: &[&str]) -> Option<Chart> {
-    let columns = columns.iter().map(ToString::to_string).collect();
-    Some(Chart { kind, columns })
-}
-
-pub(super) fn sections(tallies: &[Tally], rates: Option<&CostRates>) -> Vec<Section> {
-    let mut sections = vec![
-        outcomes(tallies),
-        misses(tallies),
-        throughput(tallies),
-        times(tallies),
-        costs(tallies, rates),
-        counts(tallies),
-    ];
-    for table in [daily, lanes, sources, sensors] {
-        for (tally, suffix) in tallies.iter().zip(["", "_compared"]) {
-            let mut section = table(tally);
-            section.id.push_str(suffix);
-            if tallies.len() > 1 {
-                section.title = format!("{} ({})", section.title, tally.scope.title);
-            }
-            sections.push(section);
-        }
-    }
-    sections
-}
-
-fn outcomes(tallies: &[Tally]) -> Section {
+pub(super) fn outcomes(tallies: &[Tally]) -> Section {
     let note = "A container is held for cause if it came under review or was held, unless only the random draw held it. \
                 \"Nothing found\" includes containers that were never opened.";
     let mut table = Metrics::new(tallies, "rates", "Controls and their results", &[note]);
@@ -152,7 +106,7 @@ fn outcomes(tallies: &[Tally]) -> Section {
     table.section
 }
 
-fn misses(tallies: &[Tally]) -> Section {
+pub(super) fn misses(tallies: &[Tally]) -> Section {
     let note = "Only examined containers have an outcome, so each find is weighted by the inverse of its logged probability of \
                 examination. A threat is anything that an examination would find. The counts beside an estimate are the \
                 finds and outcomes of the random sample that it rests on.";
@@ -205,7 +159,7 @@ fn misses(tallies: &[Tally]) -> Section {
     table.section
 }
 
-fn throughput(tallies: &[Tally]) -> Section {
+pub(super) fn throughput(tallies: &[Tally]) -> Section {
     let mut table = Metrics::new(tallies, "throughput", "Throughput", &[]);
     let per_day = |tally: &Tally, count: u64| {
         let days = tally.scope.elapsed_ms.max(1) as f64 / DAY_MS as f64;
@@ -237,7 +191,7 @@ fn throughput(tallies: &[Tally]) -> Section {
     table.section
 }
 
-fn times(tallies: &[Tally]) -> Section {
+pub(super) fn times(tallies: &[Tally]) -> Section {
     let note = "These are components of release time: the log knows when a container was ready, not when it arrived. Open cases \
                 have no time yet. Intervals treat containers as independent, so they are too narrow when queues are long.";
     let mut table = Metrics::new(tallies, "times", "Waiting and release times", &[note]);
@@ -290,7 +244,7 @@ fn times(tallies: &[Tally]) -> Section {
     table.section
 }
 
-fn costs(tallies: &[Tally], rates: Option<&CostRates>) -> Section {
+pub(super) fn costs(tallies: &[Tally], rates: Option<&CostRates>) -> Section {
     let Some(rates) = rates else {
         let note = "No cost rates are set. Add them under [costs] in the configuration of the nodes.";
         return section("costs", "Costs", "", &[note]);
@@ -354,7 +308,7 @@ fn costs(tallies: &[Tally], rates: Option<&CostRates>) -> Section {
     table.section
 }
 
-fn counts(tallies: &[Tally]) -> Section {
+pub(super) fn counts(tallies: &[Tally]) -> Section {
     let mut table = Metrics::new(tallies, "counts", "Counts", &[]);
     table.count("containers", "Containers", "Announced and not withdrawn.", &|t| {
         t.volume.containers
@@ -430,145 +384,4 @@ fn counts(tallies: &[Tally]) -> Section {
         t.counts.seized
     });
     table.section
-}
-
-fn daily(tally: &Tally) -> Section {
-    let days: Vec<u64> = match tally.days.keys().next().zip(tally.days.keys().next_back()) {
-        Some((first, last)) if last - first < DAYS_FILLED_MAX => (*first..=*last).collect(),
-        _ => tally.days.keys().copied().collect(),
-    };
-    let rows = days.into_iter().map(|day| {
-        let Volume {
-            containers,
-            scanned,
-            examined,
-            found,
-        } = tally.days.get(&day).copied().unwrap_or_default();
-        let date = Date::of(Timestamp(day * DAY_MS)).to_string();
-        Row::new(
-            &date,
-            &date,
-            [containers, scanned, examined, found].map(Cell::Count).to_vec(),
-        )
-    });
-    let columns = [
-        ("containers", "Containers"),
-        ("scanned", "Scanned"),
-        ("examined", "Examined"),
-        ("found", "With a find"),
-    ];
-    Section {
-        columns: columns.map(|(id, title)| Column::new(id, title, "")).to_vec(),
-        rows: rows.collect(),
-        chart: chart(ChartKind::Lines, &["containers", "scanned", "examined"]),
-        ..section("daily", "By day", "Announced (UTC)", &[])
-    }
-}
-
-fn lanes(tally: &Tally) -> Section {
-    let (idle, hours) = (LaneWork::default(), |ms: u64| {
-        Cell::Measure(Measure::new(ms as f64 / HOUR_MS as f64, Unit::Number))
-    });
-    let rows = tally.scope.lanes.iter().map(|(id, lane)| {
-        let work = tally.lanes.get(id).unwrap_or(&idle);
-        let cells = vec![
-            Cell::Count(work.volume.containers),
-            availability([lane]),
-            hours(lane.open_ms.values().sum()),
-            hours(work.busy_ms),
-            work.false_alarms.cell(),
-            work.volume.hits().cell(),
-        ];
-        Row::new(id.to_string(), format!("Lane {}", id.0), cells)
-    });
-    Section {
-        columns: vec![
-            Column::new("containers", "Containers", "Their latest pass was on this lane."),
-            Column::new("availability", "Availability", AVAILABILITY),
-            Column::new("open_hours", "Hours open", ""),
-            Column::new("busy_hours", "Hours in passes", ""),
-            Column::new("false_alarm_rate", "False alarms", FALSE_ALARMS),
-            Column::new("hit_rate", "Hit rate", HIT_RATE),
-        ],
-        rows: rows.collect(),
-        chart: chart(ChartKind::Bars, &["availability"]),
-        ..section("lanes", "By lane", "Lane", &[])
-    }
-}
-
-fn sources(tally: &Tally) -> Section {
-    let rows = tally.sources.iter().map(|(source, quality)| {
-        let total = quality.containers;
-        let rates = quality.defects.map(|events| Rate { events, total }.cell());
-        Row::new(
-            source.as_str(),
-            source.as_str(),
-            [Cell::Count(total)].into_iter().chain(rates).collect(),
-        )
-    });
-    let note = "Each share is of the containers that the source announced first, after all amendments. A container that is \
-                declared empty needs no goods.";
-    Section {
-        columns: vec![
-            Column::new("containers", "Containers", ""),
-            Column::new("any", "Any defect", "At least one of the following."),
-            Column::new(
-                "number",
-                "Bad number",
-                "The container number is malformed, or its check digit is wrong or missing.",
-            ),
-            Column::new(
-                "hs_code",
-                "No HS code",
-                "There are no goods, or an item has no code of at least six digits.",
-            ),
-            Column::new(
-                "origin",
-                "No origin",
-                "There are no goods, or an item has no country of origin.",
-            ),
-            Column::new("mass", "No mass", "No gross mass is declared."),
-            Column::new(
-                "contradicted",
-                "Contradicted",
-                "A later declaration listed other goods, or came after the call-up.",
-            ),
-        ],
-        rows: rows.collect(),
-        chart: chart(ChartKind::Bars, &["any"]),
-        ..section("sources", "Data quality by source", "Source", &[note])
-    }
-}
-
-fn sensors(tally: &Tally) -> Section {
-    let rows = tally.sensors.iter().map(|(sensor, [clear, degraded, shielded])| {
-        let total = clear + degraded + shielded;
-        let share = |events: &u64| Rate { events: *events, total }.cell();
-        Row::new(
-            sensor.name(),
-            sensor.name(),
-            vec![Cell::Count(total), share(degraded), share(shielded)],
-        )
-    });
-    Section {
-        columns: vec![
-            Column::new(
-                "measurements",
-                "Measurements",
-                "Pieces of evidence that conclusions rest on.",
-            ),
-            Column::new(
-                "degraded",
-                "Degraded",
-                "Those with reservations about their quality, of all measurements.",
-            ),
-            Column::new(
-                "shielded",
-                "Could not see",
-                "Those that were shielded or unusable, of all measurements.",
-            ),
-        ],
-        rows: rows.collect(),
-        ..section("sensors", "Data quality by sensor", "Sensor", &[])
-    }
 }
