@@ -229,13 +229,7 @@ fn sections(months: &[(u64, Month)]) -> Vec<Section> {
     let counts = COUNTS.map(|(id, title, definition, _)| Column::new(id, title, definition));
     let rates = RATES.map(|(id, title, definition, ..)| Column::new(id, title, definition));
     let families = ThreatFamily::ALL.map(ThreatFamily::as_str).into_iter().chain(["other"]);
-    let families = families.map(|id| {
-        Column::new(
-            id,
-            id[..1].to_uppercase() + &id[1..],
-            "Containers with a find of this kind.",
-        )
-    });
+    let families = families.map(|id| Column::new(id, id[..1].to_uppercase() + &id[1..], ""));
     let shares = |month: &Month, slack| {
         Vec::from(RATES.map(|(.., events, total)| rate(month.counts[events], month.counts[total], slack)))
     };
@@ -251,9 +245,12 @@ fn sections(months: &[(u64, Month)]) -> Vec<Section> {
             chart: Some(chart),
             ..table("rates", "Rates", rates.to_vec(), false, &shares)
         },
-        table("finds", "Finds by kind", families.collect(), true, &|month, _| {
-            counted(&month.families)
-        }),
+        Section {
+            notes: vec!["Containers with a find of each kind.".to_owned()],
+            ..table("finds", "Finds by kind", families.collect(), true, &|month, _| {
+                counted(&month.families)
+            })
+        },
     ]
 }
 
