@@ -181,7 +181,10 @@ fn a_dispute_or_amendment_that_takes_a_container_past_its_selection_is_named() {
 fn a_selection_by_somebody_other_than_the_cluster_is_named() {
     let officer = log().leaves.last().unwrap().actor.clone();
     assert_caught("selected", ["is not selected yet", "no officer's referral"], |leaf| {
-        leaf.actor = officer
+        leaf.actor = officer;
+        if let Event::Selected { reason, .. } = &mut leaf.event {
+            reason.push_str("a tip");
+        }
     });
 }
 
