@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use portcullis_proto::Call;
-use portcullis_wire::status::{WriteAnswer, denied};
+use portcullis_wire::status::{REPORT_TIMEOUT, WriteAnswer, denied};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status};
@@ -25,6 +25,10 @@ const PAUSE: Duration = Duration::from_millis(100);
 pub fn read_again_after(status: &Status) -> Option<Duration> {
     if let Some(retry) = status.get_details_retry_info() {
         return Some(retry.retry_delay.unwrap_or_default());
+    }
+    let reason = status.get_details_error_info().map(|info| info.reason);
+    if reason.as_deref() == Some(REPORT_TIMEOUT) {
+        return None;
     }
     let passing = matches!(
         status.code(),
@@ -336,6 +340,8 @@ mod tests {
         );
         assert_eq!(read_again_after(&Status::unavailable("gone")), Some(Duration::ZERO));
         assert_eq!(read_again_after(&Status::not_found("none")), None);
+        let too_long = portcullis_wire::status::timed_out(REPORT_TIMEOUT, "a year");
+        assert_eq!(read_again_after(&too_long), None);
         assert_eq!(read_again_after(&Status::invalid_argument("no")), None);
     }
 }

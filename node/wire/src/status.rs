@@ -25,6 +25,8 @@ pub const ENTRY_BEYOND_HEAD: &str = "ENTRY_BEYOND_HEAD";
 pub const READING_MISSING: &str = "READING_MISSING";
 /// The reason of a lane that another node runs, for a device that is not to be relayed.
 pub const LANE_ELSEWHERE: &str = "LANE_ELSEWHERE";
+/// A report needs more time than its call has, and would on a retry too.
+pub const REPORT_TIMEOUT: &str = "REPORT_TIMEOUT";
 /// The reason of a fault of this node.
 pub const INTERNAL: &str = "INTERNAL";
 

@@ -63,7 +63,7 @@ impl ReportService for Gateway {
         let computed = timeout_at(deadline, computed).await.map_err(|_| {
             let why = "the report did not finish in time; choose a shorter period, or raise both the timeout of the \
                        client and limits.call_ms of the node";
-            status::timed_out("REPORT_TIMEOUT", why)
+            status::timed_out(status::REPORT_TIMEOUT, why)
         })?;
         let document = computed.map_err(unanswered)?.map_err(|error| match error {
             Error::Request { field, why } => status::invalid(&InvalidField::new(field, why)),
