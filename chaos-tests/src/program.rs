@@ -82,7 +82,7 @@ fn build(name: &str, folder: &Path, root: &Path) -> anyhow::Result<()> {
     match folder.file_name().and_then(|name| name.to_str()) {
         Some("debug") => {
             // Reuses what `cargo test --workspace` has compiled.
-            cargo.args(["--features", "portcullis/shared-build"]);
+            cargo.args(["--features", "shared-build"]);
         }
         Some(profile) => {
             cargo.args(["--profile", profile]);
