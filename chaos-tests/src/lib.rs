@@ -1,12 +1,12 @@
 //! Checks of the whole: a cluster of real processes is hurt, and what its clients were told is compared with what it holds.
 //! `README.md` says how to run them and how to read a failure.
 //!
-//! `tests/house.rs` keeps the walls between the packages.
+//! `tests/repository` checks the dependencies between the packages.
 
 pub mod account;
 pub mod campaign;
+mod checker;
 pub mod cluster;
-pub mod court;
 pub mod damage;
 pub mod disk;
 mod evidence;
@@ -25,3 +25,8 @@ pub mod wait;
 pub mod write;
 
 pub use campaign::report;
+
+/// Checks the clients' history against the log.
+pub mod court {
+    pub use crate::checker::Checker as Court;
+}

@@ -13,10 +13,10 @@ use portcullis_chaos::cluster::Blueprint;
 use portcullis_chaos::report::Report;
 use portcullis_chaos::{disk, program};
 
-mod hurt;
+mod nemesis_command;
 mod sim;
 
-use hurt::Nemesis;
+use nemesis_command::Nemesis;
 use sim::SimArgs;
 
 /// A promise was broken, as with `portcullis`.
@@ -91,7 +91,7 @@ fn main() -> ExitCode {
             runtime.block_on(async {
                 match cli.command {
                     Command::Sim(args) => sim::run(args).await,
-                    Command::Nemesis(nemesis) => hurt::run(nemesis).await,
+                    Command::Nemesis(nemesis) => nemesis_command::run(nemesis).await,
                     Command::Kills { cycles, resume, common } => campaign(Harm::Kill, cycles, resume, common).await,
                     Command::Power { losses, common } => campaign(Harm::PowerLoss, losses, false, common).await,
                 }

@@ -23,7 +23,7 @@ const AT_ONCE: usize = 32;
 
 /// What the log says about one of our writes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Seen {
+struct LoggedWrite {
     entry: u64,
     command_number: u64,
     inspection: u64,
@@ -101,7 +101,7 @@ impl fmt::Display for Violation {
 pub struct Oracle {
     frontier: Frontier,
     hashes: Vec<Digest>,
-    seen: BTreeMap<u64, Seen>,
+    seen: BTreeMap<u64, LoggedWrite>,
     found: Vec<Violation>,
 }
 
@@ -225,14 +225,14 @@ impl Oracle {
 }
 
 /// One of our announcements, if this is one.
-fn ours(event: &pb::Event) -> Option<(u64, Seen)> {
+fn ours(event: &pb::Event) -> Option<(u64, LoggedWrite)> {
     let Actor::External(context) = event.actor.as_ref()?.actor.as_ref()? else {
         return None;
     };
     if context.source != SOURCE {
         return None;
     }
-    let seen = Seen {
+    let seen = LoggedWrite {
         entry: event.entry,
         command_number: event.command_number,
         inspection: event.inspections.first().copied().unwrap_or_default(),
@@ -242,7 +242,7 @@ fn ours(event: &pb::Event) -> Option<(u64, Seen)> {
     Some((context.request_id.parse().unwrap_or(u64::MAX), seen))
 }
 
-fn compare(serial: u64, answer: &[u8], seen: &Seen) -> Option<Violation> {
+fn compare(serial: u64, answer: &[u8], seen: &LoggedWrite) -> Option<Violation> {
     let changed = |told: String| Violation::Changed {
         serial,
         told,
@@ -252,7 +252,7 @@ fn compare(serial: u64, answer: &[u8], seen: &Seen) -> Option<Violation> {
         return Some(changed(format!("bytes that are no answer: {}", hex::encode(answer))));
     };
     let applied = answer.applied.as_ref();
-    let told = Seen {
+    let told = LoggedWrite {
         entry: applied.and_then(|applied| applied.entry).unwrap_or(u64::MAX),
         command_number: applied.map_or(0, |applied| applied.command_number),
         inspection: answer.inspection,

@@ -20,7 +20,7 @@ pub(crate) struct Invariants {
     /// Root of the decision log by its size, and who had it first.
     roots: BTreeMap<u64, (Digest, u64)>,
     /// What each process of a node showed last.
-    last: BTreeMap<u64, Seen>,
+    last: BTreeMap<u64, NodeProgress>,
     heads: Vec<Head>,
     /// When a node was first seen to have so many entries.
     applied: BTreeMap<u64, Duration>,
@@ -46,7 +46,7 @@ pub(crate) struct Looked {
 }
 
 #[derive(Debug)]
-struct Seen {
+struct NodeProgress {
     life: u64,
     term: u64,
     committed: Option<u64>,
@@ -159,7 +159,7 @@ impl Invariants {
 
     /// Terms, commits and the log never go back while a process lives.
     fn monotonic(&mut self, id: u64, life: u64, status: &Status, now: Duration) {
-        let seen = Seen {
+        let seen = NodeProgress {
             life,
             term: status.term,
             committed: status.committed,

@@ -15,8 +15,8 @@ use serde::{Deserialize, Serialize};
 
 use self::report::Report;
 use crate::account::Account;
+use crate::checker::Checker;
 use crate::cluster::{Blueprint, Cluster};
-use crate::court::Court;
 use crate::disk::Loss;
 use crate::load::Load;
 use crate::oracle::Violation;
@@ -82,7 +82,7 @@ pub struct Campaign {
     plan: Plan,
     dir: PathBuf,
     cluster: Cluster,
-    court: Court,
+    checker: Checker,
     passes: Option<Passes>,
     done: Vec<Cycle>,
     cycles: File,
@@ -128,7 +128,7 @@ impl Campaign {
             plan,
             dir,
             cluster,
-            court: Court::new(Load::new(channels, account), within),
+            checker: Checker::new(Load::new(channels, account), within),
             passes: Some(passes),
             done,
             cycles,
@@ -151,13 +151,13 @@ impl Campaign {
             }
             // Of each cycle its own, so that going on draws what one run would have drawn.
             let mut rng = ChaCha8Rng::seed_from_u64(self.plan.seed.wrapping_add(number));
-            let before = self.court.load().account().end();
+            let before = self.checker.load().account().end();
             let mut cycle = self
                 .cycle(number, &mut rng)
                 .await
                 .with_context(|| format!("cycle {number}"))?;
             violations = self.judge(&mut rng).await.with_context(|| format!("cycle {number}"))?;
-            violations.extend(self.court.repeat(before, &mut rng).await?);
+            violations.extend(self.checker.repeat(before, &mut rng).await?);
             self.count(before, &mut cycle);
             writeln!(self.cycles, "{}", serde_json::to_string(&cycle)?).context("writing cycles.jsonl")?;
             tell(&cycle);
@@ -177,13 +177,13 @@ impl Campaign {
         }
         if violations.is_empty() {
             violations = self
-                .court
+                .checker
                 .whole(&mut self.cluster)
                 .await
                 .context("the judgement of the whole")?;
         }
         self.cluster.stop().await;
-        let account = self.court.load().account();
+        let account = self.checker.load().account();
         Ok(Report::new(
             &self.plan,
             &self.dir,
@@ -204,17 +204,17 @@ impl Campaign {
             (Harm::PowerLoss, Loss::Everything) => "power loss",
             (Harm::PowerLoss, Loss::Torn) => "torn power loss",
         };
-        self.court.load().go();
+        self.checker.load().go();
         // Some load, and then the moment at which something is under way.
         tokio::time::sleep(Duration::from_millis(rng.random_range(50..300))).await;
-        self.court.load().next_send().await;
+        self.checker.load().next_send().await;
         tokio::time::sleep(Duration::from_micros(rng.random_range(0..6000))).await;
         self.hurt(&victims, loss, rng).await?;
 
         let mut since = Instant::now();
         let majority_stays = victims.len() * 2 < self.cluster.nodes.len();
         if majority_stays {
-            self.court.load().applied_after(since, within).await?;
+            self.checker.load().applied_after(since, within).await?;
         }
         let serving = since.elapsed();
         let twice = rng.random_bool(0.15);
@@ -228,11 +228,11 @@ impl Campaign {
         let serving = match majority_stays {
             true => serving,
             false => {
-                self.court.load().applied_after(since, within).await?;
+                self.checker.load().applied_after(since, within).await?;
                 since.elapsed()
             }
         };
-        self.court.load().pause().await?;
+        self.checker.load().pause().await?;
         self.cluster.caught_up(within).await?;
         Ok(Cycle {
             cycle: number,
@@ -283,18 +283,18 @@ impl Campaign {
         let again = self.done.len() as u64 % READ_AGAIN == READ_AGAIN - 1;
         // The lanes go on measuring.
         let head = self.cluster.caught_up(self.plan.within).await?;
-        self.court.judge(&self.cluster, &head, again, rng).await
+        self.checker.judge(&self.cluster, &head, again, rng).await
     }
 
     fn count(&self, from: u64, cycle: &mut Cycle) {
-        for told in self.court.load().account().told().range(from..).map(|(_, told)| told) {
+        for told in self.checker.load().account().told().range(from..).map(|(_, told)| told) {
             match told {
                 Told::Applied(_) => cycle.applied += 1,
                 Told::Refused(_) => cycle.refused += 1,
                 Told::Unknown => cycle.unknown += 1,
             }
         }
-        cycle.entries = self.court.size();
+        cycle.entries = self.checker.size();
     }
 }
 

@@ -17,7 +17,7 @@ use super::arena::Arena;
 use super::etcd::{self, Etcd};
 use super::run::Plan;
 use crate::campaign::report::Times;
-use crate::court::Court;
+use crate::checker::Checker;
 use crate::write::{self, Told};
 
 /// A put that has no answer after this time is given up, and another node is asked.
@@ -69,7 +69,7 @@ impl fmt::Display for Control {
 ///
 /// # Errors
 /// If one of the two does not accept puts in time.
-pub(super) async fn run(arena: &mut Arena, court: &Court, dir: &Path, plan: &Plan) -> anyhow::Result<Control> {
+pub(super) async fn run(arena: &mut Arena, checker: &Checker, dir: &Path, plan: &Plan) -> anyhow::Result<Control> {
     let mut control = Control::default();
     if plan.control_kills == 0 {
         return Ok(control);
@@ -82,7 +82,7 @@ pub(super) async fn run(arena: &mut Arena, court: &Court, dir: &Path, plan: &Pla
         node.start()?;
     }
     arena.cluster.agree(plan.within).await?;
-    control.ours = ours(arena, court, plan).await.context("ours")?;
+    control.ours = ours(arena, checker, plan).await.context("ours")?;
     match etcd::program() {
         Ok(program) => {
             // Not beside it: both get the whole machine.
@@ -105,16 +105,16 @@ fn calm(plan: &Plan) -> impl Iterator<Item = Duration> + use<> {
     (0..plan.control_kills).map(move |_| Duration::from_millis(rng.random_range(100..500)))
 }
 
-async fn ours(arena: &mut Arena, court: &Court, plan: &Plan) -> anyhow::Result<Times> {
+async fn ours(arena: &mut Arena, checker: &Checker, plan: &Plan) -> anyhow::Result<Times> {
     let nodes: Vec<Channel> = arena.cluster.nodes.values().map(|node| node.channel.clone()).collect();
     let put = async |turn: u64| {
-        let Ok(serial) = court.load().account().reserve() else {
+        let Ok(serial) = checker.load().account().reserve() else {
             return false;
         };
         let told = tokio::time::timeout(TRY, write::send(of(&nodes, turn), serial)).await;
         let told = told.unwrap_or(Told::Unknown);
         let accepted = matches!(told, Told::Applied(_));
-        court.load().account().record(serial, told).is_ok() && accepted
+        checker.load().account().record(serial, told).is_ok() && accepted
     };
     let mut times = Vec::new();
     for calm in calm(plan) {

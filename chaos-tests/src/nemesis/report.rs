@@ -12,7 +12,7 @@ use super::fault::Fault;
 use super::run::Plan;
 use crate::account::Account;
 use crate::campaign::report::Times;
-use crate::court::Court;
+use crate::checker::Checker;
 use crate::port::Counts;
 use crate::write::Told;
 
@@ -179,7 +179,7 @@ impl Report {
         plan: &Plan,
         dir: &Path,
         steps: &[StepReport],
-        court: &Court,
+        checker: &Checker,
         violations: Vec<String>,
         took: Duration,
     ) -> Self {
@@ -203,9 +203,9 @@ impl Report {
             pairs: pairs.len(),
             steps: steps.len(),
             seconds: took.as_secs(),
-            writes: Tally::of(&court.load().account(), 0),
+            writes: Tally::of(&checker.load().account(), 0),
             port: Counts::default(),
-            entries: court.size(),
+            entries: checker.size(),
             recovery: Times::new(steps.iter().map(|step| step.recovery_ms)),
             control: Control::default(),
             violations,

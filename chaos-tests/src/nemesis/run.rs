@@ -18,8 +18,8 @@ use super::report::{Done, Report, StepReport, Tally};
 use super::schedule::{Schedule, Step};
 use super::traffic::{SERVES_WITHIN, Traffic};
 use crate::account::Account;
+use crate::checker::Checker;
 use crate::cluster::{Blueprint, Cluster};
-use crate::court::Court;
 use crate::load::Load;
 
 /// Clients: one may wait for a node that does not answer while the others go on.
@@ -49,7 +49,7 @@ pub struct Run {
     plan: Plan,
     dir: PathBuf,
     arena: Arena,
-    court: Court,
+    checker: Checker,
     traffic: Traffic,
     steps: File,
     done: Vec<StepReport>,
@@ -77,7 +77,7 @@ impl Run {
         traffic.start(&cluster);
         let account = Account::open(&dir.join("account.jsonl"))?;
         let channels = cluster.nodes.values().map(|node| node.channel.clone()).collect();
-        let court = Court::new(Load::of(CLIENTS, channels, account), plan.within);
+        let checker = Checker::new(Load::of(CLIENTS, channels, account), plan.within);
         let steps = File::create_new(dir.join("steps.jsonl")).context("making steps.jsonl")?;
         let within = plan.within;
         Ok(Self {
@@ -88,7 +88,7 @@ impl Run {
                 network,
                 within,
             },
-            court,
+            checker,
             traffic,
             steps,
             done: Vec::new(),
@@ -124,21 +124,28 @@ impl Run {
             let judged = self.traffic.judge(&mut self.arena.cluster, self.plan.within).await;
             violations = judged.context("the judgement of the port")?;
             // A calm port may have nothing to write any more, so that the other clients ask whether the cluster still serves.
-            self.court.load().go();
-            let served = self.court.load().applied_after(Instant::now(), SERVES_WITHIN).await;
-            self.court.load().pause().await?;
+            self.checker.load().go();
+            let served = self.checker.load().applied_after(Instant::now(), SERVES_WITHIN).await;
+            self.checker.load().pause().await?;
             violations.extend(served.err().map(|why| format!("P10: after the port was calm: {why}")));
         }
         if violations.is_empty() {
-            control = control::run(&mut self.arena, &self.court, &self.dir, &self.plan)
+            control = control::run(&mut self.arena, &self.checker, &self.dir, &self.plan)
                 .await
                 .context("timing kills of the leader")?;
-            let found = self.court.whole(&mut self.arena.cluster).await;
+            let found = self.checker.whole(&mut self.arena.cluster).await;
             let found = found.context("the judgement of the whole")?;
             violations = found.iter().map(ToString::to_string).collect();
         }
         self.arena.cluster.stop().await;
-        let report = Report::new(&self.plan, &self.dir, &self.done, &self.court, violations, under_faults);
+        let report = Report::new(
+            &self.plan,
+            &self.dir,
+            &self.done,
+            &self.checker,
+            violations,
+            under_faults,
+        );
         Ok(Report {
             port: self.traffic.counts().clone(),
             control,
@@ -149,11 +156,11 @@ impl Run {
     async fn step(&mut self, step: &Step, rng: &mut ChaCha8Rng) -> anyhow::Result<(StepReport, Vec<String>)> {
         let within = self.plan.within;
         let scene = self.arena.scene().await?;
-        let before = self.court.load().account().end();
-        self.court.load().go();
-        self.court.load().applied_after(Instant::now(), within).await?;
+        let before = self.checker.load().account().end();
+        self.checker.load().go();
+        self.checker.load().applied_after(Instant::now(), within).await?;
         tokio::time::sleep(Duration::from_millis(rng.random_range(50..300))).await;
-        self.court.load().next_send().await;
+        self.checker.load().next_send().await;
 
         let harmed = Instant::now();
         let mut active: Vec<Active> = Vec::new();
@@ -163,12 +170,12 @@ impl Run {
         }
         let injected = Instant::now();
         let cut_off = self.traffic.now();
-        let served = self.court.load().applied_after(injected, step.lasts);
+        let served = self.checker.load().applied_after(injected, step.lasts);
         let (served, ()) = tokio::join!(
             async { served.await.is_ok().then(|| injected.elapsed()) },
             tokio::time::sleep(step.lasts)
         );
-        let tally = Tally::of(&self.court.load().account(), before);
+        let tally = Tally::of(&self.checker.load().account(), before);
         if step.faults.iter().any(|fault| fault.no_quorum()) {
             self.traffic.had_no_quorum(cut_off);
         }
@@ -179,20 +186,20 @@ impl Run {
         }
         let healed = Instant::now();
         self.traffic.healed();
-        self.court.load().applied_after(healed, within).await?;
+        self.checker.load().applied_after(healed, within).await?;
         let recovery = healed.elapsed();
         let mut faults = Vec::new();
         for fault in ended.into_iter().rev() {
             let reverted = self.arena.reverted(&fault).await;
             faults.push(Done::new(fault, reverted));
         }
-        self.court.load().pause().await?;
+        self.checker.load().pause().await?;
         let head = self.arena.cluster.caught_up(within).await?;
         let caught_up = healed.elapsed();
 
         let again = step.number.is_multiple_of(8);
-        let mut found = self.court.judge(&self.arena.cluster, &head, again, rng).await?;
-        found.extend(self.court.repeat(before, rng).await?);
+        let mut found = self.checker.judge(&self.arena.cluster, &head, again, rng).await?;
+        found.extend(self.checker.repeat(before, rng).await?);
         let mut violations: Vec<String> = found.iter().map(ToString::to_string).collect();
         let silent = step.faults.iter().find(|fault| fault.silences());
         if let (Some(fault), Some(after)) = (silent, served) {
@@ -211,7 +218,7 @@ impl Run {
             served_ms: served.map(millis),
             recovery_ms: millis(recovery),
             caught_up_ms: millis(caught_up),
-            entries: self.court.size(),
+            entries: self.checker.size(),
         };
         Ok((report, violations))
     }

@@ -1,6 +1,4 @@
-//! A whole port in front of three real processes: everybody does something, and all promises hold, whether nobody is hurt or the
-//! leader is killed.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+//! A whole-port workload on three real processes keeps all invariants, with and without a killed leader.
 
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};

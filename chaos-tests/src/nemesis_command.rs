@@ -1,4 +1,4 @@
-//! The command `nemesis`: outside of its sandbox, and inside.
+//! The `nemesis` command. It prepares a sandbox and runs itself again inside.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -16,7 +16,7 @@ use portcullis_chaos::program;
 
 use crate::VERIFICATION_FAILED;
 
-/// Stopped by who started it, as shells say it.
+/// The shell's exit code for SIGINT.
 const INTERRUPTED: u8 = 130;
 
 #[derive(Debug, Args)]
@@ -56,11 +56,11 @@ pub(crate) struct Nemesis {
     inside: bool,
 }
 
-/// Does what the command says; returns the exit code.
+/// Returns the exit code.
 pub(crate) async fn run(nemesis: Nemesis) -> anyhow::Result<u8> {
     match (nemesis.list, nemesis.inside) {
         (true, _) => list(),
-        (false, true) => hurt(nemesis).await,
+        (false, true) => run_inside(nemesis).await,
         (false, false) => enter(nemesis).await,
     }
 }
@@ -75,7 +75,7 @@ fn list() -> anyhow::Result<u8> {
     Ok(0)
 }
 
-/// Makes what a run needs outside of its sandbox, and runs it inside.
+/// Creates the working directory, and starts the run in its sandbox.
 async fn enter(nemesis: Nemesis) -> anyhow::Result<u8> {
     let asked_to_stop = portcullis_client::signal::asked_to_stop();
     let missing = sandbox::missing();
@@ -126,7 +126,7 @@ async fn enter(nemesis: Nemesis) -> anyhow::Result<u8> {
 }
 
 /// The run itself, in its sandbox.
-async fn hurt(nemesis: Nemesis) -> anyhow::Result<u8> {
+async fn run_inside(nemesis: Nemesis) -> anyhow::Result<u8> {
     let stop = sandbox::inside()?;
     let (Some(dir), Some(program)) = (nemesis.dir, nemesis.program) else {
         bail!("--inside needs --dir and --program");
@@ -153,7 +153,7 @@ async fn hurt(nemesis: Nemesis) -> anyhow::Result<u8> {
         within: Duration::from_secs(nemesis.within),
         control_kills: nemesis.control_kills,
     };
-    let run = async { Run::start(plan, &program, &dir).await?.run(tell).await };
+    let run = async { Run::start(plan, &program, &dir).await?.run(print_step).await };
     let mut report = tokio::select! {
         ended = run => ended?,
         _ = stop => {
@@ -174,7 +174,7 @@ async fn hurt(nemesis: Nemesis) -> anyhow::Result<u8> {
     })
 }
 
-fn tell(step: &StepReport) {
-    // Whoever reads the lines may have gone; the steps are in steps.jsonl as well.
+fn print_step(step: &StepReport) {
+    // Standard output may be closed; the steps are in steps.jsonl as well.
     let _ = writeln!(std::io::stdout(), "{}", serde_json::json!({ "step": step }));
 }

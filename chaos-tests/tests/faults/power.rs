@@ -1,6 +1,5 @@
-//! Power losses lose and change nothing that was acknowledged, as long as disks keep what they say they keep.
+//! Power loss loses and changes no acknowledged write, provided that disks honour fsync.
 //! `portcullis-chaos power` does the same two hundred times.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
 use std::path::Path;
 use std::time::{Duration, Instant};

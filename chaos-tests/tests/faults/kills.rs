@@ -1,5 +1,4 @@
-//! Kills of nodes lose and change nothing that was acknowledged. `portcullis-chaos kills` does the same a thousand times.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+//! Killing nodes loses and changes no acknowledged write. `portcullis-chaos kills` does the same a thousand times.
 
 use std::process::Command;
 use std::time::Duration;

@@ -2,7 +2,6 @@
 //!
 //! Each machine is a container of `systemd-nspawn` in a network namespace of its own. They share `/root`, which stands for bringing
 //! files from one to another.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -11,9 +10,9 @@ use std::time::{Duration, Instant};
 
 use portcullis_test_support::{Missing, take_cluster_slot};
 
-const INSTALLING: &str = include_str!("../../docs/first-cluster.md");
-const CERTIFICATES: &str = include_str!("../../docs/certificates.md");
-const BACKUP: &str = include_str!("../../docs/backup.md");
+const INSTALLING: &str = include_str!("../../../docs/first-cluster.md");
+const CERTIFICATES: &str = include_str!("../../../docs/certificates.md");
+const BACKUP: &str = include_str!("../../../docs/backup.md");
 
 /// Each with the end of its address.
 const MACHINES: [(&str, u8); 5] = [

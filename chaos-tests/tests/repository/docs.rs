@@ -1,7 +1,4 @@
-//! The documents of the repository name only what is there: links and files exist, and nothing points into somebody's
-//! machine. Each fault is told with page and line.
-
-#![allow(clippy::unwrap_used, reason = "a test that cannot read the documents fails")]
+//! Links and file names in the documentation resolve, and no page has a machine-specific path. Errors name page and line.
 
 use std::path::Path;
 
@@ -17,7 +14,7 @@ type Files = Vec<(String, Option<String>)>;
 #[test]
 fn documents_name_only_what_is_there() {
     let mut files = Files::new();
-    collect(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."), "", &mut files);
+    collect(&crate::root(), "", &mut files);
     let pages = files.iter().filter_map(|(path, text)| Some((path, text.as_deref()?)));
     let faults: Vec<String> = pages.flat_map(|(path, text)| faults(path, text, &files)).collect();
     assert!(faults.is_empty(), "\n{}", faults.join("\n"));

@@ -1,5 +1,5 @@
-//! The court: clients' account and judge together. After each harm it reads what is new, repeats requests, and says which
-//! promises were broken.
+//! Checks the clients' history against the log. After each fault it reads the new entries, retries requests, and reports the
+//! violated invariants.
 
 use std::time::Duration;
 
@@ -13,20 +13,20 @@ use crate::load::Load;
 use crate::oracle::{Oracle, Violation};
 use crate::write::Told;
 
-/// Requests that are repeated at the same time.
-const AT_ONCE: usize = 32;
-/// Older writes that are repeated each time.
-const OLD_ONES: usize = 16;
+/// Concurrent retries.
+const CONCURRENT_RETRIES: usize = 32;
+/// Older writes that are retried after each fault.
+const OLD_WRITES: usize = 16;
 
-/// Clients that write, and who judges what they were told.
-pub struct Court {
+/// The writing clients, and the oracle that checks their responses.
+pub struct Checker {
     load: Load,
     oracle: Oracle,
     within: Duration,
 }
 
-impl Court {
-    /// A court over these clients; no request and no agreement takes longer than `within`.
+impl Checker {
+    /// `within` is the timeout for each request and for the nodes to converge.
     pub fn new(load: Load, within: Duration) -> Self {
         Self {
             load,
@@ -40,13 +40,13 @@ impl Court {
         &self.load
     }
 
-    /// Entries of the log that were read.
+    /// The number of log entries read.
     pub fn size(&self) -> u64 {
         self.oracle.size()
     }
 
-    /// Reads what is new in the log at one node up to this head, and all before it if it is to be read `again`, and compares
-    /// it with the account.
+    /// Reads one node's new entries up to `head`, or its whole log if `again`, and compares them with the clients'
+    /// history.
     ///
     /// # Errors
     /// If the node that is read does not answer.
@@ -65,36 +65,36 @@ impl Court {
         Ok(self.oracle.judge(&self.load.account()))
     }
 
-    /// Repeats the acknowledged writes since `before` and some older ones, and asks about half of the unknown ones. Returns
-    /// the broken promises met so far while reading and repeating.
+    /// Retries the acknowledged writes since `before`, some older ones, and half of those with an unknown outcome. Returns
+    /// the violations found so far.
     ///
     /// # Errors
-    /// If the account cannot be kept.
+    /// If the history cannot be written.
     pub async fn repeat(&mut self, before: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<Vec<Violation>> {
         let chosen: Vec<(u64, Told)> = {
             let account = self.load.account();
-            let old = (0..OLD_ONES).filter_map(|_| {
+            let old = (0..OLD_WRITES).filter_map(|_| {
                 let serial = (before > 0).then(|| rng.random_range(0..before))?;
                 account.told().get_key_value(&serial)
             });
             let old: Vec<_> = old.filter(|(_, told)| matches!(told, Told::Applied(_))).collect();
             let new = account.told().range(before..).filter(|(serial, told)| match told {
                 Told::Applied(_) => true,
-                // The other half stays unknown for ever, as with a client that never asks again.
+                // The other half stays unknown for ever, as with a client that never retries.
                 Told::Unknown => *serial % 2 == 0,
                 Told::Refused(_) => false,
             });
             let all = old.into_iter().chain(new);
             all.map(|(serial, told)| (*serial, told.clone())).collect()
         };
-        self.ask_again(chosen).await?;
+        self.retry(chosen).await?;
         Ok(self.oracle.met().to_vec())
     }
 
-    /// Reads every node's whole log, and repeats every acknowledged write.
+    /// Reads every node's whole log, and retries every acknowledged write.
     ///
     /// # Errors
-    /// If the nodes do not agree in time, one does not answer, or the account cannot be kept.
+    /// If the nodes do not agree in time, one does not answer, or the history cannot be written.
     pub async fn whole(&mut self, cluster: &mut Cluster) -> anyhow::Result<Vec<Violation>> {
         let applied: Vec<(u64, Told)> = self
             .load
@@ -104,7 +104,7 @@ impl Court {
             .filter(|(_, told)| matches!(told, Told::Applied(_)))
             .map(|(serial, told)| (*serial, told.clone()))
             .collect();
-        self.ask_again(applied).await?;
+        self.retry(applied).await?;
         let head = cluster.agree(self.within).await?;
         for (at, node) in cluster.nodes.values().enumerate() {
             match at {
@@ -115,12 +115,12 @@ impl Court {
         Ok(self.oracle.judge(&self.load.account()))
     }
 
-    async fn ask_again(&mut self, writes: Vec<(u64, Told)>) -> anyhow::Result<()> {
+    async fn retry(&mut self, writes: Vec<(u64, Told)>) -> anyhow::Result<()> {
         let load = &self.load;
         let within = self.within;
         let mut answers = futures::stream::iter(writes)
             .map(|(serial, told)| async move { (serial, told, load.again(serial, within).await) })
-            .buffer_unordered(AT_ONCE);
+            .buffer_unordered(CONCURRENT_RETRIES);
         while let Some((serial, before, now)) = answers.next().await {
             if before == Told::Unknown && matches!(now, Told::Applied(_)) {
                 load.account().record(serial, now)?;

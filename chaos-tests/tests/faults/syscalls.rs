@@ -1,6 +1,5 @@
-//! What a node asks of the kernel, in which order: nothing is acknowledged before it is on the disk, one fsync serves many
-//! writes, and a disk that fails ends the node.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+//! The order of a node's system calls: no acknowledgement before fsync, one fsync for many writes, and a failing disk stops
+//! the node.
 
 use std::path::Path;
 use std::process::Command;

@@ -3,24 +3,18 @@
 //! A group is what stands directly in `src`: a folder with all that is in it, or a single file. `lib.rs` and `main.rs` are none:
 //! they name the others. What only tests import does not count.
 
-#![allow(clippy::unwrap_used, reason = "a test that cannot read the sources fails")]
-
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
 
+use crate::{members, root};
+
 #[test]
 fn no_groups_of_a_crate_import_each_other_in_a_cycle() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let manifest: toml::Table = std::fs::read_to_string(root.join("Cargo.toml"))
-        .unwrap()
-        .parse()
-        .unwrap();
     let mut cycles = Vec::new();
     let mut any_import = false;
-    for member in manifest["workspace"]["members"].as_array().unwrap() {
-        let member = member.as_str().unwrap();
+    for member in members() {
         let mut sources = Vec::new();
-        read(&root.join(member).join("src"), "", &mut sources);
+        read(&root().join(&member).join("src"), "", &mut sources);
         let imports = imports(&sources);
         any_import |= imports.values().any(|imported| !imported.is_empty());
         cycles.extend(shortest_cycle(&imports).map(|cycle| format!("{member}/src: {cycle}")));

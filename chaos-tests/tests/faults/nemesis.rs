@@ -1,6 +1,5 @@
-//! A cluster in network namespaces of its own is hurt in several ways, each proven done and undone, and breaks no promise; and
-//! nothing of it is left behind, however it ends. `portcullis-chaos nemesis` does the same with every fault and in pairs.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+//! A cluster in its own network namespaces keeps its invariants under several faults, each verified as injected and as healed.
+//! A run leaves nothing behind, however it ends. `portcullis-chaos nemesis` does the same with every fault and in pairs.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

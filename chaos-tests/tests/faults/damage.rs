@@ -1,5 +1,4 @@
-//! A damaged data folder is refused with what is wrong and what to do, or repaired as documented; never served.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+//! A damaged data directory is either refused, with the cause and a remedy, or repaired as documented. It is never served.
 
 use std::ffi::CString;
 use std::fs;
