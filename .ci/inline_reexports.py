@@ -1,0 +1,88 @@
+"""Inlines re-exports between workspace crates in their rustdoc JSON. Part of .ci/semver.
+
+Usage: inline_reexports.py FROM_DIR TO_DIR, with one CRATE.json for each crate.
+
+cargo-semver-checks reads one crate at a time, so it reports an item that moved to another crate as removed, and never
+checks it afterwards. This copies each re-exported item, and all that it refers to, into the re-exporting crate.
+"""
+
+import functools
+import json
+import sys
+from pathlib import Path
+
+# Integers under these keys of an item are item ids.
+ID_KEYS = {"id", "items", "variants", "fields", "tuple", "impls", "implementations", "parent"}
+
+
+@functools.cache
+def load(file):
+    return json.loads(file.read_text(encoding="utf-8"))
+
+
+@functools.cache
+def definitions(file):
+    """The ids of a crate's own items, by kind and path."""
+    paths = load(file)["paths"].items()
+    return {(entry["kind"], *entry["path"]): int(id_) for id_, entry in paths if entry["crate_id"] == 0}
+
+
+def resolve(file, id_):
+    """The file and id of an item's definition, if it is in the workspace; otherwise the arguments."""
+    entry = load(file)["paths"].get(str(id_))
+    if entry is None or entry["crate_id"] == 0:
+        return file, id_
+    origin = file.with_name(load(file)["external_crates"][str(entry["crate_id"])]["name"] + ".json")
+    if not origin.exists():
+        return file, id_
+    key = (entry["kind"], *entry["path"])
+    if key not in definitions(origin):
+        sys.exit(f"{file}: the re-exported {entry['kind']} {'::'.join(entry['path'])} is not in {origin}")
+    return origin, definitions(origin)[key]
+
+
+def inline(root):
+    """One crate's JSON with new ids, and with the re-exported items as its own."""
+    ids, pending, crate_ids = {}, [], {}
+    index, paths, external_crates = {}, {}, {}
+
+    def new_id(file, id_):
+        if (file, id_) not in ids:
+            ids[file, id_] = len(ids)
+            pending.append((file, id_))
+        return ids[file, id_]
+
+    def new_crate_id(file, id_):
+        if id_ == 0:
+            return 0
+        number = crate_ids.setdefault((file, id_), len(crate_ids) + 1)
+        external_crates[number] = load(file)["external_crates"][str(id_)]
+        return number
+
+    def copy(file, value, key=None):
+        if key == "links":
+            return {}
+        if key == "use" and isinstance(value, dict) and value["id"] is not None:
+            return value | {"id": new_id(*resolve(file, value["id"]))}
+        if isinstance(value, dict):
+            return {name: copy(file, child, name) for name, child in value.items()}
+        if isinstance(value, list):
+            return [copy(file, child, key) for child in value]
+        if key == "crate_id":
+            return new_crate_id(file, value)
+        return new_id(file, value) if key in ID_KEYS and isinstance(value, int) else value
+
+    root_id = new_id(root, load(root)["root"])
+    while pending:
+        file, id_ = pending.pop()
+        for table, copies in (("index", index), ("paths", paths)):
+            if entry := load(file)[table].get(str(id_)):
+                copies[ids[file, id_]] = copy(file, entry)
+    return load(root) | {"root": root_id, "index": index, "paths": paths, "external_crates": external_crates}
+
+
+if __name__ == "__main__":
+    source, target = map(Path, sys.argv[1:])
+    target.mkdir()
+    for crate in source.glob("*.json"):
+        (target / crate.name).write_text(json.dumps(inline(crate)), encoding="utf-8")
