@@ -10,24 +10,25 @@ import functools
 import json
 import sys
 from pathlib import Path
+from typing import Any
 
 # Integers under these keys of an item are item ids.
 ID_KEYS = {"id", "items", "variants", "fields", "tuple", "impls", "implementations", "parent"}
 
 
 @functools.cache
-def load(file):
+def load(file: Path) -> Any:
     return json.loads(file.read_text(encoding="utf-8"))
 
 
 @functools.cache
-def definitions(file):
+def definitions(file: Path) -> dict[tuple[str, ...], int]:
     """The ids of a crate's own items, by kind and path."""
     paths = load(file)["paths"].items()
     return {(entry["kind"], *entry["path"]): int(id_) for id_, entry in paths if entry["crate_id"] == 0}
 
 
-def resolve(file, id_):
+def resolve(file: Path, id_: int) -> tuple[Path, int]:
     """The file and id of an item's definition, if it is in the workspace; otherwise the arguments."""
     entry = load(file)["paths"].get(str(id_))
     if entry is None or entry["crate_id"] == 0:
@@ -41,25 +42,29 @@ def resolve(file, id_):
     return origin, definitions(origin)[key]
 
 
-def inline(root):
+def inline(root: Path) -> Any:
     """One crate's JSON with new ids, and with the re-exported items as its own."""
-    ids, pending, crate_ids = {}, [], {}
-    index, paths, external_crates = {}, {}, {}
+    ids: dict[tuple[Path, int], int] = {}
+    pending: list[tuple[Path, int]] = []
+    crate_ids: dict[tuple[Path, int], int] = {}
+    index: dict[int, Any] = {}
+    paths: dict[int, Any] = {}
+    external_crates: dict[int, Any] = {}
 
-    def new_id(file, id_):
+    def new_id(file: Path, id_: int) -> int:
         if (file, id_) not in ids:
             ids[file, id_] = len(ids)
             pending.append((file, id_))
         return ids[file, id_]
 
-    def new_crate_id(file, id_):
+    def new_crate_id(file: Path, id_: int) -> int:
         if id_ == 0:
             return 0
         number = crate_ids.setdefault((file, id_), len(crate_ids) + 1)
         external_crates[number] = load(file)["external_crates"][str(id_)]
         return number
 
-    def copy(file, value, key=None):
+    def copy(file: Path, value: Any, key: str | None = None) -> Any:
         if key == "links":
             return {}
         if key == "use" and isinstance(value, dict) and value["id"] is not None:
