@@ -7,7 +7,7 @@ use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 
 use crate::certified::{Port, RUN, refused, run};
-use crate::support::{eventually, free_port, program};
+use crate::support::{Timeouts, eventually, free_port, program};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn everybody_does_what_their_role_says_and_the_log_has_the_proved_name() {
@@ -244,8 +244,7 @@ async fn a_machine_joins_by_a_token_and_is_removed_under_the_name_of_who_asked()
     let mut joining = program();
     joining.args(["node", "join", &token, "--dir", &dir]).stderr(log);
     // As the others have it.
-    let timers = [("HEARTBEAT", "100"), ("ELECTION_MIN", "400"), ("ELECTION_MAX", "600")];
-    joining.envs(timers.map(|(name, ms)| (format!("PORTCULLIS_RAFT__{name}_MS"), ms)));
+    joining.envs(Timeouts::Long.environment());
     let _joining = joining.spawn().unwrap();
     eventually("node 4 votes", async || {
         let status = port.by("person-ana", &["cluster", "status"]).await;
@@ -282,7 +281,7 @@ async fn a_machine_joins_by_a_token_and_is_removed_under_the_name_of_who_asked()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_without_certificates_gets_them_and_keeps_all_that_it_has() {
-    let mut port = Port::prepare().await;
+    let mut port = Port::prepare_with_short_timeouts().await;
     port.start(false);
     port.init(&[]).await;
     let endpoints = port.addresses.join(",");

@@ -40,7 +40,7 @@ async fn get(cluster: &Cluster, node: u64, digest: Digest, here: bool) -> Result
 
 /// Lets a container pass and leave, moves its readings to an archive, and gets them back. Returns their digests.
 async fn moved_and_back(archive: &str) -> Vec<Digest> {
-    let mut cluster = Cluster::start(2, vec![full_lane()]).await;
+    let mut cluster = Cluster::start_with_short_timeouts(2, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());
     let inspection = concluded(&cluster, &plan.visits()[0], 1).await;
     left(&cluster, &inspection).await;

@@ -43,7 +43,7 @@ fn count(report: &Value, kind: &str, omitted: Option<&str>) -> u64 {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_evidence_pack_has_one_case_states_what_is_absent_and_needs_a_role() {
-    let mut port = Port::found().await;
+    let mut port = Port::found_with_short_timeouts().await;
     let (ana, ben, tos) = ("person-ana", "person-ben", "system-tos-1");
     port.grant("system/tos-1", "system", &[]).await;
     port.grant("person/ben", "officer", &[]).await;

@@ -6,13 +6,14 @@ use serde_json::Value;
 use tempfile::TempDir;
 use tokio::process::Child;
 
-use crate::support::{Finished, eventually, free_port, portcullis, program};
+use crate::support::{Finished, Timeouts, eventually, free_port, portcullis, program};
 
 pub(crate) const RUN: Duration = Duration::from_secs(40);
 
 /// Three nodes with certificates, each a process.
 pub(crate) struct Port {
     folder: TempDir,
+    timeouts: Timeouts,
     /// What stands in each node's file beside the usual.
     pub(crate) more: String,
     pub(crate) addresses: Vec<String>,
@@ -20,12 +21,13 @@ pub(crate) struct Port {
 }
 
 impl Port {
-    /// Certificates for three nodes, ana, ben and a terminal's system.
+    /// Certificates for three nodes, ana, ben and a terminal's system. The nodes will have [`Timeouts::Long`].
     pub(crate) async fn prepare() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let addresses = (0..3).map(|_| free_port().unwrap().to_string()).collect();
         let port = Self {
             folder,
+            timeouts: Timeouts::Long,
             more: String::new(),
             addresses,
             nodes: Vec::new(),
@@ -46,6 +48,13 @@ impl Port {
         port
     }
 
+    /// The same with [`Timeouts::Short`].
+    pub(crate) async fn prepare_with_short_timeouts() -> Self {
+        let mut port = Self::prepare().await;
+        port.timeouts = Timeouts::Short;
+        port
+    }
+
     /// Starts the nodes, with their certificates or, as before there were any, without.
     pub(crate) fn start(&mut self, certificates: bool) {
         self.nodes = (1..=3).map(|node| self.node(node, certificates)).collect();
@@ -53,9 +62,12 @@ impl Port {
 
     pub(crate) fn node(&self, node: usize, certificates: bool) -> Child {
         let file = self.path(&format!("node-{node}.toml"));
-        let mut text = format!(
-            "[node]\nid = {node}\ndata_dir = {:?}\nlisten = {:?}\n\
-             [raft]\nheartbeat_ms = 100\nelection_min_ms = 400\nelection_max_ms = 600\n",
+        let mut text = String::new();
+        for (key, ms) in self.timeouts.settings() {
+            text += &format!("{key} = {ms}\n");
+        }
+        text += &format!(
+            "[node]\nid = {node}\ndata_dir = {:?}\nlisten = {:?}\n",
             self.path(&format!("data-{node}")),
             self.addresses[node - 1],
         );
@@ -109,14 +121,23 @@ impl Port {
         Self::found_with("").await
     }
 
-    /// The same with more in each node's file.
+    /// The same with [`Timeouts::Short`].
+    pub(crate) async fn found_with_short_timeouts() -> Self {
+        Self::prepare_with_short_timeouts().await.bootstrap().await
+    }
+
+    /// Like [`Port::found`], with more in each node's file.
     pub(crate) async fn found_with(more: &str) -> Self {
         let mut port = Self::prepare().await;
         port.more = more.to_owned();
-        port.start(true);
-        port.init(&["--identity", &port.path("person-ana.pem")]).await;
-        port.administered().await;
-        port
+        port.bootstrap().await
+    }
+
+    async fn bootstrap(mut self) -> Self {
+        self.start(true);
+        self.init(&["--identity", &self.path("person-ana.pem")]).await;
+        self.administered().await;
+        self
     }
 
     pub(crate) async fn issue(&self, pki: &str, kind: &str, id: &str) {

@@ -89,7 +89,7 @@ async fn grow(cluster: &Cluster, containers: std::ops::Range<u32>) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_auditor_follows_the_log_through_growth_rotation_and_restore_and_go_agrees() {
-    let mut cluster = Cluster::start(3, Vec::new()).await;
+    let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let mut desk = Desk {
         directory: tempfile::tempdir().unwrap(),
         endpoint: cluster.endpoint(2),

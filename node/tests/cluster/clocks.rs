@@ -18,7 +18,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::support::{announce, eventually, free_port};
+use crate::support::{Timeouts, announce, eventually, free_port};
 
 const HOUR_MS: i64 = 3_600_000;
 /// A little more than `docs/running.md` states.
@@ -77,9 +77,7 @@ fn machines(folder: &std::path::Path) -> (Vec<Machine>, Vec<SocketAddr>) {
         config.cluster.id = Some(cluster);
         config.cluster.bootstrap = at == 0;
         config.cluster.peers = peers.clone();
-        config.raft.heartbeat = Duration::from_millis(100);
-        config.raft.election_min = Duration::from_millis(400);
-        config.raft.election_max = Duration::from_millis(600);
+        Timeouts::Short.apply(&mut config);
         Machine::start(config, Arc::default())
     };
     (addresses.iter().enumerate().map(start).collect(), addresses)

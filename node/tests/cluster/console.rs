@@ -5,12 +5,13 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use portcullis_test_support::Missing;
+use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 
 use crate::monitoring::kill;
 use crate::python_client::interpreter;
-use crate::support::{DEADLINE, Demo, eventually, portcullis};
+use crate::support::{DEADLINE, Demo, Finished, eventually, portcullis};
 
 /// The smallest demo that has its prepared cases and its tip-off.
 const SMALL: [&str; 4] = ["--lanes", "3", "--containers", "20"];
@@ -62,6 +63,11 @@ impl Shift {
         assert_eq!(line.expect("the browser goes on").unwrap().as_deref(), Some(step));
     }
 
+    async fn tell(&mut self, line: &str) {
+        let input = self.script.stdin.as_mut().unwrap();
+        input.write_all(format!("{line}\n").as_bytes()).await.unwrap();
+    }
+
     async fn ends(mut self) {
         self.reaches("done").await;
         assert!(self.script.wait().await.unwrap().success());
@@ -85,6 +91,7 @@ async fn a_shift_is_worked_on_a_phone_in_the_plain_demo() {
 async fn a_shift_is_worked_with_tls_and_two_officers_release_a_container_while_the_leader_is_killed() {
     let Some(tools) = Tools::find().await else { return };
     let dir = tempfile::tempdir().unwrap();
+    // Long timeouts despite the failover: the whole shift before it must see no election.
     let demo = Demo::start(dir.path(), &[&SMALL[..], &["--tls"]].concat()).await;
     let link = async |who: &str| {
         let line = demo.line(&format!(" {who}: ")).await;
@@ -95,26 +102,24 @@ async fn a_shift_is_worked_with_tls_and_two_officers_release_a_container_while_t
     let mut shift = tools.start("console.py", &demo, &[&first, &second]).await;
     shift.reaches("first").await;
     downloads_are_logged_with_their_inspection(&demo).await;
-    let identity = format!("{}/certificates/person-operator.pem", demo.dir.display());
-    let status = [
-        "cluster",
-        "status",
-        "--endpoint",
-        &demo.endpoints[0],
-        "--identity",
-        &identity,
-    ];
-    let leader = eventually("all nodes are well", async || {
-        let status = portcullis(&status, DEADLINE).await;
-        let leader = (status.code == Some(0)).then(|| status.json()["leader"].as_u64());
+    let (leader, term) = eventually("all nodes are well", async || {
+        let status = cluster_status(&demo, 1).await;
+        let leader = (status.code == Some(0)).then(|| leader_and_term(&status));
         leader.flatten().ok_or(format!("{status:?}"))
     })
     .await;
-    let address = format!("{}\n", demo.endpoints[leader as usize - 1]);
-    let input = shift.script.stdin.as_mut().unwrap();
-    input.write_all(address.as_bytes()).await.unwrap();
+    shift.tell(&demo.endpoints[leader as usize - 1]).await;
     shift.reaches("watching").await;
     kill(&demo, &[leader]);
+    for node in (1..=3).filter(|node| *node != leader) {
+        eventually("the node knows a new leader", async || {
+            let status = cluster_status(&demo, node).await;
+            let elected = leader_and_term(&status).filter(|(_, now)| *now > term);
+            elected.ok_or(format!("{status:?}"))
+        })
+        .await;
+    }
+    shift.tell("elected").await;
     shift.ends().await;
     demo.interrupt().await;
 }
@@ -127,6 +132,21 @@ async fn rules_holds_hits_corrections_and_a_canary_are_handled_in_the_browser() 
     let desk = tools.start("console_desk.py", &demo, &[&demo.endpoints[0]]).await;
     desk.ends().await;
     demo.interrupt().await;
+}
+
+/// Runs `cluster status` against one node of a demo with TLS.
+async fn cluster_status(demo: &Demo, node: u64) -> Finished {
+    let identity = format!("{}/certificates/person-operator.pem", demo.dir.display());
+    let endpoint = &demo.endpoints[node as usize - 1];
+    let arguments = ["cluster", "status", "--endpoint", endpoint, "--identity", &identity];
+    portcullis(&arguments, DEADLINE).await
+}
+
+fn leader_and_term(status: &Finished) -> Option<(u64, u64)> {
+    let status: Value = serde_json::from_str(&status.stdout).ok()?;
+    let leader = status["leader"].as_u64()?;
+    let node = status["nodes"].as_array()?.iter().find(|node| node["id"] == leader)?;
+    Some((leader, node["term"].as_u64()?))
 }
 
 /// After the shift, an officer downloads the tip-off's readings, and an administrator finds that under the inspection.

@@ -25,7 +25,7 @@ fn own(dir: &Path, what: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn supervised_nodes_end_stop_and_lose_their_disks_and_the_log_proves_that_nothing_was_lost() {
-    let mut cluster = Cluster::start(3, Vec::new()).await;
+    let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     for node in cluster.nodes.values_mut() {
         node.kill().await;
         node.start_supervised();
@@ -81,7 +81,7 @@ async fn with_roles_and_a_second_person_a_certificate_ends_while_an_officer_rule
         "--speed",
         "40",
     ];
-    let demo = Demo::start(&dir.path().join("demo"), &port).await;
+    let demo = Demo::start_with_short_timeouts(&dir.path().join("demo"), &port).await;
     let endpoints = demo.endpoints.join(",");
     let identity = |who: &str| format!("{}/certificates/{who}.pem", demo.dir.display());
     let by = async |who: &str, words: &str| {
@@ -163,7 +163,7 @@ async fn lanes_and_their_devices_leave_a_follower_that_is_cut_off_or_deaf() {
 
 async fn lanes_leave(does: &str) {
     let dir = tempfile::tempdir().unwrap();
-    let demo = Demo::start(
+    let demo = Demo::start_with_short_timeouts(
         &dir.path().join("demo"),
         &["--sensors", "basic", "--lanes", "6", "--containers", "1"],
     )
@@ -235,7 +235,7 @@ async fn faults_at(cluster: &Cluster, node: u64, wanted: usize) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_stays_behind_when_whoever_leads_a_drill_is_gone_or_the_margin_is() {
-    let mut cluster = Cluster::start(3, Vec::new()).await;
+    let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let endpoint = cluster.endpoint(1);
     let run = async |arguments: &[&str]| {
         let arguments: Vec<&str> = arguments.iter().copied().chain(["--endpoint", &endpoint]).collect();

@@ -101,7 +101,7 @@ async fn files_are_answered_once_and_holds_follow_releases_across_restarts_and_a
 
 /// A cluster that releases on documents unless an officer objects.
 async fn selective_port() -> Port {
-    let port = Port::found().await;
+    let port = Port::found_with_short_timeouts().await;
     port.grant("person/ben", "officer", &[]).await;
     port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
     let policy = Policy {

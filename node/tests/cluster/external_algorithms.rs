@@ -175,7 +175,7 @@ async fn a_model_server_that_stalls_or_dies_releases_nothing_and_decisions_are_r
         device("lane-1-controller", DeviceKind::Controller),
         sensor_of(1, Modality::Radiography),
     ];
-    let mut cluster = Cluster::start(1, vec![LaneSpec { devices, ..full_lane() }]).await;
+    let mut cluster = Cluster::start_with_short_timeouts(1, vec![LaneSpec { devices, ..full_lane() }]).await;
     let node = cluster.node(1);
     node.stop().await;
     node.configure(&format!("[[model_servers]]\nurl = \"{}\"", server.url));

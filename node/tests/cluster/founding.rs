@@ -56,6 +56,8 @@ fn example(text: &str, place: &Path) -> (Vec<Child>, SocketAddr) {
     let path = place.join("node.toml");
     std::fs::write(&path, text).unwrap();
     let config = NodeConfig::load(Some(&path), std::iter::empty(), &[]).unwrap();
+    let shipped = NodeConfig::with_defaults(config.node.id, place, config.node.listen).unwrap();
+    assert_eq!(config.raft, shipped.raft, "the examples test the default timeouts");
     let start = |peer: &Peer| {
         let mut command = program();
         if peer.id != config.node.id {
@@ -72,7 +74,7 @@ fn example(text: &str, place: &Path) -> (Vec<Child>, SocketAddr) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_example_starts() {
+async fn every_example_starts_with_the_shipped_election_timeouts() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster-config/examples");
     let mut started = 0;
     for entry in std::fs::read_dir(folder).unwrap() {
@@ -90,7 +92,7 @@ async fn every_example_starts() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_without_a_common_id_are_founded_together_once_all_are_there_and_stay_together() {
-    let mut cluster = Cluster::start(0, Vec::new()).await;
+    let mut cluster = Cluster::start_with_short_timeouts(0, Vec::new()).await;
     let addresses = ports(3);
     let named = |id: u64| format!("localhost:{}", addresses[&id].port());
     let members: Vec<String> = addresses.keys().map(|id| format!("{id}={}", named(*id))).collect();
@@ -142,7 +144,7 @@ async fn nodes_without_a_common_id_are_founded_together_once_all_are_there_and_s
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_that_all_return_at_other_addresses_find_each_other() {
-    let mut cluster = Cluster::start(3, Vec::new()).await;
+    let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let kept = cluster.announce(&announce("req-1", "MSKU1234565", "T9")).await;
     cluster.kill_all().await;
     let mut moved = ports(3);
@@ -161,7 +163,7 @@ async fn nodes_that_all_return_at_other_addresses_find_each_other() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_was_founded_under_a_wrong_address_is_named_and_heals_when_its_configuration_is_right() {
-    let mut cluster = Cluster::start(0, Vec::new()).await;
+    let mut cluster = Cluster::start_with_short_timeouts(0, Vec::new()).await;
     let right = ports(3);
     let mut wrong = right.clone();
     wrong.insert(3, free_port().unwrap());

@@ -113,7 +113,7 @@ async fn a_person_logs_in_once_with_a_link_and_is_out_everywhere_within_a_second
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_has_a_nodes_machine_lets_its_administrator_in_and_a_node_that_is_cut_off_shows_people_its_status_alone()
  {
-    let mut port = Port::found().await;
+    let mut port = Port::found_with_short_timeouts().await;
     let for_ben = ["access", "link", "person/ben", "--reason", "night"];
     refused(&port.by("node-1", &for_ben).await, "NOT_PERMITTED");
     let link = link_for(&port, "node-1", "person/ana").await;
@@ -213,7 +213,7 @@ async fn people_log_in_through_the_ports_identity_provider_in_a_browser_and_on_t
         return;
     };
     // The provider has to know where browsers come back to, and the nodes where the provider is.
-    let mut port = Port::prepare().await;
+    let mut port = Port::prepare_with_short_timeouts().await;
     let back = |address: &String| format!("http://{address}/login/done");
     let provider = Provider::start(&python, &port.addresses.iter().map(back).collect::<Vec<_>>()).await;
     let login = |client: &str| {

@@ -57,7 +57,7 @@ async fn weighed(cluster: &Cluster, node: u64, request: &str, equipment: &str) -
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_model_that_was_learned_weighs_manifests_on_every_node_and_no_crash_forgets_it() {
     // The lane has no device, so nothing but the manifest speaks.
-    let mut cluster = Cluster::start(3, vec![full_lane()]).await;
+    let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("narcotics.model");
     let file = file.to_str().unwrap();

@@ -153,7 +153,8 @@ pub(crate) fn kill(demo: &Demo, nodes: &[u64]) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_panel_has_data_and_alerts_fire_and_resolve_by_real_faults() {
     let dir = tempfile::tempdir().unwrap();
-    let demo = Demo::start(dir.path(), &["--lanes", "3", "--speed", "60", "--sensors", "basic"]).await;
+    let demo =
+        Demo::start_with_short_timeouts(dir.path(), &["--lanes", "3", "--speed", "60", "--sensors", "basic"]).await;
     let nodes: Vec<String> = demo.endpoints.iter().map(|url| url.replace("http://", "")).collect();
     let Some(prometheus) = Prometheus::watch(&nodes).await else {
         return;

@@ -11,7 +11,7 @@ const RUN: Duration = Duration::from_secs(40);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_reads_its_lanes_again_at_sighup_and_says_when_too_few_nodes_are_left() {
-    let mut cluster = Cluster::start(3, Vec::new()).await;
+    let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     for id in cluster.ids() {
         let file = cluster.node(id).data().with_file_name("node.toml");
         let mut file = std::fs::File::options().append(true).open(file).unwrap();

@@ -76,7 +76,7 @@ fn judged_by(case: &pb::Inspection) -> (&[u8], pb::Tier) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_policy_judges_what_is_concluded_after_it_and_no_node_or_crash_forgets_it() {
-    let mut cluster = Cluster::start(3, vec![full_lane()]).await;
+    let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 2, PortOptions::for_terminal("T1").unwrap());
     let (first, strict) = (Policy::first(), strict());
 

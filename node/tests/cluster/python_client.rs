@@ -66,7 +66,7 @@ async fn the_python_device_measures_a_pass_to_its_conclusion_though_the_node_of_
         usual_pass_s: 90,
         scheduled: false,
     };
-    let mut cluster = Cluster::start(3, vec![lane]).await;
+    let mut cluster = Cluster::start_with_short_timeouts(3, vec![lane]).await;
     let request = announce("req-1", "CSQU3054383", "T1");
     let inspection = cluster.announce(&request).await.inspection;
 

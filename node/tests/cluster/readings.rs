@@ -94,7 +94,7 @@ fn text(path: &Path) -> &str {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn readings_are_on_two_nodes_at_the_conclusion_and_outlive_every_node_one_after_the_other() {
-    let mut cluster = Cluster::start(3, vec![full_lane()]).await;
+    let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
     let mut all = Vec::new();
     let mut inspections = Vec::new();
     for (boot, visit) in (1..).zip(visits(4)) {
@@ -200,7 +200,7 @@ async fn what_is_not_there_is_refused(cluster: &Cluster, inspection: &pb::Inspec
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_node_keeps_readings_alone_says_so_and_a_second_one_copies_them() {
-    let mut cluster = Cluster::start(1, vec![full_lane()]).await;
+    let mut cluster = Cluster::start_with_short_timeouts(1, vec![full_lane()]).await;
     let visits = visits(2);
     let inspection = concluded(&cluster, &visits[0], 1).await;
     let digests = digests(&inspection);
@@ -234,7 +234,7 @@ async fn one_node_keeps_readings_alone_says_so_and_a_second_one_copies_them() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_has_the_readings_of_the_port_if_others_run_and_says_what_it_lacks_if_none_does() {
-    let mut cluster = Cluster::start(3, vec![full_lane()]).await;
+    let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
     let mut count = 0;
     for (boot, visit) in (1..).zip(visits(6)) {
         count += digests(&concluded(&cluster, &visit, boot).await).len() as u64;
@@ -276,7 +276,7 @@ async fn a_backup_has_the_readings_of_the_port_if_others_run_and_says_what_it_la
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn readings_go_when_the_ports_rules_say_so_and_the_decision_can_still_be_explained() {
-    let mut cluster = Cluster::start(2, vec![full_lane()]).await;
+    let mut cluster = Cluster::start_with_short_timeouts(2, vec![full_lane()]).await;
     let mut scanned = Vec::new();
     for (boot, visit) in (1..).zip(visits(2)) {
         scanned.push(concluded(&cluster, &visit, boot).await);

@@ -152,7 +152,7 @@ pub(super) async fn nothing_is_lost(cluster: &Cluster, told: &Told) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_node_is_restarted_under_load_and_no_request_fails() {
-    let mut cluster = Cluster::start(3, Vec::new()).await;
+    let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let load = Load::start(&cluster, usize::MAX);
     for id in cluster.ids() {
         cluster.node(id).stop().await;

@@ -97,7 +97,7 @@ async fn the_script_upgrades_from_the_last_release_under_load_and_every_write_is
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_script_stops_at_a_node_that_does_not_start_and_the_cluster_keeps_its_quorum() {
     // Of the same version, so that only readiness can stop it.
-    let mut cluster = Cluster::start(3, Vec::new()).await;
+    let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let (restarted, ended) = upgrade(&mut cluster, "12s", Some(3)).await;
     assert_eq!(restarted, [3]);
     let said = ended.unwrap_err();

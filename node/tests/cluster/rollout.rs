@@ -130,7 +130,7 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
     let mut devices = vec![device("lane-1-controller", DeviceKind::Controller)];
     devices.extend(SENSORS.map(|modality| sensor_of(1, modality)));
     let mut port = Port {
-        cluster: Cluster::start(3, vec![LaneSpec { devices, ..full_lane() }]).await,
+        cluster: Cluster::start_with_short_timeouts(3, vec![LaneSpec { devices, ..full_lane() }]).await,
         visit: PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap()).visits()[0].clone(),
         passes: 0,
     };

@@ -43,7 +43,7 @@ async fn declare(cluster: &Cluster, container: &str, code: &str, description: &s
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn open_and_closed_inspections_are_found_and_a_deleted_index_gives_the_same_results() {
-    let mut cluster = Cluster::start(1, vec![full_lane()]).await;
+    let mut cluster = Cluster::start_with_short_timeouts(1, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());
     let case = concluded(&cluster, &plan.visits()[0], 1).await;
     left(&cluster, &case).await;
@@ -103,7 +103,7 @@ async fn open_and_closed_inspections_are_found_and_a_deleted_index_gives_the_sam
     assert_eq!(containers(&cluster, &[]).await, [coffee, tyres, gone]);
 
     cluster.kill_all().await;
-    let mut other = Cluster::start(1, Vec::new()).await;
+    let mut other = Cluster::start_with_short_timeouts(1, Vec::new()).await;
     declare(&other, coffee, "090111", "Coffee", "BR").await;
     other.kill_all().await;
     let foreign = other.node(1).data().join("search");

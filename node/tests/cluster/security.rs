@@ -97,7 +97,7 @@ async fn repeated_refusals_and_bulk_reads_raise_alarms_and_structured_events() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_whose_certificate_expires_is_not_ready_gives_way_and_recovers_by_renewal() {
-    let port = Port::found().await;
+    let port = Port::found_with_short_timeouts().await;
     port.by("person-ana", &["cluster", "wait", "--timeout", "30s"])
         .await
         .good();

@@ -28,7 +28,7 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
     let Some(python) = interpreter("grpc, grpc_reflection, grpc_status, cryptography").await else {
         return;
     };
-    let mut cluster = Cluster::start(1, Vec::new()).await;
+    let mut cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
     let dir = tempfile::tempdir().unwrap();
     let keys = ["--keys", dir.path().to_str().unwrap()];
     let add = documented("lane add 20 --terminal T1 --device bio-20=custom:bio_agent --unscheduled");

@@ -23,7 +23,7 @@ const CLEAN_TRADER: &str = "NL998877665";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_clusters_find_a_shared_container_and_neither_learns_the_rest() {
-    let mut owner = Port::found().await;
+    let mut owner = Port::found_with_short_timeouts().await;
     owner.grant("person/ben", "senior-officer", &[]).await;
     owner.issue(&owner.path("pki"), "system", "north-port").await;
     import(

@@ -27,7 +27,7 @@ const CALL: Duration = Duration::from_secs(5);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn any_node_answers_the_same_and_kills_of_the_leader_and_of_all_nodes_at_once_lose_nothing() {
-    let mut cluster = Cluster::start(3, vec![spare_lane()]).await;
+    let mut cluster = Cluster::start_with_short_timeouts(3, vec![spare_lane()]).await;
     status_health_and_reflection_answer_on_every_node(&cluster).await;
 
     let first = announce("req-1", "MSKU1234565", QUIET);

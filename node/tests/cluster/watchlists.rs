@@ -123,7 +123,7 @@ async fn two_officers_dismiss(port: &Port) {
 
 /// A cluster whose policy has a budget of 0, so that only the lists select.
 async fn selective_port() -> Port {
-    let port = Port::found().await;
+    let port = Port::found_with_short_timeouts().await;
     port.issue(&port.path("pki"), "person", "cleo").await;
     for role in ["officer", "analyst", "auditor"] {
         port.grant("person/ben", role, &[]).await;

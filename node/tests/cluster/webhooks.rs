@@ -154,7 +154,7 @@ async fn kill_leader(port: &mut Port) -> usize {
 
 /// A cluster with TLS that releases every container at once.
 async fn releasing_port(allowed: &[&str]) -> Port {
-    let mut port = Port::prepare().await;
+    let mut port = Port::prepare_with_short_timeouts().await;
     port.issue(&port.path("pki"), "node", "9").await;
     let authorities = port.path("authorities.pem");
     port.more = format!(

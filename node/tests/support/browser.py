@@ -1,9 +1,7 @@
 """An officer's browser, and the checks that every page of the web console must pass."""
 
 import ctypes
-import re
 import sys
-import time
 from dataclasses import dataclass
 
 from axe_playwright_python.sync_playwright import Axe  # type: ignore[import-untyped]
@@ -13,7 +11,6 @@ PR_CAPBSET_DROP, CAP_SYS_NICE = 24, 23
 PHONE, DESKTOP = 390, 1280
 # Typed into every free-text field. If a page took it for markup, it would have an element with this id.
 MARKUP = '<b id="injected">=1+1</b>'
-NO_QUORUM = re.compile("cut off|quorum|leader", re.IGNORECASE)
 
 
 def keep_priority() -> None:
@@ -37,27 +34,20 @@ class Officer:
         page.on("pageerror", lambda error: sys.exit(f"{page.url}: {error}"))
         return cls(page, base, width)
 
-    def retry(self, answer: Response | None) -> Response | None:
-        """Repeats a request while a busy machine has cost the cluster its quorum. Forms are idempotent."""
-        for _ in range(60):
-            if not answer or answer.ok:
-                break
-            if answer.status != 503 and not (answer.status == 409 and NO_QUORUM.search(self.page.inner_text("main"))):
-                break
-            time.sleep(1)
-            answer = self.page.reload()
-        return answer
+    def assert_available(self, answer: Response | None) -> None:
+        """A form may be refused, but an outage fails the test."""
+        assert not answer or answer.status != 503, f"{self.page.url}: {self.page.inner_text('body')}"
 
     def visit(self, path: str) -> None:
         """Fails with what is shown instead of the page."""
-        answer = self.retry(self.page.goto(self.base + path))
+        answer = self.page.goto(self.base + path)
         assert answer and answer.ok and self.page.url == self.base + path, f"{path}: {self.page.inner_text('body')}"
 
     def press(self, name: str, within: Locator | None = None) -> None:
         """Presses a button that submits a form, and waits for the next page."""
         with self.page.expect_navigation() as navigation:
             (within or self.page).get_by_role("button", name=name, exact=True).click()
-        self.retry(navigation.value)
+        self.assert_available(navigation.value)
 
     def log_in(self, path: str) -> None:
         self.visit(path)
@@ -72,7 +62,7 @@ class Officer:
             bar.get_by_text("More").click()
         with self.page.expect_navigation() as navigation:
             link.click()
-        self.retry(navigation.value)
+        self.assert_available(navigation.value)
 
     def sees(self, selector: str, text: str) -> None:
         expect(self.page.locator(selector).first).to_contain_text(text)
@@ -97,5 +87,5 @@ class Officer:
         panel.get_by_role("button", name="Check and sign").press("Enter")
         with self.page.expect_navigation() as navigation:
             self.page.get_by_role("button", name="Sign", exact=True).press("Enter")
-        self.retry(navigation.value)
+        self.assert_available(navigation.value)
         self.sees("main", "Signed")

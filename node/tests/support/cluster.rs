@@ -24,7 +24,7 @@ use tokio::process::{Child, Command};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Request, Response, Status};
 
-use super::{PROGRAM, channel, deadline, eventually, free_port, program_at};
+use super::{PROGRAM, Timeouts, channel, deadline, eventually, free_port, program_at};
 
 /// No call takes longer.
 const CALL: Duration = Duration::from_secs(5);
@@ -34,6 +34,7 @@ pub(crate) struct Cluster {
     pub(crate) id: ClusterId,
     pub(crate) nodes: BTreeMap<u64, Node>,
     lanes: Vec<LaneSpec>,
+    timeouts: Timeouts,
     // Removed once the processes, which are above, are gone.
     dir: TempDir,
 }
@@ -51,12 +52,22 @@ pub(crate) struct Node {
 
 impl Cluster {
     /// Starts so many nodes with these lanes, and waits until every actor has a home and every node serves.
+    /// The nodes have [`Timeouts::Long`].
     pub(crate) async fn start(nodes: u64, lanes: Vec<LaneSpec>) -> Self {
-        Self::start_as(Path::new(PROGRAM), nodes, lanes).await
+        Self::launch(Path::new(PROGRAM), Timeouts::Long, nodes, lanes).await
     }
 
-    /// The same with another release of the program.
+    /// The same with [`Timeouts::Short`].
+    pub(crate) async fn start_with_short_timeouts(nodes: u64, lanes: Vec<LaneSpec>) -> Self {
+        Self::launch(Path::new(PROGRAM), Timeouts::Short, nodes, lanes).await
+    }
+
+    /// The same with another release of the program, and with [`Timeouts::Short`], as an upgrade restarts every node.
     pub(crate) async fn start_as(program: &Path, nodes: u64, lanes: Vec<LaneSpec>) -> Self {
+        Self::launch(program, Timeouts::Short, nodes, lanes).await
+    }
+
+    async fn launch(program: &Path, timeouts: Timeouts, nodes: u64, lanes: Vec<LaneSpec>) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let id = ClusterId(rand::random());
         let addresses: BTreeMap<u64, SocketAddr> = (1..=nodes).map(|id| (id, free_port().unwrap())).collect();
@@ -64,9 +75,11 @@ impl Cluster {
             id,
             nodes: BTreeMap::new(),
             lanes,
+            timeouts,
             dir,
         };
-        for (number, address) in &addresses {
+        // Node 1 starts last: it campaigns at once, and would wait an election timeout if no peer were listening yet.
+        for (number, address) in addresses.iter().rev() {
             let mut config = cluster.config(&format!("node-{number}"), *number, *address);
             config.cluster.bootstrap = *number == 1;
             let peer = |(id, address): (&u64, &SocketAddr)| Peer {
@@ -88,13 +101,11 @@ impl Cluster {
         config.cluster.id = Some(self.id);
         config.lanes = self.lanes.clone();
         // Soon enough for a test, late enough for a process that only waits for its turn on a busy machine.
-        config.raft.heartbeat = Duration::from_millis(100);
-        config.raft.election_min = Duration::from_millis(400);
-        config.raft.election_max = Duration::from_millis(600);
         config.liveness.beat = Duration::from_millis(200);
         config.liveness.suspect = Duration::from_millis(800);
         config.liveness.suspend = Duration::from_millis(1500);
         config.liveness.down = Duration::from_millis(2500);
+        self.timeouts.apply(&mut config);
         config
     }
 

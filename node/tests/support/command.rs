@@ -8,6 +8,8 @@ use portcullis_test_support::{Missing, take_cluster_slot};
 use serde_json::Value;
 use tokio::process::Command;
 
+use super::Timeouts;
+
 /// A run that has ended.
 #[derive(Debug)]
 pub(crate) struct Finished {
@@ -55,7 +57,15 @@ pub(crate) fn program_at(path: &Path) -> Command {
 
 /// Runs the program to its end, which must come in time.
 pub(crate) async fn portcullis(arguments: &[&str], within: Duration) -> Finished {
-    let mut command = program();
+    finish(&mut program(), arguments, within).await
+}
+
+/// The same for a command that starts nodes, which get these timeouts.
+pub(crate) async fn portcullis_with(timeouts: Timeouts, arguments: &[&str], within: Duration) -> Finished {
+    finish(program().envs(timeouts.environment()), arguments, within).await
+}
+
+async fn finish(command: &mut Command, arguments: &[&str], within: Duration) -> Finished {
     let started = Instant::now();
     let output = tokio::time::timeout(within, command.args(arguments).output())
         .await

@@ -4,7 +4,8 @@
     console.py BROWSER CONTAINER OFFICER_LINK SENIOR_LINK  the demo with TLS, on a desktop
 
 CONTAINER is the demo's tip-off. With TLS, two officers then release another container while the leader is killed: the script prints
-"first", reads the leader's URL, prints "watching" once it has a page open there, and expects that node to stop.
+"first", reads the leader's URL, prints "watching" once it has a page open there, and expects that node to stop. It goes on
+when it reads "elected".
 """
 
 import re
@@ -203,11 +204,9 @@ def release_during_failover(ana: Officer, ben: Officer) -> None:
         notice.get_by_role("link").first.click()
     assert ana.page.url.endswith(case) and not ana.page.url.startswith(ana.base)
     ben.base = ana.page.url.removesuffix(case)
-    for _ in range(60):
-        ben.page.goto(ben.base + case)
-        if ben.page.locator("#decide").count() > 0:
-            break
-        time.sleep(0.5)
+    # The only outage of the shift ends when the test reports a new leader.
+    assert sys.stdin.readline().strip() == "elected"
+    ben.visit(case)
     told = ben.page.inner_text("#decide")
     assert "as second officer" in told and MARKUP not in told, told
     ben.sign("Release", "Explained by documents or seal")

@@ -34,7 +34,7 @@ def file(name: str, content: bytes) -> FilePayload:
 def wait_for(officer: Officer, path: str, selector: str, text: str) -> Locator:
     """Reloads a page until it has an element with this text."""
     for _ in range(240):
-        officer.page.goto(officer.base + path)
+        officer.assert_available(officer.page.goto(officer.base + path))
         found = officer.page.locator(selector, has_text=text)
         if found.count() > 0:
             return found.first

@@ -11,7 +11,7 @@ use tokio::process::Child;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-use super::{DEADLINE, eventually, program};
+use super::{DEADLINE, Timeouts, eventually, program};
 
 /// A demo's process, ready.
 pub(crate) struct Demo {
@@ -24,17 +24,27 @@ pub(crate) struct Demo {
 }
 
 impl Demo {
-    /// Starts a demo on free ports and waits until it says that it is ready.
+    /// Starts a demo on free ports and waits until it says that it is ready. Its nodes have [`Timeouts::Long`].
     pub(crate) async fn start(dir: &Path, arguments: &[&str]) -> Self {
         Self::start_with(dir, arguments, &[]).await
     }
 
-    /// The same with settings for its nodes in the environment.
+    /// The same with [`Timeouts::Short`].
+    pub(crate) async fn start_with_short_timeouts(dir: &Path, arguments: &[&str]) -> Self {
+        Self::launch(dir, arguments, Timeouts::Short, &[]).await
+    }
+
+    /// Like [`Demo::start`], with settings for its nodes in the environment.
     pub(crate) async fn start_with(dir: &Path, arguments: &[&str], settings: &[(&str, String)]) -> Self {
+        Self::launch(dir, arguments, Timeouts::Long, settings).await
+    }
+
+    async fn launch(dir: &Path, arguments: &[&str], timeouts: Timeouts, settings: &[(&str, String)]) -> Self {
         let mut child = program()
             .args(["demo", "--port", "0", "--dir"])
             .arg(dir)
             .args(arguments)
+            .envs(timeouts.environment())
             .envs(settings.iter().map(|(name, value)| (*name, value)))
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())

@@ -11,16 +11,18 @@ mod demo;
 mod device;
 mod pass;
 mod request;
+mod timeouts;
 mod wait;
 
 pub(crate) use cluster::{Cluster, Node};
-pub(crate) use command::{Finished, PROGRAM, portcullis, program, program_at, test_data};
+pub(crate) use command::{Finished, PROGRAM, portcullis, portcullis_with, program, program_at, test_data};
 pub(crate) use demo::Demo;
 pub(crate) use device::{Attached, device, seed_of, sensor_of, sign_as};
 pub(crate) use pass::{announced, announcing, concluded, full_lane, left, scanned, spare_lane};
 pub(crate) use portcullis_client::channel;
 pub(crate) use portcullis_client::within as deadline;
 pub(crate) use request::{Refused, announce, context, manifest};
+pub(crate) use timeouts::Timeouts;
 pub(crate) use wait::{DEADLINE, eventually};
 
 /// A free loopback address. Waits for a cluster slot first, so that the port does not go stale during the wait.

@@ -10,7 +10,7 @@ use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::support::{eventually, portcullis, program};
+use crate::support::{Timeouts, eventually, portcullis, program};
 
 /// Longer than any measurement here takes on a busy machine.
 const WITHIN: Duration = Duration::from_secs(150);
@@ -25,11 +25,14 @@ async fn bench(arguments: &[&str]) -> Value {
         .args(arguments)
         .args(["-o", "json"])
         .env("TMPDIR", dir.path());
-    // The default election timeout is for dedicated machines. The other benchmarks start one node, or none.
-    if !["audit", "report", "search"].contains(&arguments[0]) {
-        for setting in ["heartbeat_ms=100", "election_min_ms=400", "election_max_ms=600"] {
-            command.args(["--set", &format!("raft.{setting}")]);
-        }
+    let settings = match arguments[0] {
+        // These start one node, or none.
+        "audit" | "report" | "search" => &[],
+        "failover" | "restart" => Timeouts::Short.settings(),
+        _ => Timeouts::Long.settings(),
+    };
+    for (key, ms) in settings {
+        command.args(["--set", &format!("{key}={ms}")]);
     }
     let output = tokio::time::timeout(WITHIN, command.output())
         .await

@@ -8,7 +8,7 @@ use std::time::Duration;
 use fs4::fs_std::FileExt;
 use serde_json::Value;
 
-use crate::support::{Demo, portcullis};
+use crate::support::{Demo, Timeouts, portcullis, portcullis_with};
 
 /// Longer than a demo of this size takes on a busy machine.
 const WITHIN: Duration = Duration::from_secs(110);
@@ -65,7 +65,7 @@ async fn with_a_scan_budget_the_rest_is_released_on_documents_and_every_threat_i
     let line = "demo --scan-budget 30 --containers 200 --lanes 16 --sensors basic --speed 200 --tls --until-done";
     let mut arguments: Vec<&str> = line.split(' ').collect();
     arguments.extend(["--port", "0", "--dir", dir.path().to_str().unwrap(), "-o", "json"]);
-    let report = portcullis(&arguments, WITHIN).await.good();
+    let report = portcullis_with(Timeouts::Long, &arguments, WITHIN).await.good();
     let count = |pointer: &str| report.pointer(pointer).and_then(Value::as_u64).unwrap();
     let sum = |values: &mut dyn Iterator<Item = &Value>| values.filter_map(Value::as_u64).sum::<u64>();
     let selection = &report["selection"];
@@ -126,7 +126,11 @@ async fn demo(fault: Option<&str>) -> (Value, bool) {
         "json",
     ];
     arguments.extend(fault.into_iter().flat_map(|fault| ["--fault", fault]));
-    let finished = portcullis(&arguments, WITHIN).await;
+    let finished = match fault {
+        // The demo's own timeouts are short.
+        Some(_) => portcullis(&arguments, WITHIN).await,
+        None => portcullis_with(Timeouts::Long, &arguments, WITHIN).await,
+    };
     let report = finished.good();
     let passed = finished.stderr.contains("drill passed");
     // On a busy machine a node may be suspected at that moment. The cluster then refuses the drill, and the demo sends a signal.
