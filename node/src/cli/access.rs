@@ -9,10 +9,9 @@ use portcullis_proto::v1;
 use portcullis_wire::access::{decode_role, encode_role};
 use serde_json::json;
 
-use super::args::RequestOptions;
 use super::json::to_json;
 use super::looks::LooksArgs;
-use super::request::{context, encode, entry_text, receipt, report};
+use super::request::{RequestOptions, context, encode, entry_text, receipt, report};
 use super::sessions::{EndArgs, LinkArgs};
 use super::{looks, sessions};
 use crate::client::Cluster;

@@ -7,10 +7,9 @@ use portcullis_proto::v1;
 use serde_json::json;
 
 use super::announce::port_time;
-use super::args::RequestOptions;
 use super::files::read_text;
 use super::json::to_json;
-use super::request::{context, encode, report};
+use super::request::{RequestOptions, context, encode, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;

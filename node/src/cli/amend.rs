@@ -9,9 +9,8 @@ use portcullis_wire::vocabulary::encode_finding;
 use serde_json::json;
 
 use super::announce::{amended, port_time, untag_for_older_clusters};
-use super::args::RequestOptions;
 use super::inspection::equipment;
-use super::request::{context, encode, report};
+use super::request::{RequestOptions, context, encode, report};
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};

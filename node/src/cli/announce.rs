@@ -2,8 +2,9 @@
 
 mod document;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use clap::Args;
 use portcullis_client::channel::chain;
 use portcullis_detectors::container_list::may_be_list;
 use portcullis_detectors::declaration::{self, Declaration, DeclarationError, DeclaredContainer};
@@ -21,10 +22,9 @@ use portcullis_wire::vocabulary::encode_finding;
 use prost::Message as _;
 use serde_json::{Value, json};
 
-use super::args::{AnnounceArgs, RequestOptions};
 use super::files;
 use super::inspection::equipment;
-use super::request::{context, encode, entry_text, receipt};
+use super::request::{RequestOptions, context, encode, entry_text, receipt};
 use super::span::parse_span;
 use super::words;
 use crate::client::Cluster;
@@ -32,6 +32,41 @@ use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
 use crate::screen::{Column, Screen};
 use crate::time;
+
+/// `portcullis announce`.
+#[derive(Debug, Clone, Args)]
+pub struct AnnounceArgs {
+    /// WCO declaration (XML), EDIFACT interchange (CUSCAR, COPRAR, BAPLIE, CODECO), or CSV or xlsx list of containers.
+    #[arg(long, value_name = "FILE", required_unless_present = "equipment")]
+    pub declaration: Option<PathBuf>,
+    /// Container ID. With a declaration: announce only this container, or supply the ID if the declaration has none.
+    #[arg(long, value_name = "ID")]
+    pub equipment: Option<String>,
+    /// Description of the goods, without a declaration. Repeatable.
+    #[arg(long, conflicts_with = "declaration")]
+    pub goods: Vec<String>,
+    /// Terminal where the container arrives.
+    #[arg(long, default_value = "T1")]
+    pub terminal: String,
+    /// Time from which the containers can be called up, such as the vessel's arrival; immediately by default.
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
+    pub ready: Option<String>,
+    /// When the container must leave: a time such as 2026-03-01T12:00Z, or +90m for 90 minutes from now.
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
+    pub due: Option<String>,
+    /// Priority; higher goes first (0 = ordinary).
+    #[arg(long, default_value_t = 0)]
+    pub priority: u8,
+    /// Mark as an exercise: the container opens no barrier and is excluded from statistics.
+    #[arg(long)]
+    pub simulated: bool,
+    /// Apply the file even if it was sent before, for example after its announcement was withdrawn by mistake.
+    #[arg(long, requires = "declaration")]
+    pub reapply: bool,
+    /// Request options. Without a request ID, the same file and options count as the same request.
+    #[command(flatten)]
+    pub options: RequestOptions,
+}
 
 pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: AnnounceArgs) -> Result<Exit, Failure> {
     let named = args.equipment.as_deref().map(equipment).transpose()?;

@@ -15,7 +15,7 @@ use portcullis_server::backup::{self, Backup, Manifest, RunningNodes, SNAPSHOT_W
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::args::GlobalOptions;
+use super::global::GlobalOptions;
 use super::{readings, this_node};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};

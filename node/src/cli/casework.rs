@@ -4,10 +4,9 @@ use clap::Subcommand;
 use portcullis_proto::v1;
 use serde_json::json;
 
-use super::args::RequestOptions;
 use super::examination::TargetArg;
 use super::json::to_json;
-use super::request::{context, encode, report};
+use super::request::{RequestOptions, context, encode, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;

@@ -6,8 +6,7 @@ use portcullis_proto::v1;
 use portcullis_tlog::{ConsistencyProof, KeyKind, Trust};
 use serde_json::json;
 
-use super::args::RequestOptions;
-use super::request::{context, encode, report};
+use super::request::{RequestOptions, context, encode, report};
 use super::trust::{self, TrustArgs, rejected};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};

@@ -1,7 +1,8 @@
 //! `portcullis config check`: the settings that a node would run with, and where each comes from.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use clap::Subcommand;
 use portcullis_client::channel::chain;
 use portcullis_config::{ConfigError, Loaded, environment};
 use serde_json::{Value, json};
@@ -9,6 +10,20 @@ use serde_json::{Value, json};
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::screen::Column;
+
+/// `portcullis config`.
+#[derive(Debug, Clone, Subcommand)]
+pub enum ConfigCommand {
+    /// Check a configuration file, and show every setting with its origin.
+    Check {
+        /// Configuration file (TOML).
+        #[arg(short, long, value_name = "FILE")]
+        config: PathBuf,
+        /// Override a configuration key, such as raft.heartbeat_ms=100. Repeatable.
+        #[arg(long, value_name = "KEY=VALUE")]
+        set: Vec<String>,
+    },
+}
 
 pub(super) fn check(output: &mut Output, file: &Path, set: &[String]) -> Result<Exit, Failure> {
     let loaded = Loaded::load(Some(file), environment(), set).map_err(|error| failure(&error, file))?;

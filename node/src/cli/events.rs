@@ -2,8 +2,11 @@
 
 use std::time::Duration;
 
+use clap::builder::ArgPredicate;
+use clap::{Args, Subcommand};
 use portcullis_client::channel::chain;
 use portcullis_client::identity;
+use portcullis_domain::id::{InspectionNo, LaneId};
 use portcullis_proto::v1;
 use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
 use portcullis_proto::v1::watch_response::Item;
@@ -12,7 +15,6 @@ use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Status, Streaming};
 
-use super::args::TailArgs;
 use super::case_file::detail;
 use super::inspection::equipment;
 use super::json::to_json;
@@ -22,6 +24,53 @@ use crate::failure::{CallKind, Exit, Failure, Refusal, plain};
 use crate::output::{Output, remark};
 use crate::screen::Screen;
 use crate::time;
+
+/// `portcullis events`.
+#[derive(Debug, Clone, Subcommand)]
+pub enum EventsCommand {
+    /// Follow events of the decision log. Fails over to another node if needed.
+    #[command(after_help = "\
+Examples:
+  portcullis events tail --kind concluded
+  portcullis events tail --from 0 --no-follow -o json > events.jsonl")]
+    Tail(TailArgs),
+}
+
+/// `portcullis events tail`.
+#[derive(Debug, Clone, Args)]
+pub struct TailArgs {
+    /// Start after a resume token, at a log entry, or at a time such as 2026-03-01T12:00Z; now by default.
+    #[arg(long, value_name = "TOKEN|ENTRY|TIME")]
+    pub from: Option<String>,
+    /// Only events of this inspection. Repeatable.
+    #[arg(long, value_name = "ID")]
+    pub inspection: Vec<InspectionNo>,
+    /// Only events of this container. Repeatable.
+    #[arg(long, value_name = "ID")]
+    pub equipment: Vec<String>,
+    /// Only events of this lane. Repeatable.
+    #[arg(long, value_name = "ID")]
+    pub lane: Vec<LaneId>,
+    /// Only events of this kind, such as concluded. Repeatable.
+    #[arg(long)]
+    pub kind: Vec<String>,
+    /// Wait for new events. With false, read from the start of the log, or from --from, to its current end.
+    #[arg(
+        long,
+        default_value_t = true,
+        num_args = 0..=1,
+        default_missing_value = "true",
+        action = clap::ArgAction::Set,
+        default_value_if("no_follow", ArgPredicate::IsPresent, "false")
+    )]
+    pub follow: bool,
+    /// Same as --follow=false.
+    #[arg(long, conflicts_with = "follow")]
+    pub no_follow: bool,
+    /// Stop after N events.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    pub max: Option<u64>,
+}
 
 /// A stream on which nothing comes for so long, not even a bookmark, is taken for dead.
 const IDLE: Duration = Duration::from_secs(45);

@@ -1,14 +1,40 @@
 //! `portcullis exercise`: runs an exercise and prints the outcome of each container.
 
 use std::process::ExitCode;
+use std::time::Duration;
 
+use clap::Args;
 use portcullis_client::nodes::Nodes;
 use portcullis_proto::v1 as pb;
 use serde_json::json;
 
-use super::{ExerciseArgs, GlobalOptions, print_document};
+use super::span::parse_span;
+use super::{GlobalOptions, print_document};
 use crate::exercise::{self, Options, Outcome};
 use crate::screen::Column;
+
+/// `portcullis exercise`.
+#[derive(Debug, Clone, Args)]
+pub struct ExerciseArgs {
+    /// Number of containers.
+    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    pub containers: u32,
+    /// Interval between containers, on the port's clock.
+    #[arg(long, value_name = "TIME", default_value = "2m", value_parser = parse_span)]
+    pub every: Duration,
+    /// Covert test: do not mark the containers as an exercise until officers have decided.
+    #[arg(long, visible_alias = "covert")]
+    pub unmarked: bool,
+    /// Announcing system shown to officers. For a covert test, use the system that announces real containers.
+    #[arg(long, value_name = "NAME", default_value = "exercise")]
+    pub source: String,
+    /// Approximate percentage of containers that hide a threat.
+    #[arg(long, value_name = "PERCENT", default_value_t = 50, value_parser = clap::value_parser!(u32).range(0..=90))]
+    pub threats: u32,
+    /// Random seed; different for each exercise by default.
+    #[arg(long)]
+    pub seed: Option<u64>,
+}
 
 /// Runs the exercise. The outcomes are printed even if it ends with an error.
 pub(crate) async fn run(global: &GlobalOptions, args: ExerciseArgs) -> anyhow::Result<ExitCode> {

@@ -5,10 +5,9 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_proto::v1;
 use serde_json::json;
 
-use super::args::RequestOptions;
 use super::inspection::equipment;
 use super::json::to_json;
-use super::request::{context, encode, report};
+use super::request::{RequestOptions, context, encode, report};
 use super::rule::with_option;
 use super::words;
 use crate::client::Cluster;

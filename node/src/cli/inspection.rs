@@ -6,10 +6,9 @@ use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::json;
 
-use super::args::RequestOptions;
 use super::case_file;
 use super::json::to_json;
-use super::request::{context, encode, report};
+use super::request::{RequestOptions, context, encode, report};
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, plain};

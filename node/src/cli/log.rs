@@ -11,9 +11,9 @@ use portcullis_wire::audience::Audience;
 use portcullis_wire::event::encode_event_for;
 use serde_json::{Value, json};
 
-use super::args::RequestOptions;
 use super::json::to_json;
 use super::proof::{ProofArgs, VerifyArgs};
+use super::request::RequestOptions;
 use super::trust::TrustArgs;
 use super::{checkpoint, proof, tiles};
 use crate::client::Cluster;

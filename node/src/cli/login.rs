@@ -14,9 +14,9 @@ use portcullis_wire::login::encode_secret;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::args::{GlobalOptions, RequestOptions};
 use super::files;
-use super::request::{context, encode};
+use super::global::GlobalOptions;
+use super::request::{RequestOptions, context, encode};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};

@@ -16,9 +16,12 @@ mod bench;
 mod case_file;
 mod casework;
 mod checkpoint;
+mod cluster;
 mod commission;
 mod config;
 mod debug;
+mod demo;
+mod device;
 mod digest;
 mod doctor;
 mod drill;
@@ -29,17 +32,19 @@ pub(crate) mod exercise;
 mod export;
 mod fault_spec;
 mod files;
+mod global;
 mod hold;
 mod import;
 mod inspection;
+mod inspection_command;
 mod json;
 mod lane;
 mod learning;
 mod log;
 mod login;
 mod looks;
-mod membership;
 mod model_server;
+mod node;
 mod pki;
 mod policy;
 mod privacy;
@@ -72,7 +77,6 @@ mod watchlist;
 mod webhook;
 mod words;
 
-use std::io::{self, IsTerminal};
 use std::process::ExitCode;
 
 use clap::parser::ValueSource;
@@ -82,11 +86,8 @@ pub use access::AccessCommand;
 pub use alarm::AlarmCommand;
 pub use algorithm::AlgorithmCommand;
 pub use amend::AmendArgs;
-pub use args::{
-    AnnounceArgs, Cli, ClientCommand, ClusterCommand, Command, ConfigCommand, DemoArgs, DeviceCheckArgs, DeviceCommand,
-    ErrorsArgs, EventsCommand, ExerciseArgs, GlobalOptions, InspectionCommand, NodeCommand, NodeJoinArgs, NodeRunArgs,
-    NodeSetupArgs, RequestOptions, Ruling, TailArgs, UpgradeCommand,
-};
+pub use announce::AnnounceArgs;
+pub use args::{Cli, ClientCommand, Command};
 pub use audit::{AuditCommand, AuditExportArgs, AuditVerifyArgs};
 pub use backup::{BackupArgs, CheckBackupArgs};
 pub use bench::{
@@ -95,45 +96,57 @@ pub use bench::{
     ReadConsistency, ReportBenchArgs, RestartArgs, SearchBenchArgs, StreamArgs, Target,
 };
 pub use casework::CaseworkCommand;
+pub use cluster::ClusterCommand;
 pub use commission::{CommissionArgs, SampleSiteArgs};
+pub use config::ConfigCommand;
 pub use debug::DebugCommand;
+pub use demo::DemoArgs;
+pub use device::{DeviceCheckArgs, DeviceCommand};
 pub use doctor::DoctorArgs;
 pub use drill::DrillCommand;
 pub use edi::EdiCommand;
+pub use events::{EventsCommand, TailArgs};
 pub use examination::ExaminationCommand;
+pub use exercise::ExerciseArgs;
 pub use export::ExportArgs;
 pub use fault_spec::{FaultKind, FaultSpec};
+pub use global::GlobalOptions;
 pub use hold::HoldCommand;
+pub use inspection_command::InspectionCommand;
 pub use lane::LaneCommand;
 pub use learning::{
     Cargo, Condition, EvaluateCommand, EvaluateFusionArgs, EvaluateLanesArgs, EvaluateRadiationArgs,
     EvaluateRecordedArgs, EvaluateRiskArgs, ImagesTrainArgs, PolicyArgs, PolicyLearnArgs, RiskTrainArgs, Sensors,
 };
 pub use log::LogCommand;
+pub use node::{NodeCommand, NodeJoinArgs, NodeRunArgs, NodeSetupArgs};
 pub use pki::PkiCommand;
 pub use policy::PolicyCommand;
 pub use privacy::PrivacyCommand;
 pub use proof::{ProofArgs, VerifyArgs as LogVerifyArgs};
+pub use reasons::ErrorsArgs;
 pub use report::ReportArgs;
+pub use request::RequestOptions;
 pub use restore::{RecoverArgs, RestoreArgs};
 pub use retention::RetentionCommand;
 pub use risk::RiskCommand;
 pub use rule::RuleCommand;
+pub use ruling::Ruling;
 pub use screening::ScreenArgs;
 pub use search::{Period, SearchArgs};
 pub use selection::SelectionCommand;
 pub use sharing::{Reasoned, SharingCommand};
 pub use shell::ShellCommand;
 pub use trust::TrustArgs;
+pub use upgrade::UpgradeCommand;
 pub use wait::WaitArgs;
 pub use watchlist::{EvaluateNamesArgs, WatchlistCommand};
 pub use webhook::WebhookCommand;
 
-use crate::client::Cluster;
 pub use crate::failure::Exit;
 use crate::failure::Failure;
 pub use crate::output::Format;
-use crate::output::{self, Output, remark};
+use crate::output::{Output, remark};
 use crate::screen::Screen;
 
 impl Cli {
@@ -147,27 +160,6 @@ impl Cli {
         let mut cli = Self::from_arg_matches(&matches)?;
         cli.global.endpoints_given = given;
         Ok(cli)
-    }
-}
-
-impl GlobalOptions {
-    /// A client for the cluster that `--endpoint` and `--timeout` describe.
-    fn cluster(&self) -> Result<Cluster, Failure> {
-        Cluster::new(&self.endpoints, self.timeout)
-    }
-
-    /// The rule by which a certificate that `--server-name` matches is a node's. Which node does not matter to a client.
-    pub(crate) fn node_rules(&self) -> Vec<portcullis_identity::NameRule> {
-        let rule = |pattern: &String| portcullis_identity::NameRule {
-            certificate: pattern.clone(),
-            name: "node/1".to_owned(),
-        };
-        self.server_name.iter().map(rule).collect()
-    }
-
-    /// The form of the output: the one asked for, else tables on a terminal and JSON elsewhere.
-    pub fn format(&self) -> Format {
-        self.output.unwrap_or_else(|| output::usual(io::stdout().is_terminal()))
     }
 }
 
@@ -236,9 +228,9 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
     }
     let cluster = &global.cluster()?;
     match command {
-        ClientCommand::Cluster(command) => membership::run(cluster, output, command).await,
+        ClientCommand::Cluster(command) => cluster::run(cluster, output, command).await,
         ClientCommand::Lane(command) => lane::run(cluster, output, command).await,
-        ClientCommand::Inspection(command) => run_inspection(cluster, output, command).await,
+        ClientCommand::Inspection(command) => inspection_command::run(cluster, output, command).await,
         ClientCommand::Alarm(command) => alarm::run(cluster, output, command).await,
         ClientCommand::Rule(command) => rule::run(cluster, output, command).await,
         ClientCommand::Export(args) => Box::pin(export::run(cluster, output, args)).await,
@@ -272,73 +264,6 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
         | ClientCommand::Evaluate(_)
         | ClientCommand::Policy(_)
         | ClientCommand::Risk(_) => Ok(Exit::Ok),
-    }
-}
-
-async fn run_inspection(cluster: &Cluster, output: &mut Output, command: InspectionCommand) -> Result<Exit, Failure> {
-    match command {
-        InspectionCommand::Casework(command) => Box::pin(casework::run(cluster, output, command)).await,
-        InspectionCommand::Examination(command) => Box::pin(examination::run(cluster, output, command)).await,
-        InspectionCommand::Search(args) => search::run(cluster, output, args).await,
-        InspectionCommand::Ls {
-            stage,
-            equipment,
-            terminal,
-            limit,
-        } => {
-            let filter = inspection::ListFilter {
-                stages: stage,
-                equipment,
-                terminal,
-                limit,
-            };
-            inspection::ls(cluster, output, filter).await
-        }
-        InspectionCommand::Show { target, container } => {
-            inspection::show(cluster, output, inspection::target(&target, container)?).await
-        }
-        InspectionCommand::Readings { target, to } => {
-            readings::save(cluster, output, inspection::target(&target, false)?, &to).await
-        }
-        InspectionCommand::Adjudicate {
-            target,
-            ruling,
-            reason,
-            alone,
-            options,
-        } => {
-            let target = inspection::target(&target, false)?;
-            let ruling = ruling::Asked { ruling, reason, alone };
-            ruling::adjudicate(cluster, output, target, ruling, &options).await
-        }
-        InspectionCommand::Queue { terminal, limit } => ruling::queue(cluster, output, terminal, limit).await,
-        InspectionCommand::Reserve {
-            target,
-            minutes,
-            options,
-        } => {
-            let target = inspection::target(&target, false)?;
-            ruling::reserve(cluster, output, target, minutes, &options).await
-        }
-        InspectionCommand::AuthorizeRemoval {
-            target,
-            reason,
-            options,
-        } => ruling::authorize_removal(cluster, output, inspection::target(&target, false)?, reason, &options).await,
-        InspectionCommand::Amend(args) => amend::amend(cluster, output, args).await,
-        InspectionCommand::Withdraw {
-            container,
-            reason,
-            options,
-        } => amend::withdraw(cluster, output, &container, reason, &options).await,
-        InspectionCommand::Exit {
-            container,
-            gate,
-            options,
-        } => inspection::exit(cluster, output, &container, gate, &options).await,
-        InspectionCommand::Depart { container, options } => {
-            inspection::depart(cluster, output, &container, &options).await
-        }
     }
 }
 

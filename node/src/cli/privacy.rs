@@ -9,10 +9,9 @@ use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::json;
 
-use super::args::RequestOptions;
 use super::inspection;
 use super::json::to_json;
-use super::request::{context, encode, receipt, report};
+use super::request::{RequestOptions, context, encode, receipt, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;

@@ -1,5 +1,6 @@
 //! `portcullis errors`: what each reason of a refusal, and each finding, means.
 
+use clap::Args;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::message::DeviceReason;
 use portcullis_domain::outcome::RefusalReason;
@@ -8,6 +9,13 @@ use serde_json::{Value, json};
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::screen::Column;
+
+/// `portcullis errors`.
+#[derive(Debug, Clone, Args)]
+pub struct ErrorsArgs {
+    /// Only this reason or finding, such as WRONG_STAGE.
+    pub code: Option<String>,
+}
 
 /// Reasons that a node gives on the way to the ledger.
 const OTHERS: &[(&str, &str)] = &[

@@ -1,13 +1,28 @@
 //! What every write carries: who asks, and as which request; and what became of it.
 
+use clap::Args;
 use portcullis_domain::id::{Principal, RequestId, SourceId};
 use portcullis_proto::v1;
 use portcullis_wire::context::{Context, encode_context};
 use serde_json::{Value, json};
 
-use super::args::RequestOptions;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
+
+/// The sender and the idempotency key of a write.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Request options")]
+pub struct RequestOptions {
+    /// System that sends the request.
+    #[arg(long, env = "PORTCULLIS_SOURCE", hide_env_values = true, default_value = "cli")]
+    pub source: String,
+    /// Idempotency key; random by default. A request that is retried with the same ID takes effect only once.
+    #[arg(long, value_name = "ID")]
+    pub request_id: Option<String>,
+    /// Person or system responsible, kept in the log; by default the local user.
+    #[arg(long, env = "PORTCULLIS_PRINCIPAL", hide_env_values = true)]
+    pub principal: Option<String>,
+}
 
 /// The context of a write. Without a request id on the command line it gets `default_id`, else a random one.
 pub(super) fn context(options: &RequestOptions, default_id: Option<RequestId>) -> Result<Context, Failure> {

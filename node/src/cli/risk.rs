@@ -10,12 +10,12 @@ use portcullis_domain::codec::to_bytes;
 use portcullis_proto::v1;
 use serde_json::json;
 
-use super::args::{GlobalOptions, RequestOptions};
 use super::digest::DigestPrefix;
 use super::files;
+use super::global::GlobalOptions;
 use super::json::to_json;
 use super::learning::{self, ImagesTrainArgs, RiskTrainArgs, read_model};
-use super::request::{context, encode, report};
+use super::request::{RequestOptions, context, encode, report};
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};

@@ -9,8 +9,8 @@ use portcullis_proto::v1;
 use portcullis_wire::vocabulary::encode_modality;
 use serde_json::json;
 
-use super::args::{RequestOptions, parse_modality};
-use super::request::{context, encode, report};
+use super::device::parse_modality;
+use super::request::{RequestOptions, context, encode, report};
 use super::search::{self, Period};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, plain};

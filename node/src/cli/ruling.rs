@@ -1,19 +1,30 @@
 //! `portcullis inspection queue`, `reserve` and `adjudicate`: what officers do.
 
+use clap::ValueEnum;
 use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::json;
 
-use super::args::{RequestOptions, Ruling};
 use super::inspection::get;
 use super::json::to_json;
-use super::request::{context, encode, report};
+use super::request::{RequestOptions, context, encode, report};
 use super::span::show_span;
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::screen::{Column, Screen};
+
+/// What an officer decides.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Ruling {
+    /// Release the container.
+    Release,
+    /// Hold the container for examination.
+    Hold,
+    /// Seize the container.
+    Seize,
+}
 
 /// What an officer decides.
 pub(super) struct Asked {

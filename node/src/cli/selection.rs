@@ -8,9 +8,8 @@ use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::json;
 
-use super::args::RequestOptions;
 use super::json::to_json;
-use super::request::{context, encode, report};
+use super::request::{RequestOptions, context, encode, report};
 use super::rule::with_option;
 use super::{inspection, words};
 use crate::client::Cluster;

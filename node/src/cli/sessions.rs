@@ -6,9 +6,8 @@ use portcullis_proto::v1;
 use portcullis_wire::login::encode_secret;
 use serde_json::json;
 
-use super::args::RequestOptions;
 use super::json::to_json;
-use super::request::{context, encode, entry_text, receipt, report};
+use super::request::{RequestOptions, context, encode, entry_text, receipt, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;

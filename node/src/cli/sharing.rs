@@ -4,9 +4,9 @@ use clap::Subcommand;
 use portcullis_proto::v1;
 use serde_json::json;
 
-use super::args::{GlobalOptions, RequestOptions};
+use super::global::GlobalOptions;
 use super::json::to_json;
-use super::request::{context, encode, report};
+use super::request::{RequestOptions, context, encode, report};
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::screen::{Column, Screen};

@@ -1,16 +1,29 @@
 //! `portcullis cluster upgrade`: how far a cluster is with an upgrade, and its last step.
 
+use clap::Subcommand;
 use portcullis_proto::v1;
 use serde_json::json;
 
-use super::args::{RequestOptions, UpgradeCommand};
 use super::json::to_json;
-use super::request::{context, encode, report};
+use super::request::{RequestOptions, context, encode, report};
 use super::status::state;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, plain};
 use crate::output::Output;
 use crate::screen::{Column, Screen};
+
+/// `portcullis cluster upgrade`.
+#[derive(Debug, Clone, Subcommand)]
+pub enum UpgradeCommand {
+    /// Show the active cluster version, and the nodes that do not support the newest one yet.
+    Status,
+    /// Activate the newest cluster version (rules and formats). Every node must support it; this cannot be undone.
+    Finish {
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+}
 
 const FINISH: &str = "portcullis cluster upgrade finish";
 

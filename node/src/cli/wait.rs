@@ -8,7 +8,7 @@ use portcullis_proto::v1;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::args::GlobalOptions;
+use super::global::GlobalOptions;
 use super::this_node;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;

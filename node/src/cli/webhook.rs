@@ -7,10 +7,9 @@ use portcullis_proto::v1;
 use portcullis_wire::webhook::{Secret, decode_secret, encode_secret};
 use serde_json::{Value, json};
 
-use super::args::RequestOptions;
 use super::files;
 use super::json::to_json;
-use super::request::{context, encode, entry_text, receipt, report};
+use super::request::{RequestOptions, context, encode, entry_text, receipt, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};

@@ -11,9 +11,8 @@ use portcullis_proto::v1;
 use serde_json::json;
 
 use self::plan::plan;
-use super::args::RequestOptions;
 use super::files;
-use super::request::{self, context, encode};
+use super::request::{self, RequestOptions, context, encode};
 use crate::client::Cluster;
 use crate::drill::{Members, Report, Run, Summary, find, hindrances, interrupts, refused, shipped};
 use crate::failure::{Exit, Failure};

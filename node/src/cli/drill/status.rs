@@ -4,9 +4,8 @@ use portcullis_config::Does;
 use portcullis_proto::v1;
 use serde_json::json;
 
-use crate::cli::args::RequestOptions;
 use crate::cli::json::to_json;
-use crate::cli::request::context;
+use crate::cli::request::{RequestOptions, context};
 use crate::client::Cluster;
 use crate::drill::{self, Members, Stopped, words};
 use crate::failure::{Exit, Failure};

@@ -13,9 +13,8 @@ use serde_json::json;
 
 use super::TargetArg;
 use super::finds::FindArgs;
-use crate::cli::args::RequestOptions;
 use crate::cli::files;
-use crate::cli::request::{context, encode, entry_text, report};
+use crate::cli::request::{RequestOptions, context, encode, entry_text, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;

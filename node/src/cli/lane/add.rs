@@ -9,9 +9,8 @@ use portcullis_identity::authority::write_secret;
 use serde_json::json;
 
 use super::define::{DeviceKindArg, current, send};
-use crate::cli::args::RequestOptions;
 use crate::cli::replay::key;
-use crate::cli::request::{context, report};
+use crate::cli::request::{RequestOptions, context, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;

@@ -13,8 +13,7 @@ use portcullis_wire::context::Context;
 use portcullis_wire::lane::{decode_lane_spec, encode_lane_spec};
 use serde_json::{Value, json};
 
-use super::super::args::RequestOptions;
-use super::super::request::{context, encode, receipt, report};
+use super::super::request::{RequestOptions, context, encode, receipt, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;

@@ -19,9 +19,8 @@ use serde_json::json;
 
 use self::define::DeviceKindArg;
 pub(super) use self::list::get;
-use super::args::RequestOptions;
 use super::replay::{self, ReplayArgs};
-use super::request::{context, encode, report};
+use super::request::{RequestOptions, context, encode, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;

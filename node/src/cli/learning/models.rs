@@ -10,8 +10,7 @@ use portcullis_domain::policy::Policy;
 use portcullis_proto::v1;
 
 use super::risk::read;
-use crate::cli::args::RequestOptions;
-use crate::cli::request::{context, encode};
+use crate::cli::request::{RequestOptions, context, encode};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::remark;

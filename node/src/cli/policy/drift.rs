@@ -4,9 +4,9 @@ use portcullis_domain::drift::ChartKey;
 use portcullis_proto::v1;
 use serde_json::json;
 
-use crate::cli::args::{GlobalOptions, RequestOptions};
+use crate::cli::global::GlobalOptions;
 use crate::cli::json::to_json;
-use crate::cli::request::{context, encode, report};
+use crate::cli::request::{RequestOptions, context, encode, report};
 use crate::cli::words;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;

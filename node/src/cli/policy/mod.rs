@@ -14,8 +14,9 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use portcullis_domain::drift::ChartKey;
 
-use super::args::{GlobalOptions, RequestOptions};
+use super::global::GlobalOptions;
 use super::learning::{self, PolicyLearnArgs};
+use super::request::RequestOptions;
 use super::search::Period;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;

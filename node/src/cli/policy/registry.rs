@@ -9,10 +9,10 @@ use portcullis_wire::policy::encode_policy;
 use serde_json::json;
 
 use super::show::value;
-use crate::cli::args::{GlobalOptions, RequestOptions};
 use crate::cli::files;
+use crate::cli::global::GlobalOptions;
 use crate::cli::json::to_json;
-use crate::cli::request::{context, encode, report};
+use crate::cli::request::{RequestOptions, context, encode, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::{Format, Output};

@@ -9,9 +9,9 @@ use portcullis_watchlist::{MAX_FILES, MAX_IMPORT_BYTES};
 use serde_json::json;
 
 use super::offline;
-use crate::cli::args::{GlobalOptions, RequestOptions};
 use crate::cli::files;
-use crate::cli::request::{context, encode, report};
+use crate::cli::global::GlobalOptions;
+use crate::cli::request::{RequestOptions, context, encode, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, plain};
 use crate::output::{Output, remark};

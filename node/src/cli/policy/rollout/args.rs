@@ -6,7 +6,7 @@ use clap::{ArgGroup, Args, Subcommand};
 use portcullis_domain::id::LaneId;
 use portcullis_proto::v1;
 
-use crate::cli::args::RequestOptions;
+use crate::cli::request::RequestOptions;
 
 /// The commands of `portcullis policy` that roll a candidate out.
 #[derive(Debug, Clone, Subcommand)]

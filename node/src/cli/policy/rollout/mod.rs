@@ -12,9 +12,9 @@ use serde_json::{Value, json};
 
 pub(super) use self::args::{CandidateArgs, RolloutCommand};
 use super::lookup::PolicyName;
-use crate::cli::args::{GlobalOptions, RequestOptions};
+use crate::cli::global::GlobalOptions;
 use crate::cli::learning::upload_models;
-use crate::cli::request::{context, encode, report};
+use crate::cli::request::{RequestOptions, context, encode, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};

@@ -1,18 +1,165 @@
-//! `portcullis cluster init`, `drain`, `undrain`, `remove`, `replace` and `transfer-leader`.
+//! `portcullis cluster`: its subcommands, and the handlers of `init`, `drain`, `undrain`, `remove`, `replace` and
+//! `transfer-leader`.
 
+use std::path::PathBuf;
+
+use clap::Subcommand;
 use portcullis_domain::id::NodeId;
 use portcullis_proto::v1;
 use portcullis_wire::context::Context;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::args::{ClusterCommand, RequestOptions};
+use super::backup::{BackupArgs, CheckBackupArgs};
 use super::json::to_json;
-use super::request::{context, encode, report};
+use super::node::NodeRunArgs;
+use super::request::{RequestOptions, context, encode, report};
+use super::restore::{RecoverArgs, RestoreArgs};
+use super::upgrade::UpgradeCommand;
+use super::wait::WaitArgs;
 use super::{import, readings, status, upgrade};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
+
+/// `portcullis cluster`.
+#[derive(Debug, Clone, Subcommand)]
+pub enum ClusterCommand {
+    /// Show health, leader, nodes and where actors run.
+    ///
+    /// Exit codes: 0 healthy, 10 no quorum, 11 degraded.
+    Status {
+        /// List every fusion shard instead of counting them by node.
+        #[arg(long)]
+        placements: bool,
+    },
+    /// Wait until every node is up, ready and caught up. Use it between the steps of a rolling upgrade.
+    ///
+    /// After --timeout, exits with code 3 and prints the reasons. Only heartbeats received after the command starts
+    /// count, so a node that was just stopped does not pass.
+    #[command(after_help = "\
+Examples:
+  portcullis cluster wait --timeout 2m
+  portcullis cluster wait --node 3 --runs 0.3.0 --timeout 2m")]
+    Wait(WaitArgs),
+    /// Set the number of replicas of each raw reading. Replicas are spread across zones first.
+    #[command(visible_alias = "set-replicas")]
+    SetCopies {
+        /// Number of replicas, 2 to 9; the cluster default is 2.
+        copies: u32,
+        /// Reason, kept in the log.
+        #[arg(long)]
+        reason: String,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Recover lost raw readings from a backup or from the data directory of a removed node.
+    ///
+    /// The exit code is 11 if readings are still missing afterwards.
+    ImportReadings {
+        /// Unused data directory, backup directory, or URL of a backup store.
+        #[arg(long, value_name = "DIR|URL")]
+        from: PathBuf,
+    },
+    /// Bootstrap a new cluster from running nodes that are not in a cluster yet.
+    #[command(after_help = "\
+Example:
+  portcullis cluster init --members 1=127.0.0.1:7401,2=127.0.0.1:7402,3=127.0.0.1:7403")]
+    Init {
+        /// Members of the cluster; by default only the node that receives the request. Repeat or separate with commas.
+        #[arg(long, value_name = "ID=HOST:PORT", value_delimiter = ',', value_parser = parse_member)]
+        members: Vec<(NodeId, String)>,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Run a new node that joins the cluster named under cluster.join in its configuration.
+    Join(NodeRunArgs),
+    /// Take a node out of service. It hands over its actors and leadership, and keeps its vote.
+    Drain {
+        /// Node ID, such as 3.
+        node: NodeId,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Return a drained node to service.
+    Undrain {
+        /// Node ID, such as 3.
+        node: NodeId,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Remove a node permanently. Its ID is never reused.
+    Remove {
+        /// Node ID, such as 3.
+        node: NodeId,
+        /// Remove a node that is down, even if it may hold the only copy of some raw readings.
+        #[arg(long)]
+        force: bool,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Replace a node: wait until the new one is a voter, then remove the old one.
+    #[command(after_help = "\
+Example:
+  portcullis cluster replace 3 --with 127.0.0.1:7404")]
+    Replace {
+        /// ID of the old node, such as 3.
+        old: NodeId,
+        /// ID or address of the new node, which must be running and joining the cluster.
+        #[arg(long, value_name = "ID|HOST:PORT")]
+        with: String,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Back up a node on this machine: state, decision log and raw readings.
+    ///
+    /// The node can keep running. A backup to a directory is full. A backup to a store (URL) is incremental and prunes
+    /// old backups. The exit code is 1 if readings are missing.
+    #[command(after_help = "\
+Examples:
+  portcullis cluster backup --config /etc/portcullis/node.toml --to s3://backups/north
+  portcullis cluster backup --data-dir data-3 --to backup-3")]
+    Backup(BackupArgs),
+    /// List the backups in a store.
+    ListBackups {
+        /// URL of the store.
+        #[arg(long, value_name = "URL")]
+        from: String,
+    },
+    /// Verify every byte of a backup without restoring it. The exit code is 12 if readings are missing.
+    CheckBackup(CheckBackupArgs),
+    /// Verify a backup and create a new cluster from it.
+    ///
+    /// Writes the data directory of the new cluster's first node. Other nodes join it with empty directories and new
+    /// IDs. If a node of the old cluster survives, `cluster recover` loses less data.
+    #[command(after_help = "\
+Examples:
+  portcullis cluster restore --config /etc/portcullis/node.toml --from s3://backups/north
+  portcullis cluster restore --from backup-3 --data-dir data-11 --node-id 11 --address 127.0.0.1:7411")]
+    Restore(RestoreArgs),
+    /// Create a new cluster from the last surviving node after a permanent loss of quorum. Keeps all of that node's
+    /// data.
+    ///
+    /// Stop the node first. Its data directory is kept beside the new one. The other nodes of the old cluster must never run again.
+    Recover(RecoverArgs),
+    /// Transfer leadership to another voter.
+    TransferLeader {
+        /// ID of the new leader; by default a healthy, undrained voter.
+        node: Option<NodeId>,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Show the state of an upgrade, or finish it once all nodes run the new binary.
+    #[command(subcommand)]
+    Upgrade(UpgradeCommand),
+}
 
 /// Between two looks at a node that is waited for.
 const LOOK_EVERY: std::time::Duration = std::time::Duration::from_millis(250);
@@ -230,4 +377,12 @@ async fn transfer(
         },
     )?;
     Ok(Exit::Ok)
+}
+
+fn parse_member(text: &str) -> Result<(NodeId, String), String> {
+    let member = text.split_once('=').and_then(|(node, address)| {
+        let node: NodeId = node.trim().parse().ok()?;
+        (address.contains(':') && node != NodeId::NONE).then(|| (node, address.trim().to_owned()))
+    });
+    member.ok_or_else(|| "expected a node ID and its address, such as 1=127.0.0.1:7401".to_owned())
 }

@@ -1,0 +1,235 @@
+//! `portcullis inspection`: its subcommands, and the dispatch to their handlers.
+
+use std::path::PathBuf;
+
+use clap::Subcommand;
+
+use super::amend::AmendArgs;
+use super::casework::CaseworkCommand;
+use super::examination::ExaminationCommand;
+use super::request::RequestOptions;
+use super::ruling::Ruling;
+use super::search::SearchArgs;
+use super::{amend, casework, examination, inspection, readings, ruling, search};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+
+/// `portcullis inspection`.
+#[derive(Debug, Clone, Subcommand)]
+pub enum InspectionCommand {
+    /// List open inspections.
+    #[command(after_help = "\
+Example:
+  portcullis inspection ls --stage under_review,held --limit 0")]
+    Ls {
+        /// Only inspections at this stage, such as queued or under_review. Repeat or separate with commas.
+        #[arg(long, value_delimiter = ',')]
+        stage: Vec<String>,
+        /// Only container IDs with this prefix.
+        #[arg(long, value_name = "PREFIX")]
+        equipment: Option<String>,
+        /// Only inspections at this terminal.
+        #[arg(long)]
+        terminal: Option<String>,
+        /// Maximum results (0 = all).
+        #[arg(long, default_value_t = 100)]
+        limit: usize,
+    },
+    /// Search open and closed inspections, newest first. All conditions must hold.
+    #[command(after_help = "\
+Examples:
+  portcullis inspection search 4565
+  portcullis inspection search --goods \"used tyre\" --origin CN,VN --since 2026-12-01
+  portcullis inspection search --hs 24 --tier review,exam --outcome released")]
+    Search(SearchArgs),
+    /// Show an inspection: the reasons for its decision, the evidence and the timeline.
+    Show {
+        /// Inspection number, or the ID of a container in the port.
+        #[arg(value_name = "ID|CONTAINER")]
+        target: String,
+        /// Treat the target as a container ID, even if it has only digits.
+        #[arg(long)]
+        container: bool,
+    },
+    /// Save the raw readings behind an inspection, as the devices signed them.
+    ///
+    /// Writes two files for each device and pass: NAME.readings, whose SHA-256 is the digest in the decision log, and
+    /// NAME.jsonl with one reading per line.
+    #[command(after_help = "\
+Example:
+  portcullis inspection readings 126 --to readings-126")]
+    Readings {
+        /// Inspection number, or the ID of a container in the port.
+        #[arg(value_name = "ID|CONTAINER")]
+        target: String,
+        /// Output directory; created if it does not exist.
+        #[arg(long, value_name = "DIR")]
+        to: PathBuf,
+    },
+    /// Record an officer's decision about a container that is under review, held or released.
+    #[command(after_help = "\
+Example:
+  portcullis inspection adjudicate 126 release --reason \"seal and papers checked\"")]
+    Adjudicate {
+        /// Inspection number, or container ID.
+        #[arg(value_name = "ID|CONTAINER")]
+        target: String,
+        /// Decision.
+        ruling: Ruling,
+        /// Reason for the decision, kept in the log.
+        #[arg(long)]
+        reason: String,
+        /// Emergency override of the policy's four-eyes approval. Raises an alarm.
+        #[arg(long)]
+        alone: bool,
+        /// Request options; the principal is the officer.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// List the cases that need an officer's decision, most urgent first.
+    Queue {
+        /// Only at this terminal.
+        #[arg(long)]
+        terminal: Option<String>,
+        /// Maximum results.
+        #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=500))]
+        limit: u32,
+    },
+    /// Reserve a case so that no other officer starts on it.
+    #[command(after_help = "\
+Example:
+  portcullis inspection reserve 126 --minutes 15")]
+    Reserve {
+        /// Inspection number, or container ID.
+        #[arg(value_name = "ID|CONTAINER")]
+        target: String,
+        /// Length of the reservation; 0 cancels it.
+        #[arg(long, default_value_t = 15, value_parser = clap::value_parser!(u64).range(0..=60))]
+        minutes: u64,
+        /// Request options; the principal is the officer.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Authorize a seized container to leave the port without an alarm. The seizing officer cannot authorize this.
+    AuthorizeRemoval {
+        /// Inspection number, or container ID.
+        #[arg(value_name = "ID|CONTAINER")]
+        target: String,
+        /// Order that authorizes the removal, kept in the log.
+        #[arg(long)]
+        reason: String,
+        /// Request options; the principal is the officer.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Amend the announcement of a container.
+    #[command(after_help = "\
+Examples:
+  portcullis inspection amend MSKU1234565 --terminal T2 --priority 5
+  portcullis inspection amend MSKU1234565 --declaration corrected.xml")]
+    Amend(AmendArgs),
+    /// Withdraw the announcement of a container that will not arrive.
+    Withdraw {
+        /// Container ID.
+        container: String,
+        /// Reason, kept in the log.
+        #[arg(long)]
+        reason: String,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Report that a container has left the port.
+    Depart {
+        /// Container ID.
+        container: String,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Record that a container left through a gate, whether or not it was cleared to leave.
+    Exit {
+        /// Container ID.
+        container: String,
+        /// Name of the gate.
+        #[arg(long, default_value = "")]
+        gate: String,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Referrals and examination records.
+    #[command(flatten)]
+    Examination(ExaminationCommand),
+    /// Notes and reassignment.
+    #[command(flatten)]
+    Casework(CaseworkCommand),
+}
+
+pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: InspectionCommand) -> Result<Exit, Failure> {
+    match command {
+        InspectionCommand::Casework(command) => Box::pin(casework::run(cluster, output, command)).await,
+        InspectionCommand::Examination(command) => Box::pin(examination::run(cluster, output, command)).await,
+        InspectionCommand::Search(args) => search::run(cluster, output, args).await,
+        InspectionCommand::Ls {
+            stage,
+            equipment,
+            terminal,
+            limit,
+        } => {
+            let filter = inspection::ListFilter {
+                stages: stage,
+                equipment,
+                terminal,
+                limit,
+            };
+            inspection::ls(cluster, output, filter).await
+        }
+        InspectionCommand::Show { target, container } => {
+            inspection::show(cluster, output, inspection::target(&target, container)?).await
+        }
+        InspectionCommand::Readings { target, to } => {
+            readings::save(cluster, output, inspection::target(&target, false)?, &to).await
+        }
+        InspectionCommand::Adjudicate {
+            target,
+            ruling,
+            reason,
+            alone,
+            options,
+        } => {
+            let target = inspection::target(&target, false)?;
+            let ruling = ruling::Asked { ruling, reason, alone };
+            ruling::adjudicate(cluster, output, target, ruling, &options).await
+        }
+        InspectionCommand::Queue { terminal, limit } => ruling::queue(cluster, output, terminal, limit).await,
+        InspectionCommand::Reserve {
+            target,
+            minutes,
+            options,
+        } => {
+            let target = inspection::target(&target, false)?;
+            ruling::reserve(cluster, output, target, minutes, &options).await
+        }
+        InspectionCommand::AuthorizeRemoval {
+            target,
+            reason,
+            options,
+        } => ruling::authorize_removal(cluster, output, inspection::target(&target, false)?, reason, &options).await,
+        InspectionCommand::Amend(args) => amend::amend(cluster, output, args).await,
+        InspectionCommand::Withdraw {
+            container,
+            reason,
+            options,
+        } => amend::withdraw(cluster, output, &container, reason, &options).await,
+        InspectionCommand::Exit {
+            container,
+            gate,
+            options,
+        } => inspection::exit(cluster, output, &container, gate, &options).await,
+        InspectionCommand::Depart { container, options } => {
+            inspection::depart(cluster, output, &container, &options).await
+        }
+    }
+}
