@@ -15,7 +15,7 @@
 //! | `simulated_port` | simulated devices and terminal system that use the public API |
 //! | `client` | calls to a cluster, and the errors when it is unreachable |
 //! | `output` | writes text or JSON to stdout, and messages to stderr |
-//! | `screen` | lays out tables and paragraphs for a terminal |
+//! | `layout` | lays out tables and paragraphs for a terminal |
 //! | `failure` | error messages and exit codes |
 //! | `time` | formats and parses UTC timestamps |
 //! | `invitation` | join tokens for new machines |
@@ -37,11 +37,11 @@ mod drill;
 mod exercise;
 mod failure;
 mod invitation;
+mod layout;
 mod local;
 mod output;
 mod ownership;
 pub mod program;
-mod screen;
 mod setup;
 mod simulated_port;
 mod supervisor;

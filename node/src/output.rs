@@ -7,7 +7,7 @@ use serde_json::Value;
 use terminal_size::{Width, terminal_size_of};
 
 use crate::failure::{Exit, Failure};
-use crate::screen::Screen;
+use crate::layout::Layout;
 
 /// Output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -23,7 +23,7 @@ pub(crate) struct Output {
     format: Format,
     to: Box<dyn Write>,
     terminal: bool,
-    screen: Screen,
+    layout: Layout,
 }
 
 impl Output {
@@ -36,7 +36,7 @@ impl Output {
             format: format.unwrap_or_else(|| usual(terminal)),
             to: Box::new(stdout),
             terminal,
-            screen: width.map_or(Screen::endless(), |(Width(width), _)| Screen::terminal(width)),
+            layout: width.map_or(Layout::unbounded(), |(Width(width), _)| Layout::terminal(width)),
         }
     }
 
@@ -44,10 +44,10 @@ impl Output {
     pub(crate) fn document(
         &mut self,
         json: impl FnOnce() -> Value,
-        text: impl FnOnce(Screen) -> String,
+        text: impl FnOnce(Layout) -> String,
     ) -> Result<(), Failure> {
         let text = match (self.format, self.terminal) {
-            (Format::Table, _) => text(self.screen),
+            (Format::Table, _) => text(self.layout),
             (Format::Json, true) => format!("{:#}", json()),
             (Format::Json, false) => json().to_string(),
         };
@@ -58,10 +58,10 @@ impl Output {
     pub(crate) fn element(
         &mut self,
         json: impl FnOnce() -> Value,
-        text: impl FnOnce(Screen) -> String,
+        text: impl FnOnce(Layout) -> String,
     ) -> Result<(), Failure> {
         let line = match self.format {
-            Format::Table => text(self.screen),
+            Format::Table => text(self.layout),
             Format::Json => json().to_string(),
         };
         self.line(&line)

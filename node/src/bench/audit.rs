@@ -89,7 +89,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &AuditBenchArgs) -> anyhow
         ("Peak memory", format!("{memory_mb} MB")),
         ("Anchor", format!("{proof_us:.0} µs to verify the proof of one draw")),
     ];
-    print_document(global, || document, |screen| screen.facts(&facts))?;
+    print_document(global, || document, |layout| layout.facts(&facts))?;
     Ok(Exit::Ok.into())
 }
 

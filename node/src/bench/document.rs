@@ -66,14 +66,14 @@ struct Passes {
 
 /// Port times of the log, by inspection.
 #[derive(Default)]
-struct Seen {
+struct Timings {
     started: BTreeMap<u64, u64>,
     /// The end and the duration of each pass.
     passes: Vec<(u64, u64)>,
     selected: BTreeMap<u64, u64>,
 }
 
-impl Seen {
+impl Timings {
     async fn next(&mut self, events: &mut mpsc::Receiver<Happened>) -> anyhow::Result<()> {
         let event = timeout(WITHIN, events.recv())
             .await
@@ -149,7 +149,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
     print_document(
         global,
         || json!({ "results": [&measured], "machine": &machine }),
-        |screen| screen.facts(&facts),
+        |layout| layout.facts(&facts),
     )?;
     Ok(Exit::Ok.into())
 }
@@ -194,10 +194,10 @@ async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, content: Vec<u8>) -> a
     start_devices(&lanes, &keys, &port);
     let mut events = follow(nodes, stop);
     let traffic = tokio::task::spawn_local(announce_all(Arc::clone(&port), Instant::now(), args.rate));
-    let (mut seen, deadline) = (Seen::default(), Instant::now() + WITHIN);
-    while seen.passes.len() < ANCHOR_PASSES {
+    let (mut timings, deadline) = (Timings::default(), Instant::now() + WITHIN);
+    while timings.passes.len() < ANCHOR_PASSES {
         ensure!(Instant::now() < deadline, "the lanes conclude no containers");
-        seen.next(&mut events).await?;
+        timings.next(&mut events).await?;
     }
 
     let bytes = content.len();
@@ -225,7 +225,7 @@ async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, content: Vec<u8>) -> a
     let (containers, mut last, deadline) = (waiting.len(), sent, Instant::now() + WITHIN);
     ensure!(containers > 0, "the document announces no container");
     while let Some(no) = waiting.first() {
-        if let Some(at) = seen.selected.get(no) {
+        if let Some(at) = timings.selected.get(no) {
             last = last.max(*at);
             waiting.pop_first();
         } else if Instant::now() > deadline {
@@ -235,7 +235,7 @@ async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, content: Vec<u8>) -> a
                 WITHIN.as_secs()
             );
         } else {
-            seen.next(&mut events).await?;
+            timings.next(&mut events).await?;
         }
     }
     let server_cpu_s = system
@@ -257,8 +257,8 @@ async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, content: Vec<u8>) -> a
         selected_s: (last - sent) as f64 / speed / 1000.0,
         server_cpu_s,
         repeat_s,
-        lanes_before: seen.passes(0..=sent, speed),
-        lanes_during: seen.passes(sent + 1..=last, speed),
+        lanes_before: timings.passes(0..=sent, speed),
+        lanes_during: timings.passes(sent + 1..=last, speed),
     })
 }
 

@@ -110,7 +110,7 @@ async fn measure(global: &GlobalOptions, command: BenchCommand) -> anyhow::Resul
     let Some(report) = Bed::run(dir, async |bed| on(bed, global, &command).await).await? else {
         return Ok(Exit::Interrupted.into());
     };
-    print_document(global, || report.json(), |screen| report.text(screen))?;
+    print_document(global, || report.json(), |layout| report.text(layout))?;
     for wrong in &report.wrong {
         eprintln!("portcullis: {wrong}");
     }

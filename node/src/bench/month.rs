@@ -27,7 +27,7 @@ use tokio::time::sleep;
 
 use super::visits::{BOOT, NODE, Visits};
 use crate::cli::{Exit, GlobalOptions, MonthArgs, print_document};
-use crate::screen::{Column, Screen};
+use crate::layout::{Column, Layout};
 
 /// Containers that are on their way at the same time, each on a lane of its own.
 const LANES: u32 = 64;
@@ -76,7 +76,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &MonthArgs) -> anyhow::Res
     print_document(
         global,
         || json!({ "days": days.iter().map(to_json).collect::<Vec<_>>(), "grows": wrong }),
-        |screen| text(&days, screen),
+        |layout| text(&days, layout),
     )?;
     for what in &wrong {
         eprintln!("portcullis: {what}");
@@ -282,7 +282,7 @@ fn to_json(day: &Day) -> Value {
     })
 }
 
-fn text(days: &[Day], screen: Screen) -> String {
+fn text(days: &[Day], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("DAY").number(),
         Column::main("MEMORY").number(),
@@ -294,7 +294,7 @@ fn text(days: &[Day], screen: Screen) -> String {
         let sizes = [day.memory, day.readings, day.log, day.rest].map(|bytes| format!("{} MB", megabytes(bytes)));
         std::iter::once(day.number.to_string()).chain(sizes).collect()
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
 #[cfg(test)]

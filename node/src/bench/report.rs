@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::machine::Machine;
 use super::stages::Stages;
 use super::tally::Tally;
-use crate::screen::{Column, Screen};
+use crate::layout::{Column, Layout};
 
 /// A system under one kind of load.
 #[derive(Debug, Clone, Serialize)]
@@ -224,11 +224,11 @@ impl Results {
         }
     }
 
-    fn text(&self, screen: Screen) -> String {
+    fn text(&self, layout: Layout) -> String {
         match self {
-            Self::Load(results) => load_table(results, screen),
-            Self::Pauses(results) => pause_table(results, screen),
-            Self::Restarts(results) => restart_table(results, screen),
+            Self::Load(results) => load_table(results, layout),
+            Self::Pauses(results) => pause_table(results, layout),
+            Self::Restarts(results) => restart_table(results, layout),
         }
     }
 }
@@ -290,20 +290,20 @@ impl Report {
     }
 
     /// For people.
-    pub(super) fn text(&self, screen: Screen) -> String {
-        let mut parts = vec![self.rows.text(screen)];
+    pub(super) fn text(&self, layout: Layout) -> String {
+        let mut parts = vec![self.rows.text(layout)];
         if !self.ratios.is_empty() {
-            parts.push(ratio_table(&self.ratios, screen));
+            parts.push(ratio_table(&self.ratios, layout));
         }
         if !self.stages.is_empty() {
-            parts.push(stage_table(&self.stages, screen));
+            parts.push(stage_table(&self.stages, layout));
         }
-        parts.push(screen.facts(&self.machine.facts()));
+        parts.push(layout.facts(&self.machine.facts()));
         parts.join("\n\n")
     }
 }
 
-fn ratio_table(ratios: &[Ratio], screen: Screen) -> String {
+fn ratio_table(ratios: &[Ratio], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("PORTCULLIS / OTHER"),
         Column::key("CLIENTS").number(),
@@ -315,7 +315,7 @@ fn ratio_table(ratios: &[Ratio], screen: Screen) -> String {
         let [rate, p50, p99] = [ratio.ops_per_s, ratio.p50, ratio.p99].map(|value| format!("{value:.2}"));
         vec![ratio.mode.clone(), ratio.clients.to_string(), rate, p50, p99]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
 /// Microseconds as milliseconds.
@@ -323,7 +323,7 @@ fn ms(us: u64) -> String {
     format!("{:.2}", us as f64 / 1000.0)
 }
 
-fn load_table(results: &[LoadResult], screen: Screen) -> String {
+fn load_table(results: &[LoadResult], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 11] = [
         Column::key("SYSTEM"),
         Column::key("MODE"),
@@ -353,17 +353,17 @@ fn load_table(results: &[LoadResult], screen: Screen) -> String {
             maybe(result.load_cpu_us),
         ]
     });
-    let mut lines = vec![screen.table(&COLUMNS, rows.collect())];
+    let mut lines = vec![layout.table(&COLUMNS, rows.collect())];
     for result in results {
         if let Some(why) = &result.first_failure {
             let line = format!("First failure of {} {}: {why}", result.system, result.mode);
-            lines.push(screen.paragraph(&line));
+            lines.push(layout.paragraph(&line));
         }
     }
     lines.join("\n")
 }
 
-fn stage_table(stages: &[Stages], screen: Screen) -> String {
+fn stage_table(stages: &[Stages], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("TIME ON THE LEADER, US"),
         Column::key("QUEUE").number(),
@@ -383,7 +383,7 @@ fn stage_table(stages: &[Stages], screen: Screen) -> String {
         let clients = std::iter::once(format!("{} clients", one.clients));
         clients.chain(times.map(|value| format!("{value:.1}"))).collect()
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
 /// Milliseconds, to a hundredth.
@@ -391,7 +391,7 @@ fn to_ms(time: Duration) -> f64 {
     (time.as_secs_f64() * 100_000.0).round() / 100.0
 }
 
-fn pause_table(results: &[PauseResult], screen: Screen) -> String {
+fn pause_table(results: &[PauseResult], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 12] = [
         Column::key("SYSTEM"),
         Column::key("MODE"),
@@ -422,10 +422,10 @@ fn pause_table(results: &[PauseResult], screen: Screen) -> String {
             format!("{:.1}", result.disk_max_ms),
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
-fn restart_table(results: &[RestartResult], screen: Screen) -> String {
+fn restart_table(results: &[RestartResult], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 7] = [
         Column::key("INSPECTIONS").number(),
         Column::key("READY AFTER S").number(),
@@ -446,7 +446,7 @@ fn restart_table(results: &[RestartResult], screen: Screen) -> String {
             result.entries.to_string(),
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
 /// The middle one; of an even count, the mean of the two in the middle.
@@ -485,7 +485,7 @@ SYSTEM      MODE    CLIENTS  PER SECOND  P50 MS  P99 MS  FAILED  MAX MS  BATCH
 portcullis  commit       64        4688   13.20   31.00       1   90.00      1
 (no room for SERVER CPU US; -o json has everything)
 First failure of portcullis commit: no answer";
-        assert_eq!(load_table(&[result], Screen::terminal(80)), expected);
+        assert_eq!(load_table(&[result], Layout::terminal(80)), expected);
     }
 
     #[test]

@@ -22,7 +22,7 @@ use super::bed::{Bed, Interrupt};
 use super::grpc::connect;
 use super::single_node::{MemoryGrowth, SingleNode};
 use crate::cli::{Exit, GlobalOptions, ReportBenchArgs, print_document};
-use crate::screen::Column;
+use crate::layout::Column;
 
 /// How often each report is timed.
 const REPEATS: usize = 3;
@@ -63,7 +63,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &ReportBenchArgs) -> anyho
     print_document(
         global,
         || document,
-        |screen| {
+        |layout| {
             let columns = [
                 Column::key("REPORT"),
                 Column::main("MEDIAN S").number(),
@@ -81,8 +81,8 @@ pub(super) async fn run(global: &GlobalOptions, args: &ReportBenchArgs) -> anyho
             );
             format!(
                 "{}\n\n{}",
-                screen.table(&columns, rows.iter().map(row).collect()),
-                screen.paragraph(&summary)
+                layout.table(&columns, rows.iter().map(row).collect()),
+                layout.paragraph(&summary)
             )
         },
     )?;

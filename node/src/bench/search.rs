@@ -25,7 +25,7 @@ use super::grpc::connect;
 use super::restart::{size_of, write};
 use super::single_node::{MemoryGrowth, SingleNode};
 use crate::cli::{Exit, GlobalOptions, SearchBenchArgs, print_document};
-use crate::screen::{Column, Screen};
+use crate::layout::{Column, Layout};
 
 /// How often each search is timed.
 const REPEATS: usize = 9;
@@ -104,7 +104,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &SearchBenchArgs) -> anyho
         "search_memory_mb": measured.search_memory_mb, "rebuild_memory_mb": measured.rebuild_memory_mb,
         "index_mb": measured.index_mb, "same_results": measured.same_results,
     });
-    print_document(global, || document, |screen| text(&measured, screen))?;
+    print_document(global, || document, |layout| text(&measured, layout))?;
     if measured.same_results {
         return Ok(Exit::Ok.into());
     }
@@ -319,7 +319,7 @@ fn catalogue(path: &Path) -> anyhow::Result<Catalogue> {
     Ok(catalogue)
 }
 
-fn text(measured: &Measured, screen: Screen) -> String {
+fn text(measured: &Measured, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("REQUEST"),
         Column::main("RESULTS").number(),
@@ -329,12 +329,12 @@ fn text(measured: &Measured, screen: Screen) -> String {
     ];
     let rows = measured.rows.iter().map(|row| {
         let latencies = [50, 99, 100].map(|percentile| format!("{:.1}", row.ms(percentile)));
-        [row.name.to_owned(), crate::screen::or_dash(row.results)]
+        [row.name.to_owned(), crate::layout::or_dash(row.results)]
             .into_iter()
             .chain(latencies)
             .collect()
     });
-    let facts = screen.facts(&[
+    let facts = layout.facts(&[
         ("Rebuild", format!("{} s", measured.rebuild_s)),
         ("Memory for searches", format!("{} MB", measured.search_memory_mb)),
         (
@@ -343,5 +343,5 @@ fn text(measured: &Measured, screen: Screen) -> String {
         ),
         ("Index on disk", format!("{} MB", measured.index_mb)),
     ]);
-    format!("{}\n\n{facts}", screen.table(&COLUMNS, rows.collect()))
+    format!("{}\n\n{facts}", layout.table(&COLUMNS, rows.collect()))
 }

@@ -16,8 +16,8 @@ use super::sessions::{EndArgs, LinkArgs};
 use super::{looks, sessions};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::Output;
-use crate::screen::{Column, Screen};
 
 /// Who may do what, in clusters that know names by certificates.
 #[derive(Debug, Clone, Subcommand)]
@@ -202,15 +202,15 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AccessC
             let grants = cluster.ask(&v1::ListGrantsRequest { name }).await?;
             output.document(
                 || to_json("ListGrantsResponse", &grants),
-                |screen| {
+                |layout| {
                     let names: Vec<&str> = grants.accounts.iter().map(|bound| bound.name.as_str()).collect();
                     match names.is_empty() {
-                        true => text(&grants.grants, screen),
+                        true => text(&grants.grants, layout),
                         false => {
-                            let accounts = screen.section("With an account at the identity provider", |screen| {
-                                screen.paragraph(&names.join(", "))
+                            let accounts = layout.section("With an account at the identity provider", |layout| {
+                                layout.paragraph(&names.join(", "))
                             });
-                            format!("{}\n{accounts}", text(&grants.grants, screen))
+                            format!("{}\n{accounts}", text(&grants.grants, layout))
                         }
                     }
                 },
@@ -235,7 +235,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AccessC
             let word = if explained.allowed { "yes" } else { "no" };
             output.document(
                 || to_json("ExplainAccessResponse", &explained),
-                |screen| screen.paragraph(&format!("{word}: {}", explained.reason)),
+                |layout| layout.paragraph(&format!("{word}: {}", explained.reason)),
             )?;
             Ok(if explained.allowed { Exit::Ok } else { Exit::Denied })
         }
@@ -290,7 +290,7 @@ async fn revoke(cluster: &Cluster, output: &mut Output, args: &RevokeArgs) -> Re
     Ok(Exit::Ok)
 }
 
-fn text(grants: &[v1::GrantRecord], screen: Screen) -> String {
+fn text(grants: &[v1::GrantRecord], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("NAME"),
         Column::main("ROLE"),
@@ -315,11 +315,11 @@ fn text(grants: &[v1::GrantRecord], screen: Screen) -> String {
             grant.name,
             role,
             at,
-            screen.time(record.granted_at_ms),
+            layout.time(record.granted_at_ms),
             record.reason.clone(),
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
 #[cfg(test)]
@@ -337,8 +337,8 @@ mod tests {
             reason: "works here".to_owned(),
             ..v1::GrantRecord::default()
         };
-        let told = text(&[record(""), record("T2")], Screen::endless());
+        let told = text(&[record(""), record("T2")], Layout::unbounded());
         assert!(told.contains("senior-officer  all") && told.contains("T2"), "{told}");
-        assert_eq!(text(&[], Screen::endless()), "No roles are granted.");
+        assert_eq!(text(&[], Layout::unbounded()), "No roles are granted.");
     }
 }

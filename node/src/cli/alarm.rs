@@ -12,8 +12,8 @@ use super::json::to_json;
 use super::request::{RequestOptions, context, encode, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::Output;
-use crate::screen::{Column, Screen};
 
 /// Alarms.
 #[derive(Debug, Clone, Subcommand)]
@@ -80,7 +80,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCo
             let list = cluster.ask(&request).await?;
             output.document(
                 || to_json("ListAlarmsResponse", &list),
-                |screen| text(&list.alarms, screen),
+                |layout| text(&list.alarms, layout),
             )?;
             Ok(Exit::Ok)
         }
@@ -116,9 +116,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCo
             let instruction = cluster.ask(&request).await?;
             output.document(
                 || to_json("GetSafetyInstructionResponse", &instruction),
-                |screen| match instruction.text.as_str() {
+                |layout| match instruction.text.as_str() {
                     "" => "No radiation safety instruction is set; set one with --set FILE.".to_owned(),
-                    text => Vec::from_iter(text.lines().map(|line| screen.paragraph(line))).join("\n"),
+                    text => Vec::from_iter(text.lines().map(|line| layout.paragraph(line))).join("\n"),
                 },
             )?;
             Ok(Exit::Ok)
@@ -163,7 +163,7 @@ const COLUMNS: [Column<'_>; 5] = [
     Column::extra("TIMES").number(),
 ];
 
-fn text(alarms: &[v1::Alarm], screen: Screen) -> String {
+fn text(alarms: &[v1::Alarm], layout: Layout) -> String {
     if alarms.is_empty() {
         return "No alarms.".to_owned();
     }
@@ -171,12 +171,12 @@ fn text(alarms: &[v1::Alarm], screen: Screen) -> String {
         vec![
             alarm.name.clone(),
             state(alarm).to_owned(),
-            screen.time(alarm.raised_at_ms),
+            layout.time(alarm.raised_at_ms),
             alarm.detail.clone(),
             alarm.times.to_string(),
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
 fn state(alarm: &v1::Alarm) -> &'static str {
@@ -205,11 +205,11 @@ mod tests {
             returned_at_ms: Some(1_772_366_500_000),
             ..alarm("node:2")
         };
-        let shown = text(&[alarm("node:3"), over], Screen::endless());
+        let shown = text(&[alarm("node:3"), over], Layout::unbounded());
         assert!(
             shown.contains("STANDS") && shown.contains("cleared, unacknowledged"),
             "{shown}"
         );
-        assert_eq!(text(&[], Screen::endless()), "No alarms.");
+        assert_eq!(text(&[], Layout::unbounded()), "No alarms.");
     }
 }

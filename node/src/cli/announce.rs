@@ -29,8 +29,8 @@ use super::span::parse_span;
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::{Output, remark};
-use crate::screen::{Column, Screen};
 use crate::time;
 
 /// `portcullis announce`.
@@ -175,8 +175,8 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
     }
     output.document(
         || json!({ "announced": announced.iter().map(Announced::json).collect::<Vec<_>>() }),
-        |screen| {
-            let texts = announced.iter().map(|one| one.text(screen));
+        |layout| {
+            let texts = announced.iter().map(|one| one.text(layout));
             texts.collect::<Vec<_>>().join("\n")
         },
     )?;
@@ -258,7 +258,7 @@ impl Announced {
         json
     }
 
-    fn text(&self, screen: Screen) -> String {
+    fn text(&self, layout: Layout) -> String {
         const COLUMNS: [Column<'_>; 3] = [
             Column::key("FINDING"),
             Column::main("FIELD"),
@@ -266,7 +266,7 @@ impl Announced {
         ];
         let document = self.announcement.manifest.document.as_ref();
         let known = if self.answer.known { ", already open" } else { "" };
-        let facts = screen.facts(&[
+        let facts = layout.facts(&[
             ("container", self.announcement.equipment.to_string()),
             ("inspection", format!("insp-{}{known}", self.answer.inspection)),
             (
@@ -296,10 +296,10 @@ impl Announced {
             .into_iter()
             .map(|finding| vec![finding.code, finding.field, finding.detail])
             .collect();
-        let findings = screen.section("Findings about container ID and document", |screen| {
+        let findings = layout.section("Findings about container ID and document", |layout| {
             match rows.is_empty() {
                 true => String::new(),
-                false => screen.table(&COLUMNS, rows),
+                false => layout.table(&COLUMNS, rows),
             }
         });
         format!("{facts}\n{findings}")

@@ -27,7 +27,7 @@ use super::reasons::ErrorsArgs;
 use super::request::RequestOptions;
 use super::retention::RetentionCommand;
 use super::risk::RiskCommand;
-use super::screening::ScreenArgs;
+use super::screen::ScreenArgs;
 use super::shell::ShellCommand;
 
 const EXAMPLES: &str = "\

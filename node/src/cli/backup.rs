@@ -19,9 +19,9 @@ use super::global::GlobalOptions;
 use super::{readings, this_node};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::{Output, remark};
 use crate::ownership::Owner;
-use crate::screen::{Column, Screen};
 
 const KEEP_DAYS: u32 = 14;
 
@@ -239,8 +239,8 @@ async fn into_store(
             (told["uploaded_bytes"], told["pruned"]) = (uploaded.into(), pruned.into());
             told
         },
-        |screen| {
-            screen.facts(&[
+        |layout| {
+            layout.facts(&[
                 ("backup", format!("{} in {url}", stored.id)),
                 ("cluster", stored.cluster.clone()),
                 ("log", format!("{} entries", stored.log_size)),
@@ -295,11 +295,11 @@ pub(super) async fn list(output: &mut Output, url: &str) -> Result<Exit, Failure
         .map_err(|error| failed(&error))?;
     output.document(
         || json!({ "backups": backups.iter().map(told_of_stored).collect::<Vec<_>>() }),
-        |screen| {
+        |layout| {
             let row = |one: &Stored| {
                 vec![
                     one.id.clone(),
-                    screen.time(one.made_ms),
+                    layout.time(one.made_ms),
                     one.log_size.to_string(),
                     readings_of(one),
                     one.cluster.clone(),
@@ -307,7 +307,7 @@ pub(super) async fn list(output: &mut Output, url: &str) -> Result<Exit, Failure
             };
             match backups.is_empty() {
                 true => format!("No backups in {url}"),
-                false => screen.table(&COLUMNS, backups.iter().map(row).collect()),
+                false => layout.table(&COLUMNS, backups.iter().map(row).collect()),
             }
         },
     )?;
@@ -334,12 +334,12 @@ async fn into_directory(
             told["readings_missing"] = readings.missing.len().into();
             told
         },
-        |screen| {
+        |layout| {
             let counted = match with_readings {
                 true => counted(&readings),
                 false => "omitted".to_owned(),
             };
-            facts(&manifest, to, screen, &[("raw readings", counted)])
+            facts(&manifest, to, layout, &[("raw readings", counted)])
         },
     )?;
     if with_readings && !readings.missing.is_empty() {
@@ -367,13 +367,13 @@ pub(super) async fn check(output: &mut Output, args: &CheckBackupArgs) -> Result
             (told["readings"], told["readings_missing"]) = (readings.count.into(), readings.missing.len().into());
             told
         },
-        |screen| {
+        |layout| {
             let counted = if left_out {
                 format!("{} omitted", readings.missing.len())
             } else {
                 counted(&readings)
             };
-            facts(&manifest, &args.source.from, screen, &[("raw readings", counted)])
+            facts(&manifest, &args.source.from, layout, &[("raw readings", counted)])
         },
     )?;
     if !left_out && !readings.missing.is_empty() {
@@ -395,7 +395,7 @@ fn told(manifest: &Manifest) -> Value {
     })
 }
 
-fn facts(manifest: &Manifest, at: &Path, screen: Screen, more: &[(&str, String)]) -> String {
+fn facts(manifest: &Manifest, at: &Path, layout: Layout, more: &[(&str, String)]) -> String {
     let size = format!("{} bytes in {} files", manifest.bytes(), manifest.files.len());
     let mut facts = vec![
         ("backup", at.display().to_string()),
@@ -406,7 +406,7 @@ fn facts(manifest: &Manifest, at: &Path, screen: Screen, more: &[(&str, String)]
     ];
     facts.extend(more.iter().cloned());
     facts.push(("size", size));
-    screen.facts(&facts)
+    layout.facts(&facts)
 }
 
 /// How many readings a backup has.

@@ -9,8 +9,8 @@ use super::json::to_json;
 use super::request::{RequestOptions, context, encode, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::Output;
-use crate::screen::{Column, Screen};
 
 /// The subcommands of `portcullis inspection` for handing a case over.
 #[derive(Debug, Clone, Subcommand)]
@@ -91,7 +91,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Casewor
             let casework = cluster.ask(&request).await?;
             output.document(
                 || to_json("GetCaseworkResponse", &casework),
-                |screen| table(&casework.notes, screen),
+                |layout| table(&casework.notes, layout),
             )?;
             Ok(Exit::Ok)
         }
@@ -129,7 +129,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Casewor
     }
 }
 
-fn table(notes: &[v1::CaseNote], screen: Screen) -> String {
+fn table(notes: &[v1::CaseNote], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("NOTE").number(),
         Column::main("TIME"),
@@ -147,7 +147,7 @@ fn table(notes: &[v1::CaseNote], screen: Screen) -> String {
             ""
         };
         let text = format!("{retracted}{mark}{}", note.text);
-        vec![note.entry.to_string(), screen.time(note.at_ms), note.by.clone(), text]
+        vec![note.entry.to_string(), layout.time(note.at_ms), note.by.clone(), text]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }

@@ -8,8 +8,8 @@ use portcullis_config::{ConfigError, Loaded, environment};
 use serde_json::{Value, json};
 
 use crate::failure::{Exit, Failure};
+use crate::layout::Column;
 use crate::output::Output;
-use crate::screen::Column;
 
 /// `portcullis config`.
 #[derive(Debug, Clone, Subcommand)]
@@ -38,14 +38,14 @@ pub(super) fn check(output: &mut Output, file: &Path, set: &[String]) -> Result<
                 .collect();
             json!({ "valid": true, "settings": settings })
         },
-        |screen| {
+        |layout| {
             const COLUMNS: [Column<'_>; 3] = [Column::key("KEY"), Column::key("VALUE").prose(), Column::main("SET BY")];
             let rows = loaded
                 .settings
                 .iter()
                 .map(|setting| vec![setting.key.clone(), setting.value.clone(), setting.origin.to_string()])
                 .collect();
-            screen.table(&COLUMNS, rows)
+            layout.table(&COLUMNS, rows)
         },
     )?;
     Ok(Exit::Ok)

@@ -21,8 +21,8 @@ use super::json::to_json;
 use super::log::get_head;
 use crate::client::{Cluster, stream_may_go_on};
 use crate::failure::{CallKind, Exit, Failure, Refusal, plain};
+use crate::layout::Layout;
 use crate::output::{Output, remark};
-use crate::screen::Screen;
 use crate::time;
 
 /// `portcullis events`.
@@ -269,8 +269,8 @@ fn show(output: &mut Output, event: &v1::Event, token: &str, day: &mut String) -
             json["resume_token"] = json!(token);
             json
         },
-        |screen| {
-            let line = line(event, screen);
+        |layout| {
+            let line = line(event, layout);
             let its_day = time::day(event.at_ms);
             if *day == its_day {
                 return line;
@@ -282,7 +282,7 @@ fn show(output: &mut Output, event: &v1::Event, token: &str, day: &mut String) -
 }
 
 /// An event in one line, what matters least at its end.
-fn line(event: &v1::Event, screen: Screen) -> String {
+fn line(event: &v1::Event, layout: Layout) -> String {
     let inspections = event.inspections.iter().map(|number| format!("insp-{number}"));
     let by = event.actor.as_ref().map(|actor| format!("by {}", actor.text));
     let about = inspections.chain([event.equipment_id.clone(), detail(event), by.unwrap_or_default()]);
@@ -294,7 +294,7 @@ fn line(event: &v1::Event, screen: Screen) -> String {
         event.kind,
         about.join("  ")
     );
-    screen.line(plain(&text).trim_end())
+    layout.line(plain(&text).trim_end())
 }
 
 #[cfg(test)]
@@ -389,8 +389,8 @@ mod tests {
             ..Default::default()
         };
         let whole = "    41  12:00:00Z  concluded          insp-7  DM1234  tier=release  by fusion/7 e3";
-        assert_eq!(line(&event, Screen::endless()), whole);
+        assert_eq!(line(&event, Layout::unbounded()), whole);
         let short = "    41  12:00:00Z  concluded          insp-7  DM1234  tier=release  by ...";
-        assert_eq!(line(&event, Screen::terminal(80)), short);
+        assert_eq!(line(&event, Layout::terminal(80)), short);
     }
 }

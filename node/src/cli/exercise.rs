@@ -11,7 +11,7 @@ use serde_json::json;
 use super::span::parse_span;
 use super::{GlobalOptions, print_document};
 use crate::exercise::{self, Options, Outcome};
-use crate::screen::Column;
+use crate::layout::Column;
 
 /// `portcullis exercise`.
 #[derive(Debug, Clone, Args)]
@@ -96,7 +96,7 @@ fn print(global: &GlobalOptions, outcomes: &[Outcome]) -> anyhow::Result<()> {
             });
             json!({ "containers": rows.collect::<Vec<_>>(), "right": right, "wrong": wrong })
         },
-        |screen| {
+        |layout| {
             let rows = came().map(|one| {
                 let ended = match one.is_right() {
                     Some(true) => "right",
@@ -112,10 +112,10 @@ fn print(global: &GlobalOptions, outcomes: &[Outcome]) -> anyhow::Result<()> {
                 ]
             });
             let columns = ["CONTAINER", "CONTENTS", "PROPOSED", "DECIDED", "ENDED"].map(Column::key);
-            let table = screen.table(&columns, rows.collect());
+            let table = layout.table(&columns, rows.collect());
             format!(
                 "{table}\n{}",
-                screen.paragraph(&format!("{right} correct, {wrong} incorrect."))
+                layout.paragraph(&format!("{right} correct, {wrong} incorrect."))
             )
         },
     )

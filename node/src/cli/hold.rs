@@ -12,8 +12,8 @@ use super::rule::with_option;
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout, or_dash};
 use crate::output::{Output, remark};
-use crate::screen::{Column, Screen, or_dash};
 
 /// `portcullis hold`.
 #[derive(Debug, Clone, Subcommand)]
@@ -125,12 +125,12 @@ async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     }
     output.document(
         || to_json("ListHoldsResponse", &listed),
-        |screen| table(&listed.holds, screen),
+        |layout| table(&listed.holds, layout),
     )?;
     Ok(Exit::Ok)
 }
 
-fn table(holds: &[v1::ContainerHold], screen: Screen) -> String {
+fn table(holds: &[v1::ContainerHold], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("CONTAINER"),
         Column::extra("INSPECTION"),
@@ -148,10 +148,10 @@ fn table(holds: &[v1::ContainerHold], screen: Screen) -> String {
             or_dash(hold.inspection.map(|number| format!("insp-{number}"))),
             hold.inspection
                 .map_or_else(|| "not announced".to_owned(), |_| words::stage(hold.stage)),
-            screen.time(hold.placed_at_ms),
+            layout.time(hold.placed_at_ms),
             hold.placed_by.clone(),
             hold.reason.clone(),
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }

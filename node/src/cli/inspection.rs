@@ -12,8 +12,8 @@ use super::request::{RequestOptions, context, encode, report};
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, plain};
+use crate::layout::{Column, Layout, or_dash};
 use crate::output::{Output, remark};
-use crate::screen::{Column, Screen, or_dash};
 
 /// The most inspections of one page.
 const PAGE: usize = 500;
@@ -72,7 +72,7 @@ pub(super) async fn ls(cluster: &Cluster, output: &mut Output, filter: ListFilte
             }
             json
         },
-        |screen| list_text(&inspections, screen),
+        |layout| list_text(&inspections, layout),
     )?;
     if more {
         remark(format!(
@@ -98,7 +98,7 @@ const COLUMNS: [Column<'_>; 11] = [
     Column::extra("DUE"),
 ];
 
-fn list_text(inspections: &[v1::Inspection], screen: Screen) -> String {
+fn list_text(inspections: &[v1::Inspection], layout: Layout) -> String {
     if inspections.is_empty() {
         return "No inspections found.".to_owned();
     }
@@ -111,11 +111,11 @@ fn list_text(inspections: &[v1::Inspection], screen: Screen) -> String {
             words::channel(inspection.channel),
             or_dash(conclusion.map(|conclusion| words::tier(conclusion.tier))),
             or_dash(inspection.lane.map(|lane| format!("lane-{lane}"))),
-            screen.time(inspection.announced_at_ms),
+            layout.time(inspection.announced_at_ms),
             inspection.findings.len().to_string(),
             inspection.terminal.clone(),
             inspection.priority.to_string(),
-            or_dash(inspection.due_at_ms.map(|due| screen.time(due))),
+            or_dash(inspection.due_at_ms.map(|due| layout.time(due))),
         ]
     });
     let (mut columns, mut rows) = (COLUMNS.to_vec(), rows.collect::<Vec<_>>());
@@ -124,7 +124,7 @@ fn list_text(inspections: &[v1::Inspection], screen: Screen) -> String {
         columns.remove(CHANNEL_COLUMN);
         rows.iter_mut().for_each(|row| drop(row.remove(CHANNEL_COLUMN)));
     }
-    screen.table(&columns, rows)
+    layout.table(&columns, rows)
 }
 
 pub(super) async fn show(cluster: &Cluster, output: &mut Output, target: Target) -> Result<Exit, Failure> {
@@ -147,7 +147,7 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, target: Target)
             }
             json
         },
-        |screen| case_file::text(&answer, &parties, screen),
+        |layout| case_file::text(&answer, &parties, layout),
     )?;
     if sums.is_empty() {
         return Ok(Exit::Ok);
@@ -333,12 +333,12 @@ mod tests {
 INSPECTION  CONTAINER    STAGE    TIER  LANE    ANNOUNCED             FINDINGS  TERMINAL  PRIORITY  DUE
 insp-41     MSKU1234565  in_pass  -     lane-3  2026-03-01 12:00:00Z         0  T1               0  -
 insp-7      DM1234       held     exam  -       2026-03-01 12:00:00Z         1  T1               9  2026-03-01 13:00:00Z";
-        assert_eq!(list_text(&inspections, Screen::endless()), expected);
+        assert_eq!(list_text(&inspections, Layout::unbounded()), expected);
 
         let [mut selected, _] = inspections;
         selected.set_channel(v1::Channel::Scan);
         selected.on_hold = true;
-        let text = list_text(&[selected], Screen::endless());
+        let text = list_text(&[selected], Layout::unbounded());
         assert!(
             text.contains("CHANNEL") && text.contains("in_pass, on hold  scan "),
             "{text}"

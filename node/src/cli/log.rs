@@ -18,8 +18,8 @@ use super::trust::TrustArgs;
 use super::{checkpoint, proof, tiles};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::Layout;
 use crate::output::Output;
-use crate::screen::Screen;
 use crate::time;
 
 /// `portcullis log`.
@@ -116,9 +116,9 @@ async fn head(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     let head = get_head(cluster).await?;
     output.document(
         || to_json("GetHeadResponse", &head),
-        |screen| {
+        |layout| {
             let point = head.read_point.unwrap_or_default();
-            screen.facts(&[
+            layout.facts(&[
                 ("cluster", head.cluster_id.clone()),
                 ("entries", head.size.to_string()),
                 ("root", hex::encode(&head.root)),
@@ -148,7 +148,7 @@ async fn entry(cluster: &Cluster, output: &mut Output, entry: u64) -> Result<Exi
         return Err(Failure::new(Exit::Denied, what).next(next));
     }
     let checked = CheckedEntry::of(&answer, entry);
-    output.document(|| checked.json(&answer), |screen| checked.text(&answer, screen))?;
+    output.document(|| checked.json(&answer), |layout| checked.text(&answer, layout))?;
     if checked.troubles.is_empty() {
         return Ok(Exit::Ok);
     }
@@ -214,13 +214,13 @@ impl CheckedEntry {
         json
     }
 
-    fn text(&self, answer: &v1::GetEntryResponse, screen: Screen) -> String {
+    fn text(&self, answer: &v1::GetEntryResponse, layout: Layout) -> String {
         let verdict = match self.troubles.is_empty() {
             true => "verified: computed here from the bytes below",
             false => "NOT VERIFIED",
         };
         let of_leaf = |show: fn(&Leaf) -> String| self.leaf.as_ref().map(show).unwrap_or_default();
-        let facts = screen.facts(&[
+        let facts = layout.facts(&[
             ("entry", answer.entry.to_string()),
             ("hash", format!("{} {verdict}", self.hash)),
             ("problems", self.troubles.join("; ")),
@@ -231,8 +231,8 @@ impl CheckedEntry {
         ]);
         let event = self.event(answer);
         let bytes: Vec<String> = answer.leaf.chunks(BYTES_IN_LINE).map(hex::encode).collect();
-        let details = screen.section("Details", |_| format!("{event:#}"));
-        let leaf = screen.section(&format!("Leaf ({} bytes)", answer.leaf.len()), |_| bytes.join("\n"));
+        let details = layout.section("Details", |_| format!("{event:#}"));
+        let leaf = layout.section(&format!("Leaf ({} bytes)", answer.leaf.len()), |_| bytes.join("\n"));
         format!("{facts}\n{details}{leaf}")
     }
 }
@@ -296,7 +296,7 @@ mod tests {
         let check = CheckedEntry::of(&answer, 4);
         assert_eq!(check.troubles, Vec::<String>::new());
         assert_eq!(check.json(&answer)["verified"], json!(true));
-        let text = check.text(&answer, Screen::endless());
+        let text = check.text(&answer, Layout::unbounded());
         assert!(text.contains(" verified: computed here"), "{text}");
         assert!(
             text.contains("event    lane_opened") && text.contains("2026-03-01T12:00:00.000Z"),

@@ -70,8 +70,8 @@ pub(super) async fn log_in(global: &GlobalOptions, output: &mut Output, args: Lo
     replace(&to, &session_file(&secret, &certificates))?;
     output.document(
         || json!({ "name": finished.name, "ends_at_ms": finished.ends_at_ms, "file": to }),
-        |screen| {
-            let until = screen.time(finished.ends_at_ms);
+        |layout| {
+            let until = layout.time(finished.ends_at_ms);
             let file = to.display();
             format!(
                 "You are {} until {until}.\nNext: export PORTCULLIS_IDENTITY={file}",

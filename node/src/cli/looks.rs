@@ -6,8 +6,8 @@ use portcullis_proto::v1;
 use super::json::to_json;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::{Output, remark};
-use crate::screen::{Column, Screen};
 use crate::time;
 
 /// Filters for the access log.
@@ -34,7 +34,7 @@ pub(super) async fn list(cluster: &Cluster, output: &mut Output, args: &LooksArg
     let listed = cluster.ask(&request).await?;
     output.document(
         || to_json("ListLooksResponse", &listed),
-        |screen| text(&listed.looks, screen),
+        |layout| text(&listed.looks, layout),
     )?;
     if listed.silent.is_empty() {
         return Ok(Exit::Ok);
@@ -47,7 +47,7 @@ pub(super) async fn list(cluster: &Cluster, output: &mut Output, args: &LooksArg
     Ok(Exit::Degraded)
 }
 
-fn text(looks: &[v1::Look], screen: Screen) -> String {
+fn text(looks: &[v1::Look], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("WHEN"),
         Column::main("NAME"),
@@ -71,5 +71,5 @@ fn text(looks: &[v1::Look], screen: Screen) -> String {
             look.detail.clone(),
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }

@@ -60,7 +60,7 @@ mod retention;
 mod risk;
 mod rule;
 mod ruling;
-mod screening;
+mod screen;
 mod search;
 mod selection;
 mod sessions;
@@ -132,7 +132,7 @@ pub use retention::RetentionCommand;
 pub use risk::RiskCommand;
 pub use rule::RuleCommand;
 pub use ruling::Ruling;
-pub use screening::ScreenArgs;
+pub use screen::ScreenArgs;
 pub use search::{Period, SearchArgs};
 pub use selection::SelectionCommand;
 pub use sharing::{Reasoned, SharingCommand};
@@ -145,9 +145,9 @@ pub use webhook::WebhookCommand;
 
 pub use crate::failure::Exit;
 use crate::failure::Failure;
+use crate::layout::Layout;
 pub use crate::output::Format;
 use crate::output::{Output, remark};
-use crate::screen::Screen;
 
 impl Cli {
     /// Reads the command line. Ends the process with help, version or a usage error where that is what it asks for.
@@ -167,7 +167,7 @@ impl Cli {
 pub(crate) fn print_document(
     global: &GlobalOptions,
     json: impl FnOnce() -> serde_json::Value,
-    text: impl FnOnce(Screen) -> String,
+    text: impl FnOnce(Layout) -> String,
 ) -> anyhow::Result<()> {
     Output::stdout(global.output)
         .document(json, text)
@@ -212,7 +212,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
         ClientCommand::Doctor(args) => return doctor::run(output, args).await,
         ClientCommand::Shell(command) => return shell::run(command),
         ClientCommand::Errors(args) => return reasons::list(output, args.code.as_deref()),
-        ClientCommand::Screen(args) => return screening::screen(output, args),
+        ClientCommand::Screen(args) => return screen::run(output, args),
         ClientCommand::Algorithm(command) => return algorithm::run(output, command),
         ClientCommand::Commission(args) => return Box::pin(commission::run(global, output, args)).await,
         ClientCommand::SampleSite(args) => return commission::sample_site(output, args),

@@ -328,8 +328,8 @@ fn told(output: &mut Output, name: &Name, file: &Path, ends: SystemTime, next: O
     let ends_ms = ends.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
     output.document(
         || json!({ "name": name.to_string(), "file": file, "ends_at_ms": ends_ms, "next": next }),
-        |screen| {
-            let mut text = format!("{} identifies {name} until {}.", file.display(), screen.time(ends_ms));
+        |layout| {
+            let mut text = format!("{} identifies {name} until {}.", file.display(), layout.time(ends_ms));
             if let Some(next) = &next {
                 text.push_str(&format!("\nNext: {next}"));
             }

@@ -128,7 +128,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
             let found = cluster.ask(&request).await?;
             output.document(
                 || to_json("GetPartiesResponse", &found),
-                |screen| text::parties(&found, screen),
+                |layout| text::parties(&found, layout),
             )?;
         }
         PrivacyCommand::Documents { target, out } => {
@@ -144,7 +144,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
             let found = cluster.ask(&request).await?;
             output.document(
                 || to_json("SearchPartiesResponse", &found),
-                |screen| text::traders(&found, screen),
+                |layout| text::traders(&found, layout),
             )?;
         }
         PrivacyCommand::Export { name } => export(cluster, output, name).await?,
@@ -171,7 +171,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
                 }
                 json
             };
-            output.document(json, |screen| text::erasure(&done, screen))?;
+            output.document(json, |layout| text::erasure(&done, layout))?;
         }
         PrivacyCommand::Hold {
             inspection,
@@ -219,7 +219,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
             let Some(reason) = reason else {
                 output.document(
                     || to_json("GetPrivacySettingsResponse", &settings),
-                    |screen| text::settings(&settings, screen),
+                    |layout| text::settings(&settings, layout),
                 )?;
                 return Ok(Exit::Ok);
             };
@@ -277,5 +277,5 @@ async fn export(cluster: &Cluster, output: &mut Output, name: String) -> Result<
             .collect();
         json!({ "name": request.name, "records": records, "unavailable_records": all.unavailable_records })
     };
-    output.document(json, |screen| text::records(&all, screen))
+    output.document(json, |layout| text::records(&all, layout))
 }

@@ -22,8 +22,8 @@ use super::files;
 use super::json::to_json;
 use crate::client::Cluster;
 use crate::failure::{CallKind, Exit, Failure};
+use crate::layout::Column;
 use crate::output::Output;
-use crate::screen::Column;
 
 /// A node that has looked through all but so many entries is up to date: it does so twice a second.
 const LAG: u64 = 2_048;
@@ -133,7 +133,7 @@ fn show(output: &mut Output, inspection: u64, saved: &[Saved], missing: &[String
             });
             json!({ "inspection": inspection, "saved": saved.collect::<Vec<_>>(), "missing": missing })
         },
-        |screen| {
+        |layout| {
             let rows = saved.iter().map(|one| {
                 vec![
                     one.device.clone(),
@@ -143,7 +143,7 @@ fn show(output: &mut Output, inspection: u64, saved: &[Saved], missing: &[String
                     format!("{}.readings, .jsonl", one.file),
                 ]
             });
-            screen.table(&COLUMNS, rows.collect())
+            layout.table(&COLUMNS, rows.collect())
         },
     )
 }

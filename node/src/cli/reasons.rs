@@ -7,8 +7,8 @@ use portcullis_domain::outcome::RefusalReason;
 use serde_json::{Value, json};
 
 use crate::failure::{Exit, Failure};
+use crate::layout::Column;
 use crate::output::Output;
-use crate::screen::Column;
 
 /// `portcullis errors`.
 #[derive(Debug, Clone, Args)]
@@ -173,7 +173,7 @@ pub(super) fn list(output: &mut Output, code: Option<&str>) -> Result<Exit, Fail
                 .collect();
             json!({ "reasons": rows })
         },
-        |screen| {
+        |layout| {
             const COLUMNS: [Column<'_>; 3] = [
                 Column::key("CODE"),
                 Column::key("MEANING").prose(),
@@ -183,7 +183,7 @@ pub(super) fn list(output: &mut Output, code: Option<&str>) -> Result<Exit, Fail
                 .iter()
                 .map(|row| vec![row.code.to_owned(), row.meaning.to_owned(), row.kind.to_owned()])
                 .collect();
-            screen.table(&COLUMNS, rows)
+            layout.table(&COLUMNS, rows)
         },
     )?;
     Ok(Exit::Ok)

@@ -13,8 +13,8 @@ use super::files;
 use super::search::{Period, check_range, end, start};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, plain};
+use crate::layout::{Column, Layout};
 use crate::output::Output;
-use crate::screen::{Column, Screen};
 use crate::time;
 
 /// `portcullis report`.
@@ -88,7 +88,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ReportArgs
     }
     let written: Vec<String> = args.to.iter().map(|file| file.display().to_string()).collect();
     match written.is_empty() {
-        true => output.document(|| report_json(&report), |screen| text(&report, screen))?,
+        true => output.document(|| report_json(&report), |layout| text(&report, layout))?,
         false => output.document(
             || json!({ "written": written }),
             |_| format!("Wrote {}.", written.join(", ")),
@@ -112,21 +112,21 @@ fn renderer(file: &Path) -> Result<Renderer, Failure> {
 }
 
 /// A report for a terminal.
-pub(super) fn text(report: &v1::Report, screen: Screen) -> String {
+pub(super) fn text(report: &v1::Report, layout: Layout) -> String {
     let (since, until) = (time::with_day(report.since_ms), time::with_day(report.until_ms));
     let mut parts = vec![format!("{}\n{since} to {until}", plain(&report.title))];
-    parts.extend(report.notes.iter().map(|note| screen.paragraph(&plain(note))));
+    parts.extend(report.notes.iter().map(|note| layout.paragraph(&plain(note))));
     let sections = report.sections.iter();
-    parts.extend(sections.map(|one| screen.section(&plain(&one.title), |screen| section(one, screen))));
+    parts.extend(sections.map(|one| layout.section(&plain(&one.title), |layout| section(one, layout))));
     let parts: Vec<&str> = parts.iter().map(|part| part.trim_matches('\n')).collect();
     parts.join("\n\n")
 }
 
-fn section(section: &v1::ReportSection, screen: Screen) -> String {
+fn section(section: &v1::ReportSection, layout: Layout) -> String {
     let mut parts: Vec<String> = section
         .notes
         .iter()
-        .map(|note| screen.paragraph(&plain(note)))
+        .map(|note| layout.paragraph(&plain(note)))
         .collect();
     if section.rows.is_empty() {
         parts.extend(
@@ -161,14 +161,14 @@ fn section(section: &v1::ReportSection, screen: Screen) -> String {
             .chain(row.cells.iter().map(report_cell_text))
             .collect()
     };
-    parts.push(screen.table(&columns.collect::<Vec<_>>(), section.rows.iter().map(row).collect()));
+    parts.push(layout.table(&columns.collect::<Vec<_>>(), section.rows.iter().map(row).collect()));
     let of_columns = section.columns.iter().map(|one| (&one.title, &one.definition));
     let terms = of_columns.chain(section.rows.iter().map(|one| (&one.title, &one.definition)));
     let definitions: Vec<String> = terms
         .filter(|(_, definition)| !definition.is_empty())
         .map(|(title, definition)| plain(&format!("{title}: {definition}")))
         .collect();
-    parts.extend((!definitions.is_empty()).then(|| screen.bullets(&definitions)));
+    parts.extend((!definitions.is_empty()).then(|| layout.bullets(&definitions)));
     parts.join("\n")
 }
 

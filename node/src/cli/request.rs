@@ -86,7 +86,7 @@ pub(super) fn report(
             }
             json
         },
-        |screen| screen.paragraph(&format!("{done} ({})", entry_text(applied))),
+        |layout| layout.paragraph(&format!("{done} ({})", entry_text(applied))),
     )?;
     Ok(Exit::Ok)
 }

@@ -225,8 +225,8 @@ fn report(output: &mut Output, restored: Restored) -> Result<Exit, Failure> {
                 "readings": readings.count, "readings_missing": readings.missing.len(), "next": next,
             })
         },
-        |screen| {
-            let facts = screen.facts(&[
+        |layout| {
+            let facts = layout.facts(&[
                 ("data directory", data_dir.display().to_string()),
                 ("cluster", format!("{cluster}, new")),
                 (
@@ -236,8 +236,8 @@ fn report(output: &mut Output, restored: Restored) -> Result<Exit, Failure> {
                 ("log", format!("{} entries, verified", manifest.size)),
                 ("raw readings", counted(&readings)),
             ]);
-            let mut parts = vec![facts, screen.section("Next", |screen| screen.bullets(&next))];
-            parts.extend(settings.map(|settings| screen.section("Start the node with these settings:", |_| settings)));
+            let mut parts = vec![facts, layout.section("Next", |layout| layout.bullets(&next))];
+            parts.extend(settings.map(|settings| layout.section("Start the node with these settings:", |_| settings)));
             parts.join("\n")
         },
     )?;

@@ -11,8 +11,8 @@ use super::json::to_json;
 use super::request::{RequestOptions, context, encode, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::Layout;
 use crate::output::Output;
-use crate::screen::Screen;
 
 /// How long raw readings are kept.
 #[derive(Debug, Clone, Subcommand)]
@@ -96,7 +96,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Retenti
     let kept = cluster.ask(&v1::GetRetentionRequest {}).await?;
     match command {
         RetentionCommand::Show => {
-            output.document(|| to_json("GetRetentionResponse", &kept), |screen| text(&kept, screen))?;
+            output.document(|| to_json("GetRetentionResponse", &kept), |layout| text(&kept, layout))?;
             Ok(Exit::Ok)
         }
         RetentionCommand::Set {
@@ -155,12 +155,12 @@ fn rules(retention: &v1::Retention) -> Vec<String> {
     rules
 }
 
-fn text(kept: &v1::GetRetentionResponse, screen: Screen) -> String {
+fn text(kept: &v1::GetRetentionResponse, layout: Layout) -> String {
     let mut lines = rules(&kept.retention.unwrap_or_default());
     if kept.by.is_empty() {
         lines.push("No retention rule is set: `portcullis retention set`.".to_owned());
     } else {
-        let (by, at, reason) = (&kept.by, screen.time(kept.set_at_ms), &kept.reason);
+        let (by, at, reason) = (&kept.by, layout.time(kept.set_at_ms), &kept.reason);
         lines.push(format!("Set by {by} on {at}: {reason}"));
     }
     if !kept.archive.is_empty() {
@@ -179,7 +179,7 @@ mod tests {
 
     #[test]
     fn the_rules_are_told_and_who_set_them() {
-        let nobody = text(&v1::GetRetentionResponse::default(), Screen::endless());
+        let nobody = text(&v1::GetRetentionResponse::default(), Layout::unbounded());
         assert!(
             nobody.contains("released containers   forever") && nobody.contains("No retention rule"),
             "{nobody}"
@@ -195,7 +195,7 @@ mod tests {
             reason: "customs code".to_owned(),
             archive: "file:///srv/readings".to_owned(),
         };
-        let told = text(&kept, Screen::endless());
+        let told = text(&kept, Layout::unbounded());
         assert!(
             told.contains("90 days") && told.contains("10 % kept free") && told.contains("ana via ops"),
             "{told}"

@@ -19,8 +19,8 @@ use super::request::{RequestOptions, context, encode, report};
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, short};
 use crate::output::Output;
-use crate::screen::{Column, short};
 
 /// The command that lists the models of the cluster.
 const LIST: &str = "portcullis risk ls";
@@ -96,8 +96,8 @@ fn show(output: &mut Output, model: &RiskModel) -> Result<Exit, Failure> {
                 "bytes": to_bytes(model).len(), "features": used,
             })
         },
-        |screen| {
-            let facts = screen.facts(&[
+        |layout| {
+            let facts = layout.facts(&[
                 ("digest", digest.clone()),
                 ("trained on", parts.name.clone()),
                 ("prior odds", format!("{:.3} dB", f64::from(parts.prior) / 1000.0)),
@@ -105,7 +105,7 @@ fn show(output: &mut Output, model: &RiskModel) -> Result<Exit, Failure> {
                 ("known values", values.to_string()),
                 ("size", format!("{} bytes", to_bytes(model).len())),
             ]);
-            let used = screen.section("Fields that it uses", |_| used.join("\n"));
+            let used = layout.section("Fields that it uses", |_| used.join("\n"));
             format!("{facts}\n{used}")
         },
     )?;
@@ -139,15 +139,15 @@ fn show_images(output: &mut Output, model: &ImageModel) -> Result<Exit, Failure>
  "headings": headings.iter().map(|heading| format!("{heading:04}")).collect::<Vec<_>>(),
             })
         },
-        |screen| {
-            let facts = screen.facts(&[
+        |layout| {
+            let facts = layout.facts(&[
                 ("digest", digest.clone()),
                 ("trained on", parts.name.clone()),
                 ("trees", trees.to_string()),
                 ("kinds of goods", kinds.clone()),
                 ("size", format!("{bytes} bytes")),
             ]);
-            let ways = screen.section("What it looks for", |_| ways.join("\n"));
+            let ways = layout.section("What it looks for", |_| ways.join("\n"));
             format!("{facts}\n{ways}")
         },
     )?;
@@ -196,7 +196,7 @@ async fn ls(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     let answer = list(cluster).await?;
     output.document(
         || to_json("ListModelsResponse", &answer),
-        |screen| {
+        |layout| {
             let rows = answer.models.iter().map(|record| {
                 let weighs: Vec<String> = record.weighs.iter().map(|family| words::family(*family)).collect();
                 vec![
@@ -208,7 +208,7 @@ async fn ls(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
             });
             match answer.models.is_empty() {
                 true => "The cluster has no models.".to_owned(),
-                false => screen.table(&COLUMNS, rows.collect()),
+                false => layout.table(&COLUMNS, rows.collect()),
             }
         },
     )?;

@@ -12,8 +12,8 @@ use super::span::show_span;
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::Output;
-use crate::screen::{Column, Screen};
 
 /// What an officer decides.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -130,11 +130,11 @@ pub(super) async fn queue(
         ..v1::ListCasesRequest::default()
     };
     let listed = cluster.ask(&request).await?;
-    output.document(|| to_json("ListCasesResponse", &listed), |screen| text(&listed, screen))?;
+    output.document(|| to_json("ListCasesResponse", &listed), |layout| text(&listed, layout))?;
     Ok(Exit::Ok)
 }
 
-fn text(listed: &v1::ListCasesResponse, screen: Screen) -> String {
+fn text(listed: &v1::ListCasesResponse, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("DECIDE IN"),
         Column::key("CONTAINER"),
@@ -170,5 +170,5 @@ fn text(listed: &v1::ListCasesResponse, screen: Screen) -> String {
             case.because.clone(),
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }

@@ -8,8 +8,8 @@ use super::json::to_json;
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout, or_dash};
 use crate::output::{Output, remark};
-use crate::screen::{Column, Screen, or_dash};
 use crate::time;
 
 /// The most results of one request.
@@ -149,7 +149,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: SearchArgs
             }
             json
         },
-        |screen| table(&found.results, screen),
+        |layout| table(&found.results, layout),
     )?;
     if more {
         remark(format!(
@@ -171,7 +171,7 @@ const COLUMNS: [Column<'_>; 8] = [
     Column::main("GOODS").prose(),
 ];
 
-pub(super) fn table(results: &[v1::SearchResult], screen: Screen) -> String {
+pub(super) fn table(results: &[v1::SearchResult], layout: Layout) -> String {
     if results.is_empty() {
         return "No inspections found.".to_owned();
     }
@@ -181,7 +181,7 @@ pub(super) fn table(results: &[v1::SearchResult], screen: Screen) -> String {
         Some(vec![
             format!("insp-{}", inspection.number),
             inspection.equipment_id.clone(),
-            screen.time(inspection.announced_at_ms),
+            layout.time(inspection.announced_at_ms),
             or_dash(
                 inspection
                     .conclusion
@@ -197,7 +197,7 @@ pub(super) fn table(results: &[v1::SearchResult], screen: Screen) -> String {
             },
         ])
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
 pub(super) fn outcome(outcome: v1::InspectionOutcome) -> String {

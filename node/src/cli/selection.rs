@@ -14,8 +14,8 @@ use super::rule::with_option;
 use super::{inspection, words};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout, or_dash, short};
 use crate::output::Output;
-use crate::screen::{Column, Screen, or_dash, short};
 
 /// `portcullis selection`.
 #[derive(Debug, Clone, Subcommand)]
@@ -108,9 +108,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Selecti
             let listed = cluster.ask(&v1::ListApprovalsRequest { consistency }).await?;
             output.document(
                 || to_json("ListApprovalsResponse", &listed),
-                |screen| match listed.approvals.is_empty() {
+                |layout| match listed.approvals.is_empty() {
                     true => "No requests are waiting for a second officer.".to_owned(),
-                    false => approvals(&listed.approvals, screen),
+                    false => approvals(&listed.approvals, layout),
                 },
             )?;
             Ok(Exit::Ok)
@@ -118,7 +118,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Selecti
     }
 }
 
-fn approvals(approvals: &[v1::PendingApproval], screen: Screen) -> String {
+fn approvals(approvals: &[v1::PendingApproval], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("REQUEST"),
         Column::key("CONTAINER"),
@@ -137,11 +137,11 @@ fn approvals(approvals: &[v1::PendingApproval], screen: Screen) -> String {
             approval.equipment_id.clone(),
             or_dash(approval.inspection.map(|number| format!("insp-{number}"))),
             approval.requested_by.clone(),
-            screen.time(approval.expires_at_ms),
+            layout.time(approval.expires_at_ms),
             approval.reason.clone(),
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
 /// A channel in words.

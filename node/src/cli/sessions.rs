@@ -10,8 +10,8 @@ use super::json::to_json;
 use super::request::{RequestOptions, context, encode, entry_text, receipt, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::Output;
-use crate::screen::{Column, Screen};
 
 /// For whom a link is.
 #[derive(Debug, Clone, clap::Args)]
@@ -68,8 +68,8 @@ pub(super) async fn link(cluster: &Cluster, output: &mut Output, args: &LinkArgs
             json["ends_at_ms"] = json!(made.ends_at_ms);
             json
         },
-        |screen| {
-            let until = screen.time(made.ends_at_ms);
+        |layout| {
+            let until = layout.time(made.ends_at_ms);
             format!(
                 "{link}\nlogs {} in once, until {until} ({})",
                 args.name,
@@ -134,12 +134,12 @@ pub(super) async fn list(cluster: &Cluster, output: &mut Output, name: Option<&N
     let listed = cluster.ask(&v1::ListSessionsRequest { name }).await?;
     output.document(
         || to_json("ListSessionsResponse", &listed),
-        |screen| text(&listed.sessions, screen),
+        |layout| text(&listed.sessions, layout),
     )?;
     Ok(Exit::Ok)
 }
 
-fn text(sessions: &[v1::SessionRecord], screen: Screen) -> String {
+fn text(sessions: &[v1::SessionRecord], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("NAME"),
         Column::main("SINCE"),
@@ -153,12 +153,12 @@ fn text(sessions: &[v1::SessionRecord], screen: Screen) -> String {
         let own = if session.own { " (this one)" } else { "" };
         vec![
             format!("{}{own}", session.name),
-            screen.time(session.began_at_ms),
-            screen.time(session.used_at_ms),
-            screen.time(session.ends_at_ms),
+            layout.time(session.began_at_ms),
+            layout.time(session.used_at_ms),
+            layout.time(session.ends_at_ms),
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
 pub(super) async fn end(cluster: &Cluster, output: &mut Output, args: &EndArgs) -> Result<Exit, Failure> {

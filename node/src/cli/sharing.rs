@@ -8,8 +8,8 @@ use super::global::GlobalOptions;
 use super::json::to_json;
 use super::request::{RequestOptions, context, encode, report};
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::Output;
-use crate::screen::{Column, Screen};
 
 /// `portcullis sharing`.
 #[derive(Debug, Clone, Subcommand)]
@@ -127,7 +127,7 @@ pub(super) async fn run(
             let response = cluster.ask(&request).await?;
             output.document(
                 || to_json("ListSharingResponse", &response),
-                |screen| listing(&response, screen),
+                |layout| listing(&response, layout),
             )?;
             return Ok(Exit::Ok);
         }
@@ -175,7 +175,7 @@ pub(super) async fn run(
     report(output, applied, &request_context, more, &done)
 }
 
-fn listing(response: &v1::ListSharingResponse, screen: Screen) -> String {
+fn listing(response: &v1::ListSharingResponse, layout: Layout) -> String {
     const SHARES: [Column<'_>; 6] = [
         Column::key("SHARE"),
         Column::key("LIST"),
@@ -197,7 +197,7 @@ fn listing(response: &v1::ListSharingResponse, screen: Screen) -> String {
             let names = [&share.name, &share.list, &share.grantee].map(String::clone);
             names.into_iter().chain(counts.map(|count| count.to_string())).collect()
         });
-        parts.push(screen.table(&SHARES, rows.collect()));
+        parts.push(layout.table(&SHARES, rows.collect()));
         let keys = response.shares.iter();
         parts.extend(keys.map(|share| format!("Key of {}:\n{}", share.name, hex::encode(&share.key))));
     }
@@ -207,9 +207,9 @@ fn listing(response: &v1::ListSharingResponse, screen: Screen) -> String {
             let (name, share) = (partner.name.clone(), partner.share.clone());
             vec![name, share, alarm.to_owned(), partner.not_checked.to_string()]
         });
-        parts.push(screen.table(&PARTNERS, rows.collect()));
+        parts.push(layout.table(&PARTNERS, rows.collect()));
         let failing = response.partners.iter().filter(|partner| !partner.problem.is_empty());
-        parts.extend(failing.map(|partner| screen.paragraph(&partner.problem)));
+        parts.extend(failing.map(|partner| layout.paragraph(&partner.problem)));
     }
     match parts.is_empty() {
         true => "No shares and no partners. See `portcullis sharing --help`.".to_owned(),

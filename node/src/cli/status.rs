@@ -14,8 +14,8 @@ use super::upgrade::ready;
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout, or_dash, short};
 use crate::output::Output;
-use crate::screen::{Column, Screen, or_dash, short};
 
 pub(super) async fn show(cluster: &Cluster, output: &mut Output, placements: bool) -> Result<Exit, Failure> {
     let status = cluster.status().await?;
@@ -38,9 +38,9 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, placements: boo
             json["troubles"] = json!(troubles);
             json
         },
-        |screen| {
+        |layout| {
             let readings = copies.as_ref().map(readings::in_words);
-            text(&status, &readings.unwrap_or_default(), lost, placements, screen)
+            text(&status, &readings.unwrap_or_default(), lost, placements, layout)
         },
     )?;
     Ok(exit)
@@ -225,7 +225,7 @@ const NODES: [Column<'_>; 17] = [
     Column::extra("TERM").number(),
 ];
 
-fn text(status: &v1::GetStatusResponse, readings: &str, lost: u64, placements: bool, screen: Screen) -> String {
+fn text(status: &v1::GetStatusResponse, readings: &str, lost: u64, placements: bool, layout: Layout) -> String {
     let (health, troubles) = health(status, lost);
     let stages = status
         .stages
@@ -234,7 +234,7 @@ fn text(status: &v1::GetStatusResponse, readings: &str, lost: u64, placements: b
     let stages = stages.collect::<Vec<_>>().join(", ");
     let policy = status.active_policy.as_ref();
     let drill = status.drill.as_ref();
-    let facts = screen.facts(&[
+    let facts = layout.facts(&[
         (
             "health",
             match troubles.as_slice() {
@@ -276,10 +276,10 @@ fn text(status: &v1::GetStatusResponse, readings: &str, lost: u64, placements: b
         (
             "port time",
             match status.port_speed_permille {
-                0 | 1000 => screen.time(status.port_time_ms),
+                0 | 1000 => layout.time(status.port_time_ms),
                 speed => format!(
                     "{}, {} times real time",
-                    screen.time(status.port_time_ms),
+                    layout.time(status.port_time_ms),
                     permille(speed)
                 ),
             },
@@ -304,7 +304,7 @@ fn text(status: &v1::GetStatusResponse, readings: &str, lost: u64, placements: b
             or_dash(node.heartbeat_age_ms.map(show_span)),
             or_dash(Some(&node.program_version).filter(|version| !version.is_empty())),
             or_dash(Some(&node.zone).filter(|zone| !zone.is_empty())),
-            or_dash(node.certificate_expires_ms.map(|ms| screen.time(ms))),
+            or_dash(node.certificate_expires_ms.map(|ms| layout.time(ms))),
             or_dash(node.clock_error_ms.map(signed)),
             load.actors.to_string(),
             load.devices.to_string(),
@@ -315,12 +315,12 @@ fn text(status: &v1::GetStatusResponse, readings: &str, lost: u64, placements: b
             node.term.to_string(),
         ]
     });
-    let nodes = screen.table(&NODES, nodes.collect());
+    let nodes = layout.table(&NODES, nodes.collect());
     let title = match placements {
         true => "Actors",
         false => "Actors (--placements lists each fusion shard)",
     };
-    let actors = screen.section(title, |screen| actors(&status.placements, placements, screen));
+    let actors = layout.section(title, |layout| actors(&status.placements, placements, layout));
     format!("{facts}\n\n{nodes}\n{actors}")
 }
 
@@ -336,7 +336,7 @@ pub(super) fn state(node: &v1::Node) -> &'static str {
 }
 
 /// Where actors run; fusion shards one by one only if `all` are wanted.
-fn actors(placements: &[v1::ActorPlacement], all: bool, screen: Screen) -> String {
+fn actors(placements: &[v1::ActorPlacement], all: bool, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("ACTOR"),
         Column::key("NODE"),
@@ -376,7 +376,7 @@ fn actors(placements: &[v1::ActorPlacement], all: bool, screen: Screen) -> Strin
     if rows.is_empty() {
         return "none".to_owned();
     }
-    screen.table(&COLUMNS, rows)
+    layout.table(&COLUMNS, rows)
 }
 
 /// Thousandths as a decimal number.
@@ -470,7 +470,7 @@ Actors (--placements lists each fusion shard)
   2 fusion shards  node-1  running      -
 ";
         assert_eq!(
-            text(&status(), "each on two nodes", 0, false, Screen::endless()),
+            text(&status(), "each on two nodes", 0, false, Layout::unbounded()),
             expected
         );
     }
@@ -481,7 +481,7 @@ Actors (--placements lists each fusion shard)
         status.nodes[1].up = false;
         let (exit, troubles) = health(&status, 0);
         assert_eq!((exit, troubles), (Exit::Degraded, vec!["node-2 is down".to_owned()]));
-        let text = text(&status, "", 0, false, Screen::endless());
+        let text = text(&status, "", 0, false, Layout::unbounded());
         assert!(text.starts_with("health       DEGRADED: node-2 is down\n"), "{text}");
     }
 

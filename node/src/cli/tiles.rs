@@ -80,8 +80,8 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, directory: &Pa
     let added = head.size - before;
     output.document(
         || json!({ "origin": head.origin, "size": head.size, "root": head.root.to_string(), "added": added }),
-        |screen| {
-            screen.paragraph(&format!(
+        |layout| {
+            layout.paragraph(&format!(
                 "{} has the log's {} entries, {added} of them new. They are confidential: serve them only behind access control.",
                 directory.display(),
                 head.size

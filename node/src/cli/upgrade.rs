@@ -9,8 +9,8 @@ use super::request::{RequestOptions, context, encode, report};
 use super::status::state;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, plain};
+use crate::layout::{Column, Layout};
 use crate::output::Output;
-use crate::screen::{Column, Screen};
 
 /// `portcullis cluster upgrade`.
 #[derive(Debug, Clone, Subcommand)]
@@ -91,12 +91,12 @@ async fn status(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure>
             json["progress"] = json!(Progress::of(&status, upgrade).as_str());
             json
         },
-        |screen| text(&status, upgrade, screen),
+        |layout| text(&status, upgrade, layout),
     )?;
     Ok(Exit::Ok)
 }
 
-fn text(status: &v1::GetStatusResponse, upgrade: &v1::UpgradeStatus, screen: Screen) -> String {
+fn text(status: &v1::GetStatusResponse, upgrade: &v1::UpgradeStatus, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("NODE"),
         Column::key("ADDRESS"),
@@ -105,8 +105,8 @@ fn text(status: &v1::GetStatusResponse, upgrade: &v1::UpgradeStatus, screen: Scr
     ];
     let since = upgrade
         .active_since_ms
-        .map(|since| format!("{}, by {}", screen.time(since), upgrade.finished_by));
-    let facts = screen.facts(&[
+        .map(|since| format!("{}, by {}", layout.time(since), upgrade.finished_by));
+    let facts = layout.facts(&[
         ("cluster version", status.cluster_version.to_string()),
         ("active since", since.unwrap_or_default()),
         (
@@ -122,7 +122,7 @@ fn text(status: &v1::GetStatusResponse, upgrade: &v1::UpgradeStatus, screen: Scr
             node.version.to_string(),
         ]
     });
-    let nodes = screen.table(&COLUMNS, nodes.collect());
+    let nodes = layout.table(&COLUMNS, nodes.collect());
     let next = match Progress::of(status, upgrade) {
         Progress::Finished => "There is nothing to upgrade.\n".to_owned(),
         Progress::Ready => format!(
@@ -131,8 +131,8 @@ fn text(status: &v1::GetStatusResponse, upgrade: &v1::UpgradeStatus, screen: Scr
         ),
         Progress::Waiting => {
             let behind: Vec<_> = upgrade.behind.iter().map(|member| member.detail.as_str()).collect();
-            screen.section("The upgrade cannot be finished yet", |screen| {
-                let lines = behind.iter().map(|detail| screen.paragraph(&plain(detail)));
+            layout.section("The upgrade cannot be finished yet", |layout| {
+                let lines = behind.iter().map(|detail| layout.paragraph(&plain(detail)));
                 lines.collect::<Vec<_>>().join("\n")
             })
         }
@@ -188,7 +188,7 @@ mod tests {
     }
 
     fn shown(status: &v1::GetStatusResponse) -> String {
-        text(status, status.upgrade.as_ref().unwrap(), Screen::endless())
+        text(status, status.upgrade.as_ref().unwrap(), Layout::unbounded())
     }
 
     #[test]

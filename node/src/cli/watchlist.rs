@@ -122,7 +122,7 @@ pub(super) async fn run(
             let response = global.cluster()?.ask(&request).await?;
             output.document(
                 || to_json("ListWatchlistsResponse", &response),
-                |screen| text::lists(&response.lists, screen),
+                |layout| text::lists(&response.lists, layout),
             )?;
             Ok(Exit::Ok)
         }
@@ -171,7 +171,7 @@ pub(super) async fn run(
             let response = cluster.ask(&request).await?;
             output.document(
                 || to_json("ListHitsResponse", &response),
-                |screen| text::hits(&response, screen),
+                |layout| text::hits(&response, layout),
             )?;
             Ok(Exit::Ok)
         }
@@ -211,10 +211,10 @@ async fn check(cluster: &Cluster, output: &mut Output, request: &v1::CheckNameRe
     }
     output.document(
         || to_json("CheckNameResponse", &response),
-        |screen| {
+        |layout| {
             let texts = response.checks.iter().map(|check| {
                 let hits: Vec<_> = check.hits.iter().map(Shown::of).collect();
-                text::check(&check.query, &hits, check.omitted, screen)
+                text::check(&check.query, &hits, check.omitted, layout)
             });
             texts.collect::<Vec<_>>().join("\n\n")
         },

@@ -12,8 +12,8 @@ use super::json::to_json;
 use super::request::{RequestOptions, context, encode, entry_text, receipt, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout, or_dash};
 use crate::output::{Output, remark};
-use crate::screen::{Column, Screen, or_dash};
 
 /// `portcullis webhook`.
 #[derive(Debug, Clone, Subcommand)]
@@ -130,12 +130,12 @@ impl SecretOption {
         }
         output.document(
             || json,
-            |screen| match generated {
+            |layout| match generated {
                 true => {
                     let said = format!("{done}. Give the receiver this secret; it cannot be shown again:");
-                    format!("{}\n{secret}", screen.paragraph(&said))
+                    format!("{}\n{secret}", layout.paragraph(&said))
                 }
-                false => screen.paragraph(done),
+                false => layout.paragraph(done),
             },
         )?;
         Ok(Exit::Ok)
@@ -283,7 +283,7 @@ async fn test(cluster: &Cluster, output: &mut Output, name: String) -> Result<Ex
     };
     output.document(
         || to_json("TestWebhookResponse", &tested),
-        |screen| screen.paragraph(&text),
+        |layout| layout.paragraph(&text),
     )?;
     Ok(if tested.ok { Exit::Ok } else { Exit::Error })
 }
@@ -296,12 +296,12 @@ async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     }
     output.document(
         || to_json("ListWebhooksResponse", &listed),
-        |screen| table(&listed.webhooks, screen),
+        |layout| table(&listed.webhooks, layout),
     )?;
     Ok(Exit::Ok)
 }
 
-fn table(webhooks: &[v1::Webhook], screen: Screen) -> String {
+fn table(webhooks: &[v1::Webhook], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 8] = [
         Column::key("NAME"),
         Column::key("STATE"),
@@ -333,12 +333,12 @@ fn table(webhooks: &[v1::Webhook], screen: Screen) -> String {
             target.url,
         ]
     });
-    let mut lines = vec![screen.table(&COLUMNS, rows.collect())];
+    let mut lines = vec![layout.table(&COLUMNS, rows.collect())];
     for webhook in webhooks {
-        let overlap = |until| format!("the previous secret also signs until {}", screen.time(until));
+        let overlap = |until| format!("the previous secret also signs until {}", layout.time(until));
         let problem = Some(webhook.problem.clone()).filter(|problem| !problem.is_empty());
         let notes = problem.into_iter().chain(webhook.previous_secret_until_ms.map(overlap));
-        lines.extend(notes.map(|note| screen.paragraph(&format!("{}: {note}", webhook.name))));
+        lines.extend(notes.map(|note| layout.paragraph(&format!("{}: {note}", webhook.name))));
     }
     lines.join("\n")
 }

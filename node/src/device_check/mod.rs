@@ -28,8 +28,8 @@ use self::judge::{Check, Grade};
 use self::phantom::Phantom;
 use self::tap::Tap;
 use crate::cli::{DeviceCheckArgs, GlobalOptions, print_document};
+use crate::layout::Column;
 use crate::local::{Server, stop_all};
-use crate::screen::Column;
 
 const TERMINAL: &str = "T1";
 const LANE: u32 = 1;
@@ -216,7 +216,7 @@ fn print(global: &GlobalOptions, args: &DeviceCheckArgs, checks: &[Check]) -> an
                 "checks": rows.collect::<Vec<_>>(),
             })
         },
-        |screen| {
+        |layout| {
             let columns = [
                 Column::key("CHECK"),
                 Column::key("RESULT"),
@@ -231,7 +231,7 @@ fn print(global: &GlobalOptions, args: &DeviceCheckArgs, checks: &[Check]) -> an
                     check.mend.clone(),
                 ]
             });
-            let table = screen.table(&columns, rows.collect());
+            let table = layout.table(&columns, rows.collect());
             let end = if passed {
                 "The driver passed."
             } else {

@@ -9,7 +9,7 @@ use portcullis_proto::v1::reading_body::Content;
 
 use super::CONTAINER;
 use super::judge::{Check, Grade};
-use super::picture::{self, Picture, Seen};
+use super::picture::{self, Picture, Recognition};
 
 /// A slice of the radiation phantom, seconds, and how many come before and during the pass.
 const SLICE_S: f64 = 0.2;
@@ -249,18 +249,18 @@ fn radiography<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
         return nothing("image strip");
     };
     let mut checks = match Picture::judge(&strips) {
-        Seen::Phantom(mistakes, level) if mistakes.is_empty() => vec![
+        Recognition::Phantom(mistakes, level) if mistakes.is_empty() => vec![
             Check::good("orientation", "front end first, top first, as the phantom stands"),
             open_beam(f64::from(level) * picture::OPEN),
         ],
-        Seen::Phantom(mistakes, _) => mistakes
+        Recognition::Phantom(mistakes, _) => mistakes
             .into_iter()
             .map(|mistake| {
                 let (found, mend) = mistake.words();
                 Check::new("orientation", Grade::Wrong, found, mend)
             })
             .collect(),
-        Seen::SomethingElse => vec![Check::new(
+        Recognition::SomethingElse => vec![Check::new(
             "phantom",
             Grade::Wrong,
             "the image does not look like the phantom, whichever way it is read",

@@ -78,7 +78,7 @@ impl Mistake {
 
 /// What a picture turned out to be.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) enum Seen {
+pub(super) enum Recognition {
     /// The phantom, with these mistakes, and with open beam at this level, 1 being right.
     Phantom(Vec<Mistake>, f32),
     /// Something else.
@@ -135,7 +135,7 @@ impl Picture {
     }
 
     /// What these strips show of the phantom.
-    pub(super) fn judge(strips: &[&pb::ImageStrip]) -> Seen {
+    pub(super) fn judge(strips: &[&pb::ImageStrip]) -> Recognition {
         let phantom = Self::phantom().cells();
         let read = [(false, false), (true, false), (false, true), (true, true)];
         let Some(read) = read
@@ -143,7 +143,7 @@ impl Picture {
             .into_iter()
             .collect::<Option<Vec<_>>>()
         else {
-            return Seen::SomethingElse;
+            return Recognition::SomethingElse;
         };
         let mut best: Option<(f32, Vec<Mistake>, Vec<f32>)> = None;
         for ways in 0..1_u32 << Mistake::ALL.len() {
@@ -178,9 +178,9 @@ impl Picture {
                 let open = phantom.iter().zip(&cells).filter(|(phantom, _)| **phantom > 0.999);
                 let open: Vec<f32> = open.map(|(_, cell)| *cell).collect();
                 let level = open.iter().sum::<f32>() / open.len().max(1) as f32;
-                Seen::Phantom(mistakes, level)
+                Recognition::Phantom(mistakes, level)
             }
-            _ => Seen::SomethingElse,
+            _ => Recognition::SomethingElse,
         }
     }
 }
@@ -319,14 +319,14 @@ pub(super) mod tests {
     #[test]
     fn every_mistake_and_every_two_of_them_are_told_from_the_picture() {
         let judge = |mistakes: &[Mistake]| Picture::judge(&sent(mistakes).iter().collect::<Vec<_>>());
-        let Seen::Phantom(none, level) = judge(&[]) else {
+        let Recognition::Phantom(none, level) = judge(&[]) else {
             panic!("it is the phantom");
         };
         assert!(none.is_empty() && (level - 1.0).abs() < 0.01, "{none:?} {level}");
         for (at, one) in Mistake::ALL.into_iter().enumerate() {
             for two in &Mistake::ALL[at..] {
                 let made = if one == *two { vec![one] } else { vec![one, *two] };
-                let Seen::Phantom(told, _) = judge(&made) else {
+                let Recognition::Phantom(told, _) = judge(&made) else {
                     panic!("{made:?} hides the phantom");
                 };
                 assert_eq!(told, made);
@@ -340,7 +340,10 @@ pub(super) mod tests {
         for strip in &mut strips {
             strip.energies[0].pixels = vec![0xea; strip.energies[0].pixels.len()].into();
         }
-        assert_eq!(Picture::judge(&strips.iter().collect::<Vec<_>>()), Seen::SomethingElse);
-        assert_eq!(Picture::judge(&[]), Seen::SomethingElse);
+        assert_eq!(
+            Picture::judge(&strips.iter().collect::<Vec<_>>()),
+            Recognition::SomethingElse
+        );
+        assert_eq!(Picture::judge(&[]), Recognition::SomethingElse);
     }
 }

@@ -104,7 +104,7 @@ pub(super) fn alarmed(kind: &str, alarms: &[String], done: &[Done]) -> Check {
 
 /// All that a verdict rests on.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Seen {
+pub(super) struct Observations {
     /// What has to hold whatever happens.
     pub(super) promises: Vec<Check>,
     /// What has to hold if the drill runs to its end.
@@ -117,7 +117,7 @@ pub(super) struct Seen {
     pub(super) acknowledged: usize,
 }
 
-impl Seen {
+impl Observations {
     /// What the drill has shown, and why.
     pub(super) fn verdict(&self) -> (DrillVerdict, String) {
         let broken = |checks: &[Check]| checks.iter().find(|check| !check.held).map(Check::complaint);
@@ -146,9 +146,9 @@ mod tests {
 
     #[test]
     fn a_drill_tells_nothing_without_a_fault_or_load_and_stopping_it_hides_no_broken_promise() {
-        let mut seen = Seen {
+        let mut seen = Observations {
             acknowledged: 100,
-            ..Seen::default()
+            ..Observations::default()
         };
         assert_eq!(seen.verdict().0, DrillVerdict::Passed);
         let idle = FaultReport {
@@ -156,12 +156,12 @@ mod tests {
             ..FaultReport::default()
         };
         for doubtful in [
-            Seen::default(),
-            Seen {
+            Observations::default(),
+            Observations {
                 faults: vec![idle],
                 ..seen.clone()
             },
-            Seen {
+            Observations {
                 unseen: Some("unread".to_owned()),
                 ..seen.clone()
             },

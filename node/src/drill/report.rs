@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::marks::Marks;
-use crate::screen::{Column, Screen, or_dash};
+use crate::layout::{Column, Layout, or_dash};
 
 /// So many earlier runs stand in a report.
 const EARLIER: usize = 10;
@@ -122,7 +122,7 @@ impl Summary {
         ]
     }
 
-    pub(crate) fn table(runs: &[Self], screen: Screen) -> String {
+    pub(crate) fn table(runs: &[Self], layout: Layout) -> String {
         const COLUMNS: [Column<'_>; 6] = [
             Column::key("BEGAN (UTC)"),
             Column::key("DRILL"),
@@ -131,7 +131,7 @@ impl Summary {
             Column::main("NEW LEADER").number(),
             Column::main("WHY").prose(),
         ];
-        screen.table(&COLUMNS, runs.iter().map(|run| run.cells().into()).collect())
+        layout.table(&COLUMNS, runs.iter().map(|run| run.cells().into()).collect())
     }
 }
 
@@ -220,7 +220,7 @@ impl Report {
         }
     }
 
-    pub(crate) fn text(&self, screen: Screen) -> String {
+    pub(crate) fn text(&self, layout: Layout) -> String {
         const FAULTS: [Column<'_>; 6] = [
             Column::key("AT").number(),
             Column::main("NEW LEADER").number(),
@@ -237,8 +237,8 @@ impl Report {
         let faults = self.faults.iter().map(|fault| fault.cells().into()).collect();
         let check = |check: &Check| vec![check.mark().to_owned(), check.what.clone(), check.found.clone()];
         let checks = self.checks.iter().map(check).collect();
-        let facts = screen.facts(&self.facts());
-        let (faults, checks) = (screen.table(&FAULTS, faults), screen.table(&CHECKS, checks));
+        let facts = layout.facts(&self.facts());
+        let (faults, checks) = (layout.table(&FAULTS, faults), layout.table(&CHECKS, checks));
         match self.faults.is_empty() {
             true => format!("{facts}\n\n{checks}"),
             false => format!("{facts}\n\n{faults}\n\n{checks}"),
@@ -365,7 +365,7 @@ mod tests {
         assert_eq!(read[0].silent_ms, 1_234);
         let mut next = report("passed");
         next.follows(&read);
-        assert!(next.text(Screen::endless()).contains("1.2 s the last time"));
+        assert!(next.text(Layout::unbounded()).contains("1.2 s the last time"));
         next.cluster = "another".to_owned();
         next.follows(&read);
         assert!(next.earlier.is_empty());
@@ -373,7 +373,7 @@ mod tests {
 
     #[test]
     fn people_see_what_was_done_and_what_held() {
-        let text = report("failed").text(Screen::endless());
+        let text = report("failed").text(Layout::unbounded());
         for part in [
             "FAILED",
             "node-2 ends",

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 use tonic::Code;
 
 use super::faults::Faults;
-use super::judge::{self, Seen};
+use super::judge::{self, Observations};
 use super::lanes::Lanes;
 use super::marks::{Marks, Writers};
 use super::members::Members;
@@ -65,7 +65,7 @@ impl Run {
         let writers = Writers::start(members, &drill.load, entry, &self.context, begun);
         let scene = Arc::new(Scene::new(drill.lanes.as_ref().and_then(|lanes| lanes.wrong)));
         let faults = Faults::new(members, &scene, entry, begun, self.back_within());
-        let (mut seen, mut lanes) = (Seen::default(), None);
+        let (mut seen, mut lanes) = (Observations::default(), None);
 
         let steady = async |when| {
             let since = ms(begun.elapsed());
@@ -150,7 +150,13 @@ impl Run {
     }
 
     /// Adds what the logs and the alarms say once everything is over. Returns the alarms that were raised.
-    async fn look_back(&self, seen: &mut Seen, faults: &Faults<'_>, marks: &Marks, before: &Alarms) -> Vec<String> {
+    async fn look_back(
+        &self,
+        seen: &mut Observations,
+        faults: &Faults<'_>,
+        marks: &Marks,
+        before: &Alarms,
+    ) -> Vec<String> {
         // What took effect twice stands behind what was acknowledged.
         let last = self
             .members

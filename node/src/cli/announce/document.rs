@@ -12,8 +12,8 @@ use crate::cli::request::receipt;
 use crate::cli::{files, words};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, plain};
+use crate::layout::{Column, Layout};
 use crate::output::Output;
-use crate::screen::{Column, Screen};
 
 /// A longer table shows only the containers that need attention, and at most this many.
 const ROWS_MAX: usize = 40;
@@ -44,7 +44,7 @@ pub(super) fn report(
     response: &v1::SubmitDocumentResponse,
     context: &Context,
 ) -> Result<Exit, Failure> {
-    output.document(|| json(response, context), |screen| text(response, screen))?;
+    output.document(|| json(response, context), |layout| text(response, layout))?;
     Ok(match response.counts.unwrap_or_default().refused {
         0 => Exit::Ok,
         _ => Exit::Precondition,
@@ -122,7 +122,7 @@ fn json(response: &v1::SubmitDocumentResponse, context: &Context) -> Value {
     json
 }
 
-fn text(response: &v1::SubmitDocumentResponse, screen: Screen) -> String {
+fn text(response: &v1::SubmitDocumentResponse, layout: Layout) -> String {
     const RESULTS: [Column<'_>; 4] = [
         Column::key("CONTAINER"),
         Column::key("RESULT"),
@@ -151,7 +151,7 @@ fn text(response: &v1::SubmitDocumentResponse, screen: Screen) -> String {
         .filter(|(count, _)| *count > 0)
         .map(|(count, what)| format!("{count} {what}"))
         .collect();
-    let mut parts = vec![screen.facts(&[
+    let mut parts = vec![layout.facts(&[
         (
             "document",
             format!("{}, sha256 {}", format(response), hex::encode(&response.sha256)),
@@ -176,10 +176,10 @@ fn text(response: &v1::SubmitDocumentResponse, screen: Screen) -> String {
         results.truncate(ROWS_MAX);
     }
     if !results.is_empty() {
-        parts.push(screen.table(&RESULTS, results.iter().copied().map(row).collect()));
+        parts.push(layout.table(&RESULTS, results.iter().copied().map(row).collect()));
     }
     if total > results.len() {
-        parts.push(screen.paragraph(&format!("Use -o json for the results of all {total} containers.")));
+        parts.push(layout.paragraph(&format!("Use -o json for the results of all {total} containers.")));
     }
     for message in response
         .messages
@@ -188,7 +188,7 @@ fn text(response: &v1::SubmitDocumentResponse, screen: Screen) -> String {
         .take(ROWS_MAX)
     {
         let why = message.refusal.as_ref().map_or("", |refusal| refusal.detail.as_str());
-        parts.push(screen.paragraph(&plain(&format!(
+        parts.push(layout.paragraph(&plain(&format!(
             "{} {} was refused: {why}.",
             message.r#type, message.document_number
         ))));
@@ -202,7 +202,7 @@ fn text(response: &v1::SubmitDocumentResponse, screen: Screen) -> String {
         .map(|one| vec![one.code.clone(), plain(&one.field), plain(&one.detail)])
         .collect();
     if !rows.is_empty() {
-        parts.push(screen.table(&FINDINGS, rows));
+        parts.push(layout.table(&FINDINGS, rows));
     }
     parts
         .iter()

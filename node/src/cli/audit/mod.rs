@@ -93,7 +93,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &A
             };
             output.document(
                 || serde_json::json!({ "pack": args.to.display().to_string(), "self_check": report }),
-                |screen| text::exported(&args.to, &report, screen),
+                |layout| text::exported(&args.to, &report, layout),
             )?;
             conclude(&report, "the pack is written, and it fails its own verification")
         }
@@ -107,7 +107,7 @@ fn verify(output: &mut Output, args: &AuditVerifyArgs) -> Result<Exit, Failure> 
     if let Some(file) = &args.summary {
         super::files::write(file, summary::html(&pack, &report, case.as_ref()))?;
     }
-    output.document(|| serde_json::json!(report), |screen| text::verified(&report, screen))?;
+    output.document(|| serde_json::json!(report), |layout| text::verified(&report, layout))?;
     if trust.is_none() {
         remark(trust::UNTRUSTED);
     }

@@ -5,7 +5,7 @@ use std::path::Path;
 use portcullis_audit::{Problem, Report, SUMMARY, Tally};
 
 use crate::failure::plain;
-use crate::screen::Screen;
+use crate::layout::Layout;
 use crate::time;
 
 pub(super) fn problem(problem: &Problem) -> String {
@@ -93,21 +93,21 @@ fn scope(report: &Report) -> Vec<(&'static str, String)> {
     vec![("case", case.unwrap_or_default()), ("period", period(&report.in_scope))]
 }
 
-pub(super) fn verified(report: &Report, screen: Screen) -> String {
+pub(super) fn verified(report: &Report, layout: Layout) -> String {
     let problems: Vec<String> = report.problems.iter().map(problem).collect();
     joined([
-        screen.paragraph(&headline(report)),
-        screen.section("Wrong", |screen| screen.bullets(&problems)),
-        screen.facts(&[scope(report), checkpoint(report)].concat()),
-        screen.section("Checked", |screen| {
-            screen.facts(&[counts(&report.checked), files(report)].concat())
+        layout.paragraph(&headline(report)),
+        layout.section("Wrong", |layout| layout.bullets(&problems)),
+        layout.facts(&[scope(report), checkpoint(report)].concat()),
+        layout.section("Checked", |layout| {
+            layout.facts(&[counts(&report.checked), files(report)].concat())
         }),
-        screen.section("Worth a look", |screen| screen.bullets(&report.notes)),
-        screen.section("Not checked", |screen| screen.bullets(&report.not_checked)),
+        layout.section("Worth a look", |layout| layout.bullets(&report.notes)),
+        layout.section("Not checked", |layout| layout.bullets(&report.not_checked)),
     ])
 }
 
-pub(super) fn exported(to: &Path, report: &Report, screen: Screen) -> String {
+pub(super) fn exported(to: &Path, report: &Report, layout: Layout) -> String {
     let absent = report.files.iter().filter_map(|files| {
         let (count, kind) = (files.count, files.kind.describe());
         Some(format!("{count} of the {kind}: {}.", files.omitted?.describe()))
@@ -115,12 +115,12 @@ pub(super) fn exported(to: &Path, report: &Report, screen: Screen) -> String {
     let absent: Vec<String> = absent.collect();
     let name = plain(&to.display().to_string());
     joined([
-        screen.facts(&[vec![("pack", name.clone())], scope(report), checkpoint(report)].concat()),
-        screen.section("Contents", |screen| {
-            screen.facts(&[counts(&report.checked), files(report)].concat())
+        layout.facts(&[vec![("pack", name.clone())], scope(report), checkpoint(report)].concat()),
+        layout.section("Contents", |layout| {
+            layout.facts(&[counts(&report.checked), files(report)].concat())
         }),
-        screen.section("Not included", |screen| screen.bullets(&absent)),
-        screen.facts(&[
+        layout.section("Not included", |layout| layout.bullets(&absent)),
+        layout.facts(&[
             ("read", plain(&to.join(SUMMARY).display().to_string())),
             ("verify", format!("portcullis audit verify {name} --key port.vkey")),
         ]),

@@ -8,64 +8,64 @@ use portcullis_proto::v1;
 
 use super::json::to_json;
 use super::words;
-use crate::screen::{Column, Screen, or_dash, short};
+use crate::layout::{Column, Layout, or_dash, short};
 
 /// The most characters of an event's details in a line of the timeline.
 const DETAIL_MAX: usize = 90;
 
 /// The whole case as text.
-pub(super) fn text(answer: &v1::GetInspectionResponse, parties: &[v1::NamedParty], screen: Screen) -> String {
+pub(super) fn text(answer: &v1::GetInspectionResponse, parties: &[v1::NamedParty], layout: Layout) -> String {
     let inspection = answer.inspection.clone().unwrap_or_default();
     let announced = inspection.announced_at_ms;
-    let header = header(&inspection, &answer.trace_id, screen);
+    let header = header(&inspection, &answer.trace_id, layout);
     // The header says on which day that was.
-    let screen = screen.on_day_of(announced);
+    let layout = layout.on_day_of(announced);
     let of_evidence = "Findings about the evidence";
     [
         header,
-        screen.section("Why", |screen| why::text(&inspection, screen)),
-        screen.section("Selection", |screen| selection::text(&inspection, screen)),
-        screen.section("Second look", |screen| second_look(&inspection, screen)),
-        screen.section("Goods", |screen| goods(&inspection, screen)),
-        screen.section("Parties", |screen| selection::parties(parties, screen)),
-        screen.section("Findings about container, document and handling", |screen| {
-            findings(&inspection.findings, screen)
+        layout.section("Why", |layout| why::text(&inspection, layout)),
+        layout.section("Selection", |layout| selection::text(&inspection, layout)),
+        layout.section("Second look", |layout| second_look(&inspection, layout)),
+        layout.section("Goods", |layout| goods(&inspection, layout)),
+        layout.section("Parties", |layout| selection::parties(parties, layout)),
+        layout.section("Findings about container, document and handling", |layout| {
+            findings(&inspection.findings, layout)
         }),
-        screen.section("Timeline", |screen| timeline(&answer.timeline, screen)),
-        screen.section("Evidence", |screen| evidence(&inspection.evidence, screen)),
-        screen.section(of_evidence, |screen| evidence_findings(&inspection.evidence, screen)),
-        screen.section("Scores in dB: the sum of what each source adds", |screen| {
-            sums(&inspection, screen)
+        layout.section("Timeline", |layout| timeline(&answer.timeline, layout)),
+        layout.section("Evidence", |layout| evidence(&inspection.evidence, layout)),
+        layout.section(of_evidence, |layout| evidence_findings(&inspection.evidence, layout)),
+        layout.section("Scores in dB: the sum of what each source adds", |layout| {
+            sums(&inspection, layout)
         }),
-        screen.section("Conclusion", |screen| conclusion(&inspection, screen)),
-        screen.section("Decisions by officers", |screen| {
-            adjudications(&inspection.adjudications, screen)
+        layout.section("Conclusion", |layout| conclusion(&inspection, layout)),
+        layout.section("Decisions by officers", |layout| {
+            adjudications(&inspection.adjudications, layout)
         }),
     ]
     .concat()
 }
 
 /// What a verdict rests on, without the course of the inspection.
-pub(super) fn grounds(inspection: &v1::Inspection, screen: Screen) -> String {
+pub(super) fn grounds(inspection: &v1::Inspection, layout: Layout) -> String {
     let reasons = inspection.conclusion.iter().flat_map(|concluded| &concluded.reasons);
     [
-        screen.section("Why", |screen| why::text(inspection, screen)),
-        screen.section("Reasons", |screen| {
-            screen.bullets(&reasons.map(reason).collect::<Vec<_>>())
+        layout.section("Why", |layout| why::text(inspection, layout)),
+        layout.section("Reasons", |layout| {
+            layout.bullets(&reasons.map(reason).collect::<Vec<_>>())
         }),
-        screen.section("Goods", |screen| goods(inspection, screen)),
-        screen.section("Findings about the declaration", |screen| {
-            findings(&inspection.findings, screen)
+        layout.section("Goods", |layout| goods(inspection, layout)),
+        layout.section("Findings about the declaration", |layout| {
+            findings(&inspection.findings, layout)
         }),
-        screen.section("Findings about the evidence", |screen| {
-            evidence_findings(&inspection.evidence, screen)
+        layout.section("Findings about the evidence", |layout| {
+            evidence_findings(&inspection.evidence, layout)
         }),
     ]
     .concat()
 }
 
 /// Why it was looked at again, or waits for it, and what the first look alone would have led to.
-fn second_look(inspection: &v1::Inspection, screen: Screen) -> String {
+fn second_look(inspection: &v1::Inspection, layout: Layout) -> String {
     let Some(look) = &inspection.second_look else {
         return String::new();
     };
@@ -73,22 +73,22 @@ fn second_look(inspection: &v1::Inspection, screen: Screen) -> String {
     let until = match (seen, inspection.conclusion.is_some()) {
         (true, _) => "done".to_owned(),
         (false, true) => "it did not come about, so the first look decided".to_owned(),
-        (false, false) => format!("waits for it until {} at most", screen.time(look.ends_at_ms)),
+        (false, false) => format!("waits for it until {} at most", layout.time(look.ends_at_ms)),
     };
     let reasons: Vec<String> = look.reasons.iter().map(reason).collect();
-    let facts = screen.facts(&[
+    let facts = layout.facts(&[
         ("first look alone", words::tier(look.tier)),
         ("reasons", reasons.join("; ")),
         (
             "granted",
-            format!("{} by log entry {}", screen.time(look.granted_at_ms), look.entry),
+            format!("{} by log entry {}", layout.time(look.granted_at_ms), look.entry),
         ),
         ("state", until),
     ]);
-    format!("{}\n{facts}", screen.paragraph(&look.sentence))
+    format!("{}\n{facts}", layout.paragraph(&look.sentence))
 }
 
-fn header(inspection: &v1::Inspection, trace: &str, screen: Screen) -> String {
+fn header(inspection: &v1::Inspection, trace: &str, layout: Layout) -> String {
     let manifest = inspection.manifest.clone().unwrap_or_default();
     let document = manifest.document.map(|document| {
         let reference = document.reference.map(|reference| format!(", reference {reference}"));
@@ -105,12 +105,12 @@ fn header(inspection: &v1::Inspection, trace: &str, screen: Screen) -> String {
         (passes, true) => format!("{passes}, the last one complete"),
         (passes, false) => passes.to_string(),
     };
-    let announced = screen.time(inspection.announced_at_ms);
-    let later = screen.on_day_of(inspection.announced_at_ms);
+    let announced = layout.time(inspection.announced_at_ms);
+    let later = layout.on_day_of(inspection.announced_at_ms);
     let time = |moment: Option<u64>| moment.map(|moment| later.time(moment)).unwrap_or_default();
     let ready = (inspection.ready_at_ms / 1000 != inspection.announced_at_ms / 1000).then_some(inspection.ready_at_ms);
     let priority = (inspection.priority > 0).then(|| inspection.priority.to_string());
-    let facts = screen.facts(&[
+    let facts = layout.facts(&[
         (
             "stage",
             format!("{}{}", words::standing(inspection), lane.unwrap_or_default()),
@@ -150,7 +150,7 @@ fn officers(inspection: &v1::Inspection) -> String {
     }
 }
 
-fn goods(inspection: &v1::Inspection, screen: Screen) -> String {
+fn goods(inspection: &v1::Inspection, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 8] = [
         Column::key("#").number(),
         Column::key("DESCRIPTION").prose(),
@@ -174,10 +174,10 @@ fn goods(inspection: &v1::Inspection, screen: Screen) -> String {
             or_dash(item.net_mass_g.map(kilograms)),
         ]
     });
-    some_table(&COLUMNS, rows.collect(), screen)
+    some_table(&COLUMNS, rows.collect(), layout)
 }
 
-fn findings(findings: &[v1::Finding], screen: Screen) -> String {
+fn findings(findings: &[v1::Finding], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("FINDING"),
         Column::key("MEANING").prose(),
@@ -192,10 +192,10 @@ fn findings(findings: &[v1::Finding], screen: Screen) -> String {
             finding.field.clone(),
         ]
     });
-    some_table(&COLUMNS, rows.collect(), screen)
+    some_table(&COLUMNS, rows.collect(), layout)
 }
 
-fn timeline(events: &[v1::Event], screen: Screen) -> String {
+fn timeline(events: &[v1::Event], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("TIME"),
         Column::key("EVENT"),
@@ -206,14 +206,14 @@ fn timeline(events: &[v1::Event], screen: Screen) -> String {
     let rows = events.iter().map(|event| {
         let actor = event.actor.as_ref().map(|actor| actor.text.clone());
         vec![
-            screen.time(event.at_ms),
+            layout.time(event.at_ms),
             event.kind.clone(),
             detail(event),
             actor.unwrap_or_default(),
             event.entry.to_string(),
         ]
     });
-    some_table(&COLUMNS, rows.collect(), screen)
+    some_table(&COLUMNS, rows.collect(), layout)
 }
 
 /// What else an event says, in a line: its plain values, without what stands in other columns and without
@@ -248,7 +248,7 @@ pub(super) fn detail(event: &v1::Event) -> String {
     }
 }
 
-fn evidence(evidence: &[v1::Evidence], screen: Screen) -> String {
+fn evidence(evidence: &[v1::Evidence], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 12] = [
         Column::key("#").number(),
         Column::key("SOURCE"),
@@ -272,7 +272,7 @@ fn evidence(evidence: &[v1::Evidence], screen: Screen) -> String {
             words::ability(total.ability),
             words::any_modality(one.modality, &one.sensor_kind),
             one.findings.len().to_string(),
-            screen.time(one.captured_at_ms),
+            layout.time(one.captured_at_ms),
             one.interpreter.clone(),
             short(&one.digest),
             one.entry.to_string(),
@@ -281,10 +281,10 @@ fn evidence(evidence: &[v1::Evidence], screen: Screen) -> String {
             format!("sample {}", total.sample),
         ]
     });
-    some_table(&COLUMNS, rows.collect(), screen)
+    some_table(&COLUMNS, rows.collect(), layout)
 }
 
-fn evidence_findings(evidence: &[v1::Evidence], screen: Screen) -> String {
+fn evidence_findings(evidence: &[v1::Evidence], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("#").number(),
         Column::key("FINDING"),
@@ -309,12 +309,12 @@ fn evidence_findings(evidence: &[v1::Evidence], screen: Screen) -> String {
         });
         rows.collect()
     };
-    some_table(&COLUMNS, evidence.iter().enumerate().flat_map(noted).collect(), screen)
+    some_table(&COLUMNS, evidence.iter().enumerate().flat_map(noted).collect(), layout)
 }
 
 /// One column for each family, the one that matters most first; one row for each source. The same source twice in one sum
 /// has two rows.
-fn sums(inspection: &v1::Inspection, screen: Screen) -> String {
+fn sums(inspection: &v1::Inspection, layout: Layout) -> String {
     let Some(explanation) = &inspection.explanation else {
         return String::new();
     };
@@ -365,7 +365,7 @@ fn sums(inspection: &v1::Inspection, screen: Screen) -> String {
             false => "DOES NOT ADD UP".to_owned(),
         }));
     }
-    some_table(&columns, rows, screen)
+    some_table(&columns, rows, layout)
 }
 
 /// The device, with the sensor kind if the port defines it: an algorithm shares its device with the scanner.
@@ -433,7 +433,7 @@ fn score_of(scores: &v1::MilliDecibans, family: v1::ThreatFamily) -> Option<i32>
 }
 
 /// The conclusion in a few lines; where the inspection stands if there is none yet.
-pub(super) fn conclusion(inspection: &v1::Inspection, screen: Screen) -> String {
+pub(super) fn conclusion(inspection: &v1::Inspection, layout: Layout) -> String {
     let Some(conclusion) = &inspection.conclusion else {
         use v1::Stage::{Departed, Held, Released, Seized, UnderReview};
         let stage = words::stage(inspection.stage);
@@ -449,7 +449,7 @@ pub(super) fn conclusion(inspection: &v1::Inspection, screen: Screen) -> String 
     };
     let evidence: Vec<String> = conclusion.evidence.iter().map(ToString::to_string).collect();
     let reasons: Vec<String> = conclusion.reasons.iter().map(reason).collect();
-    screen.facts(&[
+    layout.facts(&[
         ("tier", words::tier(conclusion.tier)),
         ("reasons", reasons.join("; ")),
         ("based on", basis),
@@ -458,7 +458,7 @@ pub(super) fn conclusion(inspection: &v1::Inspection, screen: Screen) -> String 
             "time",
             format!(
                 "{}, log entry {}",
-                screen.time(conclusion.concluded_at_ms),
+                layout.time(conclusion.concluded_at_ms),
                 conclusion.entry
             ),
         ),
@@ -495,7 +495,7 @@ fn reason(reason: &v1::Reason) -> String {
     format!("{tier}: {why}")
 }
 
-fn adjudications(adjudications: &[v1::Adjudication], screen: Screen) -> String {
+fn adjudications(adjudications: &[v1::Adjudication], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("TIME"),
         Column::key("DECISION"),
@@ -504,20 +504,20 @@ fn adjudications(adjudications: &[v1::Adjudication], screen: Screen) -> String {
     ];
     let rows = adjudications.iter().map(|one| {
         vec![
-            screen.time(one.adjudicated_at_ms),
+            layout.time(one.adjudicated_at_ms),
             words::ruling(one.ruling),
             one.by.clone(),
             one.reason.clone(),
         ]
     });
-    some_table(&COLUMNS, rows.collect(), screen)
+    some_table(&COLUMNS, rows.collect(), layout)
 }
 
 /// A table, or nothing if it has no rows.
-fn some_table(columns: &[Column<'_>], rows: Vec<Vec<String>>, screen: Screen) -> String {
+fn some_table(columns: &[Column<'_>], rows: Vec<Vec<String>>, layout: Layout) -> String {
     match rows.is_empty() {
         true => String::new(),
-        false => screen.table(columns, rows),
+        false => layout.table(columns, rows),
     }
 }
 

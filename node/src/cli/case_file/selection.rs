@@ -5,10 +5,10 @@ use portcullis_proto::v1::inspection::ExaminationResult;
 
 use super::super::words;
 use super::some_table;
-use crate::screen::{Column, Screen};
+use crate::layout::{Column, Layout};
 
 /// Empty for an inspection that targeting has not touched.
-pub(super) fn text(inspection: &v1::Inspection, screen: Screen) -> String {
+pub(super) fn text(inspection: &v1::Inspection, layout: Layout) -> String {
     let examination = match inspection.examination() {
         ExaminationResult::Found => "something was found",
         ExaminationResult::NothingFound => "nothing was found",
@@ -28,7 +28,7 @@ pub(super) fn text(inspection: &v1::Inspection, screen: Screen) -> String {
         .collect();
     // Only callers with a customs role are told about examinations.
     let customs = inspection.examination() != ExaminationResult::Unspecified;
-    screen.facts(&[
+    layout.facts(&[
         ("channel", only_if(selected, words::channel(inspection.channel))),
         ("required sensors", sensors.join(", ")),
         (
@@ -43,7 +43,7 @@ pub(super) fn text(inspection: &v1::Inspection, screen: Screen) -> String {
     ])
 }
 
-pub(super) fn parties(parties: &[v1::NamedParty], screen: Screen) -> String {
+pub(super) fn parties(parties: &[v1::NamedParty], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 2] = [Column::key("ROLE"), Column::key("NAME").prose()];
     let rows = parties.iter().map(|party| {
         let name = match party.state() {
@@ -53,7 +53,7 @@ pub(super) fn parties(parties: &[v1::NamedParty], screen: Screen) -> String {
         };
         vec![words::party_role(party.role), name.to_owned()]
     });
-    some_table(&COLUMNS, rows.collect(), screen)
+    some_table(&COLUMNS, rows.collect(), layout)
 }
 
 #[cfg(test)]
@@ -69,20 +69,20 @@ mod tests {
             on_hold: true,
             ..Default::default()
         };
-        let public = text(&inspection, Screen::endless());
+        let public = text(&inspection, Layout::unbounded());
         assert!(public.contains("examination") && public.contains("on hold"), "{public}");
         assert!(!public.contains("selection show"), "{public}");
         inspection.set_examination(ExaminationResult::Found);
-        let customs = text(&inspection, Screen::endless());
+        let customs = text(&inspection, Layout::unbounded());
         assert!(
             customs.contains("something was found") && customs.contains("selection show 41"),
             "{customs}"
         );
         assert_eq!(
-            super::super::conclusion(&inspection, Screen::endless()),
+            super::super::conclusion(&inspection, Layout::unbounded()),
             "none: it was not scanned (held)"
         );
-        assert_eq!(text(&v1::Inspection::default(), Screen::endless()), "");
+        assert_eq!(text(&v1::Inspection::default(), Layout::unbounded()), "");
     }
 
     #[test]
@@ -93,7 +93,7 @@ mod tests {
             state: v1::PersonalDataState::Stored.into(),
             ..Default::default()
         };
-        let shown = parties(&[party], Screen::endless());
+        let shown = parties(&[party], Layout::unbounded());
         assert!(shown.contains("importer  Acme") && !shown.contains('\u{1b}'), "{shown}");
     }
 }

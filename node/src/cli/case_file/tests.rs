@@ -223,7 +223,7 @@ Conclusion
   time      12:00:34Z, log entry 13
   policy    cccc
 ";
-    assert_eq!(text(&answer(), &[], Screen::endless()), expected);
+    assert_eq!(text(&answer(), &[], Layout::unbounded()), expected);
     assert_eq!(check_sums(&answer().inspection.unwrap()), Vec::<String>::new());
 }
 
@@ -246,7 +246,7 @@ fn a_sum_that_does_not_add_up_or_is_not_the_concluded_one_is_found() {
             "the score of undeclared is not the one that the conclusion is based on"
         ]
     );
-    assert!(sums(&inspection, Screen::endless()).contains("DOES NOT ADD UP"));
+    assert!(sums(&inspection, Layout::unbounded()).contains("DOES NOT ADD UP"));
 }
 
 #[test]
@@ -256,7 +256,7 @@ fn the_same_source_twice_has_two_rows() {
     family
         .contributions
         .push(contribution("manifest", v1::Modality::Manifest, 7));
-    let text = sums(&inspection, Screen::endless());
+    let text = sums(&inspection, Layout::unbounded());
     assert!(text.contains("manifest (2)") && text.contains("+0.007"), "{text}");
 }
 
@@ -266,7 +266,7 @@ fn a_case_without_conclusion_says_where_it_stands() {
         stage: v1::Stage::Queued as i32,
         ..Default::default()
     };
-    assert_eq!(conclusion(&inspection, Screen::endless()), "none yet (queued)");
-    let text = text(&v1::GetInspectionResponse::default(), &[], Screen::terminal(80));
+    assert_eq!(conclusion(&inspection, Layout::unbounded()), "none yet (queued)");
+    let text = text(&v1::GetInspectionResponse::default(), &[], Layout::terminal(80));
     assert!(text.contains("none yet"), "{text}");
 }

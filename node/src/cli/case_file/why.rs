@@ -7,16 +7,16 @@ use portcullis_proto::v1;
 use super::super::words;
 use super::{signed, some_table, source};
 use crate::failure::plain;
-use crate::screen::{Column, Screen};
+use crate::layout::{Column, Layout};
 
 /// The headline, then the sum of its family with what each source saw, the limits of the evidence, and what would change
 /// the result.
-pub(super) fn text(inspection: &v1::Inspection, screen: Screen) -> String {
+pub(super) fn text(inspection: &v1::Inspection, layout: Layout) -> String {
     let headline = inspection.headline.as_ref();
     // Nodes of 0.2.0 send no headline.
     let sentence = headline.map(|one| &one.sentence);
     let sentence = sentence.or(inspection.explanation.as_ref().map(|one| &one.sentence));
-    let sentence = sentence.map(|one| screen.paragraph(&plain(one))).unwrap_or_default();
+    let sentence = sentence.map(|one| layout.paragraph(&plain(one))).unwrap_or_default();
     let Some(explanation) = &inspection.explanation else {
         return sentence;
     };
@@ -35,22 +35,22 @@ pub(super) fn text(inspection: &v1::Inspection, screen: Screen) -> String {
             threat_words(family),
             chance(family.probability_ppm),
         );
-        let ladder = ladder(family, &explanation.sources, screen);
-        parts.push(format!("\n{}\n{ladder}\n", screen.paragraph(&title)));
+        let ladder = ladder(family, &explanation.sources, layout);
+        parts.push(format!("\n{}\n{ladder}\n", layout.paragraph(&title)));
     }
     for (title, lines) in [
         ("What could not be seen", &explanation.unseen),
         ("What would change the result", &explanation.would_change),
     ] {
         if !lines.is_empty() {
-            parts.push(format!("\n{title}:\n{}\n", screen.bullets(lines)));
+            parts.push(format!("\n{title}:\n{}\n", layout.bullets(lines)));
         }
     }
     parts.concat().trim_end().to_owned()
 }
 
 /// One line for each summand, and what the sum is compared with.
-fn ladder(family: &v1::FamilyExplanation, sources: &[v1::SourceView], screen: Screen) -> String {
+fn ladder(family: &v1::FamilyExplanation, sources: &[v1::SourceView], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 3] = [
         Column::key("SOURCE"),
         Column::key("DB").number(),
@@ -73,7 +73,7 @@ fn ladder(family: &v1::FamilyExplanation, sources: &[v1::SourceView], screen: Sc
         ("exam threshold", family.exam_milli_decibans, String::new()),
     ];
     rows.extend(compared.map(|(what, amount, says)| line(what, decibans(i64::from(amount)), says)));
-    some_table(&COLUMNS, rows, screen)
+    some_table(&COLUMNS, rows, layout)
 }
 
 fn threat_words(sum: &v1::FamilyExplanation) -> String {

@@ -163,7 +163,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Comm
     };
     let json = serde_json::to_value(&result.report).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
     out.write(&result.policy, &find, &json, &page::html(&result.report))?;
-    output.document(|| json, |screen| text::summary(&result.report, &args.to, screen))?;
+    output.document(|| json, |layout| text::summary(&result.report, &args.to, layout))?;
     if let count @ 1.. = result.report.data.unreadable.len() {
         remark(format!(
             "{count} files could not be read and are in no rate; the report lists them."

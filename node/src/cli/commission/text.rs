@@ -7,12 +7,12 @@ use portcullis_learning::commission::report::{Data, Report};
 use portcullis_learning::recorded::Rate;
 
 use super::out::{PAGE, POLICY};
-use crate::screen::{Column, Screen};
+use crate::layout::{Column, Layout};
 
 /// The most files of a kind that the terminal lists.
 const LISTED_MAX: usize = 20;
 
-pub(super) fn summary(report: &Report, to: &Path, screen: Screen) -> String {
+pub(super) fn summary(report: &Report, to: &Path, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("MEASURE").prose(),
         Column::key("RATE").number(),
@@ -22,7 +22,7 @@ pub(super) fn summary(report: &Report, to: &Path, screen: Screen) -> String {
     let model = report.image_model.as_ref().map_or("not trained".to_owned(), |model| {
         format!("trained on {} honest scans and {} real finds", model.scans, model.finds)
     });
-    let facts = screen.facts(&[
+    let facts = layout.facts(&[
         ("data", data(&report.data)),
         ("image model", model),
         ("policy", to.join(POLICY).display().to_string()),
@@ -49,15 +49,15 @@ pub(super) fn summary(report: &Report, to: &Path, screen: Screen) -> String {
         .map(|one| format!("{} is a copy of {}", one.file, one.of));
     [
         format!("{facts}\n"),
-        screen.section("On shipments that did not train, with exact 95 % intervals", |screen| {
-            screen.table(&COLUMNS, rows.collect())
+        layout.section("On shipments that did not train, with exact 95 % intervals", |layout| {
+            layout.table(&COLUMNS, rows.collect())
         }),
-        screen.section("Changes to the base policy", |screen| screen.bullets(&report.changes)),
-        screen.section("Limits", |screen| screen.bullets(&report.limits)),
-        screen.section("Files that could not be read", |screen| {
-            screen.bullets(&some(unreadable))
+        layout.section("Changes to the base policy", |layout| layout.bullets(&report.changes)),
+        layout.section("Limits", |layout| layout.bullets(&report.limits)),
+        layout.section("Files that could not be read", |layout| {
+            layout.bullets(&some(unreadable))
         }),
-        screen.section("Duplicates, counted once", |screen| screen.bullets(&some(copies))),
+        layout.section("Duplicates, counted once", |layout| layout.bullets(&some(copies))),
     ]
     .concat()
 }

@@ -11,8 +11,8 @@ use serde_json::json;
 
 use super::config;
 use crate::failure::{Exit, Failure};
+use crate::layout::Column;
 use crate::output::Output;
-use crate::screen::Column;
 
 /// `portcullis doctor`.
 #[derive(Debug, Clone, clap::Args)]
@@ -107,7 +107,7 @@ pub(super) async fn run(output: &mut Output, args: &DoctorArgs) -> Result<Exit, 
                 .collect();
             json!({ "findings": found })
         },
-        |screen| {
+        |layout| {
             const COLUMNS: [Column<'_>; 3] = [Column::key("STATE"), Column::key("ABOUT"), Column::main("WHAT").prose()];
             let row = |finding: &Finding| {
                 let told = match finding.next.as_str() {
@@ -116,7 +116,7 @@ pub(super) async fn run(output: &mut Output, args: &DoctorArgs) -> Result<Exit, 
                 };
                 vec![word(finding.state).to_owned(), finding.about.to_owned(), told]
             };
-            screen.table(&COLUMNS, found.iter().map(row).collect())
+            layout.table(&COLUMNS, found.iter().map(row).collect())
         },
     )?;
     Ok(match worst {

@@ -16,8 +16,8 @@ use super::request::{self, RequestOptions, context, encode};
 use crate::client::Cluster;
 use crate::drill::{Members, Report, Run, Summary, find, hindrances, interrupts, refused, shipped};
 use crate::failure::{Exit, Failure};
+use crate::layout::Column;
 use crate::output::{Output, remark};
-use crate::screen::Column;
 
 /// Drills.
 #[derive(Debug, Clone, Subcommand)]
@@ -196,7 +196,7 @@ async fn lead(
     .await?;
     report.follows(&earlier);
     let saved = to.map(|folder| report.save(folder).map_err(|error| unfit(folder, error)));
-    output.document(|| json!(report), |screen| report.text(screen))?;
+    output.document(|| json!(report), |layout| report.text(layout))?;
     if let Some(page) = saved.transpose()? {
         remark(format!("The report is in {}", page.display()));
     }
@@ -225,9 +225,9 @@ fn ls(output: &mut Output) -> Result<Exit, Failure> {
     let drills: Vec<_> = shipped().collect();
     output.document(
         || json!({ "drills": drills.iter().map(|drill| json!({ "name": drill.name, "about": drill.about })).collect::<Vec<_>>() }),
-        |screen| {
+        |layout| {
             let rows = drills.iter().map(|drill| vec![drill.name.clone(), drill.about.clone()]);
-            screen.table(&COLUMNS, rows.collect())
+            layout.table(&COLUMNS, rows.collect())
         },
     )?;
     Ok(Exit::Ok)
@@ -239,9 +239,9 @@ fn compare(output: &mut Output, folder: &Path) -> Result<Exit, Failure> {
     })?;
     output.document(
         || json!({ "reports": reports }),
-        |screen| match reports.is_empty() {
+        |layout| match reports.is_empty() {
             true => "No reports found.".to_owned(),
-            false => Summary::table(&reports, screen),
+            false => Summary::table(&reports, layout),
         },
     )?;
     Ok(Exit::Ok)

@@ -7,8 +7,8 @@ use serde_json::json;
 use crate::client::Cluster;
 use crate::drill::{Members, hindrances, interrupts, words};
 use crate::failure::{Exit, Failure};
+use crate::layout::Column;
 use crate::output::Output;
-use crate::screen::Column;
 
 /// What comes to simulated lanes, for people.
 fn coming(lanes: &SimulatedLanes) -> String {
@@ -81,7 +81,7 @@ pub(super) async fn plan(
                 "interrupts": interrupts(drill), "not_now": why, "lanes": drill.lanes.as_ref().map(coming),
             })
         },
-        |screen| {
+        |layout| {
             let may = match (why.is_empty(), interrupts(drill)) {
                 (false, _) => format!("The drill cannot start now: {}.", why.join("; ")),
                 (true, true) => {
@@ -89,10 +89,10 @@ pub(super) async fn plan(
                 }
                 (true, false) => "The drill can start now.".to_owned(),
             };
-            let faults = (!drill.faults.is_empty()).then(|| screen.table(&COLUMNS, faults().collect()));
-            let lanes = drill.lanes.as_ref().map(|lanes| screen.paragraph(&coming(lanes)));
-            let about = Some(screen.paragraph(&drill.about));
-            let parts = [about, faults, lanes, Some(screen.paragraph(&may))];
+            let faults = (!drill.faults.is_empty()).then(|| layout.table(&COLUMNS, faults().collect()));
+            let lanes = drill.lanes.as_ref().map(|lanes| layout.paragraph(&coming(lanes)));
+            let about = Some(layout.paragraph(&drill.about));
+            let parts = [about, faults, lanes, Some(layout.paragraph(&may))];
             parts.into_iter().flatten().collect::<Vec<_>>().join("\n\n")
         },
     )?;

@@ -9,8 +9,8 @@ use crate::cli::request::{RequestOptions, context};
 use crate::client::Cluster;
 use crate::drill::{self, Members, Stopped, words};
 use crate::failure::{Exit, Failure};
+use crate::layout::Column;
 use crate::output::Output;
-use crate::screen::Column;
 
 pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     const COLUMNS: [Column<'_>; 4] = [
@@ -34,7 +34,7 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
             });
             json!({ "nodes": nodes.collect::<Vec<_>>() })
         },
-        |screen| {
+        |layout| {
             let mut rows = Vec::new();
             for (member, known) in &known {
                 let node = format!("node-{}", member.id);
@@ -56,7 +56,7 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
                 Some(drill) => format!(
                     "{} has been running since {}, started by {}.",
                     drill.name,
-                    screen.time(drill.began_at_ms),
+                    layout.time(drill.began_at_ms),
                     drill.by
                 ),
                 None => "No drill is running.".to_owned(),
@@ -70,13 +70,13 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
                         "\n{} has approved {}, until {}.",
                         one.by,
                         one.name,
-                        screen.time(one.ends_at_ms)
+                        layout.time(one.ends_at_ms)
                     );
                 }
             }
             match rows.is_empty() {
                 true => format!("{drill}\nNo node has a fault."),
-                false => format!("{drill}\n\n{}", screen.table(&COLUMNS, rows)),
+                false => format!("{drill}\n\n{}", layout.table(&COLUMNS, rows)),
             }
         },
     )?;
@@ -112,7 +112,7 @@ pub(super) async fn stop(cluster: &Cluster, output: &mut Output, options: &Reque
     let Stopped { ended, silent, logged } = drill::stop(cluster, &context(options, None)?).await?;
     output.document(
         || json!({ "ended": ended, "silent": silent, "in_log": logged.is_ok() }),
-        |screen| {
+        |layout| {
             let mut text = format!("Faults reverted: {ended}.");
             for node in &silent {
                 text.push_str(&format!(
@@ -122,7 +122,7 @@ pub(super) async fn stop(cluster: &Cluster, output: &mut Output, options: &Reque
             if let Err(why) = &logged {
                 text.push_str(&format!(" The stop is not recorded in the log yet: {why}."));
             }
-            screen.paragraph(&text)
+            layout.paragraph(&text)
         },
     )?;
     Ok(if silent.is_empty() { Exit::Ok } else { Exit::Degraded })

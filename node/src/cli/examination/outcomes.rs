@@ -12,7 +12,7 @@ use crate::cli::search::{self, Period};
 use crate::cli::words;
 use crate::client::Cluster;
 use crate::failure::Failure;
-use crate::screen::{Column, Screen};
+use crate::layout::{Column, Layout};
 use crate::time;
 
 /// Visits the outcomes of a period, newest first.
@@ -77,7 +77,7 @@ pub(in crate::cli) fn examined(outcome: v1::ExaminationOutcome) -> Examined {
     }
 }
 
-pub(in crate::cli) fn table(outcomes: &[v1::ExaminationOutcome], screen: Screen) -> String {
+pub(in crate::cli) fn table(outcomes: &[v1::ExaminationOutcome], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 9] = [
         Column::key("INSPECTION"),
         Column::key("CONTAINER"),
@@ -97,7 +97,7 @@ pub(in crate::cli) fn table(outcomes: &[v1::ExaminationOutcome], screen: Screen)
         Some(vec![
             format!("insp-{}", inspection.number),
             inspection.equipment_id.clone(),
-            screen.time(outcome.examined_at_ms),
+            layout.time(outcome.examined_at_ms),
             method_word(outcome.method()),
             match outcome.found.is_empty() {
                 true => "nothing".to_owned(),
@@ -109,7 +109,7 @@ pub(in crate::cli) fn table(outcomes: &[v1::ExaminationOutcome], screen: Screen)
             probability(outcome.examination_ppm).to_string(),
         ])
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
 /// The families that were found.

@@ -11,8 +11,8 @@ use crate::cli::json::to_json;
 use crate::cli::{files, search, words};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::Layout;
 use crate::output::{Output, remark};
-use crate::screen::Screen;
 use crate::time;
 
 pub(super) async fn run(
@@ -32,7 +32,7 @@ pub(super) async fn run(
             json["photo_files"] = json!(saved);
             json
         },
-        |screen| text(examination, screen) + &screen.section("Saved photos", |screen| screen.bullets(&saved)),
+        |layout| text(examination, layout) + &layout.section("Saved photos", |layout| layout.bullets(&saved)),
     )?;
     Ok(Exit::Ok)
 }
@@ -64,14 +64,14 @@ async fn save_photos(
     Ok(saved)
 }
 
-fn text(examination: &v1::GetExaminationResponse, screen: Screen) -> String {
+fn text(examination: &v1::GetExaminationResponse, layout: Layout) -> String {
     let records = &examination.records;
     let state = match (examination.examination_due, records.is_empty()) {
         (true, _) => "due",
         (false, true) => "none recorded",
         (false, false) => "recorded",
     };
-    let mut text = screen.facts(&[
+    let mut text = layout.facts(&[
         ("inspection", format!("insp-{}", examination.inspection)),
         ("container", examination.equipment_id.clone()),
         ("outcome", search::outcome(examination.outcome())),
@@ -84,14 +84,14 @@ fn text(examination: &v1::GetExaminationResponse, screen: Screen) -> String {
             Some(next) if next.correction.is_some() => " (corrected)",
             Some(_) => "",
         };
-        text += &screen.section(&format!("Record {number}{standing}"), |screen| {
-            record_text(record, screen)
+        text += &layout.section(&format!("Record {number}{standing}"), |layout| {
+            record_text(record, layout)
         });
     }
     text
 }
 
-fn record_text(record: &v1::ExaminationVersion, screen: Screen) -> String {
+fn record_text(record: &v1::ExaminationVersion, layout: Layout) -> String {
     let result = record.result.clone().unwrap_or_default();
     let recorded = format!(
         "{} by {}, log entry {}",
@@ -118,7 +118,7 @@ fn record_text(record: &v1::ExaminationVersion, screen: Screen) -> String {
         ("new seal", result.new_seal.unwrap_or_default()),
         ("notes", result.notes),
     ]);
-    screen.facts(&facts)
+    layout.facts(&facts)
 }
 
 fn find_text(find: &v1::ExaminationFind) -> String {

@@ -6,14 +6,14 @@ use super::super::json::to_json;
 use super::super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout, or_dash};
 use crate::output::Output;
-use crate::screen::{Column, Screen, or_dash};
 
 pub(super) async fn ls(cluster: &Cluster, output: &mut Output, terminal: Option<String>) -> Result<Exit, Failure> {
     let lanes = get(cluster, terminal.unwrap_or_default()).await?;
     output.document(
         || to_json("ListLanesResponse", &lanes),
-        |screen| text(&lanes.lanes, screen),
+        |layout| text(&lanes.lanes, layout),
     )?;
     Ok(Exit::Ok)
 }
@@ -40,7 +40,7 @@ const COLUMNS: [Column<'_>; 10] = [
     Column::extra("DEVICES"),
 ];
 
-fn text(lanes: &[v1::Lane], screen: Screen) -> String {
+fn text(lanes: &[v1::Lane], layout: Layout) -> String {
     if lanes.is_empty() {
         return "No lanes found.".to_owned();
     }
@@ -70,7 +70,7 @@ fn text(lanes: &[v1::Lane], screen: Screen) -> String {
             devices.collect::<Vec<_>>().join(", "),
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
 /// What a device is, in a word, and whether it is adrift or not there.
@@ -134,6 +134,6 @@ mod tests {
 LANE    STATE         SCANNING  NEXT  QUEUED  NODE    TERMINAL  TAKES      EPOCH  DEVICES
 lane-1  open, ADRIFT  insp-41   -          3  node-2  T1        scheduled     17  controller, radiation ADRIFT
 lane-9  closed        -         -          0  -       T1        any            0";
-        assert_eq!(text(&lanes, Screen::endless()), expected);
+        assert_eq!(text(&lanes, Layout::unbounded()), expected);
     }
 }

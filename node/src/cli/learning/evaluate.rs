@@ -16,8 +16,8 @@ use super::risk::records;
 use super::{Cargo, EvaluateFusionArgs, EvaluateLanesArgs, EvaluateRadiationArgs, EvaluateRiskArgs, Sensors};
 use crate::cli::files;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::Output;
-use crate::screen::{Column, Screen};
 
 /// A report as JSON, from which the text for people is made as well: both say the same.
 fn json(report: &impl serde::Serialize) -> Result<Value, Failure> {
@@ -47,7 +47,7 @@ pub(super) fn fusion(output: &mut Output, args: &EvaluateFusionArgs) -> Result<E
     let report = portcullis_learning::evaluate::fusion(&input, &|done, of| progress.at(done, of));
     drop(progress);
     let report = json(&report)?;
-    output.document(|| report.clone(), |screen| fusion_text(&report, screen))?;
+    output.document(|| report.clone(), |layout| fusion_text(&report, layout))?;
     Ok(Exit::Ok)
 }
 
@@ -74,28 +74,28 @@ pub(super) fn lanes(output: &mut Output, args: &EvaluateLanesArgs) -> Result<Exi
     };
     let containers = lane_containers(args.sensors.outfit(), scenario, &models)?;
     let report = json(&portcullis_learning::evaluate::lanes(&policy, &containers, None))?;
-    output.document(|| report.clone(), |screen| lanes_text(&report, screen))?;
+    output.document(|| report.clone(), |layout| lanes_text(&report, layout))?;
     Ok(Exit::Ok)
 }
 
-fn lanes_text(report: &Value, screen: Screen) -> String {
-    let facts = screen.facts(&[
+fn lanes_text(report: &Value, layout: Layout) -> String {
+    let facts = layout.facts(&[
         ("policy", text(&report["policy"])),
         ("containers", count(&report["containers"])),
     ]);
     [
         format!("{facts}\n"),
-        screen.section("Rates, with 95 % intervals", |screen| {
-            rates(&[("THIS POLICY", report)], screen)
+        layout.section("Rates, with 95 % intervals", |layout| {
+            rates(&[("THIS POLICY", report)], layout)
         }),
-        screen.section("By concealment method", |screen| families(&report["by_hiding"], screen)),
-        screen.section("Rescans", |screen| second_looks(&report["second_looks"], screen)),
-        screen.section(PRACTICE, |screen| practice(report, screen)),
+        layout.section("By concealment method", |layout| families(&report["by_hiding"], layout)),
+        layout.section("Rescans", |layout| second_looks(&report["second_looks"], layout)),
+        layout.section(PRACTICE, |layout| practice(report, layout)),
     ]
     .concat()
 }
 
-fn second_looks(looks: &Value, screen: Screen) -> String {
+fn second_looks(looks: &Value, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 3] = [
         Column::key("RESCANNED").number(),
         Column::key("MEAN MINUTES").number(),
@@ -104,7 +104,7 @@ fn second_looks(looks: &Value, screen: Screen) -> String {
     if looks.is_null() {
         return String::new();
     }
-    let facts = screen.facts(&[
+    let facts = layout.facts(&[
         ("rescanned", figure(&looks["share"], percent)),
         ("threats released without", figure(&looks["missed_without"], percent)),
         ("innocent held without", figure(&looks["needless_without"], percent)),
@@ -116,12 +116,12 @@ fn second_looks(looks: &Value, screen: Screen) -> String {
             figure(&one["missed"], percent),
         ]
     });
-    let curve = screen.table(&COLUMNS, rows.collect());
+    let curve = layout.table(&COLUMNS, rows.collect());
     format!("{facts}\n\nWith as many innocent containers held as by this policy:\n{curve}")
 }
 
-fn fusion_text(report: &Value, screen: Screen) -> String {
-    let facts = screen.facts(&[
+fn fusion_text(report: &Value, layout: Layout) -> String {
+    let facts = layout.facts(&[
         ("world", text(&report["world"])),
         ("policy", text(&report["policy"])),
         ("containers", count(&report["containers"])),
@@ -131,9 +131,9 @@ fn fusion_text(report: &Value, screen: Screen) -> String {
     let policies = [("THIS POLICY", report), ("PLAIN SUM", &report["naive"])];
     [
         format!("{facts}\n"),
-        screen.section("Rates, with 95 % intervals", |screen| rates(&policies, screen)),
-        screen.section("By threat", |screen| families(&report["by_family"], screen)),
-        screen.section(PRACTICE, |screen| practice(report, screen)),
+        layout.section("Rates, with 95 % intervals", |layout| rates(&policies, layout)),
+        layout.section("By threat", |layout| families(&report["by_family"], layout)),
+        layout.section(PRACTICE, |layout| practice(report, layout)),
     ]
     .concat()
 }
@@ -147,7 +147,7 @@ fn count(value: &Value) -> String {
 }
 
 /// What policies did, a column for each.
-fn rates(policies: &[(&str, &Value)], screen: Screen) -> String {
+fn rates(policies: &[(&str, &Value)], layout: Layout) -> String {
     let shares = [
         ("threats released", "missed"),
         ("  as claimed", "claimed_missed"),
@@ -180,10 +180,10 @@ fn rates(policies: &[(&str, &Value)], screen: Screen) -> String {
         0 => Column::key(name),
         _ => Column::main(name),
     }));
-    screen.table(&columns, rows)
+    layout.table(&columns, rows)
 }
 
-fn families(by: &Value, screen: Screen) -> String {
+fn families(by: &Value, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 3] = [Column::key("THREAT"), Column::key("RELEASED"), Column::main("EXAMINED")];
     let families = by.as_object().into_iter().flatten();
     let rows = families.map(|(family, of)| {
@@ -193,12 +193,12 @@ fn families(by: &Value, screen: Screen) -> String {
             figure(&of["examined"], percent),
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
 const PRACTICE: &str = "Published practice, and this policy at the same false positive rate";
 
-fn practice(report: &Value, screen: Screen) -> String {
+fn practice(report: &Value, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("PRACTICE").prose(),
         Column::key("HELD").number(),
@@ -214,7 +214,7 @@ fn practice(report: &Value, screen: Screen) -> String {
             share("missed_here"),
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
 fn drift(drift: &Value) -> String {
@@ -239,12 +239,12 @@ pub(super) fn risk(output: &mut Output, args: &EvaluateRiskArgs) -> Result<Exit,
     let report = json(&report.map_err(|error| files::failure(&args.train, error.to_string()))?)?;
     output.document(
         || report.clone(),
-        |screen| risk_text(&report, train.len(), test.len(), screen),
+        |layout| risk_text(&report, train.len(), test.len(), layout),
     )?;
     Ok(Exit::Ok)
 }
 
-fn risk_text(report: &Value, trained: usize, measured: usize, screen: Screen) -> String {
+fn risk_text(report: &Value, trained: usize, measured: usize, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("REVIEWED").number(),
         Column::key("FRAUD AMONG THEM"),
@@ -253,7 +253,7 @@ fn risk_text(report: &Value, trained: usize, measured: usize, screen: Screen) ->
     ];
     let auc = &report["auc_interval"];
     let auc = serde_json::json!({ "value": report["auc"], "low": auc["low"], "high": auc["high"] });
-    let facts = screen.facts(&[
+    let facts = layout.facts(&[
         (
             "declarations",
             format!("{trained} to train on, {measured} later ones to measure on"),
@@ -276,9 +276,9 @@ fn risk_text(report: &Value, trained: usize, measured: usize, screen: Screen) ->
             at(&report["critical"]["recall_at"]),
         ]
     });
-    let riskiest = screen.section(
+    let riskiest = layout.section(
         "If the riskiest declarations are reviewed, with 95 % intervals",
-        |screen| screen.table(&COLUMNS, rows.to_vec()),
+        |layout| layout.table(&COLUMNS, rows.to_vec()),
     );
     format!("{facts}\n{riskiest}")
 }
@@ -295,12 +295,12 @@ pub(super) fn radiation(output: &mut Output, args: &EvaluateRadiationArgs) -> Re
     let report = portcullis_learning::radiation::evaluate(&csv, &settings, &|done, of| progress.at(done, of));
     drop(progress);
     let report = json(&report.map_err(|error| files::failure(&args.spectra, error.to_string()))?)?;
-    output.document(|| report.clone(), |screen| radiation_text(&report, screen))?;
+    output.document(|| report.clone(), |layout| radiation_text(&report, layout))?;
     Ok(Exit::Ok)
 }
 
-fn radiation_text(report: &Value, screen: Screen) -> String {
-    let facts = screen.facts(&[
+fn radiation_text(report: &Value, layout: Layout) -> String {
+    let facts = layout.facts(&[
         ("measurement time", figure(&report["seconds"], |s| format!("{s} s"))),
         ("sources detected", figure(&report["detection"], percent)),
         ("false alarms", figure(&report["false_alarms"], percent)),
@@ -323,8 +323,8 @@ fn radiation_text(report: &Value, screen: Screen) -> String {
     let names: Vec<String> = identified.iter().map(|name| name.to_uppercase()).collect();
     let mut columns = vec![Column::key("SOURCE"), Column::key("DETECTED").number()];
     columns.extend(names.iter().map(|name| Column::main(name).number()));
-    let confusion = screen.section("What each kind of source is identified as", |screen| {
-        screen.table(&columns, rows.collect())
+    let confusion = layout.section("What each kind of source is identified as", |layout| {
+        layout.table(&columns, rows.collect())
     });
     format!("{facts}\n{confusion}")
 }

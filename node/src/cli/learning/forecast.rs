@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 
 use crate::cli::files;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::Output;
-use crate::screen::{Column, Screen};
 
 /// The shares of smuggling on the injected route.
 const INJECTED: [f64; 4] = [0.0, 0.15, 0.3, 0.5];
@@ -58,7 +58,7 @@ fn recorded(output: &mut Output, file: &Path, months: usize) -> Result<(), Failu
     })?;
     output.document(
         || json!({ "series": names.len(), "months": months, "by_month": figures(&accuracy) }),
-        |screen| table(&[("1 month".to_owned(), accuracy)], screen),
+        |layout| table(&[("1 month".to_owned(), accuracy)], layout),
     )
 }
 
@@ -79,7 +79,7 @@ fn simulated(output: &mut Output, args: &EvaluateForecastArgs) -> Result<(), Fai
             });
             json!({ "by_shift": shifts.collect::<Vec<_>>(), "routes": routes })
         },
-        |screen| {
+        |layout| {
             const COLUMNS: [Column<'_>; 4] = [
                 Column::key("SMUGGLING").number(),
                 Column::key("MONTHS").number(),
@@ -91,8 +91,8 @@ fn simulated(output: &mut Output, args: &EvaluateForecastArgs) -> Result<(), Fai
                 let counts = [args.runs, one.found, one.false_alarms].map(|count| count.to_string());
                 [format!("{:.0} %", 100.0 * share)].into_iter().chain(counts).collect()
             });
-            let shifts = table(&Vec::from_iter(shifts.iter().map(named)), screen);
-            format!("{shifts}\n\n{}", screen.table(&COLUMNS, rows.to_vec()))
+            let shifts = table(&Vec::from_iter(shifts.iter().map(named)), layout);
+            format!("{shifts}\n\n{}", layout.table(&COLUMNS, rows.to_vec()))
         },
     )
 }
@@ -104,7 +104,7 @@ fn figures(accuracy: &Accuracy) -> Value {
     })
 }
 
-fn table(rows: &[(String, Accuracy)], screen: Screen) -> String {
+fn table(rows: &[(String, Accuracy)], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("AHEAD"),
         Column::key("FORECASTS").number(),
@@ -119,7 +119,7 @@ fn table(rows: &[(String, Accuracy)], screen: Screen) -> String {
         let first = [ahead.clone(), one.forecasts.to_string()];
         first.into_iter().chain(shares).collect()
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
 /// The names of the series, and their counts in the order of the months.

@@ -13,8 +13,8 @@ use super::risk::read;
 use crate::cli::request::{RequestOptions, context, encode};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::short;
 use crate::output::remark;
-use crate::screen::short;
 
 /// The directory beside a policy file that holds its models.
 pub(in crate::cli) const MODELS: &str = "models";

@@ -19,8 +19,8 @@ use super::{PolicyLearnArgs, Sensors};
 use crate::cli::files;
 use crate::cli::policy::{text_of, value};
 use crate::failure::{Exit, Failure};
+use crate::layout::Layout;
 use crate::output::Output;
-use crate::screen::Screen;
 
 /// Containers that a policy is learned from, unless the command says otherwise.
 const WORLD_CONTAINERS: u64 = 200_000;
@@ -179,13 +179,13 @@ fn refused(error: OutcomesError) -> Failure {
 }
 
 /// What a file of outcomes holds, for people.
-fn summary_text(summary: &OutcomesSummary, screen: Screen) -> String {
+fn summary_text(summary: &OutcomesSummary, layout: Layout) -> String {
     let threats: Vec<String> = summary
         .threats
         .iter()
         .map(|(family, count)| format!("{family} {count}"))
         .collect();
-    screen.facts(&[
+    layout.facts(&[
         (
             "containers",
             format!("{}, {} of them picked at random", summary.containers, summary.random),
@@ -219,14 +219,14 @@ pub(in crate::cli) fn learn(output: &mut Output, args: &PolicyLearnArgs) -> Resu
             Some((summary, kept)) => json!({ "policy": to, "report": report, "outcomes": summary, "kept": kept }),
             None => json!({ "policy": to, "report": report }),
         },
-        |screen| {
+        |layout| {
             let digest = learned.policy.digest().to_string();
             let left_out = learned.report.requirements_left_out.join("\n");
             let rules_left_out = learned.report.rules_left_out.join("\n");
             let of_outcomes = outcomes.as_ref().map(|(summary, kept)| {
                 [
-                    screen.section("Outcomes", |screen| summary_text(summary, screen)),
-                    screen.section(
+                    layout.section("Outcomes", |layout| summary_text(summary, layout)),
+                    layout.section(
                         "Families with too few outcomes, which keep the rules of the base policy",
                         |_| kept.join("\n"),
                     ),
@@ -234,20 +234,20 @@ pub(in crate::cli) fn learn(output: &mut Output, args: &PolicyLearnArgs) -> Resu
                 .concat()
             });
             [
-                text_of(&learned.policy, &digest, &[], screen),
+                text_of(&learned.policy, &digest, &[], layout),
                 of_outcomes.unwrap_or_default(),
-                screen.section("Claimed rates, measured on held-out containers", |screen| {
-                    screen.facts(&[
+                layout.section("Claimed rates, measured on held-out containers", |layout| {
+                    layout.facts(&[
                         ("threats released", claim("missed")),
                         ("false positive reviews", claim("needless_review")),
                         ("false positive exams", claim("needless_exam")),
                     ])
                 }),
-                screen.section(
+                layout.section(
                     "No longer required, because the training data has no readings from such a sensor",
                     |_| left_out,
                 ),
-                screen.section(
+                layout.section(
                     "Findings that no longer trigger a review on their own, because they caused too many false positives",
                     |_| rules_left_out,
                 ),

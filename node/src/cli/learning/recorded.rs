@@ -12,8 +12,8 @@ use super::figures::Progress;
 use crate::cli::files;
 use crate::cli::model_server::ModelServerArgs;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::{Output, remark};
-use crate::screen::{Column, Screen};
 
 /// `portcullis evaluate recorded`.
 #[derive(Debug, Clone, Args)]
@@ -57,7 +57,7 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateRecordedArgs) -> Resu
     });
     drop(progress);
     let json = serde_json::to_value(&report).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
-    output.document(|| json, |screen| text(&report, screen))?;
+    output.document(|| json, |layout| text(&report, layout))?;
     if report.unreadable.is_empty() {
         return Ok(Exit::Ok);
     }
@@ -84,8 +84,8 @@ fn labels_file(dir: &Path) -> Result<PathBuf, Failure> {
     })
 }
 
-fn text(report: &Report, screen: Screen) -> String {
-    let facts = screen.facts(&[
+fn text(report: &Report, layout: Layout) -> String {
+    let facts = layout.facts(&[
         ("policy", report.policy.clone()),
         ("files", report.files.len().to_string()),
     ]);
@@ -96,16 +96,16 @@ fn text(report: &Report, screen: Screen) -> String {
         .collect();
     [
         format!("{facts}\n\n"),
-        screen.section("By detector, with 95 % intervals; held is review or exam", |screen| {
-            table(&report.by_detector, screen)
+        layout.section("By detector, with 95 % intervals; held is review or exam", |layout| {
+            table(&report.by_detector, layout)
         }),
-        screen.section("All detectors", |screen| table(&report.totals, screen)),
-        screen.section("Files that could not be read", |screen| screen.bullets(&unreadable)),
+        layout.section("All detectors", |layout| table(&report.totals, layout)),
+        layout.section("Files that could not be read", |layout| layout.bullets(&unreadable)),
     ]
     .concat()
 }
 
-fn table(groups: &[Group], screen: Screen) -> String {
+fn table(groups: &[Group], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("FILES").prose(),
         Column::key("MEASURE").prose(),
@@ -130,7 +130,7 @@ fn table(groups: &[Group], screen: Screen) -> String {
     if groups.is_empty() {
         String::new()
     } else {
-        screen.table(&COLUMNS, rows.collect())
+        layout.table(&COLUMNS, rows.collect())
     }
 }
 

@@ -41,6 +41,6 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateReportsArgs) -> Resul
     );
     drop(progress);
     let report = encode_report(document.map_err(|error| Failure::new(Exit::Error, error.to_string()))?);
-    output.document(|| report_json(&report), |screen| text(&report, screen))?;
+    output.document(|| report_json(&report), |layout| text(&report, layout))?;
     Ok(Exit::Ok)
 }

@@ -188,14 +188,14 @@ pub(in crate::cli) fn train_images(output: &mut Output, args: &ImagesTrainArgs) 
     let ways: Vec<&str> = model.parts().side.ways.iter().map(|way| way.name.as_str()).collect();
     output.document(
         || json!({ "model": to, "digest": digest, "bytes": bytes.len(), "images": images.len(), "finds": ways }),
-        |screen| {
-            let facts = screen.facts(&[
+        |layout| {
+            let facts = layout.facts(&[
                 ("model", to.display().to_string()),
                 ("digest", digest.clone()),
                 ("size", format!("{} bytes", bytes.len())),
                 ("images", images.len().to_string()),
             ]);
-            [facts, screen.section("What it looks for", |_| ways.join("\n"))].concat()
+            [facts, layout.section("What it looks for", |_| ways.join("\n"))].concat()
         },
     )?;
     Ok(Exit::Ok)
@@ -332,9 +332,9 @@ pub(in crate::cli) async fn train(
                 "features": features, "fit_s": fit_s, "fits_the_log": fits, "currency": priced_in,
             })
         },
-        |screen| {
+        |layout| {
             let too_large = format!(", more than the {MODEL_BYTES_MAX} that a cluster accepts");
-            screen.facts(&[
+            layout.facts(&[
                 ("model", to.display().to_string()),
                 ("digest", digest.clone()),
                 (

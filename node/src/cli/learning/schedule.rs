@@ -6,8 +6,8 @@ use super::EvaluateScheduleArgs;
 use super::figures::Progress;
 use crate::cli::files;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::Output;
-use crate::screen::{Column, Screen};
 
 /// Most containers that a run may have: more take hours.
 const CONTAINERS_MAX: f64 = 1_000_000.0;
@@ -39,11 +39,11 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateScheduleArgs) -> Resu
     let report = schedule(&runs, &LaneModel::mixed(args.lanes as usize));
     drop(progress);
     let json = serde_json::to_value(&report).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
-    output.document(|| json, |screen| text(&report, screen))?;
+    output.document(|| json, |layout| text(&report, layout))?;
     Ok(Exit::Ok)
 }
 
-fn text(report: &ScheduleReport, screen: Screen) -> String {
+fn text(report: &ScheduleReport, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 7] = [
         Column::key("SENT BY"),
         Column::key("MEAN WAIT").number(),
@@ -65,14 +65,14 @@ fn text(report: &ScheduleReport, screen: Screen) -> String {
         ]);
         row
     });
-    let facts = screen.facts(&[
+    let facts = layout.facts(&[
         (
             "containers",
             format!("{} in each of {} runs", report.containers, report.runs),
         ),
         ("lanes", report.lanes.to_string()),
     ]);
-    let table = screen.table(&COLUMNS, rows.collect());
+    let table = layout.table(&COLUMNS, rows.collect());
     format!(
         "{facts}\n\nTimes in minutes. Idle: total time that lanes stood empty while a container they could scan was waiting\n{table}\n"
     )

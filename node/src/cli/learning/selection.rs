@@ -16,8 +16,8 @@ use super::figures::{Progress, figure, percent};
 use super::risk::records;
 use crate::cli::files;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::Output;
-use crate::screen::{Column, Screen};
 
 /// `portcullis evaluate selection`.
 #[derive(Debug, Clone, Args)]
@@ -94,7 +94,7 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateSelectionArgs) -> Res
         SelectionError::Setting(why) => Failure::usage("--budget", why),
         _ => Failure::new(Exit::Error, error.to_string()).field("--initial-days"),
     })?;
-    output.document(|| json!(report), |screen| text(&report, screen))?;
+    output.document(|| json!(report), |layout| text(&report, layout))?;
     Ok(Exit::Ok)
 }
 
@@ -116,7 +116,7 @@ fn merged(paths: &[PathBuf]) -> Result<Vec<Record>, Failure> {
     Ok(all)
 }
 
-fn text(report: &SelectionReport, screen: Screen) -> String {
+fn text(report: &SelectionReport, layout: Layout) -> String {
     let period = |period: &Period| {
         let rate = percent(period.fraud_rate);
         format!(
@@ -124,7 +124,7 @@ fn text(report: &SelectionReport, screen: Screen) -> String {
             period.from, period.to, period.declarations
         )
     };
-    let facts = screen.facts(&[
+    let facts = layout.facts(&[
         ("initial period", period(&report.initial)),
         ("replayed", period(&report.evaluated)),
         ("adaptive", "a random share, retraining and trader history".to_owned()),
@@ -136,13 +136,13 @@ fn text(report: &SelectionReport, screen: Screen) -> String {
     let budgets = &report.budgets;
     [
         format!("{facts}\n"),
-        screen.section("Finds, with 95 % intervals", |screen| finds(budgets, screen)),
-        screen.section("With the injected pattern", |screen| pattern_finds(budgets, screen)),
-        screen.section("Scanned share of the adaptive strategy", |screen| {
-            budget_use(budgets, screen)
+        layout.section("Finds, with 95 % intervals", |layout| finds(budgets, layout)),
+        layout.section("With the injected pattern", |layout| pattern_finds(budgets, layout)),
+        layout.section("Scanned share of the adaptive strategy", |layout| {
+            budget_use(budgets, layout)
         }),
-        screen.section("Estimated fraud rate, with 95 % intervals", |screen| {
-            estimates(budgets, screen)
+        layout.section("Estimated fraud rate, with 95 % intervals", |layout| {
+            estimates(budgets, layout)
         }),
     ]
     .concat()
@@ -181,7 +181,7 @@ fn by_strategy(
     rows
 }
 
-fn finds(budgets: &[BudgetReport], screen: Screen) -> String {
+fn finds(budgets: &[BudgetReport], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("BUDGET").number(),
         Column::key("STRATEGY"),
@@ -198,10 +198,10 @@ fn finds(budgets: &[BudgetReport], screen: Screen) -> String {
             interval(run.hit_rate),
         ]
     };
-    screen.table(&COLUMNS, by_strategy(budgets, |report| &report.recorded, cells))
+    layout.table(&COLUMNS, by_strategy(budgets, |report| &report.recorded, cells))
 }
 
-fn pattern_finds(budgets: &[BudgetReport], screen: Screen) -> String {
+fn pattern_finds(budgets: &[BudgetReport], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("BUDGET").number(),
         Column::key("STRATEGY"),
@@ -216,10 +216,10 @@ fn pattern_finds(budgets: &[BudgetReport], screen: Screen) -> String {
             figure(&json!(run.late_pattern_recall), percent),
         ]
     };
-    screen.table(&COLUMNS, by_strategy(budgets, |report| &report.new_pattern, cells))
+    layout.table(&COLUMNS, by_strategy(budgets, |report| &report.new_pattern, cells))
 }
 
-fn budget_use(budgets: &[BudgetReport], screen: Screen) -> String {
+fn budget_use(budgets: &[BudgetReport], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("BUDGET").number(),
         Column::key("PER"),
@@ -239,10 +239,10 @@ fn budget_use(budgets: &[BudgetReport], screen: Screen) -> String {
             ]
         })
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
-fn estimates(budgets: &[BudgetReport], screen: Screen) -> String {
+fn estimates(budgets: &[BudgetReport], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("BUDGET").number(),
         Column::key("METHOD"),
@@ -271,5 +271,5 @@ fn estimates(budgets: &[BudgetReport], screen: Screen) -> String {
             ]
         })
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }

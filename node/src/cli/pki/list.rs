@@ -9,8 +9,8 @@ use portcullis_identity::authority::{Authority, Record};
 use serde_json::json;
 
 use crate::failure::Failure;
+use crate::layout::{Column, or_dash};
 use crate::output::Output;
-use crate::screen::{Column, or_dash};
 
 const COLUMNS: [Column<'_>; 5] = [
     Column::key("NAME"),
@@ -34,12 +34,12 @@ pub(super) fn list(output: &mut Output, dir: &Path, all: bool) -> Result<(), Fai
             };
             json!({ "certificates": records.iter().map(one).collect::<Vec<_>>() })
         },
-        |screen| {
+        |layout| {
             let row = |record: &Record| {
-                let ends = or_dash(ends_ms(record).map(|ms| screen.time(ms)));
+                let ends = or_dash(ends_ms(record).map(|ms| layout.time(ms)));
                 vec![record.name.clone(), state(record).to_owned(), ends, record.hosts.join(", "), record.serial.clone()]
             };
-            screen.table(&COLUMNS, records.iter().map(row).collect())
+            layout.table(&COLUMNS, records.iter().map(row).collect())
         },
     )
 }

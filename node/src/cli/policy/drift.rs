@@ -9,8 +9,8 @@ use crate::cli::json::to_json;
 use crate::cli::request::{RequestOptions, context, encode, report};
 use crate::cli::words;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout, or_dash};
 use crate::output::Output;
-use crate::screen::{Column, Screen, or_dash};
 
 /// Shows every chart.
 pub(super) async fn ls(global: &GlobalOptions, output: &mut Output) -> Result<Exit, Failure> {
@@ -20,7 +20,7 @@ pub(super) async fn ls(global: &GlobalOptions, output: &mut Output) -> Result<Ex
     let charts = global.cluster()?.ask(&request).await?;
     output.document(
         || to_json("ListChartsResponse", &charts),
-        |screen| text(&charts, screen),
+        |layout| text(&charts, layout),
     )?;
     Ok(Exit::Ok)
 }
@@ -45,7 +45,7 @@ pub(super) async fn reset(
     report(output, applied, &context, more, &format!("Reset the chart {chart}"))
 }
 
-fn text(charts: &v1::ListChartsResponse, screen: Screen) -> String {
+fn text(charts: &v1::ListChartsResponse, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 9] = [
         Column::key("CHART"),
         Column::key("STATE"),
@@ -71,14 +71,14 @@ fn text(charts: &v1::ListChartsResponse, screen: Screen) -> String {
             ),
             share(chart.rises_micro_nats),
             share(chart.falls_micro_nats),
-            or_dash(alarm.map(|alarm| screen.time(alarm.since_ms))),
+            or_dash(alarm.map(|alarm| layout.time(alarm.since_ms))),
             or_dash(alarm.map(|alarm| words::tier(alarm.tier))),
             chart.seen.to_string(),
             or_dash(chart.lane.map(|lane| format!("lane-{lane}"))),
             or_dash(alarm.map(|alarm| alarm.entry)),
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
 #[cfg(test)]
@@ -118,8 +118,8 @@ mod tests {
 CHART                STATE          RISING  FALLING  SINCE                 AT LEAST  OBSERVED  LANE    ENTRY
 device:l1-radiation  ADRIFT: falls     0 %    100 %  2026-03-01 12:00:00Z  review        2411  lane-1     90
 share:held           steady           25 %      0 %  -                     -             5000  -           -";
-        assert_eq!(text(&charts, Screen::endless()), expected);
-        let nothing = text(&v1::ListChartsResponse::default(), Screen::endless());
+        assert_eq!(text(&charts, Layout::unbounded()), expected);
+        let nothing = text(&v1::ListChartsResponse::default(), Layout::unbounded());
         assert!(nothing.contains("no drift monitoring"), "{nothing}");
     }
 }

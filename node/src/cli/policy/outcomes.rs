@@ -39,7 +39,7 @@ pub(super) async fn ls(cluster: &Cluster, output: &mut Output, period: Period) -
     .await?;
     output.document(
         || json!({ "outcomes": Vec::from_iter(outcomes.iter().map(|one| to_json("ExaminationOutcome", one))) }),
-        |screen| table(&outcomes, screen),
+        |layout| table(&outcomes, layout),
     )?;
     Ok(Exit::Ok)
 }
@@ -70,8 +70,8 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, period: Period
     file.persist(to).map_err(|error| unwritable(to, &error.error))?;
     output.document(
         || json!({ "outcomes": to, "containers": written, "random": random, "not_scanned": not_scanned }),
-        |screen| {
-            screen.facts(&[
+        |layout| {
+            layout.facts(&[
                 ("outcomes", to.display().to_string()),
                 ("containers", format!("{written}, {random} of them drawn at random")),
                 ("left out", format!("{not_scanned} examined without a scan")),

@@ -15,8 +15,8 @@ use crate::cli::json::to_json;
 use crate::cli::request::{RequestOptions, context, encode, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout, or_dash, short};
 use crate::output::{Format, Output};
-use crate::screen::{Column, Screen, or_dash, short};
 
 /// Makes a policy the active one; the cluster need not know it.
 pub(super) async fn activate(
@@ -51,12 +51,12 @@ pub(super) async fn ls(global: &GlobalOptions, output: &mut Output) -> Result<Ex
     let policies = list(&global.cluster()?).await?;
     output.document(
         || to_json("ListPoliciesResponse", &policies),
-        |screen| text(&policies.policies, screen),
+        |layout| text(&policies.policies, layout),
     )?;
     Ok(Exit::Ok)
 }
 
-fn text(policies: &[v1::PolicyRecord], screen: Screen) -> String {
+fn text(policies: &[v1::PolicyRecord], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 7] = [
         Column::key("DIGEST"),
         Column::key("NAME"),
@@ -72,13 +72,13 @@ fn text(policies: &[v1::PolicyRecord], screen: Screen) -> String {
             short(&record.sha256),
             record.name.clone(),
             if record.active { "active" } else { "" }.to_owned(),
-            or_dash(activation.map(|one| screen.time(one.at_ms))),
+            or_dash(activation.map(|one| layout.time(one.at_ms))),
             or_dash(activation.map(who)),
             activation.map(|one| one.reason.clone()).unwrap_or_default(),
             record.algorithm.to_string(),
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
 /// Who made it the active one.
@@ -150,6 +150,6 @@ DIGEST        NAME     STATE   ACTIVATED             BY                     REAS
 aaaaaaaaaaaa  calm     active  2026-03-01 12:00:00Z  ana via cli            learned in March          1
 bbbbbbbbbbbb  first            2026-03-01 12:00:00Z  initial configuration                            1
 cccccccccccc  shelved          -                     -                                                1";
-        assert_eq!(text(&policies, Screen::endless()), expected);
+        assert_eq!(text(&policies, Layout::unbounded()), expected);
     }
 }

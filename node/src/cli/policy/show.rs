@@ -12,8 +12,8 @@ use super::lookup::KnownPolicy;
 use super::registry::who;
 use crate::cli::json::to_json;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout, or_dash};
 use crate::output::Output;
-use crate::screen::{Column, Screen, or_dash};
 
 /// A policy as JSON, in the shape of its file.
 pub(in crate::cli) fn value(policy: &Policy) -> Value {
@@ -42,22 +42,22 @@ pub(super) fn show(output: &mut Output, known: &KnownPolicy) -> Result<Exit, Fai
             }
             json
         },
-        |screen| {
-            let mut facts = in_cluster(record.as_ref(), screen);
+        |layout| {
+            let mut facts = in_cluster(record.as_ref(), layout);
             facts.extend(redacted.then(|| ("selection", "withheld: reading it needs a customs role".to_owned())));
-            text_of(policy, &digest, &facts, screen)
+            text_of(policy, &digest, &facts, layout)
         },
     )?;
     Ok(Exit::Ok)
 }
 
 /// What the cluster knows about a policy.
-fn in_cluster(record: Option<&v1::PolicyRecord>, screen: Screen) -> Vec<(&'static str, String)> {
+fn in_cluster(record: Option<&v1::PolicyRecord>, layout: Layout) -> Vec<(&'static str, String)> {
     let Some(record) = record else { return Vec::new() };
     let state = if record.active { "active" } else { "not active" };
     let mut known = vec![("state", state.to_owned())];
     if let Some(activation) = &record.activation {
-        let time = screen.time(activation.at_ms);
+        let time = layout.time(activation.at_ms);
         known.push((
             "activated",
             format!("{time} by {}, log entry {}", who(activation), activation.entry),
@@ -80,7 +80,7 @@ fn two_officers(policy: &Policy) -> String {
 }
 
 /// A policy for people, with what else is known about it.
-pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, String)], screen: Screen) -> String {
+pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, String)], layout: Layout) -> String {
     let stopping = &policy.stopping;
     let rates = policy.exchange_rates.as_ref();
     let rates = rates.map(|table| format!("{} against {}", table.rates.len(), table.base));
@@ -127,28 +127,28 @@ pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, Str
     });
     let images = policy.image_model.map(|model| model.to_string()).unwrap_or_default();
     [
-        format!("{}\n", screen.facts(&facts)),
-        screen.section("Selection", |screen| selection(policy, screen)),
-        screen.section("Thresholds in dB of posterior odds", |screen| {
-            thresholds(policy, screen)
+        format!("{}\n", layout.facts(&facts)),
+        layout.section("Selection", |layout| selection(policy, layout)),
+        layout.section("Thresholds in dB of posterior odds", |layout| {
+            thresholds(policy, layout)
         }),
-        screen.section("Share of each source's weight that counts", |screen| {
-            shares(policy, screen)
+        layout.section("Share of each source's weight that counts", |layout| {
+            shares(policy, layout)
         }),
-        screen.section("Required evidence", |_| required),
-        screen.section("Custom sensor kinds", |screen| sensor_kinds(policy, screen)),
-        screen.section("Manifest models", |_| models),
-        screen.section("X-ray image model", |_| images),
-        screen.section("Rescans before referral to an officer", |screen| {
-            again.map(|again| screen.paragraph(&again)).unwrap_or_default()
+        layout.section("Required evidence", |_| required),
+        layout.section("Custom sensor kinds", |layout| sensor_kinds(policy, layout)),
+        layout.section("Manifest models", |_| models),
+        layout.section("X-ray image model", |_| images),
+        layout.section("Rescans before referral to an officer", |layout| {
+            again.map(|again| layout.paragraph(&again)).unwrap_or_default()
         }),
-        screen.section("Drift monitoring", |screen| watched(policy, screen)),
+        layout.section("Drift monitoring", |layout| watched(policy, layout)),
     ]
     .concat()
 }
 
 /// Empty for a policy that scans every container.
-fn selection(policy: &Policy, screen: Screen) -> String {
+fn selection(policy: &Policy, layout: Layout) -> String {
     let Some(section) = &policy.selection else {
         return String::new();
     };
@@ -163,7 +163,7 @@ fn selection(policy: &Policy, screen: Screen) -> String {
         percent(section.history_permille.saturating_mul(1000)),
         percent(section.find_rate_ppm)
     );
-    screen.facts(&[
+    layout.facts(&[
         (
             "scan budget",
             format!("{}, including both random samples", percent(section.budget_ppm)),
@@ -178,7 +178,7 @@ fn selection(policy: &Policy, screen: Screen) -> String {
     ])
 }
 
-fn thresholds(policy: &Policy, screen: Screen) -> String {
+fn thresholds(policy: &Policy, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("FAMILY"),
         Column::key("PRIOR").number(),
@@ -189,10 +189,10 @@ fn thresholds(policy: &Policy, screen: Screen) -> String {
         let thresholds = [rule.prior, rule.review, rule.exam].map(thousandths);
         [rule.family.to_string()].into_iter().chain(thresholds).collect()
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
-fn sensor_kinds(policy: &Policy, screen: Screen) -> String {
+fn sensor_kinds(policy: &Policy, layout: Layout) -> String {
     let describe = |kind: &SensorKind| {
         let source = match &kind.algorithm {
             None => "scores from its devices".to_owned(),
@@ -202,7 +202,7 @@ fn sensor_kinds(policy: &Policy, screen: Screen) -> String {
         let families: Vec<&str> = kind.families.iter().map(ThreatFamily::name).collect();
         let points = kind.calibration.iter();
         let points = points.map(|point| format!("{} is {} dB", point.score, thousandths(point.weight)));
-        screen.paragraph(&format!(
+        layout.paragraph(&format!(
             "{}: {source}, for {}. Calibration: {}",
             kind.name,
             families.join(", "),
@@ -212,17 +212,17 @@ fn sensor_kinds(policy: &Policy, screen: Screen) -> String {
     policy.sensor_kinds.iter().map(describe).collect::<Vec<_>>().join("\n")
 }
 
-fn shares(policy: &Policy, screen: Screen) -> String {
+fn shares(policy: &Policy, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 2] = [Column::key("MODALITY"), Column::key("SHARE").number()];
     let rows = policy.coefficients.iter().map(|one| {
         let share = format!("{:.1} %", f64::from(one.permille) / 10.0);
         vec![one.modality.to_string(), share]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
 /// What a policy watches; nothing if it watches nothing.
-fn watched(policy: &Policy, screen: Screen) -> String {
+fn watched(policy: &Policy, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("MODALITY"),
         Column::key("MEAN WEIGHT, DB").number(),
@@ -240,7 +240,7 @@ fn watched(policy: &Policy, screen: Screen) -> String {
             format!("{}, {}", thousandths(one.low), thousandths(one.high)),
         ]
     });
-    let weights = screen.table(&COLUMNS, weights.collect());
+    let weights = layout.table(&COLUMNS, weights.collect());
     let shares = watch.shares.iter().map(|one| {
         let percent = f64::from(one.ppm) / 10_000.0;
         format!("{} at most {percent:.2} %", one.share)
@@ -251,8 +251,8 @@ fn watched(policy: &Policy, screen: Screen) -> String {
         watch.device_tier,
         watch.port_tier,
     );
-    let shares = screen.paragraph(&format!("Shares: {}", shares.collect::<Vec<_>>().join(", ")));
-    [weights, shares, screen.paragraph(&follows)].join("\n")
+    let shares = layout.paragraph(&format!("Shares: {}", shares.collect::<Vec<_>>().join(", ")));
+    [weights, shares, layout.paragraph(&follows)].join("\n")
 }
 
 /// Shows what differs.
@@ -272,7 +272,7 @@ pub(super) fn diff(output: &mut Output, old: &Policy, new: &Policy) -> Result<Ex
                 .collect();
             json!({ "changed": rows })
         },
-        |screen| {
+        |layout| {
             const COLUMNS: [Column<'_>; 3] = [
                 Column::key("KEY"),
                 Column::key("OLD").prose(),
@@ -283,7 +283,7 @@ pub(super) fn diff(output: &mut Output, old: &Policy, new: &Policy) -> Result<Ex
                 .map(|(key, before, after)| vec![(*key).clone(), or_dash(*before), or_dash(*after)]);
             match changed.is_empty() {
                 true => "The policies have the same rules.".to_owned(),
-                false => screen.table(&COLUMNS, rows.collect()),
+                false => layout.table(&COLUMNS, rows.collect()),
             }
         },
     )?;
@@ -327,9 +327,9 @@ mod tests {
     #[test]
     fn a_selective_policy_shows_its_budget_and_samples() {
         let mut policy = Policy::first();
-        assert_eq!(selection(&policy, Screen::endless()), "");
+        assert_eq!(selection(&policy, Layout::unbounded()), "");
         policy.selection = Some(portcullis_domain::policy::SelectionPolicy::with_budget(25_000));
-        let text = text_of(&policy, "d", &[], Screen::endless());
+        let text = text_of(&policy, "d", &[], Layout::unbounded());
         assert!(
             text.contains(" 2.5 %, including") && text.contains(" 0.25 %\n"),
             "{text}"
@@ -339,7 +339,7 @@ mod tests {
     #[test]
     fn a_policy_is_shown_with_its_thresholds_in_decibans() {
         let policy = Policy::first();
-        let text = text_of(&policy, "d", &[("state", "active".to_owned())], Screen::endless());
+        let text = text_of(&policy, "d", &[("state", "active".to_owned())], Layout::unbounded());
         assert!(text.contains("nuclear") && text.contains("-37.000"), "{text}");
         assert!(
             text.contains("radiation for every container, otherwise review"),

@@ -8,8 +8,8 @@ use crate::cli::global::GlobalOptions;
 use crate::cli::json::to_json;
 use crate::cli::words;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::Output;
-use crate::screen::{Column, Screen};
 
 pub(super) async fn run(
     global: &GlobalOptions,
@@ -23,11 +23,11 @@ pub(super) async fn run(
         consistency: v1::Consistency::Local.into(),
     };
     let tried = global.cluster()?.ask(&request).await?;
-    output.document(|| to_json("TryPolicyResponse", &tried), |screen| text(&tried, screen))?;
+    output.document(|| to_json("TryPolicyResponse", &tried), |layout| text(&tried, layout))?;
     Ok(Exit::Ok)
 }
 
-fn text(tried: &v1::TryPolicyResponse, screen: Screen) -> String {
+fn text(tried: &v1::TryPolicyResponse, layout: Layout) -> String {
     const COUNTS: [Column<'_>; 3] = [
         Column::key("ACTIVE POLICY"),
         Column::key("THIS ONE"),
@@ -50,7 +50,7 @@ fn text(tried: &v1::TryPolicyResponse, screen: Screen) -> String {
             one.containers.to_string(),
         ]
     });
-    let counts = screen.table(&COUNTS, counts.collect());
+    let counts = layout.table(&COUNTS, counts.collect());
     if tried.differences.is_empty() {
         return format!(
             "{counts}\n\nAll {} containers get the same result as now.",
@@ -66,5 +66,5 @@ fn text(tried: &v1::TryPolicyResponse, screen: Screen) -> String {
             one.because.clone(),
         ]
     });
-    format!("{counts}\n\n{}", screen.table(&DIFFERENCES, differences.collect()))
+    format!("{counts}\n\n{}", layout.table(&DIFFERENCES, differences.collect()))
 }

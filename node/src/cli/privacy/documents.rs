@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 use crate::cli::files;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::Column;
 use crate::output::Output;
-use crate::screen::Column;
 
 pub(super) async fn run(
     cluster: &Cluster,
@@ -45,14 +45,14 @@ pub(super) async fn run(
     let entry = |(name, size, saved): &(String, u64, Option<String>)| json!({ "sha256": name, "size_bytes": size, "file": saved });
     output.document(
         || json!({ "inspection": inspection, "documents": found.iter().map(entry).collect::<Value>() }),
-        |screen| match found.is_empty() {
-            true => screen.paragraph(&format!("No original is stored for insp-{inspection}.")),
+        |layout| match found.is_empty() {
+            true => layout.paragraph(&format!("No original is stored for insp-{inspection}.")),
             false => {
                 let rows = found
                     .iter()
                     .cloned()
                     .map(|(name, size, saved)| vec![name, size.to_string(), saved.unwrap_or_default()]);
-                screen.table(&COLUMNS, rows.collect())
+                layout.table(&COLUMNS, rows.collect())
             }
         },
     )

@@ -4,7 +4,7 @@ use portcullis_proto::v1;
 
 use crate::cli::request::entry_text;
 use crate::failure::plain;
-use crate::screen::{Column, Screen};
+use crate::layout::{Column, Layout};
 
 fn role(role: v1::PartyRole) -> String {
     role.as_str_name().trim_start_matches("PARTY_ROLE_").to_lowercase()
@@ -18,7 +18,7 @@ fn list<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
         .join(", ")
 }
 
-pub(super) fn parties(found: &v1::GetPartiesResponse, screen: Screen) -> String {
+pub(super) fn parties(found: &v1::GetPartiesResponse, layout: Layout) -> String {
     let hold = if found.legal_hold { ", under a legal hold" } else { "" };
     let title = format!("Inspection {} ({}){hold}", found.inspection, found.equipment_id);
     if found.parties.is_empty() {
@@ -32,11 +32,11 @@ pub(super) fn parties(found: &v1::GetPartiesResponse, screen: Screen) -> String 
         };
         vec![role(party.role()), name]
     });
-    let table = screen.table(&[Column::key("ROLE"), Column::key("NAME").prose()], rows.collect());
+    let table = layout.table(&[Column::key("ROLE"), Column::key("NAME").prose()], rows.collect());
     format!("{title}\n\n{table}")
 }
 
-pub(super) fn traders(found: &v1::SearchPartiesResponse, screen: Screen) -> String {
+pub(super) fn traders(found: &v1::SearchPartiesResponse, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("INSPECTION").number(),
         Column::key("CONTAINER"),
@@ -53,7 +53,7 @@ pub(super) fn traders(found: &v1::SearchPartiesResponse, screen: Screen) -> Stri
             vec![
                 visit.inspection.to_string(),
                 visit.equipment_id.clone(),
-                screen.time(visit.declared_at_ms),
+                layout.time(visit.declared_at_ms),
                 list(visit.roles().map(role)),
                 examination.to_owned(),
             ]
@@ -65,8 +65,8 @@ pub(super) fn traders(found: &v1::SearchPartiesResponse, screen: Screen) -> Stri
         );
         parts.push(format!(
             "{}\n{}",
-            screen.paragraph(&title),
-            screen.table(&COLUMNS, rows.collect())
+            layout.paragraph(&title),
+            layout.table(&COLUMNS, rows.collect())
         ));
     }
     if parts.is_empty() {
@@ -86,7 +86,7 @@ fn unavailable(count: u64) -> Option<String> {
     })
 }
 
-pub(super) fn records(all: &v1::ExportPersonalDataResponse, screen: Screen) -> String {
+pub(super) fn records(all: &v1::ExportPersonalDataResponse, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("INSPECTION"),
         Column::key("KIND"),
@@ -113,10 +113,10 @@ pub(super) fn records(all: &v1::ExportPersonalDataResponse, screen: Screen) -> S
     });
     let table = match all.records.is_empty() {
         true => NO_RECORD.to_owned(),
-        false => screen.table(&COLUMNS, rows.collect()),
+        false => layout.table(&COLUMNS, rows.collect()),
     };
     match unavailable(all.unavailable_records) {
-        Some(warning) => format!("{table}\n\n{}", screen.paragraph(&warning)),
+        Some(warning) => format!("{table}\n\n{}", layout.paragraph(&warning)),
         None => table,
     }
 }
@@ -142,7 +142,7 @@ fn counts(counts: Option<v1::PersonalRecordCounts>) -> Option<String> {
     (!text.is_empty()).then_some(text)
 }
 
-pub(super) fn erasure(done: &v1::ErasePersonalDataResponse, screen: Screen) -> String {
+pub(super) fn erasure(done: &v1::ErasePersonalDataResponse, layout: Layout) -> String {
     let kept = counts(done.kept);
     let mut lines = vec![match counts(done.erased) {
         Some(erased) => format!("Erased {erased} ({}).", entry_text(done.applied)),
@@ -167,7 +167,7 @@ pub(super) fn erasure(done: &v1::ErasePersonalDataResponse, screen: Screen) -> S
     lines.push("Existing backups keep the data until they are deleted; see docs/privacy.md.".to_owned());
     lines
         .iter()
-        .map(|line| screen.paragraph(line))
+        .map(|line| layout.paragraph(line))
         .collect::<Vec<_>>()
         .join("\n")
 }
@@ -179,9 +179,9 @@ pub(super) fn periods(retention: v1::PrivacyRetention) -> String {
     )
 }
 
-pub(super) fn settings(settings: &v1::GetPrivacySettingsResponse, screen: Screen) -> String {
+pub(super) fn settings(settings: &v1::GetPrivacySettingsResponse, layout: Layout) -> String {
     if !settings.erasable {
-        return screen
+        return layout
             .paragraph("Personal data is erasable from cluster version 3 on: `portcullis cluster upgrade finish`.");
     }
     let rows = settings
@@ -190,14 +190,14 @@ pub(super) fn settings(settings: &v1::GetPrivacySettingsResponse, screen: Screen
         .map(|hold| vec![hold.inspection.to_string(), hold.entry.to_string()]);
     let holds = match settings.legal_holds.is_empty() {
         true => "There is no legal hold.".to_owned(),
-        false => screen.table(
+        false => layout.table(
             &[Column::key("LEGAL HOLD ON").number(), Column::key("LOG ENTRY").number()],
             rows.collect(),
         ),
     };
     format!(
         "{}.\n\n{holds}",
-        screen.paragraph(&periods(settings.retention.unwrap_or_default()))
+        layout.paragraph(&periods(settings.retention.unwrap_or_default()))
     )
 }
 
@@ -222,7 +222,7 @@ mod tests {
             unconfirmed_nodes: vec![3],
             ..Default::default()
         };
-        let text = erasure(&done, Screen::endless());
+        let text = erasure(&done, Layout::unbounded());
         for part in [
             "Erased 2 party records, 1 note",
             "keep 1 party record. Inspections: 17",
@@ -231,6 +231,6 @@ mod tests {
         ] {
             assert!(text.contains(part), "{text}");
         }
-        assert!(erasure(&v1::ErasePersonalDataResponse::default(), Screen::endless()).starts_with(NO_RECORD));
+        assert!(erasure(&v1::ErasePersonalDataResponse::default(), Layout::unbounded()).starts_with(NO_RECORD));
     }
 }

@@ -27,8 +27,8 @@ use super::span::parse_span;
 use super::{case_file, lane, recordings, words};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::Layout;
 use crate::output::{Output, remark};
-use crate::screen::Screen;
 
 /// `portcullis lane replay`.
 #[derive(Debug, Clone, Args)]
@@ -224,7 +224,7 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
     let case = cases.into_iter().flatten().next().unwrap_or_default();
     output.document(
         || json(args.lane, &played, &case),
-        |screen| text(&played, &case, screen),
+        |layout| text(&played, &case, layout),
     )?;
     Ok(Exit::Ok)
 }
@@ -372,7 +372,7 @@ fn barrier(played: &[Played]) -> Option<&'static str> {
     Some(if open { "open" } else { "closed" })
 }
 
-fn text(played: &[Played], case: &v1::Inspection, screen: Screen) -> String {
+fn text(played: &[Played], case: &v1::Inspection, layout: Layout) -> String {
     let sent = played.iter().map(|one| {
         let stopped = one
             .result
@@ -390,7 +390,7 @@ fn text(played: &[Played], case: &v1::Inspection, screen: Screen) -> String {
     let refused = refused.map(|one| format!("{} {}: {}", one.sequence, one.reason, one.detail));
     let passes = played.iter().map(|one| one.result.passes).max().unwrap_or(0);
     let why = case.explanation.as_ref().map(|why| why.sentence.clone());
-    let facts = screen.facts(&[
+    let facts = layout.facts(&[
         ("container", format!("{} (insp-{})", case.equipment_id, case.number)),
         ("stage", words::stage(case.stage)),
         ("sent", sent.collect::<Vec<_>>().join("; ")),
@@ -399,7 +399,7 @@ fn text(played: &[Played], case: &v1::Inspection, screen: Screen) -> String {
         ("refused", refused.collect::<Vec<_>>().join("; ")),
         ("why", why.unwrap_or_default()),
     ]);
-    let conclusion = screen.section("Conclusion", |screen| case_file::conclusion(case, screen));
+    let conclusion = layout.section("Conclusion", |layout| case_file::conclusion(case, layout));
     format!(
         "{facts}\n{conclusion}\nMore: portcullis inspection show {}",
         case.number

@@ -9,8 +9,8 @@ use crate::cli::json::to_json;
 use crate::cli::search::{self, Period};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::Output;
-use crate::screen::{Column, Screen};
 
 /// The most matches that are shown.
 const EXAMPLES: usize = 10;
@@ -61,7 +61,7 @@ pub(super) async fn run(
             }
             json
         },
-        |screen| text(&all, screen),
+        |layout| text(&all, layout),
     )?;
     Ok(Exit::Ok)
 }
@@ -77,7 +77,7 @@ fn totals(tested: &v1::TestRuleResponse) -> [u64; 3] {
     })
 }
 
-fn text(tested: &v1::TestRuleResponse, screen: Screen) -> String {
+fn text(tested: &v1::TestRuleResponse, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("OUTCOME"),
         Column::key("INSPECTIONS").number(),
@@ -104,11 +104,11 @@ fn text(tested: &v1::TestRuleResponse, screen: Screen) -> String {
     });
     let mut text = format!(
         "{}\n\n{}\n",
-        screen.paragraph(&summary),
-        screen.table(&COLUMNS, rows.collect())
+        layout.paragraph(&summary),
+        layout.table(&COLUMNS, rows.collect())
     );
     if matched > 0 {
-        text += &screen.section("Newest matches", |screen| search::table(&tested.examples, screen));
+        text += &layout.section("Newest matches", |layout| search::table(&tested.examples, layout));
     }
     text.trim_end().to_owned()
 }

@@ -9,8 +9,8 @@ use crate::cli::json::to_json;
 use crate::cli::selection::{control, sensors};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::Output;
-use crate::screen::{Column, Screen};
 use crate::time;
 
 pub(super) async fn rules(
@@ -43,15 +43,15 @@ pub(super) async fn rules(
     }
     output.document(
         || to_json("ListRulesResponse", &listed),
-        |screen| match only {
-            Some(_) => Vec::from_iter(listed.rules.iter().map(|rule| details(rule, screen))).join("\n\n"),
-            None => table(&listed.rules, all, screen),
+        |layout| match only {
+            Some(_) => Vec::from_iter(listed.rules.iter().map(|rule| details(rule, layout))).join("\n\n"),
+            None => table(&listed.rules, all, layout),
         },
     )?;
     Ok(Exit::Ok)
 }
 
-fn table(rules: &[v1::TargetingRule], all: bool, screen: Screen) -> String {
+fn table(rules: &[v1::TargetingRule], all: bool, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 9] = [
         Column::key("NAME"),
         Column::extra("ID"),
@@ -85,10 +85,10 @@ fn table(rules: &[v1::TargetingRule], all: bool, screen: Screen) -> String {
             definition.owner,
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }
 
-fn details(rule: &v1::TargetingRule, screen: Screen) -> String {
+fn details(rule: &v1::TargetingRule, layout: Layout) -> String {
     let definition = definition(rule);
     let unknown = if definition.ignore_unknown {
         "ignore"
@@ -96,7 +96,7 @@ fn details(rule: &v1::TargetingRule, screen: Screen) -> String {
         "document check"
     };
     let results = format!("hits {}, examined {}, finds {}", rule.hits, rule.examined, rule.finds);
-    screen.facts(&[
+    layout.facts(&[
         (
             "Rule",
             format!("{} (rule-{}), {}", definition.name, rule.number, state(rule)),
@@ -160,16 +160,16 @@ pub(super) fn fields(output: &mut Output) -> Result<Exit, Failure> {
             });
             json!({ "fields": Vec::from_iter(fields), "finding_codes": codes })
         },
-        |screen| {
+        |layout| {
             let rows = fields.iter().map(|field| {
                 let optional = if field.optional { "yes" } else { "no" };
                 [field.name, field.type_name, optional, field.description].map(str::to_owned).to_vec()
             });
             format!(
                 "{}\n\n{}\n{}",
-                screen.table(&COLUMNS, rows.collect()),
-                screen.paragraph("`item` stands for the loop variable, as in goods.exists(g, g.origin == 'EC')."),
-                screen.section("Finding codes", |screen| screen.paragraph(&codes.join(", ")))
+                layout.table(&COLUMNS, rows.collect()),
+                layout.paragraph("`item` stands for the loop variable, as in goods.exists(g, g.origin == 'EC')."),
+                layout.section("Finding codes", |layout| layout.paragraph(&codes.join(", ")))
             )
         },
     )?;

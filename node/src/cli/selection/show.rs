@@ -11,8 +11,8 @@ use crate::cli::json::to_json;
 use crate::cli::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Layout, short};
 use crate::output::Output;
-use crate::screen::{Screen, short};
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, inspection: u64) -> Result<Exit, Failure> {
     let request = v1::GetSelectionRequest {
@@ -30,7 +30,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, inspection: u64)
             }
             json
         },
-        |screen| text(&shown, verified == Some(true), screen),
+        |layout| text(&shown, verified == Some(true), layout),
     )?;
     if verified == Some(false) {
         let failure = Failure::new(
@@ -57,7 +57,7 @@ fn verifies(container: &str, stated: &v1::DrawProof) -> bool {
             .is_some_and(|draw| (draw.lot, draw.tie) == (stated.number, stated.tie_break))
 }
 
-fn text(shown: &v1::GetSelectionResponse, verified: bool, screen: Screen) -> String {
+fn text(shown: &v1::GetSelectionResponse, verified: bool, layout: Layout) -> String {
     let mut facts = vec![
         (
             "Container",
@@ -76,29 +76,29 @@ fn text(shown: &v1::GetSelectionResponse, verified: bool, screen: Screen) -> Str
             facts.extend(pending.then(|| ("Pending", "a reselection after an amendment".to_owned())));
         }
     }
-    let mut text = screen.facts(&facts) + "\n";
+    let mut text = layout.facts(&facts) + "\n";
     if let Some(selection) = &shown.selection {
-        text += &screen.section("Grounds", |screen| screen.bullets(&grounds(selection)));
+        text += &layout.section("Grounds", |layout| layout.bullets(&grounds(selection)));
     }
     if let Some(hold) = &shown.hold {
         let placed = format!(
             "{} by {} (log entry {})",
-            screen.time(hold.placed_at_ms),
+            layout.time(hold.placed_at_ms),
             hold.placed_by,
             hold.entry
         );
-        text += &screen.section("Hold", |screen| {
-            screen.facts(&[("Placed", placed), ("Reason", hold.reason.clone())])
+        text += &layout.section("Hold", |layout| {
+            layout.facts(&[("Placed", placed), ("Reason", hold.reason.clone())])
         });
     }
     if !shown.approvals.is_empty() {
-        text += &screen.section("Waiting for a second officer", |screen| {
-            approvals(&shown.approvals, screen)
+        text += &layout.section("Waiting for a second officer", |layout| {
+            approvals(&shown.approvals, layout)
         });
     }
     if let Some(draw) = shown.selection.as_ref().and_then(|selection| selection.draw.as_ref()) {
-        text += &screen.section("Random draw (RFC 9381)", |screen| {
-            draw_text(draw, shown.inspection, verified, screen)
+        text += &layout.section("Random draw (RFC 9381)", |layout| {
+            draw_text(draw, shown.inspection, verified, layout)
         });
     }
     text
@@ -158,7 +158,7 @@ fn grounds(selection: &v1::SelectionRecord) -> Vec<String> {
     }
 }
 
-fn draw_text(draw: &v1::DrawProof, inspection: u64, verified: bool, screen: Screen) -> String {
+fn draw_text(draw: &v1::DrawProof, inspection: u64, verified: bool, layout: Layout) -> String {
     let logged = draw
         .key_entry
         .map_or_else(|| "since replaced".to_owned(), |entry| format!("log entry {entry}"));
@@ -166,7 +166,7 @@ fn draw_text(draw: &v1::DrawProof, inspection: u64, verified: bool, screen: Scre
         true => String::new(),
         false => format!("insp-{}, which was withdrawn", draw.inspection),
     };
-    screen.facts(&[
+    layout.facts(&[
         ("Number", format!("{} of 1000000; the lowest are drawn", draw.number)),
         ("Kept from", kept),
         ("Input", draw.input.clone()),

@@ -6,8 +6,8 @@ use super::{percent, sensors};
 use crate::cli::json::to_json;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
 use crate::output::Output;
-use crate::screen::{Column, Screen};
 use crate::time;
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
@@ -15,12 +15,12 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output) -> Result<Exit, 
     let status = cluster.ask(&v1::GetSelectionStatusRequest { consistency }).await?;
     output.document(
         || to_json("GetSelectionStatusResponse", &status),
-        |screen| text(&status, screen),
+        |layout| text(&status, layout),
     )?;
     Ok(Exit::Ok)
 }
 
-fn text(status: &v1::GetSelectionStatusResponse, screen: Screen) -> String {
+fn text(status: &v1::GetSelectionStatusResponse, layout: Layout) -> String {
     let mut facts = match status.selective {
         true => vec![
             ("Policy", status.policy_name.clone()),
@@ -48,14 +48,14 @@ fn text(status: &v1::GetSelectionStatusResponse, screen: Screen) -> String {
         None if status.selective => facts.push(("Public key", "none logged yet".to_owned())),
         None => {}
     }
-    let mut parts = vec![screen.facts(&facts)];
+    let mut parts = vec![layout.facts(&facts)];
     let days =
         [("Today", status.today), ("Yesterday", status.yesterday)].map(|(name, day)| (name, day.unwrap_or_default()));
     if status.selective || days.iter().any(|(_, day)| day.containers > 0) {
-        parts.push(table(days.map(|(_, day)| day), screen));
+        parts.push(table(days.map(|(_, day)| day), layout));
     }
     for (name, day) in days.iter().filter(|(_, day)| day.exceeded) {
-        parts.push(screen.paragraph(&format!(
+        parts.push(layout.paragraph(&format!(
             "{name}, mandatory selections alone exceed the scan budget: {} against {:.1}. `rule ls` shows the hits of each rule.",
             day.mandatory, day.budget
         )));
@@ -63,7 +63,7 @@ fn text(status: &v1::GetSelectionStatusResponse, screen: Screen) -> String {
     parts.join("\n\n")
 }
 
-fn table(days: [v1::BudgetDay; 2], screen: Screen) -> String {
+fn table(days: [v1::BudgetDay; 2], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 7] = [
         Column::key("DAY (UTC)"),
         Column::key("CONTAINERS").number(),
@@ -88,5 +88,5 @@ fn table(days: [v1::BudgetDay; 2], screen: Screen) -> String {
             },
         ]
     });
-    screen.table(&COLUMNS, rows.to_vec())
+    layout.table(&COLUMNS, rows.to_vec())
 }

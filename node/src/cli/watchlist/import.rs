@@ -14,8 +14,8 @@ use crate::cli::global::GlobalOptions;
 use crate::cli::request::{RequestOptions, context, encode, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, plain};
+use crate::layout::short;
 use crate::output::{Output, remark};
-use crate::screen::short;
 
 /// The arguments of `portcullis watchlist import`.
 #[derive(Debug, Clone, Args)]

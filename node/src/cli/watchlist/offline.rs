@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 use super::text::{self, Shown};
 use crate::cli::files;
 use crate::failure::{Exit, Failure};
+use crate::layout::Layout;
 use crate::output::{Output, remark};
-use crate::screen::Screen;
 
 /// `portcullis evaluate names`.
 #[derive(Debug, Clone, Args)]
@@ -31,8 +31,8 @@ pub(super) fn show(output: &mut Output, files: &[PathBuf]) -> Result<Exit, Failu
     let each = || lists.iter().map(|(file, list)| (file, list));
     output.document(
         || json!({ "lists": each().map(summary).collect::<Vec<_>>() }),
-        |screen| {
-            let texts = each().map(|(file, list)| facts(file, list, screen));
+        |layout| {
+            let texts = each().map(|(file, list)| facts(file, list, layout));
             texts.collect::<Vec<_>>().join("\n\n")
         },
     )?;
@@ -65,10 +65,10 @@ pub(super) fn check(
                 .map(|(query, hits)| json!({ "query": query, "hits": hits }));
             json!({ "lists": lists, "checks": checks.collect::<Vec<_>>() })
         },
-        |screen| {
+        |layout| {
             let texts = checks.iter().map(|(query, hits)| {
                 let hits: Vec<_> = hits.iter().map(|hit| shown(hit, &files[hit.list])).collect();
-                text::check(query, &hits, 0, screen)
+                text::check(query, &hits, 0, layout)
             });
             texts.collect::<Vec<_>>().join("\n\n")
         },
@@ -81,8 +81,8 @@ pub(in crate::cli) fn evaluate(output: &mut Output, args: &EvaluateNamesArgs) ->
         .map_err(|error| files::failure(&args.pairs, error.to_string()))?;
     output.document(
         || json!(report),
-        |screen| {
-            screen.facts(&[
+        |layout| {
+            layout.facts(&[
                 ("Pairs", report.pairs.to_string()),
                 (
                     "Precision",
@@ -138,8 +138,8 @@ fn summary((file, list): (&String, &Watchlist)) -> Value {
     })
 }
 
-fn facts(file: &str, list: &Watchlist, screen: Screen) -> String {
-    screen.facts(&[
+fn facts(file: &str, list: &Watchlist, layout: Layout) -> String {
+    layout.facts(&[
         ("File", file.to_owned()),
         ("Format", list.format.to_string()),
         ("SHA-256", list.sha256.clone()),

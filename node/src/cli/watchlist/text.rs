@@ -2,7 +2,7 @@
 
 use portcullis_proto::v1;
 
-use crate::screen::{Column, Screen, short};
+use crate::layout::{Column, Layout, short};
 
 /// A matching entry, from a file or from the cluster.
 pub(super) struct Shown<'a> {
@@ -54,7 +54,7 @@ impl<'a> Shown<'a> {
 }
 
 /// The result for one name or identifier.
-pub(super) fn check(query: &str, hits: &[Shown<'_>], omitted: u32, screen: Screen) -> String {
+pub(super) fn check(query: &str, hits: &[Shown<'_>], omitted: u32, layout: Layout) -> String {
     let query = query.escape_debug();
     let title = match (hits.len(), omitted) {
         (0, _) => return format!("{query}: no hit"),
@@ -62,16 +62,16 @@ pub(super) fn check(query: &str, hits: &[Shown<'_>], omitted: u32, screen: Scree
         (count, 0) => format!("{query}: {count} hits"),
         (count, _) => format!("{query}: the best {count} hits; {omitted} more are not shown"),
     };
-    let section = screen.section(&title, |screen| {
-        let each = hits.iter().map(|hit| screen.facts(&hit.facts()));
+    let section = layout.section(&title, |layout| {
+        let each = hits.iter().map(|hit| layout.facts(&hit.facts()));
         each.collect::<Vec<_>>().join("\n\n")
     });
     section.trim().to_owned()
 }
 
-pub(super) fn hits(response: &v1::ListHitsResponse, screen: Screen) -> String {
+pub(super) fn hits(response: &v1::ListHitsResponse, layout: Layout) -> String {
     let container = format!("insp-{} ({})", response.inspection, response.equipment_id);
-    let mut parts = vec![screen.paragraph(&match (response.hits.len(), response.pending) {
+    let mut parts = vec![layout.paragraph(&match (response.hits.len(), response.pending) {
         (0, true) => format!("{container} is not screened yet."),
         (0, false) if !response.not_checked.is_empty() => format!("{container} has no watch-list hit so far."),
         (0, false) => format!("{container} has no watch-list hit."),
@@ -80,10 +80,10 @@ pub(super) fn hits(response: &v1::ListHitsResponse, screen: Screen) -> String {
     })];
     if response.unscreened {
         let why = "A list or a name could not be read in time. Check its parties with `portcullis watchlist check`.";
-        parts.push(screen.paragraph(why));
+        parts.push(layout.paragraph(why));
     }
     for partner in &response.not_checked {
-        parts.push(screen.paragraph(&format!(
+        parts.push(layout.paragraph(&format!(
             "NOT CHECKED against the list of partner {partner}; see `portcullis sharing ls`."
         )));
     }
@@ -102,12 +102,12 @@ pub(super) fn hits(response: &v1::ListHitsResponse, screen: Screen) -> String {
             facts.extend(Shown::of(listed).facts());
             facts.push(("List version", short(&listed.version)));
         }
-        parts.push(screen.facts(&facts));
+        parts.push(layout.facts(&facts));
     }
     parts.join("\n\n")
 }
 
-pub(super) fn lists(lists: &[v1::Watchlist], screen: Screen) -> String {
+pub(super) fn lists(lists: &[v1::Watchlist], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 8] = [
         Column::key("LIST"),
         Column::key("STATE"),
@@ -132,12 +132,12 @@ pub(super) fn lists(lists: &[v1::Watchlist], screen: Screen) -> String {
             list.name.clone(),
             state.to_owned(),
             list.entries.to_string(),
-            screen.time(list.imported_at_ms),
+            layout.time(list.imported_at_ms),
             format!("{} d", list.max_age_days),
             short(&list.version),
             list.published.clone(),
             list.imported_by.clone(),
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }

@@ -8,8 +8,8 @@ use crate::cli::span::show_span;
 use crate::cli::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout, or_dash, short};
 use crate::output::Output;
-use crate::screen::{Column, Screen, or_dash, short};
 
 /// The text shows the latest so many disagreements.
 const SHOWN_MAX: usize = 20;
@@ -23,7 +23,7 @@ pub(super) async fn get(cluster: &Cluster) -> Result<v1::GetRolloutResponse, Fai
 
 pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     let state = get(cluster).await?;
-    output.document(|| to_json("GetRolloutResponse", &state), |screen| text(&state, screen))?;
+    output.document(|| to_json("GetRolloutResponse", &state), |layout| text(&state, layout))?;
     Ok(Exit::Ok)
 }
 
@@ -83,8 +83,8 @@ fn lanes(lanes: &[u32]) -> String {
     list(lanes.iter().map(|lane| format!("lane-{lane}")))
 }
 
-fn text(state: &v1::GetRolloutResponse, screen: Screen) -> String {
-    let mut parts = vec![screen.facts(&[
+fn text(state: &v1::GetRolloutResponse, layout: Layout) -> String {
+    let mut parts = vec![layout.facts(&[
         (
             "Active policy",
             format!("{} ({})", state.active_name, short(&state.active_sha256)),
@@ -93,23 +93,23 @@ fn text(state: &v1::GetRolloutResponse, screen: Screen) -> String {
         ("Observe-only lanes", lanes(&state.observe_only_lanes)),
     ])];
     match &state.rollout {
-        None => parts.push(screen.paragraph("No candidate has run yet; see `portcullis policy shadow --help`.")),
+        None => parts.push(layout.paragraph("No candidate has run yet; see `portcullis policy shadow --help`.")),
         Some(run) => {
-            parts.push(summary(run, screen));
-            parts.extend(disagreements(run, screen));
+            parts.push(summary(run, layout));
+            parts.extend(disagreements(run, layout));
         }
     }
     if !state.candidates.is_empty() {
-        parts.push(candidates(&state.candidates, screen));
+        parts.push(candidates(&state.candidates, layout));
     }
     parts.join("\n\n")
 }
 
-fn summary(run: &v1::Rollout, screen: Screen) -> String {
+fn summary(run: &v1::Rollout, layout: Layout) -> String {
     let by = |one: &v1::PolicyActivation| {
         let who = Some(format!(" by {}", one.principal)).filter(|_| !one.principal.is_empty());
         let why = Some(format!(": {}", one.reason)).filter(|_| !one.reason.is_empty());
-        [Some(screen.time(one.at_ms)), who, why]
+        [Some(layout.time(one.at_ms)), who, why]
             .into_iter()
             .flatten()
             .collect::<String>()
@@ -145,10 +145,10 @@ fn summary(run: &v1::Rollout, screen: Screen) -> String {
         let what = "held as nuclear by the active policy, where the candidate is more lenient";
         facts.push(("Nuclear", format!("{} {what}", run.nuclear)));
     }
-    screen.facts(&facts)
+    layout.facts(&facts)
 }
 
-fn disagreements(run: &v1::Rollout, screen: Screen) -> Option<String> {
+fn disagreements(run: &v1::Rollout, layout: Layout) -> Option<String> {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("CONTAINER"),
         Column::key("ID"),
@@ -166,7 +166,7 @@ fn disagreements(run: &v1::Rollout, screen: Screen) -> Option<String> {
             one.because.clone(),
         ]
     });
-    let mut table = screen.table(&COLUMNS, rows.collect());
+    let mut table = layout.table(&COLUMNS, rows.collect());
     if run.disagreements.len() > SHOWN_MAX {
         let kept = run.disagreements.len();
         table += &format!("\nThese are the latest {SHOWN_MAX}; -o json has {kept}.");
@@ -174,7 +174,7 @@ fn disagreements(run: &v1::Rollout, screen: Screen) -> Option<String> {
     (!run.disagreements.is_empty()).then_some(table)
 }
 
-fn candidates(candidates: &[v1::PolicyCandidate], screen: Screen) -> String {
+fn candidates(candidates: &[v1::PolicyCandidate], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("DIGEST"),
         Column::key("CANDIDATE"),
@@ -202,5 +202,5 @@ fn candidates(candidates: &[v1::PolicyCandidate], screen: Screen) -> String {
             },
         ]
     });
-    screen.table(&COLUMNS, rows.collect())
+    layout.table(&COLUMNS, rows.collect())
 }

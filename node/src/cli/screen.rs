@@ -1,4 +1,4 @@
-//! `portcullis screen`: one container's files, judged as a lane would judge them, without a cluster.
+//! `portcullis screen`: screens one container from its files as a lane would, without a cluster.
 
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -24,8 +24,8 @@ use super::learning::PolicyArgs;
 use super::model_server::ModelServerArgs;
 use super::{announce, case_file, files, inspection, recordings, words};
 use crate::failure::{Exit, Failure};
+use crate::layout::Layout;
 use crate::output::Output;
-use crate::screen::Screen;
 
 /// `portcullis screen`.
 #[derive(Debug, Clone, Args)]
@@ -64,18 +64,18 @@ pub struct ScreenArgs {
     pub report: Option<PathBuf>,
 }
 
-/// The files of a container, read.
+/// The parsed input files of a container.
 #[derive(Default)]
 struct Inputs {
     given: Given,
-    /// About the declaration.
+    /// Findings in the declaration.
     findings: Vec<Finding>,
-    /// What was read and assumed, for people.
+    /// The files read and the assumptions made, for display.
     facts: Vec<(&'static str, String)>,
     size_type_assumed: Option<&'static str>,
 }
 
-pub(super) fn screen(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failure> {
+pub(super) fn run(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failure> {
     let (policy, models) = args.policy.load()?;
     let Inputs {
         given,
@@ -130,7 +130,7 @@ pub(super) fn screen(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Fai
                 "inspection": to_json("Inspection", &case),
             })
         },
-        |screen| text(&case, &facts, &screened.not_checked, screen),
+        |layout| text(&case, &facts, &screened.not_checked, layout),
     )?;
     Ok(Exit::Ok)
 }
@@ -187,7 +187,7 @@ impl Inputs {
     }
 }
 
-/// The one container that a declaration is about, and its number if anybody names it.
+/// Reads the only or the selected container of a declaration, with its ID if the declaration or `--equipment` gives one.
 fn container(file: &Path, named: Option<EquipmentId>) -> Result<(Option<EquipmentId>, DeclaredContainer), Failure> {
     let declaration =
         declaration::read_amendment(&files::read(file)?).map_err(|error| files::failure(file, chain(&error)))?;
@@ -203,7 +203,7 @@ fn container(file: &Path, named: Option<EquipmentId>) -> Result<(Option<Equipmen
     }
 }
 
-fn text(case: &v1::Inspection, facts: &[(&str, String)], not_checked: &[Modality], screen: Screen) -> String {
+fn text(case: &v1::Inspection, facts: &[(&str, String)], not_checked: &[Modality], layout: Layout) -> String {
     let tier = case.conclusion.as_ref().map(|concluded| words::tier(concluded.tier));
     let not_checked: Vec<String> = not_checked
         .iter()
@@ -216,7 +216,7 @@ fn text(case: &v1::Inspection, facts: &[(&str, String)], not_checked: &[Modality
     ];
     format!(
         "{}\n\n{}",
-        screen.facts(&[&head, facts].concat()),
-        case_file::grounds(case, screen)
+        layout.facts(&[&head, facts].concat()),
+        case_file::grounds(case, layout)
     )
 }

@@ -1,7 +1,7 @@
-//! Text for people: tables, facts and paragraphs, laid out for the terminal that they are read on.
+//! Terminal layout of tables, key-value lists and paragraphs.
 //!
-//! Every table keeps one rule. Identifiers, numbers, addresses, moments and digests are never cut; where not all columns
-//! fit, the least important ones give way, and a line below the table names them.
+//! Identifiers, numbers, addresses, timestamps and digests are never truncated. If a table is too wide, the columns with
+//! the lowest priority are hidden, and a line below the table names them.
 
 use std::cmp::Reverse;
 
@@ -10,43 +10,43 @@ use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 use crate::failure::plain;
 use crate::time;
 
-/// Between two columns.
+/// Column separator.
 const GAP: &str = "  ";
-/// How far the parts of a longer text are indented.
+/// Indentation of sections and bullets.
 const INDENT: usize = 2;
-/// The narrowest column of prose that is still pleasant to read.
+/// Minimum width of wrapped text.
 const PROSE_MIN: usize = 20;
 /// The longest word that is never broken: a SHA-256 in hex.
 const WORD_MAX: usize = 64;
 
-/// What text is laid out for.
+/// Lays out text for a terminal, a file or a pipe.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Screen {
-    /// How many characters a line has. None for a file or a pipe: nothing gives way there and no line is broken.
+pub(crate) struct Layout {
+    /// Line width in characters. None for a file or a pipe, where no column is hidden and no line is wrapped.
     width: Option<usize>,
-    /// The day that goes without saying, in days since 1970.
+    /// The date that timestamps omit, in days since 1970.
     today: Option<u64>,
 }
 
-/// How much a column matters where not all of them fit.
+/// The order in which columns are hidden when a table is too wide.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Importance {
-    /// Gives way first.
+enum Priority {
+    /// Hidden first.
     Extra,
-    /// Gives way when no extra column is left.
+    /// Hidden when no extra column is left.
     Main,
-    /// Says what the row is about, and always stays.
+    /// Identifies the row; never hidden.
     Key,
 }
 
-/// What stands in a column.
+/// How the cells of a column are aligned and wrapped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Content {
-    /// Something short that stays on one line.
+    /// Left-aligned, on one line.
     Value,
-    /// The same, aligned to the right.
+    /// Right-aligned, on one line.
     Number,
-    /// Words that may go on in the next line.
+    /// Left-aligned and wrapped.
     Prose,
 }
 
@@ -54,60 +54,60 @@ enum Content {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Column<'a> {
     title: &'a str,
-    importance: Importance,
+    priority: Priority,
     content: Content,
 }
 
 impl<'a> Column<'a> {
-    /// Says what a row is about; is always there.
+    /// A column that identifies the row and is never hidden.
     pub(crate) const fn key(title: &'a str) -> Self {
-        Self::new(title, Importance::Key)
+        Self::new(title, Priority::Key)
     }
 
-    /// What most readers look for.
+    /// A column that most readers need.
     pub(crate) const fn main(title: &'a str) -> Self {
-        Self::new(title, Importance::Main)
+        Self::new(title, Priority::Main)
     }
 
-    /// Good to know where there is room.
+    /// A column that is shown if there is room.
     pub(crate) const fn extra(title: &'a str) -> Self {
-        Self::new(title, Importance::Extra)
+        Self::new(title, Priority::Extra)
     }
 
-    const fn new(title: &'a str, importance: Importance) -> Self {
+    const fn new(title: &'a str, priority: Priority) -> Self {
         Self {
             title,
-            importance,
+            priority,
             content: Content::Value,
         }
     }
 
-    /// Holds numbers.
+    /// Aligns the column to the right.
     pub(crate) const fn number(mut self) -> Self {
         self.content = Content::Number;
         self
     }
 
-    /// Holds text that may be broken between words.
+    /// Lets the column wrap between words.
     pub(crate) const fn prose(mut self) -> Self {
         self.content = Content::Prose;
         self
     }
 }
 
-/// What a column needs.
+/// The measured size of a column.
 #[derive(Debug, Clone, Copy)]
-struct Needs {
-    /// Without breaking any line.
-    most: usize,
-    /// With every line broken that may be.
-    least: usize,
-    /// Whether any row says something in it.
-    says: bool,
+struct ColumnSize {
+    /// Width without wrapping.
+    max_width: usize,
+    /// Width with as much wrapping as allowed.
+    min_width: usize,
+    /// Whether any cell is neither empty nor a dash.
+    has_content: bool,
 }
 
-impl Screen {
-    /// A terminal of so many columns, today.
+impl Layout {
+    /// For a terminal of this width. Timestamps omit today's date.
     pub(crate) fn terminal(width: u16) -> Self {
         Self {
             width: Some(usize::from(width)),
@@ -115,15 +115,15 @@ impl Screen {
         }
     }
 
-    /// A file or a pipe: lines as long as they are, moments with their day.
-    pub(crate) const fn endless() -> Self {
+    /// For a file or a pipe: no wrapping, and every timestamp has its date.
+    pub(crate) const fn unbounded() -> Self {
         Self {
             width: None,
             today: None,
         }
     }
 
-    /// For text below a moment that was shown with its day: others of that day need not repeat it.
+    /// Omits the date of `ms` from timestamps, for text below a line that already shows it.
     pub(crate) fn on_day_of(self, ms: u64) -> Self {
         Self {
             today: Some(ms / time::DAY_MS),
@@ -131,7 +131,7 @@ impl Screen {
         }
     }
 
-    /// A moment, given in milliseconds since 1970: without its day if that goes without saying.
+    /// Formats a timestamp in milliseconds since 1970, without the date if that is implied.
     pub(crate) fn time(self, ms: u64) -> String {
         match self.today {
             Some(today) if today == ms / time::DAY_MS => time::of_day(ms),
@@ -139,33 +139,33 @@ impl Screen {
         }
     }
 
-    /// A table without lines. It has a row for each of `rows`, which have a cell for each column.
+    /// A table without borders. Each row has one cell per column.
     pub(crate) fn table(self, columns: &[Column<'_>], rows: Vec<Vec<String>>) -> String {
         let rows: Vec<Vec<String>> = rows
             .into_iter()
             .map(|row| row.iter().map(|cell| plain(cell)).collect())
             .collect();
-        let needs: Vec<Needs> = columns
+        let sizes: Vec<ColumnSize> = columns
             .iter()
             .enumerate()
-            .map(|(at, column)| needs(column, at, &rows))
+            .map(|(index, column)| measure(column, index, &rows))
             .collect();
-        let shown = self.shown(columns, &needs);
-        let widths = self.widths(&shown, &needs);
+        let visible = self.visible_columns(columns, &sizes);
+        let widths = self.widths(&visible, &sizes);
         let titles = columns.iter().map(|column| column.title.to_owned()).collect();
         let mut lines: Vec<String> = Vec::new();
         for row in std::iter::once(&titles).chain(&rows) {
-            let cells: Vec<Vec<String>> = shown
+            let cells: Vec<Vec<String>> = visible
                 .iter()
                 .zip(&widths)
-                .map(|(at, width)| wrapped(row.get(*at).map_or("", String::as_str), *width))
+                .map(|(index, width)| wrap(row.get(*index).map_or("", String::as_str), *width))
                 .collect();
             for line in 0..cells.iter().map(Vec::len).max().unwrap_or(0) {
                 let mut text = String::new();
-                for ((at, width), cell) in shown.iter().zip(&widths).zip(&cells) {
+                for ((index, width), cell) in visible.iter().zip(&widths).zip(&cells) {
                     let part = cell.get(line).map_or("", String::as_str);
                     let space = " ".repeat(width.saturating_sub(part.width()));
-                    match columns[*at].content {
+                    match columns[*index].content {
                         Content::Number => text.extend([&space, part, GAP]),
                         Content::Value | Content::Prose => text.extend([part, &space, GAP]),
                     }
@@ -173,61 +173,61 @@ impl Screen {
                 lines.push(text.trim_end().to_owned());
             }
         }
-        let gave_way: Vec<&str> = (0..columns.len())
-            .filter(|at| !shown.contains(at) && needs[*at].says)
-            .map(|at| columns[at].title)
+        let hidden: Vec<&str> = (0..columns.len())
+            .filter(|index| !visible.contains(index) && sizes[*index].has_content)
+            .map(|index| columns[index].title)
             .collect();
-        if !gave_way.is_empty() {
-            let line = format!("(no room for {}; -o json has everything)", gave_way.join(", "));
+        if !hidden.is_empty() {
+            let line = format!("(no room for {}; -o json has everything)", hidden.join(", "));
             lines.push(self.paragraph(&line));
         }
         lines.join("\n")
     }
 
-    /// The columns that fit: first go those that say nothing, then by importance, the rightmost first.
-    fn shown(self, columns: &[Column<'_>], needs: &[Needs]) -> Vec<usize> {
-        let mut shown: Vec<usize> = (0..columns.len()).collect();
-        let Some(room) = self.width else { return shown };
-        let may_go = |at: &usize| columns[*at].importance != Importance::Key;
-        if taken(needs.iter().map(|needs| needs.most)) > room {
-            shown.retain(|at| needs[*at].says || !may_go(at));
+    /// Indices of the columns that fit. Empty columns are hidden first, then by priority, from the right.
+    fn visible_columns(self, columns: &[Column<'_>], sizes: &[ColumnSize]) -> Vec<usize> {
+        let mut visible: Vec<usize> = (0..columns.len()).collect();
+        let Some(available) = self.width else { return visible };
+        let can_hide = |index: &usize| columns[*index].priority != Priority::Key;
+        if total_width(sizes.iter().map(|size| size.max_width)) > available {
+            visible.retain(|index| sizes[*index].has_content || !can_hide(index));
         }
-        while taken(shown.iter().map(|at| needs[*at].least)) > room {
-            let goes = shown.iter().copied().filter(may_go);
-            let Some(goes) = goes.min_by_key(|at| (columns[*at].importance, Reverse(*at))) else {
+        while total_width(visible.iter().map(|index| sizes[*index].min_width)) > available {
+            let hide = visible.iter().copied().filter(can_hide);
+            let Some(hide) = hide.min_by_key(|index| (columns[*index].priority, Reverse(*index))) else {
                 break;
             };
-            shown.retain(|at| *at != goes);
+            visible.retain(|index| *index != hide);
         }
-        shown
+        visible
     }
 
-    /// What each column that is shown gets: what it needs at least, and of the rest as much as it can use.
-    fn widths(self, shown: &[usize], needs: &[Needs]) -> Vec<usize> {
-        let mut widths: Vec<usize> = shown.iter().map(|at| needs[*at].least).collect();
+    /// The width of each visible column: its minimum, plus a fair share of the remaining space.
+    fn widths(self, visible: &[usize], sizes: &[ColumnSize]) -> Vec<usize> {
+        let mut widths: Vec<usize> = visible.iter().map(|index| sizes[*index].min_width).collect();
         let mut rest = self
             .width
-            .map(|room| room.saturating_sub(taken(widths.iter().copied())));
-        let mut wanting: Vec<usize> = (0..shown.len()).collect();
-        wanting.sort_by_key(|at| needs[shown[*at]].most - needs[shown[*at]].least);
-        for (done, at) in wanting.iter().enumerate() {
-            let wants = needs[shown[*at]].most - needs[shown[*at]].least;
-            let gets = rest.map_or(wants, |rest| wants.min(rest / (wanting.len() - done)));
-            widths[*at] += gets;
-            rest = rest.map(|rest| rest - gets);
+            .map(|available| available.saturating_sub(total_width(widths.iter().copied())));
+        let mut by_demand: Vec<usize> = (0..visible.len()).collect();
+        by_demand.sort_by_key(|index| sizes[visible[*index]].max_width - sizes[visible[*index]].min_width);
+        for (done, index) in by_demand.iter().enumerate() {
+            let demand = sizes[visible[*index]].max_width - sizes[visible[*index]].min_width;
+            let granted = rest.map_or(demand, |rest| demand.min(rest / (by_demand.len() - done)));
+            widths[*index] += granted;
+            rest = rest.map(|rest| rest - granted);
         }
         widths
     }
 
-    /// Lines of names and values, the values under each other. What has no value is left out.
+    /// A key-value list with aligned values. Empty values are omitted.
     pub(crate) fn facts(self, facts: &[(&str, String)]) -> String {
-        let told = || facts.iter().filter(|(_, value)| !value.is_empty());
-        let widest = told().map(|(name, _)| name.width()).max().unwrap_or(0);
-        let room = self.less(widest + GAP.len());
+        let present = || facts.iter().filter(|(_, value)| !value.is_empty());
+        let widest = present().map(|(name, _)| name.width()).max().unwrap_or(0);
+        let available = self.narrowed(widest + GAP.len());
         let mut lines = Vec::new();
-        for (name, value) in told() {
+        for (name, value) in present() {
             let mut name = *name;
-            for part in room.lines(&plain(value)) {
+            for part in available.lines(&plain(value)) {
                 lines.push(format!("{name:widest$}{GAP}{part}"));
                 name = "";
             }
@@ -235,36 +235,36 @@ impl Screen {
         lines.join("\n")
     }
 
-    /// Text with its lines broken between words.
+    /// Word-wrapped text.
     pub(crate) fn paragraph(self, text: &str) -> String {
         self.lines(text).join("\n")
     }
 
     fn lines(self, text: &str) -> Vec<String> {
-        wrapped(text, self.width.map_or(usize::MAX, |width| width.max(PROSE_MIN)))
+        wrap(text, self.width.map_or(usize::MAX, |width| width.max(PROSE_MIN)))
     }
 
-    /// Text in one line. What does not fit is left out from a word on.
+    /// One line, truncated at a word boundary.
     pub(crate) fn line(self, text: &str) -> String {
         const MORE: &str = " ...";
         let Some(width) = self.width.filter(|width| text.width() > *width) else {
             return text.to_owned();
         };
-        let ends = text.match_indices(' ').map(|(at, _)| text[..at].trim_end());
+        let ends = text.match_indices(' ').map(|(index, _)| text[..index].trim_end());
         let fits = ends.take_while(|part| part.width() + MORE.len() <= width).last();
         fits.unwrap_or_default().to_owned() + MORE
     }
 
-    /// Lines that begin with a dash.
+    /// A bulleted list.
     pub(crate) fn bullets(self, lines: &[String]) -> String {
-        let inner = self.less(INDENT);
+        let inner = self.narrowed(INDENT);
         let bullet = |line: &String| format!("- {}", inner.paragraph(&plain(line)).replace('\n', "\n  "));
         lines.iter().map(bullet).collect::<Vec<_>>().join("\n")
     }
 
-    /// A part of a longer text, under its title; nothing if there is nothing in it.
+    /// An indented section under a title; empty if its body is.
     pub(crate) fn section(self, title: &str, body: impl FnOnce(Self) -> String) -> String {
-        let body = body(self.less(INDENT));
+        let body = body(self.narrowed(INDENT));
         if body.trim().is_empty() {
             return String::new();
         }
@@ -278,7 +278,7 @@ impl Screen {
         format!("\n{title}\n{}\n", indented.join("\n"))
     }
 
-    fn less(self, columns: usize) -> Self {
+    fn narrowed(self, columns: usize) -> Self {
         Self {
             width: self.width.map(|width| width.saturating_sub(columns)),
             ..self
@@ -286,40 +286,40 @@ impl Screen {
     }
 }
 
-fn needs(column: &Column<'_>, at: usize, rows: &[Vec<String>]) -> Needs {
-    let cells = || rows.iter().filter_map(|row| row.get(at)).map(String::as_str);
+fn measure(column: &Column<'_>, index: usize, rows: &[Vec<String>]) -> ColumnSize {
+    let cells = || rows.iter().filter_map(|row| row.get(index)).map(String::as_str);
     let texts = || cells().chain([column.title]);
-    let most = texts().map(str::width).max().unwrap_or(0);
-    let least = match column.content {
-        Content::Value | Content::Number => most,
+    let max_width = texts().map(str::width).max().unwrap_or(0);
+    let min_width = match column.content {
+        Content::Value | Content::Number => max_width,
         Content::Prose => {
             let words = texts()
                 .flat_map(|text| text.split(' '))
-                .filter(|word| stays_whole(word));
-            words.map(str::len).max().unwrap_or(0).max(PROSE_MIN).min(most)
+                .filter(|word| is_unbreakable(word));
+            words.map(str::len).max().unwrap_or(0).max(PROSE_MIN).min(max_width)
         }
     };
-    Needs {
-        most,
-        least,
-        says: cells().any(|cell| !matches!(cell, "" | "-")),
+    ColumnSize {
+        max_width,
+        min_width,
+        has_content: cells().any(|cell| !matches!(cell, "" | "-")),
     }
 }
 
-/// What columns take together.
-fn taken(widths: impl ExactSizeIterator<Item = usize>) -> usize {
+/// The width of these columns, with their separators.
+fn total_width(widths: impl ExactSizeIterator<Item = usize>) -> usize {
     let gaps = widths.len().saturating_sub(1) * GAP.len();
     gaps + widths.sum::<usize>()
 }
 
-/// A text as lines of at most so many columns, broken between words.
-fn wrapped(text: &str, width: usize) -> Vec<String> {
+/// Wraps text between words into lines of at most `width` characters.
+fn wrap(text: &str, width: usize) -> Vec<String> {
     if text.width() <= width {
         return vec![text.to_owned()];
     }
     let mut lines: Vec<String> = Vec::new();
     for word in text.split(' ').filter(|word| !word.is_empty()) {
-        let mut parts = broken(word, width).into_iter();
+        let mut parts = split_word(word, width).into_iter();
         let first = parts.next().unwrap_or_default();
         match lines.last_mut() {
             Some(line) if line.width() + 1 + first.width() <= width => {
@@ -333,9 +333,9 @@ fn wrapped(text: &str, width: usize) -> Vec<String> {
     lines
 }
 
-/// A word in parts that each fit into a line; one that must stay whole in one part, whether it fits or not.
-fn broken(word: &str, width: usize) -> Vec<String> {
-    if stays_whole(word) {
+/// Splits a word into parts that fit a line. An unbreakable word stays in one part, even if it is too wide.
+fn split_word(word: &str, width: usize) -> Vec<String> {
+    if is_unbreakable(word) {
         return vec![word.to_owned()];
     }
     let mut parts = vec![String::new()];
@@ -350,8 +350,8 @@ fn broken(word: &str, width: usize) -> Vec<String> {
     parts
 }
 
-/// Identifiers, addresses and digests are never cut. Writing without spaces, and endless words, go on in the next line.
-fn stays_whole(word: &str) -> bool {
+/// Identifiers, addresses and digests are never split. Scripts without spaces, and very long words, are.
+fn is_unbreakable(word: &str) -> bool {
     word.is_ascii() && word.len() <= WORD_MAX
 }
 
@@ -360,7 +360,7 @@ pub(crate) fn or_dash<T: ToString>(value: Option<T>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| value.to_string())
 }
 
-/// The beginning of a digest, enough to compare by eye.
+/// The prefix of a digest, enough to compare by eye.
 pub(crate) fn short(digest: &[u8]) -> String {
     match digest {
         [] => "-".to_owned(),
@@ -372,8 +372,8 @@ pub(crate) fn short(digest: &[u8]) -> String {
 mod tests {
     use super::*;
 
-    fn of(width: usize) -> Screen {
-        Screen {
+    fn with_width(width: usize) -> Layout {
+        Layout {
             width: Some(width),
             today: None,
         }
@@ -410,23 +410,23 @@ mod tests {
 CONTAINER    QUEUED  ADDRESS         NOTE  WHY
 MSKU1234565       7  127.0.0.1:7401  -     the seal differs from the declared one
 DM1234         1200  127.0.0.1:7402        none";
-        assert_eq!(Screen::endless().table(&COLUMNS, rows()), expected);
+        assert_eq!(Layout::unbounded().table(&COLUMNS, rows()), expected);
     }
 
     #[test]
-    fn where_there_is_little_room_less_important_columns_give_way_and_are_named() {
+    fn a_narrow_terminal_hides_low_priority_columns_and_names_them() {
         let expected = "\
 CONTAINER    QUEUED  WHY
 MSKU1234565       7  the seal differs from the
                      declared one
 DM1234         1200  none
 (no room for ADDRESS; -o json has everything)";
-        assert_eq!(of(48).table(&COLUMNS, rows()), expected);
+        assert_eq!(with_width(48).table(&COLUMNS, rows()), expected);
     }
 
     #[test]
-    fn a_column_without_any_word_gives_way_first_and_is_not_missed() {
-        let text = of(66).table(&COLUMNS, rows());
+    fn an_empty_column_is_hidden_first_and_not_named() {
+        let text = with_width(66).table(&COLUMNS, rows());
         assert!(
             text.contains("ADDRESS") && !text.contains("NOTE") && !text.contains("no room"),
             "{text}"
@@ -434,9 +434,9 @@ DM1234         1200  none
     }
 
     #[test]
-    fn no_line_is_wider_than_the_screen_and_no_value_is_ever_cut() {
+    fn no_line_is_wider_than_the_terminal_and_no_value_is_truncated() {
         for width in 30..120 {
-            let text = of(width).table(&COLUMNS, rows());
+            let text = with_width(width).table(&COLUMNS, rows());
             let table = text.split("\n(no room").next().unwrap_or_default();
             assert!(table.lines().all(|line| line.width() <= width), "{width}:\n{text}");
             for value in ["MSKU1234565", "DM1234"] {
@@ -451,17 +451,17 @@ DM1234         1200  none
     }
 
     #[test]
-    fn writing_without_spaces_and_endless_words_go_on_in_the_next_line() {
+    fn text_without_spaces_and_very_long_words_are_wrapped() {
         let columns = [Column::key("#"), Column::main("GOODS").prose()];
         let goods = ["可可脂".repeat(20), "a".repeat(200)];
         let rows = goods.iter().map(|goods| row(["1", goods])).collect();
-        let text = of(40).table(&columns, rows);
+        let text = with_width(40).table(&columns, rows);
         assert!(text.lines().all(|line| line.width() <= 40), "{text}");
         assert_eq!(text.matches('可').count(), 40);
     }
 
     #[test]
-    fn facts_stand_under_each_other_without_the_empty_ones() {
+    fn facts_are_aligned_and_empty_ones_omitted() {
         let digest = "0".repeat(64);
         let facts = [
             ("due", String::new()),
@@ -470,24 +470,24 @@ DM1234         1200  none
             ("document", format!("wco-dm/3.6, sha256 {digest}")),
         ];
         assert_eq!(
-            of(80).facts(&facts),
+            with_width(80).facts(&facts),
             format!("terminal  T1\nby        a b\ndocument  wco-dm/3.6, sha256\n          {digest}")
         );
     }
 
     #[test]
-    fn the_day_is_left_out_where_it_goes_without_saying() {
+    fn the_date_is_omitted_on_the_current_day() {
         let noon = 1_772_366_400_000;
-        let screen = Screen::endless().on_day_of(noon + 1);
-        assert_eq!(screen.time(noon), "12:00:00Z");
-        assert_eq!(screen.time(noon - time::DAY_MS), "2026-02-28 12:00:00Z");
-        assert_eq!(Screen::endless().time(noon), "2026-03-01 12:00:00Z");
+        let layout = Layout::unbounded().on_day_of(noon + 1);
+        assert_eq!(layout.time(noon), "12:00:00Z");
+        assert_eq!(layout.time(noon - time::DAY_MS), "2026-02-28 12:00:00Z");
+        assert_eq!(Layout::unbounded().time(noon), "2026-03-01 12:00:00Z");
     }
 
     #[test]
     fn a_section_without_content_is_left_out() {
-        assert_eq!(of(80).section("Goods", |_| String::new()), "");
-        let section = of(12).section("Why", |screen| screen.bullets(&["the seal differs".to_owned()]));
+        assert_eq!(with_width(80).section("Goods", |_| String::new()), "");
+        let section = with_width(12).section("Why", |layout| layout.bullets(&["the seal differs".to_owned()]));
         assert_eq!(section, "\nWhy\n  - the seal differs\n");
     }
 }
