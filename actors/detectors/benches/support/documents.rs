@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use crate::noise::Noise;
+use super::noise::Noise;
 
 /// The counts of a spectrum as text: falling with energy, so that most are small. With `zeros_counted`, a run of zeros is
 /// written as its length, as instruments do.

@@ -7,7 +7,7 @@ use portcullis_domain::reading::{
     TRANSMISSION_FULL, TraceAlarm,
 };
 
-use crate::noise::Noise;
+use super::noise::Noise;
 
 /// A container of bananas with a declared mass.
 pub fn bananas() -> Manifest {

@@ -2,23 +2,9 @@
 //! memory, and what it reads keeps its promises.
 //!
 //! A bounded run is part of the tests. A long one, with other cases each time:
-//! `PORTCULLIS_FUZZ_CASES=1000000 PORTCULLIS_FUZZ_SEED=$RANDOM cargo test --release -p portcullis-detectors --test hostile_documents --test hostile_readings -- --nocapture`.
+//! `PORTCULLIS_FUZZ_CASES=1000000 PORTCULLIS_FUZZ_SEED=$RANDOM cargo test --release -p portcullis-detectors --test detectors hostile_ -- --nocapture`.
 //! A failure names target, seed and case.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
-#![allow(unreachable_pub, dead_code, reason = "the support modules are shared with benches")]
 
-#[path = "support/allocator.rs"]
-mod allocator;
-#[path = "support/cases.rs"]
-mod cases;
-#[path = "../benches/support/documents.rs"]
-mod documents;
-#[path = "support/mutator.rs"]
-mod mutator;
-#[path = "../benches/support/noise.rs"]
-mod noise;
-
-use noise::Noise;
 use portcullis_detectors::WEIGHT_CAP;
 use portcullis_detectors::declaration;
 use portcullis_detectors::manifest::{self, ManifestModels};
@@ -33,6 +19,9 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::RadiationSample;
+
+use crate::support::noise::Noise;
+use crate::support::{cases, documents, mutator};
 
 /// Bytes of heap that reading a document may hold for each of its bytes: the tree of its elements above all, the smallest
 /// of which has four bytes.

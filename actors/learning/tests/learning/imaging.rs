@@ -1,6 +1,5 @@
 //! The shipped image model and the rules on realistic simulated cargo, and on real scans with projected threats.
 //! The tests on real scans skip, and say so, when the files are absent.
-#![allow(clippy::unwrap_used, reason = "a test that cannot read its input fails")]
 
 use std::path::PathBuf;
 
@@ -19,7 +18,7 @@ use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 const SEED: u64 = 23;
 
 fn shipped() -> ImageWeighing {
-    let bytes = include_bytes!("../../../cluster-config/models/images.model");
+    let bytes = include_bytes!("../../../../cluster-config/models/images.model");
     ImageWeighing::Learned(from_bytes::<ImageModel>(bytes).unwrap().into())
 }
 
@@ -38,7 +37,7 @@ fn has(result: &Interpretation, code: FindingCode) -> bool {
 
 /// A number in a table of the shipped policy.
 fn policy_value(table: &str, key: &str) -> i64 {
-    let policy = include_str!("../../../cluster-config/policies/all-detectors.toml");
+    let policy = include_str!("../../../../cluster-config/policies/all-detectors.toml");
     let (_, rest) = policy.split_once(&format!("\n[{table}]\n")).unwrap();
     let (_, value) = rest
         .lines()

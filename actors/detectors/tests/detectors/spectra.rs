@@ -1,6 +1,5 @@
 //! Gamma spectra that were measured or computed elsewhere, as a lane interprets them. They are test data found beside the
 //! checkout; a test whose file is absent says so and passes.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
 use std::path::PathBuf;
 

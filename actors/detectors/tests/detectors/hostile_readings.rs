@@ -2,21 +2,7 @@
 //! than they may, and give no weight for what cannot be.
 //!
 //! A bounded run is part of the tests; the head of `hostile_documents.rs` says how to run a long one.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
-#![allow(unreachable_pub, dead_code, reason = "the support modules are shared with benches")]
 
-#[path = "support/allocator.rs"]
-mod allocator;
-#[path = "support/cases.rs"]
-mod cases;
-#[path = "../benches/support/noise.rs"]
-mod noise;
-#[path = "../benches/support/readings.rs"]
-mod readings;
-#[path = "support/spoil.rs"]
-mod spoil;
-
-use noise::Noise;
 use portcullis_detectors::nqr::NqrInterpreter;
 use portcullis_detectors::radiation::RadiationInterpreter;
 use portcullis_detectors::radiation::spectral::SpectralInterpreter;
@@ -29,7 +15,10 @@ use portcullis_domain::reading::{
     AbilityAssessment, AlarmDecision, BoundingBox, Candidate, RadiationKind, RadiationSample, Recognition, SealReading,
     SealState, ThreatCategory, ThreatFlag, ThreatObject, ThreatReport, Weighing,
 };
-use spoil::Spoil;
+
+use crate::support::noise::Noise;
+use crate::support::spoil::Spoil;
+use crate::support::{cases, readings};
 
 const MEBIBYTE: usize = 1 << 20;
 

@@ -1,11 +1,6 @@
 //! Declarations from their files to their weights, with the models that ship: unknown is not a value. Tests whose files are not below
 //! `PORTCULLIS_TEST_DATA` say so and pass.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-#[path = "../src/test_data.rs"]
-mod test_data;
-
 use portcullis_detectors::declaration::{self, DeclarationError};
 use portcullis_detectors::manifest::{ManifestModels, interpret, interpret_at};
 use portcullis_detectors::risk::{ModelParts, RiskModel};
@@ -18,14 +13,16 @@ use portcullis_domain::id::Timestamp;
 use portcullis_domain::manifest::{Amount, GoodsItem, Manifest};
 use portcullis_domain::policy::{ManifestModel, Policy};
 
+use crate::test_data;
+
 const SHIPPED: [(ThreatFamily, &[u8]); 2] = [
     (
         ThreatFamily::Narcotics,
-        include_bytes!("../../../cluster-config/models/narcotics.model"),
+        include_bytes!("../../../../cluster-config/models/narcotics.model"),
     ),
     (
         ThreatFamily::Undeclared,
-        include_bytes!("../../../cluster-config/models/undeclared.model"),
+        include_bytes!("../../../../cluster-config/models/undeclared.model"),
     ),
 ];
 /// From here on the shipped policy has undeclared goods reviewed, milli-decibans.

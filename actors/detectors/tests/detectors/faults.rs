@@ -1,6 +1,5 @@
 //! Files as people and devices bring them, whose meaning is easily missed. They are test data found beside the
 //! checkout; a test whose file is absent says so and passes.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
 use std::path::PathBuf;
 

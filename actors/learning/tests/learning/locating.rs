@@ -444,7 +444,7 @@ fn real_scans_are_located_with_a_cab_or_a_second_box_pasted_in() {
 
 #[test]
 fn a_scan_that_is_cut_through_the_container_is_not_stretched_to_a_whole_one() {
-    let whole = image::load_from_memory(include_bytes!("../../../docs/samples/hidden.png")).unwrap();
+    let whole = image::load_from_memory(include_bytes!("../../../../docs/samples/hidden.png")).unwrap();
     let cut = Scan::read(&encoded(whole.crop_imm(0, 0, 690, whole.height()), ImageFormat::Png)).unwrap();
     let error = cut.strips(&sized("45G1")).unwrap_err().to_string();
     assert!(

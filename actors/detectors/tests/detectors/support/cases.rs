@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use crate::allocator::peak_of;
-use crate::noise::Noise;
+use super::allocator::peak_of;
+use super::noise::Noise;
 
 /// No single case may take longer in the test profile, on a machine that is busy with other tests; a case usually takes
 /// a thousandth of this.

@@ -7,7 +7,7 @@ use portcullis_domain::reading::{
     Spectrum, SwabPurpose, ThreatCategory, ThreatFlag, ThreatObject, ThreatReport, TraceAlarm, Weighing,
 };
 
-use crate::noise::Noise;
+use super::noise::Noise;
 
 /// A list that is doubled again and again stays below this.
 const ELEMENTS_MAX: usize = 70_000;

@@ -1,7 +1,7 @@
 //! Makes hostile documents out of sound ones: bits flipped, pieces cut, repeated, exchanged and taken from other documents,
 //! numbers replaced by extremes, and what is known to hurt readers put in.
 
-use crate::noise::Noise;
+use super::noise::Noise;
 
 /// What stands for a number in a hostile document.
 const NUMBERS: [&str; 22] = [
