@@ -7,7 +7,6 @@
 //! - [`algorithm`]: input and evidence of external algorithms
 //! - [`custom`]: scores of custom sensor kinds
 //! - [`Interpreter`]: any of the following behind one face, reading by reading
-//! - [`xml`]: a hardened, lenient reader that the two formats below share
 //! - [`n42`]: ANSI N42.42 radiation records, both editions
 //! - [`radiation`]: gamma and neutron counts, sample by sample; nuclides from spectra, second by second
 //! - [`radiography`]: transmission images, strip by strip: mass, anomalies, a vendor's threat reports, and what a learned model
@@ -17,24 +16,17 @@
 //! - [`nqr`]: echoes of nuclear quadrupole resonance, for explosives
 //! - [`magnetometer`]: magnetic objects in a passing container, against what is declared
 //! - [`ocr`]: the container number read against the one announced
-//! - [`declaration`]: WCO Data Model declarations to manifests
-//! - [`container_list`]: CSV and xlsx lists of containers to manifests
-//! - [`table`]: CSV and xlsx tables as programs and spreadsheets save them
-//! - [`decimal`]: numbers as people and spreadsheets write them
-//! - [`file_type`]: what a file is, for errors about files of the wrong type
 //! - [`manifest`]: weighing a manifest, by learned models and by rules
 //! - [`risk`]: a declared goods item, by a model learned from past outcomes
 //! - [`LearnedModels`]: the models of all kinds that a policy names
 //!
+//! The document readers ([`declaration`], [`container_list`], [`xml`], [`table`], [`decimal`], [`file_type`]) are re-exported
+//! from [`portcullis_documents`].
+//!
 //! Without readings of a modality the policy sees no such evidence, which is not the same as evidence of nothing.
 
 pub mod algorithm;
-pub mod container_list;
-mod country;
 pub mod custom;
-pub mod decimal;
-pub mod declaration;
-pub mod file_type;
 mod interpretation;
 mod interpreter;
 mod learned;
@@ -46,12 +38,10 @@ pub mod ocr;
 pub mod radiation;
 pub mod radiography;
 pub mod risk;
-pub mod table;
 pub mod trace;
 mod trajectory;
 mod tree;
 pub mod weighbridge;
-pub mod xml;
 
 #[cfg(test)]
 mod test_data;
@@ -63,4 +53,6 @@ mod test_noise;
 pub use interpretation::{Interpretation, WEIGHT_CAP};
 pub use interpreter::{Declared, Interpreter};
 pub use learned::{LearnedModel, LearnedModels};
+#[doc(inline)]
+pub use portcullis_documents::{container_list, decimal, declaration, file_type, table, xml};
 pub use trajectory::Trajectory;

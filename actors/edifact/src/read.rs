@@ -15,7 +15,7 @@ mod text;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use portcullis_detectors::file_type;
+use portcullis_documents::file_type;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Digest;
 

@@ -1,6 +1,6 @@
 //! Errors of the readers and of queries.
 
-use portcullis_detectors::xml::XmlError;
+use portcullis_documents::xml::XmlError;
 use portcullis_domain::text_file::NotText;
 use thiserror::Error;
 

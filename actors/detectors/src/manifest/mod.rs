@@ -28,7 +28,6 @@ use crate::risk::RiskModel;
 
 pub use inputs::declared_item;
 pub use learned::LEARNED_CAP;
-pub(crate) use rules::is_explosive_or_radioactive;
 pub use rules::{Applied, CAP, applied};
 
 /// Name and version of weighing by rules alone.

@@ -8,6 +8,7 @@
 //! A mass, code or seal that is not stated weighs nothing, since many sources have no field for it. It only forfeits what speaks
 //! for a complete declaration.
 
+use portcullis_documents::dangerous_goods::{is_explosive, is_radioactive};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -156,21 +157,6 @@ pub fn applied(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Applied> {
         1_000,
     );
     rules
-}
-
-/// Whether a UN number is of class 1.
-fn is_explosive(number: u16) -> bool {
-    (4..=512).contains(&number)
-}
-
-/// Whether a UN number is of class 7.
-fn is_radioactive(number: u16) -> bool {
-    matches!(number, 2908..=2919 | 2977..=2978 | 3321..=3333)
-}
-
-/// Whether the rules weigh a UN number.
-pub(crate) fn is_explosive_or_radioactive(number: u16) -> bool {
-    is_explosive(number) || is_radioactive(number)
 }
 
 fn findings(manifest: &Manifest) -> Vec<Finding> {

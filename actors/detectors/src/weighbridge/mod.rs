@@ -21,13 +21,14 @@ mod axles;
 mod mass;
 mod scale;
 
+use portcullis_documents::tare;
 use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::Weighing;
 
 use self::axles::{Axles, Length, Sound};
-use self::scale::{Tare, container, is_tare, sigma_kg, speed_kmh, vehicle};
+use self::scale::{Tare, container, sigma_kg, speed_kmh, vehicle};
 use crate::interpretation::{Interpretation, WEIGHT_CAP, milli_decibans};
 
 pub(crate) use self::mass::log_likelihood_ratio;
@@ -87,7 +88,7 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
             };
         }
     };
-    if let Some(grams) = manifest.tare_mass_g.filter(|grams| !is_tare(*grams)) {
+    if let Some(grams) = manifest.tare_mass_g.filter(|grams| !tare::is_plausible(*grams)) {
         let detail = format!(
             "a tare of {} kg is implausible; {:.0} kg was assumed",
             grams / 1_000,
@@ -124,7 +125,7 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
 
 /// The mass of the empty container that a weighing is reduced by: as declared, else as usual for its length. Grams.
 pub fn tare_g(manifest: &Manifest) -> u64 {
-    (container(manifest).kg * 1_000.0).round() as u64
+    tare::estimate(manifest).mass_g
 }
 
 /// The declared mass of the goods in kilograms, or a finding that says why there is none to compare with.

@@ -1,5 +1,6 @@
 //! How well a scale knows, and what is taken off its answer: tractor, chassis, container.
 
+use portcullis_documents::tare;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::Weighing;
 
@@ -73,26 +74,13 @@ pub(super) fn vehicle(weighing: &Weighing) -> Tare {
         })
 }
 
-/// Whether an empty container can weigh so many grams: from a 10-foot box to a heavy flat rack or tank. Working values.
-pub(super) fn is_tare(grams: u64) -> bool {
-    (500_000..=15_000_000).contains(&grams)
-}
-
-/// The empty container: as declared, else as usual for its length (the first sign of ISO 6346 size codes).
+/// The empty container: as declared, else as usual for its length.
 pub(super) fn container(manifest: &Manifest) -> Tare {
-    if let Some(grams) = manifest.tare_mass_g.filter(|grams| is_tare(*grams)) {
-        return Tare {
-            kg: grams as f64 / 1_000.0,
-            sigma_kg: 50.0,
-        };
+    let estimate = tare::estimate(manifest);
+    Tare {
+        kg: estimate.mass_g as f64 / 1_000.0,
+        sigma_kg: estimate.sigma_g as f64 / 1_000.0,
     }
-    let (kg, sigma_kg) = match manifest.size_type.chars().next() {
-        Some('2') => (2_300.0, 200.0),
-        Some('4') => (3_900.0, 300.0),
-        Some('L') => (4_800.0, 300.0),
-        _ => (3_400.0, 900.0),
-    };
-    Tare { kg, sigma_kg }
 }
 
 #[cfg(test)]

@@ -3,7 +3,6 @@
 
 use std::path::PathBuf;
 
-use portcullis_detectors::declaration::{self, DeclaredContainer};
 use portcullis_detectors::n42::{self, DetectorKind, RadiationRecord, SampleClass};
 use portcullis_detectors::{Declared, Interpretation, Interpreter};
 use portcullis_domain::equipment::EquipmentId;
@@ -246,30 +245,5 @@ fn americium_is_named_once_the_non_linearity_is_corrected() {
         let Some(record) = record(name) else { continue };
         let named = nuclides(&record);
         assert!(named.contains("Am241") && !named.contains("Xe133"), "{name}: {named}");
-    }
-}
-
-fn containers(name: &str) -> Option<Vec<DeclaredContainer>> {
-    let read = declaration::read(&load(name)?).unwrap_or_else(|error| panic!("{name}: {error}"));
-    Some(read.containers(|| [0; 16]))
-}
-
-#[test]
-fn containers_are_found_behind_odd_spaces_in_envelopes_and_as_swap_bodies() {
-    for (name, id, codes) in [
-        ("10-space-inside-number.xml", "NBSU1000022", &[][..]),
-        (
-            "11-submission-envelope.xml",
-            "ENVU1000037",
-            &[FindingCode::ElementMisplaced],
-        ),
-        ("12-swap-body.xml", "HGKA1234566", &[]),
-    ] {
-        let Some(containers) = containers(name) else { continue };
-        assert_eq!(containers.len(), 1, "{name}");
-        assert_eq!(containers[0].equipment.as_str(), id);
-        let found: Vec<FindingCode> = containers[0].findings.iter().map(|finding| finding.code).collect();
-        assert_eq!(found, codes, "{name}: {:?}", containers[0].findings);
-        assert_eq!(containers[0].manifest.declared_mass_g(), Some(1_300_000), "{name}");
     }
 }

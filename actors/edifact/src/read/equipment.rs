@@ -1,6 +1,6 @@
 //! One piece of equipment: EQD and the segments that belong to it.
 
-use portcullis_detectors::weighbridge::tare_g;
+use portcullis_documents::tare;
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::{Document, GOODS_ITEMS_MAX, GoodsItem, Manifest, SEALS_MAX, TEXT_MAX};
@@ -208,7 +208,7 @@ impl Equipment {
 
     /// The weighbridge adds the same tare again, so an assumed one does not distort the comparison.
     fn without_tare(&mut self, manifest: &Manifest) -> Option<u64> {
-        let (total, tare) = (self.verified_g.or(self.with_tare_g)?, tare_g(manifest));
+        let (total, tare) = (self.verified_g.or(self.with_tare_g)?, tare::estimate(manifest).mass_g);
         if total <= tare {
             let detail = format!(
                 "{} kg with the container is no more than its tare of {} kg",

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use portcullis_detectors::xml::Element;
+use portcullis_documents::xml::Element;
 
 use super::table::Table;
 use super::{DateOrder, Parsed, check_limit, identifiers, iso_date};

@@ -11,8 +11,8 @@ mod workbook;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_detectors::file_type;
-use portcullis_detectors::xml::{Limits, Source};
+use portcullis_documents::file_type;
+use portcullis_documents::xml::{Limits, Source};
 use portcullis_domain::text_file::{self, Marked, UnicodeForm};
 use sha2::{Digest as _, Sha256};
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_detectors::xml::Element;
+use portcullis_documents::xml::Element;
 
 use super::table::{self, Row};
 use super::{Content, DateOrder, Parsed, check_limit, identifiers, iso_date, quoted};

@@ -1,6 +1,6 @@
 //! The UN Security Council consolidated list.
 
-use portcullis_detectors::xml::Element;
+use portcullis_documents::xml::Element;
 
 use super::{DateOrder, Parsed, identifiers, iso_date};
 use crate::list::{Entry, EntryKind, Format};

@@ -7,7 +7,7 @@ use super::equipment::{ContainerReference, Containers};
 use super::reader::Reader;
 use super::values::normalised;
 use super::{DeclarationError, Goods, shortened};
-use crate::manifest::is_explosive_or_radioactive;
+use crate::dangerous_goods::{is_explosive, is_radioactive};
 use crate::xml::Element;
 
 impl Reader {
@@ -213,7 +213,7 @@ impl Reader {
             }
         }
         let numbers = stated.iter().map(|(_, number)| *number);
-        let chosen = numbers.min_by_key(|number| !is_explosive_or_radioactive(*number))?;
+        let chosen = numbers.min_by_key(|number| !(is_explosive(*number) || is_radioactive(*number)))?;
         for (element, _) in stated.iter().filter(|(_, number)| *number == chosen) {
             self.mark_used(element);
         }

@@ -23,14 +23,6 @@ const UFF_SCAN: &str = "a UFF scan";
 const WINDOW: usize = 16 << 10;
 
 /// The type of a file with its article, such as "a TIFF image"; none if it is not recognised.
-///
-/// ```
-/// use portcullis_detectors::file_type::name_of;
-///
-/// assert_eq!(name_of(b"%PDF-1.7\n"), Some("a PDF document"));
-/// assert_eq!(name_of(b"Container,Goods\nFLDU0000504,coffee\n"), Some("a CSV table"));
-/// assert_eq!(name_of(b"some words"), None);
-/// ```
 #[must_use]
 pub fn name_of(bytes: &[u8]) -> Option<&'static str> {
     let head = bytes.get(..WINDOW).unwrap_or(bytes);
@@ -202,6 +194,13 @@ mod tests {
         for (bytes, name) in cases {
             assert_eq!(name_of(bytes), Some(name), "{}", bytes.escape_ascii());
         }
+    }
+
+    #[test]
+    fn short_files_are_named_by_their_content() {
+        assert_eq!(name_of(b"%PDF-1.7\n"), Some("a PDF document"));
+        assert_eq!(name_of(b"Container,Goods\nFLDU0000504,coffee\n"), Some("a CSV table"));
+        assert_eq!(name_of(b"some words"), None);
     }
 
     #[test]

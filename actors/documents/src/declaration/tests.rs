@@ -1,5 +1,6 @@
 //! Real declarations against a table read by eye, the deviations one by one, and hostile input.
 
+mod edge_cases;
 mod profiles;
 mod schema;
 

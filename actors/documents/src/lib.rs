@@ -1,0 +1,25 @@
+//! Readers of trade documents, and of the file formats that they share with other inputs.
+//!
+//! Every reader is a pure function from bytes to values, with limits on time and memory.
+//!
+//! - [`declaration`]: WCO Data Model declarations to manifests
+//! - [`container_list`]: CSV and xlsx lists of containers to manifests
+//! - [`xml`]: a hardened, lenient XML parser
+//! - [`table`]: CSV and xlsx tables
+//! - [`decimal`]: numbers with a decimal point or comma and thousands separators
+//! - [`file_type`]: file type detection, for errors about files of the wrong type
+//! - [`dangerous_goods`], [`tare`]: reference data that readers and detectors must agree on
+
+pub mod container_list;
+mod country;
+pub mod dangerous_goods;
+pub mod decimal;
+pub mod declaration;
+pub mod file_type;
+pub mod table;
+pub mod tare;
+pub mod xml;
+
+#[cfg(test)]
+#[path = "../../detectors/src/test_data.rs"]
+mod test_data;

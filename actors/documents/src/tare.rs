@@ -1,0 +1,32 @@
+//! The mass of an empty container.
+//!
+//! A reader that subtracts the tare from a stated total must use the same value as the weighbridge.
+
+use portcullis_domain::manifest::Manifest;
+
+/// An estimated tare.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Estimate {
+    /// The mass, in grams.
+    pub mass_g: u64,
+    /// Its standard deviation, in grams.
+    pub sigma_g: u64,
+}
+
+/// Whether a tare lies between that of a 10-foot box and that of a heavy flat rack or tank. The bounds are working values.
+pub fn is_plausible(grams: u64) -> bool {
+    (500_000..=15_000_000).contains(&grams)
+}
+
+/// The declared tare if it is plausible, else the typical one for the length (the first character of the ISO 6346 size code).
+pub fn estimate(manifest: &Manifest) -> Estimate {
+    let declared = manifest.tare_mass_g.filter(|grams| is_plausible(*grams));
+    let (mass_g, sigma_g) = match (declared, manifest.size_type.chars().next()) {
+        (Some(grams), _) => (grams, 50_000),
+        (None, Some('2')) => (2_300_000, 200_000),
+        (None, Some('4')) => (3_900_000, 300_000),
+        (None, Some('L')) => (4_800_000, 300_000),
+        (None, _) => (3_400_000, 900_000),
+    };
+    Estimate { mass_g, sigma_g }
+}
