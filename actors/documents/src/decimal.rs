@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 
-/// What stands before the decimals.
+/// The decimal separator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DecimalMark {
     /// `1234.5`; a comma may stand between thousands.
@@ -14,12 +14,12 @@ pub enum DecimalMark {
     Comma,
 }
 
-/// Why a text is not taken as a number.
+/// Why a text cannot be parsed as a number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NotPlain {
-    /// It is none.
+    /// It is not a number.
     Number,
-    /// It could be two: its only mark may stand between thousands or before decimals.
+    /// It is ambiguous: its only mark may be a thousands or a decimal separator.
     Ambiguous,
 }
 
@@ -51,7 +51,7 @@ pub fn proven_mark(text: &str) -> Option<DecimalMark> {
             (!may_part_thousands).then(|| of(*mark))
         }
         [.., (_, before), (_, last)] if before != last => Some(of(*last)),
-        // Several of one kind can only part thousands.
+        // A repeated mark can only be a thousands separator.
         [.., (_, last)] => Some(other(*last)),
     }
 }

@@ -19,7 +19,7 @@ pub const XML_DOCUMENT: &str = "an XML document";
 /// The name of a scan in the WCO's Unified File Format, or of the XML inside it.
 const UFF_SCAN: &str = "a UFF scan";
 
-/// Bytes that are looked at, at either end.
+/// Bytes inspected at each end of a file.
 const WINDOW: usize = 16 << 10;
 
 /// The type of a file with its article, such as "a TIFF image"; none if it is not recognised.
@@ -68,7 +68,7 @@ fn container(head: &[u8], tail: &[u8]) -> Option<&'static str> {
     infer::archive::is_msi(head).then_some("an old or encrypted Microsoft Office file (such as .xls)")
 }
 
-/// Types that their first bytes give away.
+/// Types identified by their magic bytes.
 fn by_signature(head: &[u8], is_text: bool) -> Option<&'static str> {
     match head {
         [b'I', b'I', 43, 0, ..] | [b'M', b'M', 0, 43, ..] => return Some("a TIFF image"),

@@ -22,10 +22,10 @@ use self::header::{Fold, Header, folded};
 /// Separators that are looked for, with their names.
 const SEPARATORS: [(u8, &str); 4] = [(b',', "commas"), (b';', "semicolons"), (b'\t', "tabs"), (b'|', "bars")];
 
-/// Why a file is no table with the wanted columns.
+/// Why a file cannot be read as a table with the required columns.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum TableError {
-    /// Not text in a form that is read.
+    /// Not text in a supported encoding.
     #[error(transparent)]
     Text(#[from] NotText),
     /// There is no header.
@@ -43,7 +43,7 @@ pub enum TableError {
         line: u64,
         /// Those that are missing.
         missing: String,
-        /// What stands between the columns.
+        /// The column separator.
         separator: &'static str,
         /// Those that were found, shortened.
         found: String,
@@ -60,7 +60,7 @@ pub enum TableError {
         found: usize,
         /// Columns.
         wanted: usize,
-        /// What may be the reason.
+        /// A hint at the likely cause.
         hint: &'static str,
     },
     /// Numbers contradict each other.
@@ -110,7 +110,7 @@ pub struct Place {
     pub line: u64,
     /// Name of the column.
     pub column: String,
-    /// What stands there, shortened.
+    /// The cell's content, truncated.
     pub value: String,
 }
 
@@ -292,7 +292,7 @@ impl Table {
             }
             (Some(_), None) => Some(DecimalMark::Point),
             (None, Some(_)) => Some(DecimalMark::Comma),
-            // Who writes decimal commas does not part columns by them.
+            // Files with decimal commas do not use the comma as a column separator.
             (None, None) => (self.separator == Some(b',')).then_some(DecimalMark::Point),
         };
         Ok(())
@@ -354,7 +354,7 @@ fn reader(text: &str, separator: u8) -> csv::Reader<&[u8]> {
         .from_reader(text.as_bytes())
 }
 
-/// What a message shows of a cell.
+/// Truncates a cell for an error message.
 pub fn shortened(text: &str) -> String {
     text.chars().take(40).collect()
 }

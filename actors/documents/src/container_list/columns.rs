@@ -110,7 +110,7 @@ impl Column {
     }
 }
 
-/// Equal for all names of one column.
+/// Maps all synonyms of a column to one key.
 pub(super) fn fold(name: &str) -> String {
     Column::named(name)
         .map(|(column, _)| format!("{column:?}"))

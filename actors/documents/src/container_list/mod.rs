@@ -24,7 +24,7 @@ use crate::declaration::DeclaredContainer;
 use crate::file_type;
 use crate::table::{Place, Table, TableError, shortened};
 
-/// The most rows of a list.
+/// Maximum number of rows in a list.
 pub const ROWS_MAX: usize = 250_000;
 
 const PARTIES: [(Column, PartyRole); 3] = [
@@ -33,7 +33,7 @@ const PARTIES: [(Column, PartyRole); 3] = [
     (Column::Carrier, PartyRole::Carrier),
 ];
 
-/// A list that was read.
+/// A parsed container list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ContainerList {
     /// It is an Excel workbook.
@@ -55,10 +55,10 @@ pub struct Listed {
     pub container: Result<DeclaredContainer, String>,
 }
 
-/// Why nothing of a list can be used.
+/// Why a list is rejected as a whole.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ListError {
-    /// It is no table with a container column.
+    /// The file is not a table with a container column.
     #[error(transparent)]
     Table(#[from] TableError),
     /// Two columns mean the same.
@@ -79,7 +79,7 @@ pub enum ListError {
     /// Nothing below the header.
     #[error("the list has a header but no container; add a row for each container")]
     Empty,
-    /// More than the reader takes.
+    /// A limit is exceeded.
     #[error("the list has more than {limit} {what}; split it")]
     Limit {
         /// What there is too much of.

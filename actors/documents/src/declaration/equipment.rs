@@ -31,7 +31,7 @@ pub(super) struct Containers {
 }
 
 impl Reader {
-    /// Adds a container if it is new, and says which one it is.
+    /// Adds a container if it is new, and returns a reference to it.
     pub(super) fn equipment(
         &mut self,
         element: &Element<'_>,
@@ -86,7 +86,7 @@ impl Reader {
         Ok(ContainerReference::Known(id))
     }
 
-    /// Adds what one mention of a container says about it.
+    /// Merges the details from one mention of a container.
     fn add_details(&mut self, element: &Element<'_>, known: &mut Equipment) {
         for seal in element.children("Seal") {
             if known.seals.len() < SEALS_MAX

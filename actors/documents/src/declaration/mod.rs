@@ -32,7 +32,7 @@ use reader::Reader;
 /// Name and version of this reader.
 pub const VERSION: &str = "wco-declaration/2";
 
-/// The most containers of one declaration.
+/// Maximum number of containers in a declaration.
 pub const EQUIPMENT_MAX: usize = 200;
 
 /// A declaration.
@@ -52,7 +52,7 @@ pub struct Declaration {
     pub equipment: Vec<Equipment>,
     /// How many containers are named, those included whose id cannot be read.
     pub equipment_named: usize,
-    /// Gross mass of everything that is declared, as the head states it, grams.
+    /// Total gross mass as stated in the header, in grams.
     pub gross_mass_g: Option<u64>,
     /// The goods, in document order.
     pub goods: Vec<Goods>,
@@ -64,7 +64,7 @@ pub struct Declaration {
     pub arrival_transport: Option<(String, String)>,
     /// Where the goods are to be found, as stated.
     pub goods_location: Option<String>,
-    /// What deviates from the standard or from itself.
+    /// Deviations from the standard, and inconsistencies.
     pub findings: Vec<Finding>,
 }
 
@@ -86,7 +86,7 @@ pub struct Goods {
     pub item: GoodsItem,
     /// The containers that the item itself names; none if it leaves that to the consignment.
     pub equipment: Vec<EquipmentId>,
-    /// It names a container whose id cannot be read, so that it belongs to no other one that does not stand here.
+    /// It names a container whose id is unreadable, so it must not be assigned to containers that it does not name.
     pub elsewhere: bool,
 }
 
@@ -123,7 +123,7 @@ pub enum DeclarationError {
         /// How many.
         count: usize,
     },
-    /// An answer of customs.
+    /// A response from customs.
     #[error(
         "this is a customs response (WCOTypeName {kind}, Response), not a declaration; send it to the \
          notification intake"
@@ -132,7 +132,7 @@ pub enum DeclarationError {
         /// The stated type.
         kind: String,
     },
-    /// An element without which nothing can be announced.
+    /// A required element is missing.
     #[error("{path} is missing: {why}; complete the declaration")]
     Missing {
         /// The path of the element.
@@ -150,7 +150,7 @@ pub enum DeclarationError {
         /// What is wrong.
         why: String,
     },
-    /// More than this reader takes.
+    /// A limit is exceeded.
     #[error("there are more than {limit} {what}; split the declaration")]
     Limit {
         /// What there are too many of.
@@ -212,7 +212,7 @@ pub fn names(bytes: &[u8]) -> Vec<String> {
         .unwrap_or_default()
 }
 
-/// Says what a file is instead of why it is no declaration, where that can be told.
+/// Reports the file type instead of the parse error, if the type is recognised.
 fn with_file_type(error: DeclarationError, bytes: &[u8]) -> DeclarationError {
     if !matches!(error, DeclarationError::Xml(_) | DeclarationError::Root { .. }) {
         return error;

@@ -1,4 +1,4 @@
-//! A declaration from its element: the head, and what stands in it once for all goods.
+//! Reads a declaration's header and the fields that apply to all goods.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use super::equipment::Containers;
 use super::{Declaration, DeclarationError, Goods, unused};
 use crate::xml::Element;
 
-/// Reads one declaration and notes what is odd about it.
+/// Reads one declaration and collects findings.
 pub(super) struct Reader {
     findings: Vec<Finding>,
     /// The offsets of the elements that were used, or reported as unusable.
@@ -19,7 +19,7 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    /// Starts with what is odd about the form of the document.
+    /// Starts with the findings of the XML parser.
     pub(super) fn new(findings: Vec<Finding>) -> Self {
         Self {
             findings,
@@ -45,7 +45,7 @@ impl Reader {
         Some(element.trimmed()).filter(|text| !text.is_empty())
     }
 
-    /// The first text among some elements. All that say the same count as used.
+    /// The first text among some elements. Duplicates of it count as used.
     pub(super) fn take_first<'e>(&mut self, elements: impl Iterator<Item = &'e Element<'e>>) -> Option<&'e str> {
         let mut first = None;
         for element in elements.filter(|element| !element.trimmed().is_empty()) {
@@ -60,7 +60,7 @@ impl Reader {
     }
 
     pub(super) fn note(&mut self, code: FindingCode, field: &str, detail: impl Into<String>) {
-        // One more than is kept shows that there were more; hostile documents must not fill memory with notes.
+        // Bound memory on malicious input. One finding beyond the limit signals truncation.
         if self.findings.len() <= FINDINGS_MAX {
             self.findings.push(Finding::new(code, field, detail));
         }
@@ -197,7 +197,7 @@ impl Reader {
         })
     }
 
-    /// The gross mass in the head, compared with that of the items.
+    /// The gross mass in the header, compared with that of the items.
     fn total_mass(&mut self, root: &Element<'_>, goods: &[Goods]) -> Option<u64> {
         let total = self.mass(root.child("TotalGrossMassMeasure")?, &|name| name.to_owned())?;
         let mut of_items = goods.iter().map(|goods| goods.item.gross_mass_g);

@@ -309,7 +309,7 @@ fn a_real_file_cut_anywhere_is_refused_with_the_place_where_it_ends() {
     }
 }
 
-/// A sound declaration of one container and one goods item.
+/// A valid declaration of one container and one goods item.
 const SOUND: &str = "<?xml version='1.0'?><MetaData xmlns='urn:wco:datamodel:WCO:DocumentMetaData-DMS:2'><WCODataModelVersionCode>3.6</WCODataModelVersionCode>\
     <WCOTypeName>DEC</WCOTypeName><Declaration><FunctionCode>9</FunctionCode><FunctionalReferenceID>L1</FunctionalReferenceID>\
     <TypeCode>IMA</TypeCode><GoodsItemQuantity>1</GoodsItemQuantity><TotalPackageQuantity>5</TotalPackageQuantity><Declarant><ID>D1</ID></Declarant>\

@@ -50,7 +50,7 @@ impl Unit {
         Some(Self { nanograms })
     }
 
-    /// Grams of so many millionths of the unit, rounded half up; none if they are too many.
+    /// Converts millionths of the unit to grams, rounded half up; `None` on overflow.
     pub(super) fn grams(self, millionths: u64) -> Option<u64> {
         let per_gram = u128::from(GRAM) * 10_u128.pow(PLACES as u32);
         u64::try_from((u128::from(millionths) * u128::from(self.nanograms) + per_gram / 2) / per_gram).ok()

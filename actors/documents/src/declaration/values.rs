@@ -1,4 +1,4 @@
-//! Values of a declaration as traders write them: masses, numbers, countries, sums of money and texts.
+//! Lenient parsing of a declaration's values: masses, numbers, countries, amounts and texts.
 
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::{Amount, TEXT_MAX};
@@ -72,7 +72,7 @@ impl Reader {
         }
     }
 
-    /// A number times 10^`places`. What is not written as the standard wants is noted; what can be two numbers, or none, is left out.
+    /// A number times 10^`places`. A non-standard format is reported; an ambiguous or invalid number is omitted.
     pub(super) fn number(&mut self, text: &str, places: usize, field: &str, what: &str) -> Option<u64> {
         if let Some(value) = scaled(text, places) {
             return Some(value);
@@ -130,7 +130,7 @@ impl Reader {
     }
 }
 
-/// Accents become part of their letters and spaces are plain ones, however the document stores them.
+/// Composes accents and normalises spaces.
 pub(super) fn normalised(text: &str) -> String {
     if text.is_ascii() {
         return text.to_owned();

@@ -10,7 +10,7 @@ use super::{TableError, shortened};
 /// The header is among so many rows; what stands above it is a title or how the file was made.
 const HEADER_ROWS: usize = 20;
 
-/// Makes equal the names that mean the same column.
+/// Normalises a column name, so that synonyms compare equal.
 pub(crate) type Fold = fn(&str) -> String;
 
 /// The row that names the most of the wanted columns.
@@ -38,7 +38,7 @@ impl Header {
                 let found = wanted.iter().filter(|name| there.contains(*name)).count();
                 if found > best.as_ref().map_or(0, |(_, best)| best.found) {
                     let mut names: Vec<String> = record.iter().map(|name| name.trim().to_owned()).collect();
-                    // An empty column at the end of each row is none.
+                    // Ignore an empty trailing column.
                     while names.pop_if(|name| name.is_empty()).is_some() {}
                     best = Some((
                         candidate,
@@ -81,7 +81,7 @@ pub(super) fn absent(wanted: &[&str], first_line: &str) -> TableError {
     }
 }
 
-/// A column's name without what people and programs change in it: letter case, spaces, underscores and hyphens.
+/// Normalises a column name: ignores case, spaces, underscores and hyphens.
 pub(super) fn folded(name: &str) -> String {
     name.nfkc()
         .filter(|c| !c.is_whitespace() && !matches!(c, '_' | '-'))

@@ -10,13 +10,13 @@ use flate2::bufread::DeflateDecoder;
 
 use super::TableError;
 
-/// The most bytes that a workbook may unpack to, and the most that the texts of its cells may have together.
+/// Maximum uncompressed size of a workbook, and maximum total size of its cell texts, in bytes.
 const UNPACKED_MAX: u64 = 256 << 20;
-/// The most cells, empty ones before the end of a row included.
+/// Maximum number of cells, including empty ones before the end of a row.
 const CELLS_MAX: u64 = 16 << 20;
-/// The most files in the archive.
+/// Maximum number of files in the archive.
 const MEMBERS_MAX: u64 = 4_096;
-/// The most sheets.
+/// Maximum number of sheets.
 const SHEETS_MAX: u64 = 256;
 /// 10000-01-01, the first day that Excel cannot show, as its serial number.
 const DAYS_END: f64 = 2_958_466.0;
@@ -28,7 +28,7 @@ pub(super) struct Sheet {
     pub(super) rows: Vec<(u64, StringRecord)>,
 }
 
-/// What is left of a limit.
+/// The remaining budget of a limit.
 struct Budget {
     what: &'static str,
     limit: u64,
@@ -136,7 +136,7 @@ fn text<'c>(cell: &'c DataRef<'_>) -> Cow<'c, str> {
     }
 }
 
-/// A number that cannot be taken for another: 1.234 gets a zero after it, so that its point does not part thousands.
+/// Formats a number unambiguously: 1.234 gets a trailing zero, so that its point is not read as a thousands separator.
 fn number(value: f64) -> String {
     let text = value.to_string();
     match text.contains('.') && proven_mark(&text).is_none() {

@@ -1,10 +1,10 @@
-//! What a document comes to: elements in each other, found by their local names.
+//! The element tree of a parsed document, searched by local name.
 
 use std::borrow::Cow;
 
 use portcullis_domain::finding::Finding;
 
-/// A document that was read.
+/// A parsed document.
 #[derive(Debug)]
 pub struct Document<'a> {
     /// The root element.
@@ -13,7 +13,7 @@ pub struct Document<'a> {
     pub further: Vec<Element<'a>>,
     /// The namespace of the root, if it has a declared one.
     pub namespace: Option<String>,
-    /// What is odd about its form.
+    /// Deviations from well-formed XML.
     pub findings: Vec<Finding>,
 }
 

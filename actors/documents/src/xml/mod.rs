@@ -17,14 +17,14 @@ use thiserror::Error;
 pub use element::{Document, Element};
 pub use source::Source;
 
-/// What a document may cost.
+/// Resource limits for one document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
     /// The whole document, in bytes.
     pub bytes: usize,
-    /// Elements inside each other.
+    /// Nesting depth.
     pub depth: usize,
-    /// Elements in all.
+    /// Total number of elements.
     pub elements: usize,
     /// Attributes of one element.
     pub attributes: usize,
@@ -90,7 +90,7 @@ pub enum XmlError {
     /// Nothing but white space and comments.
     #[error("the document has no root element; it is empty or not XML")]
     NoRoot,
-    /// Not text in an encoding that is read.
+    /// Not text in a supported encoding.
     #[error("the text cannot be decoded at byte {offset}: {detail}; declare its actual encoding, or send it as UTF-8")]
     Encoding {
         /// Bytes from the start.

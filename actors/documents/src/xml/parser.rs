@@ -1,4 +1,4 @@
-//! Text to elements, within limits.
+//! Parses text into an element tree, within resource limits.
 
 use std::borrow::Cow;
 
@@ -10,7 +10,7 @@ use quick_xml::events::{BytesRef, BytesStart, Event};
 
 use super::{Element, Limits, Place, Source, XmlError};
 
-/// A document while it is read.
+/// Parser state.
 pub(super) struct Parser<'a> {
     reader: Reader<&'a [u8]>,
     source: &'a Source<'a>,
@@ -100,7 +100,7 @@ impl<'a> Parser<'a> {
         )?;
         let depth = self.open.len();
         let qualified_len = tag.name().0.len();
-        // The tag once more, as part of the text: what the reader lends out of it lives only as long as the event.
+        // Borrow the tag from the source text: slices from the reader live only as long as the event.
         let content = self
             .source
             .text
@@ -197,7 +197,7 @@ impl<'a> Parser<'a> {
         self.legal(&piece, offset)?;
         let limit = self.limits.text;
         let Some(element) = self.open.last_mut() else {
-            // Files that were put together have a byte-order mark before each of them.
+            // Concatenated files each start with a byte-order mark.
             return if blank || (self.joined && piece.trim_matches(['\u{feff}', ' ', '\t', '\r', '\n']).is_empty()) {
                 Ok(())
             } else {
@@ -311,7 +311,7 @@ impl<'a> Parser<'a> {
     }
 
     fn place(&self, offset: usize) -> Place {
-        /// The most levels that are named, from the innermost, and characters of each: paths of sound documents stay whole.
+        /// Maximum path segments, from the innermost, and characters per segment. Paths of normal documents are not truncated.
         const NAMED: (usize, usize) = (12, 48);
         let left_out = self.open.len().saturating_sub(NAMED.0);
         let start = (left_out > 0).then(|| "...".to_owned());
@@ -344,8 +344,8 @@ impl<'a> Parser<'a> {
     }
 
     fn legal(&self, text: &str, offset: usize) -> Result<(), XmlError> {
-        // Control characters are single bytes in UTF-8, so bytes can be looked at: a block without a way out in its middle
-        // is looked at in a few instructions.
+        // Control characters are single bytes in UTF-8, so scan bytes. A block without an early exit
+        // can be vectorised.
         const BLOCK: usize = 64;
         let spoiled = |block: &&[u8]| block.iter().fold(false, |bad, byte| bad | forbidden(char::from(*byte)));
         let byte = text

@@ -1,4 +1,4 @@
-//! Bytes to text: by what the first bytes mark, else by what the document declares.
+//! Decodes bytes by their byte-order mark, else by the encoding that the document declares.
 
 use std::borrow::Cow;
 
@@ -8,22 +8,22 @@ use portcullis_domain::text_file::{self, Marked, UnicodeForm};
 use super::parser::Parser;
 use super::{Document, Limits, XmlError};
 
-/// Bytes decoded to text, with what was odd about them.
+/// Decoded text, with any encoding problems.
 #[derive(Debug)]
 pub struct Source<'a> {
     pub(super) text: Cow<'a, str>,
     /// Bytes before the text, so that offsets count from the start of what was sent.
     pub(super) skipped: usize,
     pub(super) byte_order_mark: bool,
-    /// The encoding that it declares and does not have.
+    /// The declared encoding, if it is wrong.
     pub(super) misdeclared: Option<String>,
     /// Where a character was cut in half by the end of the input.
     pub(super) cut_at: Option<usize>,
 }
 
 impl<'a> Source<'a> {
-    /// Decodes what the first bytes mark (UTF-8 and UTF-16), else what the document declares: any encoding of the WHATWG's
-    /// Encoding Standard, under the names that Windows gives them, too.
+    /// Detects UTF-8 and UTF-16 from the first bytes, else uses the declared encoding: any of the WHATWG
+    /// Encoding Standard, including their Windows names.
     ///
     /// # Errors
     /// [`XmlError::TooLarge`] and [`XmlError::Encoding`].
@@ -47,11 +47,11 @@ impl<'a> Source<'a> {
             misdeclared: None,
             cut_at: None,
         };
-        // A mark says more than a declaration, which programs copy from elsewhere.
+        // A byte-order mark overrides the declaration, which programs often copy from elsewhere.
         let declared = declared_encoding(rest).filter(|_| skipped == 0);
         match declared.as_deref().map(|label| (label, encoding_of(label))) {
             None | Some((_, Some(Declared::Utf8))) => {}
-            // The declaration itself could be read byte by byte, so that this is wrong.
+            // The declaration itself was readable as single bytes, so it must be wrong.
             Some((label, Some(Declared::Utf16))) => source.misdeclared = Some(label.to_owned()),
             Some((label, Some(Declared::Legacy(encoding)))) => {
                 let text = encoding.decode_without_bom_handling_and_without_replacement(rest);
@@ -160,7 +160,7 @@ fn declared_encoding(bytes: &[u8]) -> Option<String> {
     Some(value.split(quote).next()?.trim().to_ascii_lowercase())
 }
 
-/// What a declared encoding comes to.
+/// A resolved encoding label.
 enum Declared {
     Utf8,
     Utf16,
@@ -190,7 +190,7 @@ fn encoding_of(label: &str) -> Option<Declared> {
     })
 }
 
-/// Where the first character is that an encoding does not have.
+/// The offset of the first byte sequence that is invalid in an encoding.
 fn first_malformed(encoding: &'static Encoding, bytes: &[u8]) -> usize {
     let mut decoder = encoding.new_decoder_without_bom_handling();
     let mut text = String::with_capacity(4096);

@@ -1,4 +1,4 @@
-//! Documents as devices and traders write them, and hostile ones.
+//! Tests with real-world and malicious documents.
 
 use portcullis_domain::finding::FindingCode;
 use proptest::prelude::*;
@@ -78,7 +78,7 @@ fn utf_16_and_declared_latin_1_are_decoded() {
     let latin = b"<?xml version=\"1.0\" encoding=\"ISO-8859-1\"?><a>\xe4</a>";
     let source = Source::decode(latin, &SMALL).unwrap();
     assert_eq!(source.parse(&SMALL).unwrap().root.text, "ä");
-    // Without a mark, and cut within the last character.
+    // No byte-order mark, and truncated within the last character.
     let mut bare: Vec<u8> = "<a>ä</a>".encode_utf16().flat_map(u16::to_be_bytes).collect();
     assert_eq!(
         Source::decode(&bare, &SMALL).unwrap().parse(&SMALL).unwrap().root.text,
@@ -123,7 +123,7 @@ fn what_a_document_declares_is_decoded_as_windows_and_asian_systems_name_it() {
 fn a_declaration_that_cannot_be_right_is_noted() {
     let text = "<?xml version='1.0' encoding='UTF-16'?><a>ä</a>".as_bytes();
     assert_eq!(codes(text), [FindingCode::ValueSpelling]);
-    // A mark says more than the declaration.
+    // A byte-order mark overrides the declaration.
     let marked = "\u{feff}<?xml version='1.0' encoding='ISO-8859-1'?><a>ä</a>";
     let source = Source::decode(marked.as_bytes(), &SMALL).unwrap();
     assert_eq!(source.parse(&SMALL).unwrap().root.text, "ä");

@@ -24,7 +24,7 @@ fn leaves(complex: &Element<'_>, path: &[String], found: &mut Vec<(Vec<String>, 
     }
 }
 
-/// The sound declaration with one more element, as the last child of the deepest of its ancestors that is there.
+/// The valid declaration with one more element, as the last child of its deepest existing ancestor.
 fn with(path: &[String], value: &str) -> String {
     let closing = |depth: usize| format!("</{}>", if depth == 0 { "Declaration" } else { &path[depth - 1] });
     let source = Source::decode(SOUND.as_bytes(), &Limits::DECLARATION).unwrap();
@@ -64,7 +64,7 @@ fn every_element_of_the_schema_that_carries_goods_mass_value_or_time_is_used_or_
         if !kinds.iter().any(|kind| data_type.ends_with(kind)) && path.iter().any(administrative) {
             continue;
         }
-        // What the sound declaration has already becomes a repeat.
+        // An element that the valid declaration already has becomes a repeat.
         let mut changed = read(with(path, "77").as_bytes()).unwrap();
         changed.digest = sound.digest;
         assert_ne!(changed, sound, "{} is skipped in silence", path.join("/"));
