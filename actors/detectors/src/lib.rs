@@ -30,6 +30,9 @@ pub mod custom;
 mod interpretation;
 mod interpreter;
 mod learned;
+// Shared with portcullis-learning; not part of the stable API.
+#[doc(hidden)]
+pub mod linear_algebra;
 pub mod magnetometer;
 pub mod manifest;
 pub mod n42;

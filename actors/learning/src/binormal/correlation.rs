@@ -1,12 +1,14 @@
 //! Sensors that share their errors: the joint d', and what becomes of a sum that ignores the sharing.
 
+use portcullis_detectors::linear_algebra::Cholesky;
+
 use super::normal::{cdf, quantile};
 
 /// A correlation matrix, positive definite, with its Cholesky factor L (R = L L^T, lower triangle).
 #[derive(Debug, Clone, PartialEq)]
 pub struct Correlation {
     rows: Vec<Vec<f64>>,
-    factor: Vec<Vec<f64>>,
+    factor: Cholesky,
 }
 
 /// A matrix that no set of scores can have as correlations.
@@ -30,22 +32,9 @@ impl Correlation {
                 return Err(NotPositiveDefinite { row: i });
             }
         }
-        let mut factor: Vec<Vec<f64>> = Vec::with_capacity(size);
-        for (i, row) in rows.iter().enumerate() {
-            let mut line: Vec<f64> = Vec::with_capacity(i + 1);
-            for (above, value) in factor.iter().zip(row) {
-                let done = dot(above, &line);
-                let pivot = above.last().copied().unwrap_or(1.0);
-                line.push((value - done) / pivot);
-            }
-            let rest = 1.0 - dot(&line, &line);
-            // Below this the inverse is rounding noise.
-            if rest.is_nan() || rest < 1e-9 {
-                return Err(NotPositiveDefinite { row: i });
-            }
-            line.push(libm::sqrt(rest));
-            factor.push(line);
-        }
+        let lower = rows.iter().enumerate().map(|(i, row)| row[..=i].to_vec()).collect();
+        // Below this pivot the inverse is rounding noise.
+        let factor = Cholesky::with_min_pivot(lower, 1e-9).map_err(|row| NotPositiveDefinite { row })?;
         Ok(Self { rows, factor })
     }
 
@@ -77,31 +66,12 @@ impl Correlation {
 
     /// Independent standard normal values made dependent: L z.
     pub fn mix(&self, independent: &[f64]) -> Vec<f64> {
-        self.factor.iter().map(|line| dot(line, independent)).collect()
+        self.factor.rows().iter().map(|line| dot(line, independent)).collect()
     }
 
     /// R^-1 v, by forward and backward substitution.
     pub fn solve(&self, v: &[f64]) -> Vec<f64> {
-        let mut forward: Vec<f64> = Vec::with_capacity(v.len());
-        for (line, value) in self.factor.iter().zip(v) {
-            let pivot = line.last().copied().unwrap_or(1.0);
-            forward.push((value - dot(line, &forward)) / pivot);
-        }
-        let mut solution = forward;
-        for i in (0..self.size()).rev() {
-            let Some(line) = self.factor.get(i) else { continue };
-            let pivot = line.last().copied().unwrap_or(1.0);
-            let Some(value) = solution.get_mut(i).map(|value| {
-                *value /= pivot;
-                *value
-            }) else {
-                continue;
-            };
-            for (earlier, weight) in solution.iter_mut().take(i).zip(line) {
-                *earlier -= weight * value;
-            }
-        }
-        solution
+        self.factor.solve(v)
     }
 
     /// d' of the best joint use of all sensors: sqrt(d^T R^-1 d).

@@ -6,13 +6,13 @@
 
 use std::ops::Range;
 
-use super::algebra::{Cholesky, dot, weighted_dot};
 use super::model::{
     self, AMOUNTS, Calibration, KNOTS, Model, OF_BACKGROUND, Prediction, SCALE, SCALE_DEVIATION, SCALE_MIN, SMOOTH,
     Source,
 };
 use super::pile_up;
 use super::templates::Templates;
+use crate::linear_algebra::{Cholesky, dot, weighted_dot};
 
 /// Relative uncertainty of a bin of a measured background, beyond counting and the nuisance parameters.
 const SYSTEMATIC_BACKGROUND: f64 = 0.02;

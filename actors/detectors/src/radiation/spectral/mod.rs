@@ -12,7 +12,6 @@
 //! at the gain that suits it best, and so are up to two windows of four seconds that stand out of it, in which a source that
 //! passes is not diluted. That there was a choice among windows costs likelihood, so a longer pass buys no evidence.
 
-mod algebra;
 mod attenuation;
 mod background;
 mod emission;

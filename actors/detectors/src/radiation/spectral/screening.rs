@@ -1,11 +1,11 @@
 //! Which templates are worth a fit: score tests of all of them against what a fit leaves over.
 
-use super::algebra::weighted_dot;
 use super::fit::{Fit, Observation};
 use super::grid::cumulative;
 use super::model::{SCALE_DEVIATION, SCALE_MIN};
 use super::nuclides::Nuclide;
 use super::templates::Peaks;
+use crate::linear_algebra::weighted_dot;
 
 /// How far above 1 the scale of the background may be while templates are screened.
 const RISE_DEVIATION: f64 = 0.03;

@@ -1,14 +1,13 @@
-//! The linear algebra of a fit.
+//! Dot products and the Cholesky decomposition.
 
 use multiversion::multiversion;
 
-/// Sums that are made side by side, so that a processor can work on several bins at once, which the fixed order of a single
-/// sum forbids.
+/// Independent accumulators. The fixed order of a single floating-point sum would prevent vectorisation.
 const LANES: usize = 8;
 
 /// The sum of the products of three slices of the same length.
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
-pub(super) fn weighted_dot(weights: &[f64], a: &[f64], b: &[f64]) -> f64 {
+pub(crate) fn weighted_dot(weights: &[f64], a: &[f64], b: &[f64]) -> f64 {
     let mut sums = [0.0; LANES];
     let (weights, weights_left) = weights.as_chunks::<LANES>();
     let (a, a_left) = a.as_chunks::<LANES>();
@@ -24,36 +23,51 @@ pub(super) fn weighted_dot(weights: &[f64], a: &[f64], b: &[f64]) -> f64 {
     sums.iter().sum()
 }
 
-/// A symmetric, positive definite matrix as a lower triangle times its transpose.
-pub(super) struct Cholesky {
+/// The decomposition L L^T of a symmetric, positive definite matrix.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Cholesky {
     rows: Vec<Vec<f64>>,
 }
 
 impl Cholesky {
     /// Factors the matrix whose lower triangle is given row by row; none if it is not positive definite.
-    pub(super) fn of(mut rows: Vec<Vec<f64>>) -> Option<Self> {
+    pub(crate) fn of(rows: Vec<Vec<f64>>) -> Option<Self> {
+        Self::with_min_pivot(rows, 0.0_f64.next_up()).ok()
+    }
+
+    /// Factors the matrix whose lower triangle is given row by row.
+    ///
+    /// # Errors
+    /// The index of the first row whose pivot is below `min_pivot` or not finite.
+    pub fn with_min_pivot(mut rows: Vec<Vec<f64>>, min_pivot: f64) -> Result<Self, usize> {
         for at in 0..rows.len() {
             let (above, rest) = rows.split_at_mut(at);
-            let row = rest.first_mut()?;
+            let row = rest.first_mut().ok_or(at)?;
             for (column, above) in above.iter().enumerate() {
                 row[column] = (row[column] - dot(&row[..column], above)) / above[column];
             }
             let square = row[at] - dot(&row[..at], &row[..at]);
-            if !(square.is_finite() && square > 0.0) {
-                return None;
+            if !(square.is_finite() && square >= min_pivot) {
+                return Err(at);
             }
             row[at] = libm::sqrt(square);
         }
-        Some(Self { rows })
+        Ok(Self { rows })
     }
 
-    /// The vector that the matrix turns into `right`.
-    pub(super) fn solve(&self, right: &[f64]) -> Vec<f64> {
-        let mut solution = right.to_vec();
-        for (at, row) in self.rows.iter().enumerate() {
+    /// The rows of L.
+    pub fn rows(&self) -> &[Vec<f64>] {
+        &self.rows
+    }
+
+    /// Solves L L^T x = `right` by forward and backward substitution. If the sizes differ, the smaller one applies.
+    pub fn solve(&self, right: &[f64]) -> Vec<f64> {
+        let size = right.len().min(self.rows.len());
+        let (rows, mut solution) = (&self.rows[..size], right[..size].to_vec());
+        for (at, row) in rows.iter().enumerate() {
             solution[at] = (solution[at] - dot(&solution[..at], row)) / row[at];
         }
-        for (at, row) in self.rows.iter().enumerate().rev() {
+        for (at, row) in rows.iter().enumerate().rev() {
             let known = solution[at] / row[at];
             solution[at] = known;
             for (unknown, factor) in solution[..at].iter_mut().zip(row) {
@@ -64,14 +78,14 @@ impl Cholesky {
     }
 
     /// Natural log of the matrix's determinant.
-    pub(super) fn log_determinant(&self) -> f64 {
+    pub(crate) fn log_determinant(&self) -> f64 {
         let diagonal = self.rows.iter().filter_map(|row| row.last());
         2.0 * diagonal.map(|value| libm::log(*value)).sum::<f64>()
     }
 }
 
 /// The sum of products, as far as both slices reach.
-pub(super) fn dot(a: &[f64], b: &[f64]) -> f64 {
+pub(crate) fn dot(a: &[f64], b: &[f64]) -> f64 {
     a.iter().zip(b).map(|(a, b)| a * b).sum()
 }
 
