@@ -31,7 +31,7 @@ pub(super) struct Containers {
 }
 
 impl Reader {
-    /// Adds a container if it is new, and returns a reference to it.
+    /// Adds a container if it is new, and returns which one the element names.
     pub(super) fn equipment(
         &mut self,
         element: &Element<'_>,
