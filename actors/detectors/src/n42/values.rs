@@ -1,5 +1,7 @@
 //! Durations and times as N42.42 writes them.
 
+use chrono::NaiveDate;
+
 /// A length of time as it is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Duration {
@@ -135,7 +137,9 @@ pub(super) fn time_ms(text: &str) -> Result<Option<i64>, String> {
         "Z" => 0,
         zone => offset_minutes(zone).ok_or_else(bad)?,
     };
-    let days = days_since_1970(year, month, day);
+    // A day beyond the end of its month rolls over into the next.
+    let first = NaiveDate::from_ymd_opt(year as i32, month as u32, 1).ok_or_else(bad)?;
+    let days = i64::from(first.to_epoch_days()) + day - 1;
     Ok(Some((days * 86_400_000) + clock - offset_minutes * 60_000))
 }
 
@@ -171,17 +175,6 @@ fn two_digits(text: &str, high: i64) -> Option<i64> {
         return None;
     }
     text.parse().ok().filter(|value| *value <= high)
-}
-
-/// Days of the proleptic Gregorian calendar, by the algorithm of H. Hinnant ("chrono-compatible low-level date
-/// algorithms").
-fn days_since_1970(year: i64, month: i64, day: i64) -> i64 {
-    let shifted = if month <= 2 { year - 1 } else { year };
-    let era = shifted.div_euclid(400);
-    let year_of_era = shifted.rem_euclid(400);
-    let day_of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    let day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-    era * 146_097 + day_of_era - 719_468
 }
 
 /// What a message shows of a text that could be long.
@@ -267,6 +260,7 @@ mod tests {
         assert_eq!(time_ms("2016-02-29T01:00:00+01:00"), Ok(Some(1_456_704_000_000)));
         assert_eq!(time_ms("2016-02-29 01:00:00+0100"), Ok(Some(1_456_704_000_000)));
         assert_eq!(time_ms("2016-02-29T01:00:00+01"), Ok(Some(1_456_704_000_000)));
+        assert_eq!(time_ms("2016-02-31T00:00:00Z"), time_ms("2016-03-02T00:00:00Z"));
         assert_eq!(time_ms("2010-04-17T11:33:19.409"), Ok(None));
         for text in [
             "",
