@@ -1,8 +1,8 @@
 //! A layer against the schema: every key known, every value of its type and in its range.
 
 use crate::error::Problem;
-use crate::schema::{Kind, Table, join};
 use crate::suggest::unknown;
+use crate::table::{Kind, Table, join};
 use crate::tree::{Field, Fields, Located, Value};
 
 /// Checks a table and all below it. What is wrong goes to `problems` and not into the result.

@@ -5,61 +5,63 @@
 //! nearest known key; what is out of range is refused, with what was expected. All problems of a stage are reported at
 //! once, so that a file is not mended line by line.
 //!
-//! [`NodeConfig::load`] is the way in. Which keys exist, what they default to and why is written once, in `schema`;
-//! `REFERENCE.md` is made from it. `shape` is the file as serde sees it, `validate` turns it into [`NodeConfig`].
+//! [`NodeConfig::load`] is the entry point. Each key is declared once, in its section's module under `schema`;
+//! `REFERENCE.md` is generated from that. `shape` is the file as serde sees it; `validate` turns it into
+//! [`NodeConfig`].
 
 mod check;
 mod clock;
-mod costs;
+mod convert;
 mod drill;
 mod error;
 mod file;
 mod load;
-mod login;
+mod macros;
 mod merge;
-mod model_server;
 mod node_config;
 mod origin;
 mod overlay;
-mod partner;
 mod peer_address;
 mod policy_file;
 mod reference;
 mod schema;
 mod shape;
-mod shifts;
 mod suggest;
-mod telemetry;
+mod table;
 mod tree;
 mod validate;
-mod webhooks;
-mod witness;
+mod validator;
 
 pub use clock::PortClock;
-pub use costs::CostsSection;
 pub use drill::{
     Does, DrillFile, DrillFileError, FAULT_ALARMS, Guards, Holds, Load, Moment, On, PlannedFault, SHIPPED_DRILLS,
     SimulatedLanes, Steady, Wrong, drill_from_toml,
 };
 pub use error::{ConfigError, Problem};
 pub use load::{Loaded, lanes_of};
-pub use login::{LoginSection, ProviderSection};
-pub use model_server::ModelServerSection;
-pub use node_config::{
-    ArchiveSection, ClusterSection, LimitsSection, LivenessSection, LogFormat, LogSection, NodeConfig, NodeSection,
-    Peer, RaftSection, TlsSection,
-};
+pub use node_config::NodeConfig;
 pub use origin::{Origin, Setting};
 pub use overlay::{OTHER_VARIABLES, environment};
-pub use partner::PartnerSection;
 pub use peer_address::PeerAddress;
 pub use policy_file::{
     PolicyFile, PolicyFileError, all_detectors_policy, percent_to_ppm, policy_from_toml, policy_to_toml,
     selective_policy, shipped_models,
 };
 pub use reference::reference;
+pub use schema::archive::ArchiveSection;
+pub use schema::cluster::{ClusterSection, Peer};
+pub use schema::costs::CostsSection;
+pub use schema::limits::LimitsSection;
+pub use schema::liveness::LivenessSection;
+pub use schema::log::{LogFormat, LogSection};
+pub use schema::login::{LoginSection, ProviderSection};
+pub use schema::model_servers::ModelServerSection;
+pub use schema::node::NodeSection;
+pub use schema::partners::PartnerSection;
+pub use schema::raft::RaftSection;
+pub use schema::shifts::ShiftsSection;
+pub use schema::telemetry::TelemetrySection;
+pub use schema::tls::TlsSection;
+pub use schema::webhooks::WebhooksSection;
+pub use schema::witnesses::WitnessSection;
 pub use shape::{lanes_to_toml, to_toml};
-pub use shifts::ShiftsSection;
-pub use telemetry::TelemetrySection;
-pub use webhooks::WebhooksSection;
-pub use witness::WitnessSection;

@@ -5,7 +5,7 @@ use toml::de::DeValue;
 use crate::check::at;
 use crate::error::Problem;
 use crate::origin::{Origin, Setting, variable_of};
-use crate::schema::{Kind, Preset, Table, join};
+use crate::table::{Kind, Preset, Table, join};
 use crate::tree::{Field, Fields, Located, Value, locate};
 
 /// Puts `top` over `base`. Tables are merged key by key; anything else, lists too, is replaced as a whole.

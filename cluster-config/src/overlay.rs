@@ -7,8 +7,9 @@ use toml::de::DeValue;
 use crate::error::Problem;
 use crate::merge::overlay;
 use crate::origin::{Origin, PREFIX};
-use crate::schema::{FILE, Kind, Table, join};
+use crate::schema::FILE;
 use crate::suggest::unknown;
+use crate::table::{Kind, Table, join};
 use crate::tree::{Field, Fields, Located, Value, locate};
 
 /// Variables that begin like ours but belong to the command line and the tests, and are not keys of the configuration.

@@ -4,7 +4,8 @@ use std::fmt::Write as _;
 
 use crate::origin::variable_of;
 use crate::overlay::OTHER_VARIABLES;
-use crate::schema::{FILE, Kind, Preset, Table};
+use crate::schema::FILE;
+use crate::table::{Kind, Preset, Table};
 
 /// `REFERENCE.md`, as it must be.
 #[must_use]

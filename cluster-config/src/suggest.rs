@@ -2,7 +2,8 @@
 
 use crate::error::Problem;
 use crate::origin::Origin;
-use crate::schema::{FILE, Table, join};
+use crate::schema::FILE;
+use crate::table::{Table, join};
 
 /// An unknown key of a table: the nearest known one, and all that the table knows. `path` is that of the table, with
 /// positions in lists. `others` are names of this layer that are known but are not keys.
@@ -32,7 +33,7 @@ fn elsewhere(name: &str) -> Option<String> {
     let mut paths = FILE
         .all()
         .into_iter()
-        .filter(|table| !table.path.is_empty() && !table.heading().starts_with("[["))
+        .filter(|table| !table.path().is_empty() && !table.heading().starts_with("[["))
         .filter(|table| table.key(name).is_some())
         .map(|table| table.path_of(name));
     paths.next().filter(|_| paths.next().is_none())

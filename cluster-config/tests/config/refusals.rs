@@ -515,3 +515,31 @@ fn a_provider_is_asked_over_encrypted_connections_and_knows_the_cluster_by_a_nam
         assert_eq!(provider.unwrap().claim, "preferred_username");
     }
 }
+
+#[test]
+fn problems_in_several_sections_are_reported_together_in_a_fixed_order() {
+    let invalid = [
+        ("tls.key", "\"key.pem\""),
+        ("node.zone", "\"a b\""),
+        ("cluster.name", "\"a b\""),
+        ("raft.election_max_ms", "20"),
+        ("liveness.suspect_ms", "20"),
+        ("clock.speed", "2"),
+        ("lanes[0].terminal", "[{ id = 1, terminal = \"a b\" }]"),
+        ("log.filter", "\"a=b=c\""),
+        ("archive.url", "\"x\""),
+        ("access.administrator", "\"x\""),
+        ("telemetry.collector", "\"x\""),
+        ("login.client", "\"x\""),
+        ("webhooks.allow", "[\"x\"]"),
+        ("witnesses[0].url", "[{ url = \"x\", key = \"x\" }]"),
+        ("model_servers[0].url", "[{ url = \"x\" }]"),
+        ("shifts.hours", "7"),
+        ("partners[0].addresses", "[{ name = \"x\", addresses = [] }]"),
+        ("costs.currency", "\"x\""),
+    ];
+    let lines = invalid.map(|(key, value)| format!("{} = {value}\n", key.split('[').next().unwrap()));
+    let error = load(&format!("{LEAST}{}", lines.concat()), &[], &[]).unwrap_err();
+    let keys: Vec<_> = error.problems().iter().map(|problem| problem.key.as_str()).collect();
+    assert_eq!(keys, invalid.map(|(key, _)| key));
+}

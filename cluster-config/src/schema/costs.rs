@@ -1,34 +1,72 @@
-//! The port's own cost rates, for the KPI report.
+//! `[costs]`: the port's own cost rates, for the KPI report.
 
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::lane::DeviceKind;
-use serde::{Deserialize, Serialize};
 
-/// What screening costs. A rate that is not set counts as zero.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct CostsSection {
-    /// The ISO 4217 code of all rates; none if no rate is set.
-    pub currency: Option<String>,
-    /// An hour of an open lane.
-    pub lane_hour: Option<f64>,
-    /// A scanned container.
-    pub scan: Option<f64>,
-    /// An officer's ruling.
-    pub ruling: Option<f64>,
-    /// An examined container.
-    pub examination: Option<f64>,
-    /// An hour of an examination's recorded duration.
-    pub examination_hour: Option<f64>,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    sensors: Vec<SensorCost>,
+use crate::macros::table;
+
+const RATE_MAX: f64 = 1e12;
+
+table! {
+    pub(super) static COSTS = "[costs]",
+        "The port's own cost rates, for `portcullis report kpi`. The node that computes a report uses its rates, so \
+         set the same on every node.";
+
+    /// What screening costs. A rate that is not set counts as zero.
+    #[derive(Debug, Clone, Default, PartialEq)]
+    pub struct CostsSection {
+        /// The ISO 4217 code of all rates; none if no rate is set.
+        pub currency: Option<String> {
+            Text, Absent("the report has no costs"),
+            "ISO 4217 code of all rates, such as `EUR`.",
+        }
+        /// An hour of an open lane.
+        pub lane_hour: Option<f64> {
+            Factor(RATE_MAX), Absent("no cost"),
+            "An hour of an open lane, with its staff and depreciation.",
+        }
+        /// A scanned container.
+        pub scan: Option<f64> {
+            Factor(RATE_MAX), Absent("no cost"),
+            "A scanned container, on top of the lane's hours.",
+        }
+        /// An officer's ruling.
+        pub ruling: Option<f64> {
+            Factor(RATE_MAX), Absent("no cost"),
+            "An officer's ruling.",
+        }
+        /// An examined container.
+        pub examination: Option<f64> {
+            Factor(RATE_MAX), Absent("no cost"),
+            "An examined container.",
+        }
+        /// An hour of an examination's recorded duration.
+        pub examination_hour: Option<f64> {
+            Factor(RATE_MAX), Absent("no cost"),
+            "An hour of an examination's recorded duration, on top of `examination`.",
+        }
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        sensors: Vec<SensorCost> {
+            Tables(&SENSOR_COSTS), Absent("all lanes cost the same"),
+            "What sensors add to the cost of a lane.",
+        }
+    }
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct SensorCost {
-    kind: String,
-    hour: f64,
+table! {
+    static SENSOR_COSTS = "[[costs.sensors]]", "What a kind of sensor adds to the cost of each lane that has it.";
+
+    #[derive(Debug, Clone, PartialEq)]
+    struct SensorCost {
+        kind: String {
+            Text, Required,
+            "As in `lanes.devices`, such as `nqr` or `custom:NAME`.",
+        }
+        hour: f64 {
+            Factor(RATE_MAX), Required,
+            "Its cost for an hour of an open lane.",
+        }
+    }
 }
 
 impl SensorCost {
@@ -51,7 +89,7 @@ impl CostsSection {
         *self == Self::default()
     }
 
-    /// The key that is wrong, and why.
+    /// An error has the invalid key and the reason.
     pub(crate) fn check(&self) -> Result<(), (String, String)> {
         let is_code = |code: &str| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase());
         if !self.is_empty() && !self.currency.as_deref().is_some_and(is_code) {

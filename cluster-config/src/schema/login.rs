@@ -1,13 +1,10 @@
-//! How people log in: the port's identity provider, and how long a session lasts.
+//! `[login]`: the identity provider and session lifetimes.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-
-const HOURS: u64 = 12;
-const IDLE_MINUTES: u64 = 30;
+use crate::macros::table;
 
 /// How people log in.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,12 +21,7 @@ pub struct LoginSection {
 
 impl Default for LoginSection {
     fn default() -> Self {
-        Self {
-            provider: None,
-            longest: Duration::from_secs(HOURS * 3600),
-            idle: Duration::from_secs(IDLE_MINUTES * 60),
-            trusted_proxies: Vec::new(),
-        }
+        LOGIN.defaults::<LoginShape>().check().expect("the defaults are valid")
     }
 }
 
@@ -54,39 +46,69 @@ pub struct ProviderSection {
     pub proxy: Option<String>,
 }
 
-#[derive(Debug, Default, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct LoginShape {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    issuer: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    client: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    secret: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    claim: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    authorities: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    device_endpoint: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    device_client: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    proxy: Option<String>,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    trusted_proxies: Vec<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    hours: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    idle_minutes: Option<u64>,
+table! {
+    pub(super) static LOGIN = "[login]",
+        "Authentication for people without a certificate: a login link from an administrator (`portcullis access \
+         link`), or single sign-on through the port's OpenID Connect identity provider. The same on every node.";
+
+    #[derive(Debug)]
+    pub(crate) struct LoginShape {
+        issuer: Option<String> {
+            Text, Absent("no identity provider"),
+            "Issuer URL of the provider, such as `https://login.port.example/realms/port`. Register \
+             `https://NODE/login/done` of each node there as a redirect URI.",
+        }
+        client: Option<String> {
+            Text, Absent("required with `issuer`"),
+            "The cluster's client id at the provider.",
+        }
+        secret: Option<String> {
+            Text, Absent("a public client"),
+            "File with the client secret, which must be readable only by the node.",
+        }
+        claim: Option<String> {
+            Text, Value("\"preferred_username\""),
+            "The claim that contains the user name (`upn` in ADFS). It is suggested as the person's name for an \
+             unbound account. Up to cluster version 2 it is used as that name, so choose a claim that people cannot \
+             change.",
+        }
+        authorities: Option<String> {
+            Text, Absent("the system trust store"),
+            "PEM file with the CA certificates that verify the provider.",
+        }
+        device_endpoint: Option<String> {
+            Text, Absent("from the provider's metadata"),
+            "Device authorization endpoint for command-line logins, if the provider has one but does not advertise it.",
+        }
+        device_client: Option<String> {
+            Text, Absent("`client`, with its secret"),
+            "A public client for logins from the command line. Entra ID and Okta allow these only for a client without \
+             a secret.",
+        }
+        proxy: Option<String> {
+            Text, Absent("`HTTPS_PROXY` and `NO_PROXY` of the environment"),
+            "HTTP proxy for connections to the provider, such as `http://proxy.port.example:3128`.",
+        }
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        trusted_proxies: Vec<String> {
+            Texts, Absent("none"),
+            "IP addresses of reverse proxies in front of the console. Their `X-Forwarded-For` and `X-Forwarded-Proto` \
+             headers are trusted, and they are exempt from the connection limit.",
+        }
+        hours: u64 {
+            Integer(1, 168), Value("12"),
+            "Maximum session lifetime, hours. The default is longer than a shift.",
+        }
+        idle_minutes: u64 {
+            Integer(1, 1440), Value("30"),
+            "Idle timeout of a session, minutes; it may expire up to a third earlier. Automatic page refreshes do not \
+             count as activity.",
+        }
+    }
 }
 
 impl LoginShape {
-    pub(crate) fn is_empty(&self) -> bool {
-        self.issuer.is_none() && self.hours.is_none() && self.idle_minutes.is_none() && self.trusted_proxies.is_empty()
-    }
-
-    /// What it says; else the key that is wrong, and why.
+    /// Validates and converts. An error has the invalid key and the reason.
     pub(crate) fn check(self) -> Result<LoginSection, (&'static str, &'static str)> {
         let proxies: Result<Vec<IpAddr>, _> = self.trusted_proxies.iter().map(|text| text.parse()).collect();
         let section = LoginSection {
@@ -97,8 +119,8 @@ impl LoginShape {
                 )
             })?,
             provider: None,
-            longest: Duration::from_secs(self.hours.unwrap_or(HOURS) * 3600),
-            idle: Duration::from_secs(self.idle_minutes.unwrap_or(IDLE_MINUTES) * 60),
+            longest: Duration::from_secs(self.hours * 3600),
+            idle: Duration::from_secs(self.idle_minutes * 60),
         };
         let Some(issuer) = self.issuer else {
             let more = [
@@ -131,7 +153,8 @@ impl LoginShape {
                 issuer,
                 client,
                 secret: self.secret.map(PathBuf::from),
-                claim: self.claim.unwrap_or_else(|| "preferred_username".to_owned()),
+                // Always set: the key has a default.
+                claim: self.claim.unwrap_or_default(),
                 authorities: self.authorities.map(PathBuf::from),
                 device_endpoint: self.device_endpoint,
                 device_client: self.device_client,
@@ -142,7 +165,7 @@ impl LoginShape {
     }
 }
 
-/// Secrets go there, so nobody on the way may read them.
+/// Secrets are sent to these URLs, so they need TLS or loopback.
 fn is_safe(url: &str) -> bool {
     let local = url.strip_prefix("http://").map(|rest| rest.split(['/', ':']).next());
     (url.starts_with("https://") && url.len() > "https://".len())
@@ -163,8 +186,8 @@ impl From<&LoginSection> for LoginShape {
             device_client: provider.and_then(|provider| provider.device_client.clone()),
             proxy: provider.and_then(|provider| provider.proxy.clone()),
             trusted_proxies: section.trusted_proxies.iter().map(ToString::to_string).collect(),
-            hours: Some(section.longest.as_secs() / 3600),
-            idle_minutes: Some(section.idle.as_secs() / 60),
+            hours: section.longest.as_secs() / 3600,
+            idle_minutes: section.idle.as_secs() / 60,
         }
     }
 }

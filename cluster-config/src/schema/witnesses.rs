@@ -1,4 +1,4 @@
-//! The outside witnesses that cosign checkpoints of the log.
+//! `[[witnesses]]`: the outside witnesses that cosign checkpoints of the log.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -6,40 +6,56 @@ use std::time::Duration;
 
 use portcullis_domain::id::WitnessName;
 use portcullis_tlog::{KeyKind, VerifierKey};
-use serde::{Deserialize, Serialize};
+
+use crate::convert::Seconds;
+use crate::macros::section;
 
 /// Verifiers of signed notes need to accept only 16 signatures, and one is the log's.
 const WITNESSES_MAX: usize = 15;
 
-/// One witness.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct WitnessSection {
-    /// The name of its key.
-    pub name: WitnessName,
-    /// The prefix of its `add-checkpoint` endpoint.
-    pub url: String,
-    /// Its cosignature key.
-    pub key: VerifierKey,
-    /// PEM file with the CA certificates that verify it.
-    pub authorities: Option<PathBuf>,
-    /// How often the leader sends it a checkpoint.
-    pub interval: Duration,
+section! {
+    pub(super) static WITNESSES = "[[witnesses]]",
+        "An outside witness that cosigns checkpoints of the decision log (c2sp.org/tlog-witness). It learns the size \
+         of the log, but no entry. The same on every node.";
+
+    struct WitnessShape;
+
+    /// One witness.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct WitnessSection {
+        /// The prefix of its `add-checkpoint` endpoint.
+        pub url: String {
+            Text, Required,
+            "Its submission prefix, to which `/add-checkpoint` is appended. The `HTTPS_PROXY` variable applies.",
+        }
+        /// Its cosignature key.
+        pub key: VerifierKey {
+            Text, Required,
+            "Its cosignature key, as `NAME+ID+BASE64`.",
+            custom String = |witness| witness.key.to_string(),
+        }
+        /// PEM file with the CA certificates that verify it.
+        pub authorities: Option<PathBuf> {
+            Text, Absent("the system trust store"),
+            "PEM file with the CA certificates that verify the witness.",
+        }
+        /// How often the leader sends it a checkpoint.
+        pub interval: Duration as interval_s in Seconds {
+            Integer(1, 86_400), Value("60"),
+            "How often the leader sends it a checkpoint. Entries newer than that are not yet protected by it.",
+        }
+    }
+
+    derived {
+        /// The name of its key.
+        pub name: WitnessName,
+    }
 }
 
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct WitnessShape {
-    url: String,
-    key: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    authorities: Option<PathBuf>,
-    interval_s: u64,
-}
-
-/// The witnesses; or the key that is wrong, and why.
-pub(crate) fn check(shapes: Vec<WitnessShape>) -> Result<Vec<WitnessSection>, (String, String)> {
+/// Validates and converts. An error has the invalid key and the reason.
+pub(crate) fn check(shapes: &[WitnessShape]) -> Result<Vec<WitnessSection>, (String, String)> {
     let mut names = BTreeSet::new();
-    let section = |(index, shape): (usize, WitnessShape)| {
+    let section = |(index, shape): (usize, &WitnessShape)| {
         let wrong = |key: &str, why: &str| (format!("witnesses[{index}].{key}"), why.to_owned());
         if index == WITNESSES_MAX {
             return Err(wrong("url", "at most 15 witnesses are allowed"));
@@ -64,26 +80,9 @@ pub(crate) fn check(shapes: Vec<WitnessShape>) -> Result<Vec<WitnessSection>, (S
         if !names.insert(name.clone()) {
             return Err(wrong("key", &format!("{name} is listed twice")));
         }
-        Ok(WitnessSection {
-            name,
-            url: shape.url,
-            key,
-            authorities: shape.authorities,
-            interval: Duration::from_secs(shape.interval_s),
-        })
+        Ok(shape.to_section(name, key))
     };
-    shapes.into_iter().enumerate().map(section).collect()
-}
-
-impl From<&WitnessSection> for WitnessShape {
-    fn from(section: &WitnessSection) -> Self {
-        Self {
-            url: section.url.clone(),
-            key: section.key.to_string(),
-            authorities: section.authorities.clone(),
-            interval_s: section.interval.as_secs(),
-        }
-    }
+    shapes.iter().enumerate().map(section).collect()
 }
 
 #[cfg(test)]

@@ -1,44 +1,59 @@
-//! The model servers that run external algorithms.
+//! `[[model_servers]]`: the servers that run external algorithms.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
+use crate::convert::Millis;
+use crate::macros::section;
 
-/// One model server.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ModelServerSection {
-    /// `http://HOST:PORT` or `https://HOST:PORT` of its gRPC port.
-    pub url: String,
-    /// The models that it serves; empty for all that no other server lists.
-    pub models: Vec<String>,
-    /// PEM file with the CA certificates that verify it.
-    pub authorities: Option<PathBuf>,
-    /// File with a bearer token.
-    pub token_file: Option<PathBuf>,
-    /// Deadline of one inference.
-    pub timeout: Duration,
-    /// Requests in flight from this node.
-    pub concurrency: usize,
+section! {
+    pub(super) static MODEL_SERVERS = "[[model_servers]]",
+        "A server of external algorithms that speaks the Open Inference Protocol v2 over gRPC. A policy names a model \
+         and its version; only this file says where it runs. Needed on every node that can run a lane.";
+
+    struct ModelServerShape;
+
+    /// One model server.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct ModelServerSection {
+        /// `http://HOST:PORT` or `https://HOST:PORT` of its gRPC port.
+        pub url: String {
+            Text, Required,
+            "Its gRPC port, such as `http://127.0.0.1:8081` or `https://models.port.example:443`.",
+        }
+        /// The models that it serves; empty for all that no other server lists.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub models: Vec<String> {
+            Texts, Absent("every model that no other server lists"),
+            "Names of the models that it serves.",
+        }
+        /// PEM file with the CA certificates that verify it.
+        pub authorities: Option<PathBuf> {
+            Text, Absent("the system trust store"),
+            "PEM file with the CA certificates that verify the server.",
+        }
+        /// File with a bearer token.
+        pub token_file: Option<PathBuf> {
+            Text, Absent("no token"),
+            "File with a bearer token, readable only by its owner. It is read for each request. Needs `https://`, \
+             unless the server is on this machine.",
+        }
+        /// Deadline of one inference.
+        pub timeout: Duration as timeout_ms in Millis {
+            Integer(10, 120_000), Value("10000"),
+            "Deadline of one inference, including the wait for a free slot. A lane waits at most this long.",
+        }
+        /// Requests in flight from this node.
+        pub concurrency: usize {
+            Integer(1, 256), Value("4"),
+            "Requests in flight from this node. Up to 16 times as many wait; further ones fail at once.",
+        }
+    }
 }
 
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct ModelServerShape {
-    url: String,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    models: Vec<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    authorities: Option<PathBuf>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    token_file: Option<PathBuf>,
-    timeout_ms: u64,
-    concurrency: usize,
-}
-
-/// The servers; or the key that is wrong, and why.
-pub(crate) fn check(shapes: Vec<ModelServerShape>) -> Result<Vec<ModelServerSection>, (String, String)> {
+/// Validates and converts. An error has the invalid key and the reason.
+pub(crate) fn check(shapes: &[ModelServerShape]) -> Result<Vec<ModelServerSection>, (String, String)> {
     let (mut listed, mut has_default) = (BTreeSet::new(), false);
     for (index, shape) in shapes.iter().enumerate() {
         let refuse = |key: &str, why: &str| Err((format!("model_servers[{index}].{key}"), why.to_owned()));
@@ -56,28 +71,7 @@ pub(crate) fn check(shapes: Vec<ModelServerShape>) -> Result<Vec<ModelServerSect
             return refuse("url", "only one server may omit `models`; list the models of this one");
         }
     }
-    let section = |shape: ModelServerShape| ModelServerSection {
-        url: shape.url,
-        models: shape.models,
-        authorities: shape.authorities,
-        token_file: shape.token_file,
-        timeout: Duration::from_millis(shape.timeout_ms),
-        concurrency: shape.concurrency,
-    };
-    Ok(shapes.into_iter().map(section).collect())
-}
-
-impl From<&ModelServerSection> for ModelServerShape {
-    fn from(section: &ModelServerSection) -> Self {
-        Self {
-            url: section.url.clone(),
-            models: section.models.clone(),
-            authorities: section.authorities.clone(),
-            token_file: section.token_file.clone(),
-            timeout_ms: u64::try_from(section.timeout.as_millis()).unwrap_or(u64::MAX),
-            concurrency: section.concurrency,
-        }
-    }
+    Ok(shapes.iter().map(ModelServerShape::to_section).collect())
 }
 
 #[cfg(test)]

@@ -1,34 +1,48 @@
-//! The port's shifts and working times, for the forecast report.
+//! `[shifts]`: the port's shifts and working times, for the forecast report.
 
-use serde::{Deserialize, Serialize};
+use crate::macros::table;
+use crate::validator::Validator;
 
 const HOUR_MS: i64 = 3_600_000;
 
-/// How lanes and officers are planned.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct ShiftsSection {
-    /// The length of a shift. It divides a day.
-    pub hours: u32,
-    /// The hour of the port's day at which one shift starts.
-    pub start_hour: u32,
-    /// An officer's time for a container that is under review or held.
-    pub review_minutes: u32,
-    /// An officer's time for an examination whose record has no duration.
-    pub examination_minutes: u32,
-    /// The share of a shift that a lane or an officer is planned to be busy.
-    pub utilisation_percent: u32,
+table! {
+    pub(super) static SHIFTS = "[shifts]",
+        "How `portcullis report forecast` plans lanes and officers. Set the same on every node.";
+
+    /// How lanes and officers are planned.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+    pub struct ShiftsSection {
+        /// The length of a shift. It divides a day.
+        pub hours: u32 {
+            Integer(1, 24), Value("8"),
+            "Length of a shift. It must divide 24.",
+        }
+        /// The hour of the port's day at which one shift starts.
+        pub start_hour: u32 {
+            Integer(0, 23), Value("6"),
+            "Hour at which one shift starts, in `clock.time_zone`.",
+        }
+        /// An officer's time for a container that is under review or held.
+        pub review_minutes: u32 {
+            Integer(0, 1440), Value("10"),
+            "An officer's time for a container that is under review or held.",
+        }
+        /// An officer's time for an examination whose record has no duration.
+        pub examination_minutes: u32 {
+            Integer(0, 10_000), Value("120"),
+            "An officer's time for an examination whose record has no duration.",
+        }
+        /// The share of a shift that a lane or an officer is planned to be busy.
+        pub utilisation_percent: u32 {
+            Integer(1, 100), Value("80"),
+            "Share of a shift that a lane or an officer is planned to be busy.",
+        }
+    }
 }
 
 impl Default for ShiftsSection {
     fn default() -> Self {
-        Self {
-            hours: 8,
-            start_hour: 6,
-            review_minutes: 10,
-            examination_minutes: 120,
-            utilisation_percent: 80,
-        }
+        SHIFTS.defaults()
     }
 }
 
@@ -44,6 +58,12 @@ impl ShiftsSection {
 
     pub(crate) fn is_default(&self) -> bool {
         *self == Self::default()
+    }
+}
+
+pub(crate) fn validate(validator: &mut Validator<'_>, shifts: &ShiftsSection) {
+    if !24_u32.is_multiple_of(shifts.hours) {
+        validator.refuse("shifts.hours", "it must divide 24, such as 8 or 12");
     }
 }
 

@@ -1,22 +1,47 @@
-//! Where webhooks may deliver.
+//! `[webhooks]`: the allow list and timeouts of webhook delivery.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
 use url::{Host, Url};
 
-/// The settings of webhook delivery.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct WebhooksSection {
-    /// The allow list: each entry allows its own URL and the paths below it.
-    pub allow: Vec<Url>,
-    /// PEM file with the CA certificates that verify receivers.
-    pub authorities: Option<PathBuf>,
-    /// Deadline of one attempt.
-    pub timeout: Duration,
-    /// For how long a delivery may fail before it raises an alarm.
-    pub alarm_after: Duration,
+use crate::convert::Millis;
+use crate::macros::section;
+use crate::table::TIMER_MAX_MS;
+
+section! {
+    pub(super) static WEBHOOKS = "[webhooks]",
+        "Webhook delivery. The leader delivers, so this should be the same on every node.";
+
+    struct WebhooksShape;
+
+    /// The settings of webhook delivery.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct WebhooksSection {
+        /// The allow list: each entry allows its own URL and the paths below it.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub allow: Vec<Url> {
+            Texts, Absent("no destination is allowed"),
+            "URLs that webhooks may deliver to, such as `https://tos.port.example/hooks/`. Each also allows the paths \
+             below it. `http://` is for loopback addresses only.",
+            custom Vec<String> = |webhooks| webhooks.allow.iter().map(ToString::to_string).collect(),
+        }
+        /// PEM file with the CA certificates that verify receivers.
+        pub authorities: Option<PathBuf> {
+            Text, Absent("the system trust store"),
+            "PEM file with the CA certificates that verify receivers. It is read again after a failed attempt.",
+        }
+        /// Deadline of one attempt.
+        pub timeout: Duration as timeout_ms in Millis {
+            Integer(100, 120_000), Value("15000"),
+            "Deadline of one attempt, including the connection.",
+        }
+        /// For how long a delivery may fail before it raises an alarm.
+        pub alarm_after: Duration as alarm_after_ms in Millis {
+            Integer(100, TIMER_MAX_MS), Value("60000"),
+            "A delivery that has not succeeded for this long raises the alarm `webhook:NAME`.",
+        }
+    }
 }
 
 impl WebhooksSection {
@@ -64,47 +89,19 @@ fn parse(text: &str) -> Result<Url, String> {
     Err(why.to_owned())
 }
 
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct WebhooksShape {
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    allow: Vec<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    authorities: Option<PathBuf>,
-    timeout_ms: u64,
-    alarm_after_ms: u64,
-}
-
 impl WebhooksShape {
     /// Without an allow list the section has no effect. It is then not written, so that earlier releases can read the file.
     pub(crate) fn is_unused(&self) -> bool {
         self.allow.is_empty()
     }
 
-    /// The section without the entries of the allow list that `refuse` is told about.
+    /// Converts the section. Invalid entries of the allow list are reported to `refuse` and left out.
     pub(crate) fn check(self, mut refuse: impl FnMut(String)) -> WebhooksSection {
         let entry = |(index, text): (usize, &String)| {
             let parsed = parse(text).map_err(|why| refuse(format!("entry {}: {why}", index + 1)));
             parsed.ok()
         };
-        WebhooksSection {
-            allow: self.allow.iter().enumerate().filter_map(entry).collect(),
-            authorities: self.authorities,
-            timeout: Duration::from_millis(self.timeout_ms),
-            alarm_after: Duration::from_millis(self.alarm_after_ms),
-        }
-    }
-}
-
-impl From<&WebhooksSection> for WebhooksShape {
-    fn from(section: &WebhooksSection) -> Self {
-        let millis = |duration: Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
-        Self {
-            allow: section.allow.iter().map(ToString::to_string).collect(),
-            authorities: section.authorities.clone(),
-            timeout_ms: millis(section.timeout),
-            alarm_after_ms: millis(section.alarm_after),
-        }
+        self.to_section(self.allow.iter().enumerate().filter_map(entry).collect())
     }
 }
 

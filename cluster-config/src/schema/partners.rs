@@ -1,39 +1,70 @@
-//! Other agencies' clusters, whose shared watch lists this port checks against.
+//! `[[partners]]`: other agencies' clusters, whose shared watch lists this port checks against.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::path::PathBuf;
 
-use serde::{Deserialize, Serialize};
+use crate::macros::table;
 
-/// How to reach one partner.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct PartnerSection {
-    /// Its name in `sharing add-partner`.
-    pub name: String,
-    /// `HOST:PORT` of its nodes.
-    pub addresses: Vec<String>,
-    /// The client certificate for its cluster; none for plain text on loopback.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub certificate: Option<PathBuf>,
-    /// The private key, if it is in another file.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub key: Option<PathBuf>,
-    /// The CA certificates that verify its nodes, if they are in another file.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub authorities: Option<PathBuf>,
-    /// The revocation lists of that CA.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub revoked: Option<PathBuf>,
-    /// The names in its nodes' certificates, if they are not SPIFFE IDs of Portcullis.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub node_names: Vec<String>,
-    /// The longest time that a new container's selection waits for it, in milliseconds.
-    pub wait_ms: u64,
+table! {
+    pub(super) static PARTNERS = "[[partners]]",
+        "Another agency's cluster that shares a watch list with this port. `portcullis sharing add-partner` pins its \
+         key and starts the checks; only this file says where it is. Needed on every node. The files are read for each \
+         new connection.";
+
+    /// How to reach one partner.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct PartnerSection {
+        /// Its name in `sharing add-partner`.
+        pub name: String {
+            Text, Required,
+            "Its name in `sharing add-partner`.",
+        }
+        /// `HOST:PORT` of its nodes.
+        pub addresses: Vec<String> {
+            Texts, Required,
+            "`HOST:PORT` of its nodes, tried in turn.",
+        }
+        /// The client certificate for its cluster; none for plain text on loopback.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub certificate: Option<PathBuf> {
+            Text, Absent("plain text, on loopback only"),
+            "PEM file with a client certificate that the partner accepts. A file from its `portcullis pki issue system \
+             NAME` also has the key and the CA.",
+        }
+        /// The private key, if it is in another file.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub key: Option<PathBuf> {
+            Text, Absent("in `certificate`"),
+            "PEM file with the private key.",
+        }
+        /// The CA certificates that verify its nodes, if they are in another file.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub authorities: Option<PathBuf> {
+            Text, Absent("in `certificate`"),
+            "PEM file with the CA certificates that verify its nodes. They are trusted for this partner alone.",
+        }
+        /// The revocation lists of that CA.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub revoked: Option<PathBuf> {
+            Text, Absent("no revocation lists"),
+            "Revocation lists of that CA.",
+        }
+        /// The names in its nodes' certificates, if they are not SPIFFE IDs of Portcullis.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub node_names: Vec<String> {
+            Texts, Absent("SPIFFE IDs of nodes"),
+            "Names in its nodes' certificates, such as `dns:node-*.customs.example`, where `*` is the node's number.",
+        }
+        /// The longest time that a new container's selection waits for it, in milliseconds.
+        pub wait_ms: u64 {
+            Integer(0, 10_000), Value("2000"),
+            "How long the selection of a new container waits for this partner before it goes on as not checked.",
+        }
+    }
 }
 
-/// The key that is wrong, and why.
+/// An error has the invalid key and the reason.
 pub(crate) fn check(partners: &[PartnerSection]) -> Result<(), (String, String)> {
     let mut names = BTreeSet::new();
     for (index, partner) in partners.iter().enumerate() {

@@ -1,0 +1,217 @@
+//! `[cluster]`: the identity and initial members of the cluster.
+
+use portcullis_domain::id::{ClusterId, LABEL_MAX, NodeId};
+
+use super::node::{NodeSection, NodeShape};
+use crate::macros::section;
+use crate::peer_address::PeerAddress;
+use crate::validator::Validator;
+
+section! {
+    pub(super) static CLUSTER = "[cluster]",
+        "The cluster that the node belongs to. The same on every node, except for `bootstrap` and `join`.";
+
+    struct ClusterShape;
+
+    /// The cluster that the node belongs to.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct ClusterSection {
+        /// For people.
+        pub name: String {
+            Text, Value("\"portcullis\""),
+            "Display name: 1 to 64 letters, digits, `-`, `_` or `.`. The cluster is identified by `id`, not by this \
+             name.",
+        }
+        /// The id that it must have; `None` to found one, or to learn it.
+        pub id: Option<ClusterId> {
+            Text, Absent("generated at random on bootstrap; other nodes receive it"),
+            "Cluster id, 16 bytes in hex. Required with several `peers`, and the same on each, so that they recognise \
+             each other before bootstrap. A node refuses a cluster or data directory with a different id.",
+            custom Option<String> = |cluster| cluster.id.map(|id| id.to_string()),
+        }
+        /// This node founds the cluster if its data directory is empty.
+        pub bootstrap: bool {
+            Bool, Value("false"),
+            "True on exactly one node, which bootstraps the cluster if its data directory is empty and is an ordinary \
+             node afterwards. Off by default, because two such nodes would create two clusters.",
+        }
+        /// The nodes that found the cluster, this one included, ids ascending. Only this one if it joins.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub peers: Vec<Peer> {
+            Tables(&PEERS), Absent("a single-node cluster at `node.listen`"),
+            "The initial members, including this node. After bootstrap the cluster tracks its own membership: do not \
+             update this list when nodes join or leave.",
+            custom Vec<PeerShape> = |cluster| written_peers(cluster),
+        }
+        /// Nodes of a running cluster that this one asks to be taken in.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub join: Vec<PeerAddress> {
+            Texts, Value("[]"),
+            "Addresses of nodes in a running cluster for this new node to join. One reachable node is enough. Omit \
+             `peers`, and also `node.id`, which the cluster assigns. Ignored once the node is a member.",
+            custom Vec<String> = |cluster| cluster.join.iter().map(ToString::to_string).collect(),
+        }
+        /// UN/LOCODEs of the port, in capitals.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub locodes: Vec<String> {
+            Texts, Absent("a stowage plan announces all its containers"),
+            "UN/LOCODEs of this port, such as `[\"NLRTM\"]`. A stowage plan (BAPLIE) announces only the containers \
+             that are discharged at one of them.",
+            custom Vec<String> = |cluster| cluster.locodes.clone(),
+        }
+    }
+}
+
+section! {
+    static PEERS = "[[cluster.peers]]",
+        "One table for each node of the cluster, including this one. Ids and addresses must be unique.";
+
+    struct PeerShape;
+
+    /// A node of the cluster and where it is reached.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct Peer {
+        /// Its number.
+        pub id: NodeId {
+            Integer(1, i64::MAX), Required,
+            "Node id. Never reuse it for another machine.",
+        }
+        /// Where its gRPC is reached.
+        pub address: PeerAddress {
+            Text, Required,
+            "The node's gRPC address as `host:port`, with an IPv6 address in brackets.",
+            custom String = |peer| peer.address.to_string(),
+        }
+    }
+}
+
+/// A joining node gets its peers from the cluster, so its file lists none.
+fn written_peers(cluster: &ClusterSection) -> Vec<PeerShape> {
+    match cluster.join.is_empty() {
+        true => cluster.peers.iter().map(PeerShape::from).collect(),
+        false => Vec::new(),
+    }
+}
+
+pub(crate) fn validate(
+    validator: &mut Validator<'_>,
+    shape: &ClusterShape,
+    this: &NodeShape,
+    node: Option<&NodeSection>,
+) -> Option<ClusterSection> {
+    let name = &shape.name;
+    if name.len() > LABEL_MAX || !name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c)) {
+        validator.refuse(
+            "cluster.name",
+            format!("expected 1 to {LABEL_MAX} letters, digits, hyphens, underscores or dots"),
+        );
+    }
+    let id = match &shape.id {
+        Some(text) => validator.accept("cluster.id", text.parse::<ClusterId>()),
+        None => None,
+    };
+    let join = join(validator, shape, this);
+    let mut peers = peers(validator, shape);
+    if shape.id.is_none() && shape.peers.len() > 1 {
+        validator.refuse(
+            "cluster.id",
+            "required with several cluster.peers, and the same on each of them: 16 random bytes in hex. Generate \
+             it once with: openssl rand -hex 16",
+        );
+    }
+    let this_id = this.id.unwrap_or(NodeId::NONE.0);
+    if shape.peers.is_empty() {
+        let listen = node?.listen;
+        if listen.ip().is_unspecified() && !validator.problems.iter().any(|problem| problem.key == "node.listen") {
+            validator.refuse(
+                "node.listen",
+                "a wildcard address cannot be advertised to other nodes: use a specific address of this machine, \
+                 or list this node in cluster.peers",
+            );
+        }
+        // Keep a host name unresolved: its address may change.
+        let address = this.listen.parse().unwrap_or_else(|_| PeerAddress::from(listen));
+        peers.push(Peer {
+            id: NodeId(this_id),
+            address,
+        });
+    } else if this.id.is_some() && !shape.peers.iter().any(|peer| peer.id == this_id) {
+        let known: Vec<_> = shape.peers.iter().map(|peer| peer.id.to_string()).collect();
+        validator.refuse(
+            "node.id",
+            format!(
+                "is not in cluster.peers, which has {}: add this node there",
+                known.join(", ")
+            ),
+        );
+    }
+    let locodes = shape.locodes.iter().map(|code| locode(validator, code)).collect();
+    Some(shape.to_section(id, peers, join, locodes))
+}
+
+fn locode(validator: &mut Validator<'_>, written: &str) -> String {
+    let code = written.replace(' ', "").to_ascii_uppercase();
+    if !matches!(code.as_bytes(), [b'A'..=b'Z', b'A'..=b'Z', _, _, _])
+        || !code.bytes().all(|byte| byte.is_ascii_alphanumeric())
+    {
+        let why = format!(
+            "{written:?} is not a UN/LOCODE: expected a country code and three letters or digits, such as NLRTM"
+        );
+        validator.refuse("cluster.locodes", why);
+    }
+    code
+}
+
+fn join(validator: &mut Validator<'_>, shape: &ClusterShape, this: &NodeShape) -> Vec<PeerAddress> {
+    const KEY: &str = "cluster.join";
+    if shape.join.is_empty() {
+        if this.id.is_none() {
+            validator.refuse(
+                "node.id",
+                "required unless the node joins a cluster, which assigns one. Set it in [node] of the file, as \
+                 PORTCULLIS_NODE__ID, or with --set node.id=...",
+            );
+        }
+        return Vec::new();
+    }
+    if shape.bootstrap {
+        validator.refuse(
+            KEY,
+            format!(
+                "conflicts with {}: a node either joins or bootstraps a cluster",
+                validator.cite("cluster.bootstrap")
+            ),
+        );
+    }
+    if !shape.peers.is_empty() {
+        validator.refuse(
+            KEY,
+            "conflicts with cluster.peers: remove that key, because a joining node gets the members from the cluster",
+        );
+    }
+    let mut join = Vec::new();
+    for (index, text) in shape.join.iter().enumerate() {
+        join.extend(validator.accept(&format!("{KEY}[{index}]"), text.parse::<PeerAddress>()));
+    }
+    join
+}
+
+fn peers(validator: &mut Validator<'_>, shape: &ClusterShape) -> Vec<Peer> {
+    let mut peers: Vec<Peer> = Vec::new();
+    for (index, peer) in shape.peers.iter().enumerate() {
+        let key = format!("cluster.peers[{index}]");
+        let Some(address) = validator.accept(&format!("{key}.address"), peer.address.parse::<PeerAddress>()) else {
+            continue;
+        };
+        let before = &shape.peers[..index];
+        if let Some(first) = before.iter().position(|other| other.id == peer.id) {
+            validator.duplicate(&format!("{key}.id"), &format!("cluster.peers[{first}].id"));
+        }
+        if let Some(first) = before.iter().position(|other| other.address == peer.address) {
+            validator.duplicate(&format!("{key}.address"), &format!("cluster.peers[{first}].address"));
+        }
+        peers.push(peer.to_section(address));
+    }
+    peers.sort_by_key(|peer| peer.id);
+    peers
+}

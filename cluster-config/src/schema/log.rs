@@ -1,0 +1,68 @@
+//! `[log]`: diagnostic logging.
+
+use tracing_subscriber::EnvFilter;
+
+use crate::convert::{Convert, Plain};
+use crate::macros::section;
+use crate::validator::Validator;
+
+section! {
+    pub(super) static LOG = "[log]", "The node's diagnostic logging to stderr. Not the decision log.";
+
+    struct LogShape;
+
+    /// What the node writes about itself.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct LogSection {
+        /// In which form.
+        pub format: LogFormat {
+            Word(&["text", "json"]), Value("\"text\""),
+            "`text` for people, `json` for log collectors.",
+        }
+        /// What: levels by target, in the notation of `tracing_subscriber::EnvFilter`.
+        pub filter: String {
+            Text, Value("\"info\""),
+            "A log level, or targets with levels such as `info,portcullis_consensus=debug`. At info, a container \
+             produces a few lines. The `openraft` library logs nothing unless it is named.",
+        }
+    }
+}
+
+/// The form of log lines.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LogFormat {
+    /// For people.
+    Text,
+    /// One JSON object a line.
+    Json,
+}
+
+impl Convert<LogFormat> for Plain {
+    type Written = String;
+
+    fn read(word: &String) -> LogFormat {
+        // The schema has already refused any other word.
+        match word.as_str() {
+            "json" => LogFormat::Json,
+            _ => LogFormat::Text,
+        }
+    }
+
+    fn write(format: &LogFormat) -> String {
+        match format {
+            LogFormat::Text => "text".to_owned(),
+            LogFormat::Json => "json".to_owned(),
+        }
+    }
+}
+
+pub(crate) fn validate(validator: &mut Validator<'_>, shape: &LogShape) -> LogSection {
+    // The node reads it with the same parser when it starts.
+    if let Err(error) = EnvFilter::try_new(&shape.filter) {
+        validator.refuse(
+            "log.filter",
+            format!("{error}; expected a level, or targets with levels such as info,portcullis_consensus=debug"),
+        );
+    }
+    shape.to_section()
+}

@@ -1,0 +1,91 @@
+//! `[node]`: the identity, data directory and listen address of this node.
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
+
+use portcullis_domain::id::NodeId;
+use portcullis_domain::keeping::check_zone;
+
+use crate::convert::clamp_integer;
+use crate::macros::section;
+use crate::validator::Validator;
+
+section! {
+    pub(super) static NODE = "[node]", "This node.";
+
+    struct NodeShape;
+
+    /// This node.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct NodeSection {
+        /// Its number, one of the peers; [`NodeId::NONE`] until the cluster that it joins has granted one.
+        pub id: NodeId {
+            Integer(1, i64::MAX), Absent("assigned by the cluster that the node joins"),
+            "Id of this node, one of `cluster.peers`. Required for an initial member. A joining node is assigned an id \
+             that was never used, unless it sets a free one here.",
+            custom Option<u64> = |node| (node.id != NodeId::NONE).then_some(clamp_integer(node.id.0)),
+        }
+        /// Where it keeps its files.
+        pub data_dir: PathBuf {
+            Text, Required,
+            "Data directory for the Raft log, snapshots, decision log and indexes; created if missing. A relative path \
+             is resolved from the working directory. There is no default, because a node that starts with an empty \
+             directory has lost its Raft votes.",
+        }
+        /// Where it listens: a loopback address.
+        pub listen: SocketAddr {
+            Text, Value("\"127.0.0.1:7401\""),
+            "gRPC listen address: an IP address or `localhost`, and a port. Without `[tls]`, only loopback addresses \
+             are allowed. Also the advertised address, unless `cluster.peers` gives another one for this node.",
+            custom String = |node| node.listen.to_string(),
+        }
+        /// What it carries relative to the others; 0 for nothing.
+        pub capacity: u32 {
+            Integer(0, 10_000), Value("100"),
+            "Relative share of the work: a node with 200 runs twice as many actors as one with 100. A node with 0 runs \
+             none and only votes.",
+        }
+        /// What fails together with it.
+        pub zone: Option<String> {
+            Text, Absent("a zone of its own"),
+            "The node's failure domain, such as a site, room or availability zone: 1 to 64 letters, digits, `-`, `_` \
+             or `.`. Replicas of a raw reading go to different zones. Takes effect from cluster version 3 on.",
+        }
+    }
+}
+
+pub(crate) fn validate(validator: &mut Validator<'_>, shape: &NodeShape, has_certificate: bool) -> Option<NodeSection> {
+    const KEY: &str = "node.listen";
+    let Some(listen) = parse_listen(&shape.listen) else {
+        validator.refuse(
+            KEY,
+            "expected an IP address and a port such as 127.0.0.1:7401 or [::1]:7401, or localhost:7401",
+        );
+        return None;
+    };
+    if !has_certificate && !listen.ip().to_canonical().is_loopback() {
+        validator.refuse(
+            KEY,
+            "without tls.certificate only loopback addresses such as 127.0.0.1 are allowed, because anyone on the \
+             network could impersonate a node or an officer. Create certificates with `portcullis pki`",
+        );
+    }
+    if listen.port() == 0 {
+        validator.refuse(
+            KEY,
+            "port 0 is not allowed, because peers need a fixed port: choose one from 1 to 65535",
+        );
+    }
+    if let Some(Err(why)) = shape.zone.as_deref().map(check_zone) {
+        validator.refuse("node.zone", why);
+    }
+    Some(shape.to_section(shape.id.map_or(NodeId::NONE, NodeId), listen))
+}
+
+/// Parses a listen address. The only host name accepted is `localhost`.
+fn parse_listen(text: &str) -> Option<SocketAddr> {
+    match text.strip_prefix("localhost:") {
+        Some(port) => Some(SocketAddr::from((Ipv4Addr::LOCALHOST, port.parse().ok()?))),
+        None => text.parse().ok(),
+    }
+}

@@ -1,0 +1,58 @@
+//! `[telemetry]`: export of metrics and traces.
+
+use std::path::PathBuf;
+
+use crate::macros::section;
+
+section! {
+    pub(super) static TELEMETRY = "[telemetry]",
+        "OpenTelemetry export of metrics and traces, by OTLP over gRPC. Metrics are always available at `/metrics`. An \
+         unreachable collector does not affect the node: data that overflows the queue is dropped and counted.";
+
+    struct TelemetryShape;
+
+    /// Where figures and traces go.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct TelemetrySection {
+        /// Address of a collector that speaks OTLP over gRPC.
+        pub collector: String {
+            Text, Absent("no export"),
+            "Address of the collector, such as `http://127.0.0.1:4317` or `https://collector.port.example:4317`.",
+            custom Option<String> = |telemetry| Some(telemetry.collector.clone()),
+        }
+        /// Whom to believe that it is the collector; by default whom this machine believes.
+        pub authorities: Option<PathBuf> {
+            Text, Absent("the system trust store"),
+            "PEM file with the CA certificates that verify the collector.",
+        }
+        /// Of released containers so many in a hundred have a trace.
+        pub releases_percent: u8 {
+            Integer(0, 100), Value("1"),
+            "Trace sampling rate for released containers, in percent; all other containers are always traced. The same \
+             on every node.",
+        }
+    }
+}
+
+impl TelemetryShape {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.collector.is_none()
+    }
+
+    /// Validates and converts. An error has the invalid key and the reason.
+    pub(crate) fn check(&self) -> Result<Option<TelemetrySection>, (&'static str, &'static str)> {
+        let Some(collector) = &self.collector else {
+            return match self.authorities {
+                Some(_) => Err((
+                    "telemetry.authorities",
+                    "needs telemetry.collector: the OTLP endpoint for metrics and traces",
+                )),
+                None => Ok(None),
+            };
+        };
+        if !collector.starts_with("http://") && !collector.starts_with("https://") {
+            return Err(("telemetry.collector", "expected http://HOST:PORT or https://HOST:PORT"));
+        }
+        Ok(Some(self.to_section(collector.clone())))
+    }
+}

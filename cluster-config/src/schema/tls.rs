@@ -1,0 +1,128 @@
+//! `[tls]`: certificates for mutual TLS.
+
+use std::path::PathBuf;
+
+use portcullis_domain::access::Name;
+
+use crate::convert::{Convert, Plain};
+use crate::macros::{section, table};
+use crate::validator::Validator;
+
+section! {
+    pub(super) static TLS = "[tls]",
+        "Mutual TLS (mTLS). With a certificate, the node may listen on any address, accepts only TLS 1.3, and requests \
+         client certificates. The files are reloaded when they change.";
+
+    struct TlsShape;
+
+    /// The node's certificate, and whom it believes.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct TlsSection {
+        /// Where its certificate is.
+        pub certificate: PathBuf {
+            Text, Absent("no encryption or authentication; loopback only"),
+            "PEM file with the node's certificate. A file from `portcullis pki issue` also contains the key and the CA \
+             certificates.",
+            custom Option<String> = |tls| Some(tls.certificate.to_string_lossy().into_owned()),
+        }
+        /// Where its key is, if elsewhere.
+        pub key: Option<PathBuf> {
+            Text, Absent("in the same file"),
+            "PEM file with the private key, which must be readable only by the node.",
+        }
+        /// Where the authorities are, if elsewhere.
+        pub authorities: Option<PathBuf> {
+            Text, Absent("the CA certificates that follow the node's certificate in its file"),
+            "PEM file with the trusted CA certificates. To rotate a CA, list both the old and the new one for a while.",
+        }
+        /// Where the lists of revoked certificates are.
+        pub revoked: Option<PathBuf> {
+            Text, Absent("none"),
+            "Certificate revocation lists (CRLs): one in DER, or several in PEM, up to 64 MiB. Reloaded within \
+             seconds.",
+        }
+        /// Processes on this machine need no certificate.
+        pub plain_on_loopback: bool {
+            Bool, Value("false"),
+            "Allows local processes to connect without a certificate, under any name that they claim. Use it only \
+             while migrating a cluster to mTLS: every user of the machine then has full access.",
+        }
+        /// Names of another authority, and of the cluster.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub names: Vec<(String, String)> {
+            Tables(&TLS_NAMES), Absent("the naming of `portcullis pki` and SPIFFE, such as spiffe://north/node/3"),
+            "Maps names in certificates from another CA to the cluster's names.",
+        }
+    }
+}
+
+table! {
+    static TLS_NAMES = "[[tls.names]]",
+        "Maps one name, or a pattern with the wildcard `*` in both keys. The same on every node.";
+
+    #[derive(Debug)]
+    pub(crate) struct TlsNameShape {
+        certificate: String {
+            Text, Required,
+            "The name in the certificate: a URI such as `spiffe://corp/ns/port/sa/node-*`, or `dns:` and a host name.",
+        }
+        name: String {
+            Text, Required,
+            "The name in the cluster: `node/3`, `device/ID`, `system/ID` or `person/ID`, with `*` if `certificate` has \
+             one.",
+        }
+    }
+}
+
+impl TlsShape {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.certificate.is_none()
+    }
+}
+
+impl Convert<(String, String)> for Plain {
+    type Written = TlsNameShape;
+
+    fn read(shape: &TlsNameShape) -> (String, String) {
+        (shape.certificate.clone(), shape.name.clone())
+    }
+
+    fn write(names: &(String, String)) -> TlsNameShape {
+        let (certificate, name) = names.clone();
+        TlsNameShape { certificate, name }
+    }
+}
+
+pub(crate) fn validate(validator: &mut Validator<'_>, shape: &TlsShape) -> Option<TlsSection> {
+    let Some(certificate) = &shape.certificate else {
+        let files = [
+            ("tls.key", shape.key.is_some()),
+            ("tls.authorities", shape.authorities.is_some()),
+            ("tls.revoked", shape.revoked.is_some()),
+            ("tls.plain_on_loopback", shape.plain_on_loopback),
+        ];
+        for (key, _) in files.into_iter().filter(|(_, given)| *given) {
+            validator.refuse(key, "needs tls.certificate: set it to this node's certificate file");
+        }
+        return None;
+    };
+    for (index, name) in shape.names.iter().enumerate() {
+        let key = |field: &str| format!("tls.names[{index}].{field}");
+        let stars = |text: &str| text.matches('*').count();
+        if !name.certificate.starts_with("dns:") && !name.certificate.contains("://") {
+            validator.refuse(
+                &key("certificate"),
+                "expected a URI such as spiffe://corp/node-*, or dns: and a host name",
+            );
+        }
+        if stars(&name.certificate) > 1 || stars(&name.certificate) != stars(&name.name) {
+            validator.refuse(
+                &key("name"),
+                "expected one * in both certificate and name, or in neither",
+            );
+        }
+        // Any number can stand in for the wildcard.
+        validator.accept(&key("name"), name.name.replacen('*', "1", 1).parse::<Name>());
+    }
+    Some(shape.to_section(certificate.into()))
+}

@@ -1,0 +1,139 @@
+//! The types that describe tables and keys.
+
+use serde::de::DeserializeOwned;
+
+/// One hour. No timer of the cluster should be longer, so this catches a value in the wrong unit.
+pub(crate) const TIMER_MAX_MS: i64 = 3_600_000;
+
+/// A table of the file.
+#[derive(Debug)]
+pub(crate) struct Table {
+    /// Its TOML header, such as `[raft]` or `[[lanes.devices]]`; empty for the root table.
+    pub(crate) heading: &'static str,
+    /// Its description in the reference.
+    pub(crate) about: &'static str,
+    /// Its keys.
+    pub(crate) keys: &'static [Key],
+}
+
+/// A key of a table.
+#[derive(Debug)]
+pub(crate) struct Key {
+    pub(crate) name: &'static str,
+    pub(crate) kind: Kind,
+    pub(crate) preset: Preset,
+    /// Its description in the reference, with the reason for its default.
+    pub(crate) about: &'static str,
+}
+
+/// The type and range of a value.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Kind {
+    /// A non-empty string.
+    Text,
+    /// One of these words.
+    Word(&'static [&'static str]),
+    /// True or false.
+    Bool,
+    /// An integer in this inclusive range.
+    Integer(i64, i64),
+    /// A number above 0, at most this.
+    Factor(f64),
+    /// A list of integers from 1.
+    Numbers,
+    /// A list of non-empty strings.
+    Texts,
+    /// A table.
+    Table(&'static Table),
+    /// A list of tables.
+    Tables(&'static Table),
+}
+
+/// The default of a key.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Preset {
+    /// None: the key must be set.
+    Required,
+    /// None: the key is optional, and the text says what omitting it means.
+    Absent(&'static str),
+    /// This value, as TOML.
+    Value(&'static str),
+}
+
+impl Table {
+    /// The key of this name.
+    pub(crate) fn key(&self, name: &str) -> Option<&'static Key> {
+        self.keys.iter().find(|key| key.name == name)
+    }
+
+    /// Its path without list positions, such as `lanes.devices`; empty for the root table.
+    pub(crate) fn path(&self) -> &'static str {
+        self.heading.trim_matches(['[', ']'])
+    }
+
+    /// The shape with every key at its default. Panics if the table has a required key.
+    pub(crate) fn defaults<Shape: DeserializeOwned>(&self) -> Shape {
+        let lines = self.keys.iter().filter_map(|key| match key.preset {
+            Preset::Value(value) => Some(format!("{} = {value}\n", key.name)),
+            Preset::Required | Preset::Absent(_) => None,
+        });
+        toml::from_str(&lines.collect::<String>()).expect("the defaults fit the shape")
+    }
+
+    /// The table's name in messages and in the reference.
+    pub(crate) fn heading(&self) -> &'static str {
+        match self.heading {
+            "" => "the file",
+            heading => heading,
+        }
+    }
+
+    /// This table and all below it, in the order of the file.
+    pub(crate) fn all(&'static self) -> Vec<&'static Self> {
+        let below = self.keys.iter().filter_map(|key| match key.kind {
+            Kind::Table(table) | Kind::Tables(table) => Some(table),
+            _ => None,
+        });
+        std::iter::once(self).chain(below.flat_map(Self::all)).collect()
+    }
+
+    /// The path of one of its keys.
+    pub(crate) fn path_of(&self, name: &str) -> String {
+        join(self.path(), name)
+    }
+}
+
+impl Kind {
+    /// The expected value, for messages and the reference.
+    pub(crate) fn expected(self) -> String {
+        match self {
+            Self::Text => "a non-empty string".to_owned(),
+            Self::Word(words) => format!("one of {}", quoted(words)),
+            Self::Bool => "true or false".to_owned(),
+            Self::Integer(min, i64::MAX) => format!("an integer from {min}"),
+            Self::Integer(min, max) => format!("an integer from {min} to {max}"),
+            Self::Factor(max) => format!("a number above 0 and at most {max}"),
+            Self::Numbers => "a list of integers from 1, such as [1, 2]".to_owned(),
+            Self::Texts => "a list of strings, such as [\"127.0.0.1:7401\"]".to_owned(),
+            Self::Table(_) => "a table".to_owned(),
+            Self::Tables(_) => "a list of tables".to_owned(),
+        }
+    }
+}
+
+fn quoted(words: &[&str]) -> String {
+    words
+        .iter()
+        .map(|word| format!("\"{word}\""))
+        .collect::<Vec<_>>()
+        .join(", ")
+}
+
+/// Appends a name to a dotted path.
+pub(crate) fn join(path: &str, name: &str) -> String {
+    if path.is_empty() {
+        name.to_owned()
+    } else {
+        format!("{path}.{name}")
+    }
+}

@@ -1,0 +1,58 @@
+//! Collects the problems that validation finds, each with the value and origin of its key.
+
+use std::collections::BTreeMap;
+
+use portcullis_domain::id::InvalidId;
+
+use crate::error::Problem;
+use crate::origin::Setting;
+
+pub(crate) struct Validator<'a> {
+    settings: BTreeMap<&'a str, &'a Setting>,
+    /// In the order in which they were found.
+    pub(crate) problems: Vec<Problem>,
+}
+
+impl<'a> Validator<'a> {
+    pub(crate) fn new(settings: &'a [Setting]) -> Self {
+        Self {
+            settings: settings.iter().map(|setting| (setting.key.as_str(), setting)).collect(),
+            problems: Vec::new(),
+        }
+    }
+
+    pub(crate) fn refuse(&mut self, key: &str, what: impl Into<String>) {
+        let setting = self.settings.get(key);
+        self.problems.push(Problem {
+            origin: setting.map(|setting| setting.origin.clone()),
+            key: key.to_owned(),
+            value: setting.map(|setting| setting.value.clone()),
+            what: what.into(),
+        });
+    }
+
+    /// Formats a key with its value and origin, for a message about another key.
+    pub(crate) fn cite(&self, key: &str) -> String {
+        match self.settings.get(key) {
+            Some(setting) => format!("{key} = {} ({})", setting.value, setting.origin),
+            None => key.to_owned(),
+        }
+    }
+
+    /// Returns the parsed value, or records the parse error under `key`.
+    pub(crate) fn accept<T>(&mut self, key: &str, read: Result<T, InvalidId>) -> Option<T> {
+        read.map_err(|error| self.refuse(key, error.why)).ok()
+    }
+
+    /// Requires `key` to exceed `factor` times `other`.
+    pub(crate) fn above(&mut self, key: &str, value: u64, factor: u64, other: &str, other_value: u64) {
+        if value <= other_value.saturating_mul(factor) {
+            let times = if factor == 1 { "" } else { "twice " };
+            self.refuse(key, format!("must be more than {times}{}", self.cite(other)));
+        }
+    }
+
+    pub(crate) fn duplicate(&mut self, key: &str, first: &str) {
+        self.refuse(key, format!("duplicate of {}", self.cite(first)));
+    }
+}
