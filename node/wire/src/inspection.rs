@@ -10,6 +10,7 @@ use portcullis_domain::finding::{Exercise, Finding, FindingCode};
 use portcullis_domain::fusion::{Reason, Verdict, required_of};
 use portcullis_domain::id::{Digest, EntryNo, PassNo, Timestamp};
 use portcullis_domain::inspection::{Adjudication, Conclusion, Inspection};
+use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::ruling::Awaited;
@@ -52,6 +53,21 @@ pub fn encode_inspection(
     now: Timestamp,
 ) -> pb::Inspection {
     encode_inspection_for(Audience::default(), inspection, policy, view, now)
+}
+
+/// Like [`encode_inspection_for`], with the policy looked up in the ledger.
+pub fn encode_with_policy(
+    ledger: &Ledger,
+    now: Timestamp,
+    case: &Inspection,
+    view: InspectionView,
+    audience: Audience,
+) -> pb::Inspection {
+    let policy = match &case.conclusion {
+        Some(conclusion) => ledger.policy_of(&conclusion.policy),
+        None => ledger.policy().map(|(_, active)| active),
+    };
+    encode_inspection_for(audience, case, policy.map(AsRef::as_ref), view, now)
 }
 
 /// Writes an inspection as it is `now`. `policy` is the one that its conclusion was judged by, or else the active one; without it

@@ -40,6 +40,11 @@ pub(crate) fn encode_sensors(sensors: impl IntoIterator<Item = Modality>) -> Vec
     sensors.map(|modality| encode_modality(modality).into()).collect()
 }
 
+/// Writes sensors in the given order.
+pub(crate) fn encode_sensor_list(sensors: &[Modality]) -> Vec<i32> {
+    sensors.iter().map(|sensor| encode_modality(*sensor).into()).collect()
+}
+
 pub(crate) fn encode_examination_result(inspection: &Inspection, audience: Audience) -> ExaminationResult {
     match (audience, inspection.targeting.found()) {
         (Audience::Logistics, _) => ExaminationResult::Unspecified,

@@ -1,8 +1,12 @@
 //! Shares and partners, their commands and their events.
 
+use std::collections::BTreeMap;
+
 use portcullis_domain::access::{Name, NameKind};
+use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ExternalBody, ExternalCommand, TargetingCommand};
-use portcullis_domain::id::{ListName, Principal, Timestamp};
+use portcullis_domain::id::{InspectionNo, ListName, Principal, Timestamp};
+use portcullis_domain::ledger::Ledger;
 use portcullis_domain::sharing::{Change, ChangeKind, Partner, Share};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::event::{self as of, Details};
@@ -101,4 +105,21 @@ pub(crate) fn encode_query(share: &ListName, grantee: &Principal, identifiers: u
         grantee: grantee.to_string(),
         identifiers,
     })
+}
+
+/// Writes all partners, each with its active alarm and the number of open inspections that were not checked against its list.
+pub fn encode_partners(ledger: &Ledger) -> Vec<pb::Partner> {
+    let mut unchecked = BTreeMap::<ListName, u32>::new();
+    for case in ledger.inspections_from(InspectionNo(0)) {
+        for partner in case.targeting.selection.iter().flat_map(|one| one.unchecked()) {
+            *unchecked.entry(partner.clone()).or_default() += 1;
+        }
+    }
+    let encoded = ledger.partners().map(|(name, partner)| {
+        let alarm = ledger.alarms().get(&AlarmKey::Partner(name.clone()));
+        let problem = alarm.filter(|alarm| alarm.returned_at.is_none());
+        let problem = problem.map(|alarm| alarm.detail.clone()).unwrap_or_default();
+        encode_partner(name, partner, unchecked.get(name).copied().unwrap_or(0), problem)
+    });
+    encoded.collect()
 }

@@ -12,6 +12,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::cluster_service_server::ClusterService;
 use portcullis_wire::cluster::encode_placement;
 use portcullis_wire::upgrade::encode_upgrade;
+use portcullis_wire::vocabulary::encode_stage;
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Request, Response, Status};
@@ -63,11 +64,11 @@ impl ClusterService for Gateway {
         block_in_place(|| {
             let inspections = ledger.inspections_from(portcullis_domain::id::InspectionNo(0));
             for inspection in inspections.filter(|inspection| !inspection.is_known_exercise()) {
-                *stages.entry(stage_number(inspection.stage)).or_default() += 1;
+                *stages.entry(i32::from(encode_stage(inspection.stage))).or_default() += 1;
             }
         });
         if ledger.closed_count() > 0 {
-            stages.insert(stage_number(Stage::Departed), ledger.closed_count());
+            stages.insert(encode_stage(Stage::Departed).into(), ledger.closed_count());
         }
         let mut members: BTreeMap<NodeId, String> = status
             .voters
@@ -305,10 +306,6 @@ impl LocalNode {
         node.clock_error_ms = core.heartbeats.clock_error_ms(id);
         node
     }
-}
-
-fn stage_number(stage: Stage) -> i32 {
-    portcullis_wire::vocabulary::encode_stage(stage) as i32
 }
 
 fn role(text: &str) -> pb::NodeRole {

@@ -1,6 +1,5 @@
 //! Referrals, examination records and their photos, and the reversal of seizures.
 
-mod convert;
 mod outcomes;
 mod work_list;
 
@@ -19,6 +18,7 @@ use portcullis_domain::targeting::Action;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::examination_service_server::ExaminationService;
 use portcullis_wire::context::Context;
+use portcullis_wire::examination::{decode_result, encode_record};
 use portcullis_wire::photo::photo_format;
 use portcullis_wire::search::encode_outcome;
 use portcullis_wire::selection::decode_channel;
@@ -69,8 +69,8 @@ impl ExaminationService for Gateway {
             .examinations
             .last()
             .filter(|_| correction.is_some());
-        let (mut examination, notes) = convert::decode_result(request.result, corrected.map(AsRef::as_ref))
-            .map_err(|invalid| status::invalid(&invalid))?;
+        let (mut examination, notes) =
+            decode_result(request.result, corrected.map(AsRef::as_ref)).map_err(|invalid| status::invalid(&invalid))?;
         examination.check().map_err(|refusal| status::refused(&refusal))?;
         change.redact(&mut examination).await?;
         if !notes.trim().is_empty() {
@@ -114,7 +114,7 @@ impl ExaminationService for Gateway {
         let mut records = Vec::new();
         for record in &case.targeting.examinations {
             let notes = self.core.personal.text(record.examination.notes).await?;
-            records.push(convert::encode_record(record, notes));
+            records.push(encode_record(record, notes));
         }
         let photos = case.targeting.photos.iter();
         Ok(Response::new(pb::GetExaminationResponse {

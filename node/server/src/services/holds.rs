@@ -9,11 +9,11 @@ use portcullis_domain::targeting::Action;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::announcement::decode_equipment;
 use portcullis_wire::context::decode_context;
-use portcullis_wire::vocabulary::encode_stage;
+use portcullis_wire::targeting::{check_note, encode_hold};
 use portcullis_wire::write::encode_applied;
 use tonic::Status;
 
-use super::targeting::{PAGE, check_note, invalid};
+use super::targeting::{PAGE, invalid};
 use super::{Asked, Core, Viewed};
 use crate::personal::Kind;
 use crate::personal::Target;
@@ -56,7 +56,7 @@ impl Core {
         let mut holds = Vec::new();
         for (equipment, hold) in wanted.iter().take(PAGE) {
             let case = view.ledger.open_inspection(equipment).map(AsRef::as_ref);
-            holds.push(self.encode_hold(equipment, hold, case).await?);
+            holds.push(self.hold_with_note(equipment, hold, case).await?);
         }
         Ok(pb::ListHoldsResponse {
             holds,
@@ -89,22 +89,13 @@ impl Core {
     }
 
     /// A hold with its note from the store.
-    pub(super) async fn encode_hold(
+    pub(super) async fn hold_with_note(
         &self,
         equipment: &EquipmentId,
         hold: &Hold,
         case: Option<&Inspection>,
     ) -> Result<pb::ContainerHold, Status> {
-        Ok(pb::ContainerHold {
-            equipment_id: equipment.to_string(),
-            inspection: case.map(|case| case.no.0),
-            stage: case
-                .map_or(pb::Stage::Unspecified, |case| encode_stage(case.stage))
-                .into(),
-            reason: self.personal.text(Some(hold.note)).await?,
-            placed_by: hold.by.to_string(),
-            placed_at_ms: hold.at.0,
-            entry: hold.entry.0,
-        })
+        let reason = self.personal.text(Some(hold.note)).await?;
+        Ok(encode_hold(equipment, hold, case, reason))
     }
 }

@@ -11,11 +11,10 @@ use portcullis_domain::inspection::Inspection;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection_service_server::InspectionService;
-use portcullis_wire::inspection::{InspectionView, decode_view};
+use portcullis_wire::inspection::{InspectionView, decode_view, encode_with_policy};
 use prost::Message;
 use tonic::{Request, Response, Status};
 
-use super::cases::shown;
 use super::{Asked, Gateway, Viewed};
 use crate::access::Caller;
 use crate::closed::Course;
@@ -91,7 +90,13 @@ impl InspectionService for Gateway {
         };
         let (timeline, timeline_truncated) = super::log::timeline(&course, audience)?;
         Ok(Response::new(pb::GetInspectionResponse {
-            inspection: Some(shown(ledger, self.core.now(ledger), &inspection, detail, audience)),
+            inspection: Some(encode_with_policy(
+                ledger,
+                self.core.now(ledger),
+                &inspection,
+                detail,
+                audience,
+            )),
             read_point: Some(read_point),
             timeline,
             timeline_truncated,
@@ -116,7 +121,7 @@ impl InspectionService for Gateway {
             let (found, more_after) = self.core.closed_page(&view, &query).await?;
             let found = found
                 .iter()
-                .map(|inspection| shown(ledger, now, inspection, query.view, audience));
+                .map(|inspection| encode_with_policy(ledger, now, inspection, query.view, audience));
             (found.collect(), more_after)
         } else {
             let first = InspectionNo(query.after.map_or(0, |after| after.0.saturating_add(1)));
@@ -132,7 +137,7 @@ impl InspectionService for Gateway {
                 let more_after = found.last().filter(|_| more).map(|last| last.no);
                 let found = found
                     .into_iter()
-                    .map(|inspection| shown(ledger, now, inspection, query.view, audience));
+                    .map(|inspection| encode_with_policy(ledger, now, inspection, query.view, audience));
                 (found.collect(), more_after)
             })
         };

@@ -8,12 +8,13 @@ use portcullis_consensus::View;
 use portcullis_domain::command::{ExternalBody, TargetingCommand};
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::manifest::{PartyRole, TEXT_MAX};
+use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_domain::privacy::PrivacyRetention;
 use portcullis_domain::version::Rule;
 use portcullis_personal::Trader;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::privacy_service_server::PrivacyService;
+use portcullis_wire::announcement::encode_role;
 use portcullis_wire::context::{Context, decode_context};
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
@@ -223,10 +224,6 @@ fn traders_of(inspections: impl IntoIterator<Item = InspectionNo>) -> String {
     }
 }
 
-fn encode_role(role: PartyRole) -> i32 {
-    portcullis_wire::announcement::encode_role(role).into()
-}
-
 fn encode_party(party: NamedParty) -> pb::NamedParty {
     let (state, name) = match party.name {
         Lookup::Found(name) => (
@@ -237,7 +234,7 @@ fn encode_party(party: NamedParty) -> pb::NamedParty {
         Lookup::Missing => (pb::PersonalDataState::Unavailable, String::new()),
     };
     pb::NamedParty {
-        role: encode_role(party.role),
+        role: encode_role(party.role).into(),
         name,
         state: state.into(),
         commitment: party.id.0.to_vec().into(),
@@ -249,7 +246,7 @@ fn encode_trader(trader: Trader) -> pb::Trader {
         inspection: visit.inspection.0,
         equipment_id: visit.container,
         declared_at_ms: visit.at.0,
-        roles: visit.roles.into_iter().map(encode_role).collect(),
+        roles: visit.roles.into_iter().map(|role| encode_role(role).into()).collect(),
         found: visit.found,
     });
     pb::Trader {

@@ -5,17 +5,16 @@ use std::time::Duration;
 
 use portcullis_actors::block_in_place;
 use portcullis_domain::command::{ExternalBody, TargetingCommand};
-use portcullis_domain::id::{Digest, Principal, RuleName, RuleNo, Timestamp};
+use portcullis_domain::id::{RuleName, RuleNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::search::Query;
-use portcullis_domain::targeting::{Condition, Evaluation, RuleRecord, RuleSpec};
+use portcullis_domain::targeting::{Condition, Evaluation, RuleRecord};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::context::decode_context;
 use portcullis_wire::search::{decode_search, encode_outcome, encode_search_result};
-use portcullis_wire::selection::{decode_channel, encode_channel};
+use portcullis_wire::targeting::{decode_rule, encode_rule};
 use portcullis_wire::token::encode_page_token;
-use portcullis_wire::vocabulary::decode_modality;
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use serde::{Deserialize, Serialize};
@@ -23,8 +22,7 @@ use tokio::time::Instant;
 use tonic::Status;
 
 use super::search::{Queries, unanswered};
-use super::selections::encode_sensors;
-use super::targeting::{PAGE, check_note, invalid};
+use super::targeting::{PAGE, invalid};
 use super::{Asked, Core, Viewed, absent};
 use crate::personal::Kind;
 
@@ -52,7 +50,11 @@ impl Core {
             .definition
             .ok_or_else(|| invalid(InvalidField::missing("definition")))?;
         let caller = asked.caller.principal(context.principal.clone());
-        let (mut spec, note) = decode_rule(definition, caller).map_err(invalid)?;
+        let mut spec = decode_rule(&definition, caller, compile).map_err(invalid)?;
+        let note = RuleNote {
+            reason: definition.reason,
+            instructions: definition.instructions,
+        };
         let note = serde_json::to_vec(&note).map_err(|error| status::internal(&error.to_string()))?;
         spec.note = self.personal.put(Kind::Note, note).await?;
         let body = ExternalBody::Targeting(TargetingCommand::AddRule(Arc::new(spec)));
@@ -77,7 +79,7 @@ impl Core {
         let wanted: Vec<_> = wanted.take(PAGE + 1).collect();
         let mut rules = Vec::new();
         for (no, rule) in wanted.iter().take(PAGE) {
-            rules.push(self.encode_rule(*no, rule, now).await?);
+            rules.push(self.rule_with_note(*no, rule, now).await?);
         }
         Ok(pb::ListRulesResponse {
             rules,
@@ -122,91 +124,25 @@ impl Core {
     }
 
     /// A rule with its note from the store.
-    pub(super) async fn encode_rule(
+    pub(super) async fn rule_with_note(
         &self,
         no: RuleNo,
         rule: &RuleRecord,
         now: Timestamp,
     ) -> Result<pb::TargetingRule, Status> {
-        let spec = &rule.spec;
         let text = self.personal.text(Some(spec.note)).await?;
         // In place of a note that is erased or unavailable, the text says so.
         let RuleNote { reason, instructions } = serde_json::from_str(&text).unwrap_or(RuleNote {
             reason: text,
             instructions: String::new(),
         });
-        let state = match rule.retired {
-            Some(_) => pb::RuleState::Retired,
-            None if rule.has_ended(now) => pb::RuleState::Expired,
-            None if rule.is_active(now) => pb::RuleState::Active,
-            None => pb::RuleState::Scheduled,
-        };
-        Ok(pb::TargetingRule {
-            number: no.0,
-            definition: Some(pb::RuleDefinition {
-                name: spec.name.to_string(),
-                expression: spec.source.clone(),
-                action: encode_channel(spec.action).into(),
-                sensors: encode_sensors(&spec.sensors),
-                reason,
-                instructions,
-                owner: spec.owner.to_string(),
-                from_ms: spec.from.map(|at| at.0),
-                until_ms: spec.until.map(|at| at.0),
-                ignore_unknown: !spec.review_unknown,
-            }),
-            state: state.into(),
-            added_by: rule.by.to_string(),
-            added_at_ms: rule.at.0,
-            retired_at_ms: rule.retired.map(|at| at.0),
-            hits: rule.hits,
-            examined: rule.examined,
-            finds: rule.finds,
-        })
+        Ok(encode_rule(no, rule, reason, instructions, now))
     }
 }
 
 fn compile(expression: &str) -> Result<Condition, InvalidField> {
     block_in_place(|| portcullis_rules::compile(expression))
         .map_err(|error| InvalidField::new("expression", error.to_string()))
-}
-
-/// The rule, still without the commitment to its note, and that note. Fields are named as in the ledger's refusals.
-fn decode_rule(rule: pb::RuleDefinition, caller: Principal) -> Result<(RuleSpec, RuleNote), InvalidField> {
-    let name = RuleName::new(&rule.name).map_err(|error| InvalidField::new("name", error.why))?;
-    if rule.name.parse::<RuleNo>().is_ok() {
-        return Err(InvalidField::new(
-            "name",
-            "it reads as the number of a rule; choose a name such as cheap-footwear",
-        ));
-    }
-    check_note("reason", &rule.reason, true)?;
-    check_note("instructions", &rule.instructions, false)?;
-    let owner = match rule.owner.as_str() {
-        "" => caller,
-        owner => Principal::new(owner).map_err(|error| InvalidField::new("owner", error.why))?,
-    };
-    let sensors = rule.sensors.iter().map(|sensor| decode_modality("sensors", *sensor));
-    let mut sensors = sensors.collect::<Result<Vec<_>, _>>()?;
-    sensors.sort_unstable();
-    sensors.dedup();
-    let spec = RuleSpec {
-        name,
-        action: decode_channel("action", rule.action)?,
-        condition: compile(&rule.expression)?,
-        source: rule.expression,
-        sensors,
-        review_unknown: !rule.ignore_unknown,
-        owner,
-        from: rule.from_ms.map(Timestamp),
-        until: rule.until_ms.map(Timestamp),
-        note: Digest([0; 32]),
-    };
-    let note = RuleNote {
-        reason: rule.reason,
-        instructions: rule.instructions,
-    };
-    Ok((spec, note))
 }
 
 impl Queries {
@@ -281,6 +217,8 @@ fn count(response: &mut pb::TestRuleResponse, rule: &Condition, case: &Inspectio
 #[cfg(test)]
 mod tests {
     use portcullis_domain::evidence::Modality;
+    use portcullis_domain::id::Principal;
+    use portcullis_domain::targeting::RuleSpec;
 
     use super::*;
 
@@ -293,7 +231,7 @@ mod tests {
             ..Default::default()
         };
         change(&mut rule);
-        decode_rule(rule, Principal::new("person/ana").unwrap()).map(|(spec, _)| spec)
+        decode_rule(&rule, Principal::new("person/ana").unwrap(), compile)
     }
 
     #[test]

@@ -2,12 +2,9 @@
 
 mod editions;
 
-use std::collections::BTreeMap;
-
 use portcullis_actors::block_in_place;
-use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
-use portcullis_domain::id::{InspectionNo, ListName};
+use portcullis_domain::id::ListName;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::sharing::{ChangeKind, Share, Terms};
@@ -16,7 +13,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::sharing_service_server::SharingService;
 use portcullis_sharing::{EditionKey, Secret};
 use portcullis_wire::sharing::{
-    decode_add_partner, decode_change, decode_grantee, decode_name, encode_partner, encode_share,
+    decode_add_partner, decode_change, decode_grantee, decode_name, encode_partners, encode_share,
 };
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
@@ -141,7 +138,7 @@ impl SharingService for Gateway {
         let shares = ledger.shares().map(|(name, share)| encode_share(name, share, now));
         Ok(Response::new(pb::ListSharingResponse {
             shares: shares.collect(),
-            partners: block_in_place(|| partners(ledger)),
+            partners: block_in_place(|| encode_partners(ledger)),
             read_point: Some(read_point),
         }))
     }
@@ -230,20 +227,4 @@ impl Gateway {
         let key = secret.ok_or_else(lost)?.edition_key(list.version, share.rotations);
         Ok(Admitted { name, share, list, key })
     }
-}
-
-fn partners(ledger: &Ledger) -> Vec<pb::Partner> {
-    let mut unchecked = BTreeMap::<ListName, u32>::new();
-    for case in ledger.inspections_from(InspectionNo(0)) {
-        for partner in case.targeting.selection.iter().flat_map(|one| one.unchecked()) {
-            *unchecked.entry(partner.clone()).or_default() += 1;
-        }
-    }
-    let encoded = ledger.partners().map(|(name, partner)| {
-        let alarm = ledger.alarms().get(&AlarmKey::Partner(name.clone()));
-        let problem = alarm.filter(|alarm| alarm.returned_at.is_none());
-        let problem = problem.map(|alarm| alarm.detail.clone()).unwrap_or_default();
-        encode_partner(name, partner, unchecked.get(name).copied().unwrap_or(0), problem)
-    });
-    encoded.collect()
 }

@@ -12,12 +12,12 @@ use portcullis_domain::id::{InspectionNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::policy::Tier;
 use portcullis_proto::v1 as pb;
+use portcullis_wire::case_list::goods_summary;
 use portcullis_wire::inspection::{InspectionView, encode_inspection};
 use portcullis_wire::vocabulary::{encode_family, encode_modality};
 use tonic::Status;
 
 use self::scans::SimilarScans;
-use super::cases;
 use super::search::Queries;
 
 /// Containers that are looked through.
@@ -125,7 +125,7 @@ impl Queries {
 fn encode(shared: &Traits, case: &Inspection, now: Timestamp) -> pb::SimilarCase {
     pb::SimilarCase {
         inspection: Some(encode_inspection(case, None, InspectionView::Basic, now)),
-        goods: cases::goods(case),
+        goods: goods_summary(case),
         family: shared.family.map_or(0, |family| encode_family(family).into()),
         source: shared.source.map_or(0, |source| encode_modality(source).into()),
         chapter: shared.chapters.first().cloned().unwrap_or_default(),

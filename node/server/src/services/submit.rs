@@ -8,9 +8,8 @@ use portcullis_consensus::ProposeError;
 use portcullis_domain::command::{CommandBody, ExternalCommand};
 use portcullis_domain::outcome::Outcome;
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::submission::Command as Submitted;
-use portcullis_proto::v1::submit_result::Result as Answer;
-use portcullis_wire::{InvalidField, write};
+use portcullis_wire::InvalidField;
+use portcullis_wire::submit::{Kind, decode_submission, encode_failure, encode_success};
 use prost::Message;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
@@ -29,17 +28,6 @@ const BATCHES: usize = 1024;
 const BATCH: usize = 1024;
 /// As long as they have fewer writes together, batches that have come are handed on as one: as many as a Raft entry takes.
 const TOGETHER: usize = 64;
-
-/// What kind of answer a write gets.
-#[derive(Debug, Clone, Copy)]
-enum Kind {
-    Announce,
-    Adjudicate,
-    ReportDeparture,
-    Amend,
-    Withdraw,
-    RecordExit,
-}
 
 /// A batch that was read, with the place for its answer.
 struct Taken {
@@ -165,8 +153,8 @@ impl Core {
         let group: Vec<_> = group
             .into_iter()
             .map(|Taken { batch, place }| {
-                let decode = |(number, submission)| {
-                    let (kind, mut command) = decode(number, submission, self.ruling_salt())?;
+                let decode = |(index, submission)| {
+                    let (kind, mut command) = decode_submission(index, submission, self.ruling_salt(), rand::random)?;
                     self.access.sign(&asked.caller, &mut command)?;
                     commands.push(command);
                     Ok(kind)
@@ -204,71 +192,15 @@ impl Core {
             let answer = |kind: Result<Kind, Status>| {
                 let kind = kind.and_then(|kind| refusals.next().flatten().map_or(Ok(kind), Err));
                 let result = kind.and_then(|kind| match outcomes.next() {
-                    Some(Ok(Outcome::Applied(applied))) => Ok(encode(kind, &applied)),
+                    Some(Ok(Outcome::Applied(applied))) => Ok(encode_success(kind, &applied)),
                     Some(Ok(Outcome::Refused(refusal))) => Err(portcullis_wire::status::refused(&refusal)),
                     Some(Err(error)) => Err(super::failed_write(&error)),
                     None => Err(portcullis_wire::status::unknown("the node is stopping")),
                 });
-                pb::SubmitResult {
-                    result: Some(result.unwrap_or_else(|status| Answer::Failure(failure(&status)))),
-                }
+                result.unwrap_or_else(|status| encode_failure(&status))
             };
             let results = kinds.into_iter().map(answer).collect();
             place.send(Ok(pb::SubmitResponse { batch, results }));
         }
-    }
-}
-
-fn decode(
-    number: usize,
-    submission: pb::Submission,
-    salt: Option<[u8; 16]>,
-) -> Result<(Kind, ExternalCommand), Status> {
-    let decoded = match submission.command {
-        Some(Submitted::Announce(request)) => {
-            let salt: [u8; 16] = rand::random();
-            write::decode_announce(request, &salt).map(|command| (Kind::Announce, command))
-        }
-        Some(Submitted::Adjudicate(request)) => {
-            write::decode_adjudicate(request, salt).map(|command| (Kind::Adjudicate, command))
-        }
-        Some(Submitted::ReportDeparture(request)) => {
-            write::decode_report_departure(request).map(|command| (Kind::ReportDeparture, command))
-        }
-        Some(Submitted::AmendAnnouncement(request)) => {
-            let salt: [u8; 16] = rand::random();
-            write::decode_amend_announcement(request, &salt).map(|command| (Kind::Amend, command))
-        }
-        Some(Submitted::WithdrawAnnouncement(request)) => {
-            write::decode_withdraw_announcement(request).map(|command| (Kind::Withdraw, command))
-        }
-        Some(Submitted::RecordExit(request)) => {
-            write::decode_record_exit(request).map(|command| (Kind::RecordExit, command))
-        }
-        None => Err(InvalidField::missing("command")),
-    };
-    decoded.map_err(|invalid| {
-        let field = format!("submissions[{number}].{}", invalid.field);
-        portcullis_wire::status::invalid(&InvalidField::new(field, invalid.reason))
-    })
-}
-
-fn encode(kind: Kind, applied: &portcullis_domain::outcome::Applied) -> Answer {
-    let done = Some(write::encode_applied(applied));
-    match kind {
-        Kind::Announce => Answer::Announced(write::encode_announce(applied)),
-        Kind::Adjudicate => Answer::Adjudicated(write::encode_adjudicate(applied)),
-        Kind::ReportDeparture => Answer::Departed(pb::ReportDepartureResponse { applied: done }),
-        Kind::Amend => Answer::Amended(write::encode_amend_announcement(applied)),
-        Kind::Withdraw => Answer::Withdrawn(pb::WithdrawAnnouncementResponse { applied: done }),
-        Kind::RecordExit => Answer::Exit(write::encode_record_exit(applied)),
-    }
-}
-
-fn failure(status: &Status) -> pb::Failure {
-    pb::Failure {
-        code: status.code().into(),
-        message: status.message().to_owned(),
-        details: status.details().to_vec().into(),
     }
 }

@@ -9,8 +9,6 @@ use super::{Asked, Gateway};
 
 /// The most rules or holds in one response.
 pub(super) const PAGE: usize = 100;
-/// The longest reason of a rule or a hold, and the longest instructions, in bytes.
-const NOTE_MAX: usize = 4096;
 
 #[tonic::async_trait]
 impl TargetingService for Gateway {
@@ -134,18 +132,6 @@ impl TargetingService for Gateway {
             .record_look(&asked.caller, "list", 0, "approvals".to_owned())
             .await?;
         Ok(Response::new(response))
-    }
-}
-
-/// Refuses the text of a note if it is too long, or blank and required.
-pub(super) fn check_note(field: &str, text: &str, required: bool) -> Result<(), InvalidField> {
-    if required && text.trim().is_empty() {
-        Err(InvalidField::missing(field))
-    } else if text.len() > NOTE_MAX {
-        let why = format!("it has {} bytes and the limit is {NOTE_MAX}; shorten it", text.len());
-        Err(InvalidField::new(field, why))
-    } else {
-        Ok(())
     }
 }
 

@@ -1,21 +1,13 @@
 //! Examined inspections as training data, from the search index.
 
-use std::collections::BTreeSet;
-
-use portcullis_domain::id::Timestamp;
-use portcullis_domain::inspection::Inspection;
-use portcullis_domain::selection::{CERTAIN_PPM, Channel};
 use portcullis_proto::v1 as pb;
-use portcullis_wire::audience::Audience;
-use portcullis_wire::inspection::{InspectionView, encode_inspection_for};
-use portcullis_wire::search::{decode_search, encode_outcome};
+use portcullis_wire::examination::encode_examination_outcome;
+use portcullis_wire::search::decode_search;
 use portcullis_wire::status;
 use portcullis_wire::token::encode_page_token;
-use portcullis_wire::vocabulary::encode_family;
 use prost::Message as _;
 use tonic::Status;
 
-use super::convert::{encode_method, examined_at};
 use crate::services::search::{Queries, unanswered};
 use crate::services::{Asked, Viewed};
 
@@ -41,7 +33,7 @@ pub(super) async fn list(
     let page = queries.index.read(view.log_size, move |reader| {
         let (mut outcomes, mut bytes) = (Vec::new(), 0);
         let last = reader.examined(&search.query, |case| {
-            if let Some(outcome) = outcome(&case, now) {
+            if let Some(outcome) = encode_examination_outcome(&case, now) {
                 bytes += outcome.encoded_len();
                 outcomes.push(outcome);
             }
@@ -55,31 +47,4 @@ pub(super) async fn list(
         })
     });
     page.await.map_err(unanswered)
-}
-
-/// None for an exercise.
-fn outcome(case: &Inspection, now: Timestamp) -> Option<pb::ExaminationOutcome> {
-    let record = case.targeting.examinations.last().filter(|_| !case.is_simulated())?;
-    let selection = case.targeting.selection.as_deref();
-    let finds = record.examination.finds.iter();
-    let custom_found: BTreeSet<_> = finds.clone().filter_map(|find| find.family.custom()).collect();
-    let found: BTreeSet<i32> = finds.map(|find| encode_family(find.family).into()).collect();
-    Some(pb::ExaminationOutcome {
-        inspection: Some(encode_inspection_for(
-            Audience::Customs,
-            case,
-            None,
-            InspectionView::Full,
-            now,
-        )),
-        outcome: encode_outcome(case).into(),
-        method: encode_method(record.examination.method).into(),
-        examined_at_ms: examined_at(record).0,
-        found: found.into_iter().collect(),
-        custom_found: custom_found.iter().map(ToString::to_string).collect(),
-        scan_ppm: selection.map_or(CERTAIN_PPM, |selection| selection.scan_ppm),
-        examination_ppm: case.examination_ppm(),
-        random: selection.is_some_and(|selection| selection.drawn() == Some(Channel::Examination)),
-        scanned: case.conclusion.is_some() && selection.is_none_or(|selection| selection.controls.scan),
-    })
 }

@@ -5,11 +5,10 @@ use portcullis_domain::id::{InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::audience::Audience;
-use portcullis_wire::inspection::InspectionView;
+use portcullis_wire::inspection::{InspectionView, encode_with_policy};
 use prost::Message as _;
 use tonic::Status;
 
-use crate::services::cases::shown;
 use crate::services::{Asked, Core, Viewed};
 
 const PAGE: usize = 50;
@@ -34,7 +33,7 @@ pub(super) async fn list(
         waiting.sort_by_key(|(radiation, since, case)| (!radiation, *since, case.no));
         let (mut due, mut bytes) = (Vec::new(), 0);
         for (radiation, since, case) in waiting.iter().skip(request.offset as usize).take(PAGE) {
-            let inspection = shown(ledger, now, case, InspectionView::Full, Audience::Customs);
+            let inspection = encode_with_policy(ledger, now, case, InspectionView::Full, Audience::Customs);
             bytes += inspection.encoded_len();
             due.push(pb::DueExamination {
                 inspection: Some(inspection),

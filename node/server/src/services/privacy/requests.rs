@@ -8,6 +8,7 @@ use portcullis_domain::command::{ExternalBody, TargetingCommand};
 use portcullis_domain::id::{Digest, RequestId};
 use portcullis_personal::{Linked, Record, Store, redact};
 use portcullis_proto::v1 as pb;
+use portcullis_wire::announcement::encode_role;
 use portcullis_wire::context::Context;
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
@@ -15,7 +16,7 @@ use prost::Message as _;
 use tokio::time::Instant;
 use tonic::Status;
 
-use super::{Asked, Core, check_text, context, encode_role, newest_view};
+use super::{Asked, Core, check_text, context, newest_view};
 use crate::personal::{Kind, check_enabled, erasures, not_applied};
 
 /// A page of an export ends once it has this many records, or this many bytes.
@@ -79,7 +80,7 @@ fn encode_record(record: &Record, linked: &Linked, legal_hold: bool) -> pb::Pers
     use pb::PersonalRecordKind as Encoded;
     let text = || String::from_utf8_lossy(record.content()).into_owned();
     let (kind, role, text) = match record.kind() {
-        Kind::Party(role) => (Encoded::Party, Some(encode_role(role)), text()),
+        Kind::Party(role) => (Encoded::Party, Some(encode_role(role).into()), text()),
         Kind::Hit => (Encoded::Hit, None, record.list_entry().unwrap_or_default()),
         Kind::Note => (Encoded::Note, None, text()),
         Kind::Photo => (Encoded::Photo, None, String::new()),

@@ -4,9 +4,8 @@ use portcullis_detectors::radiography::{Signature, declared_heading};
 use portcullis_domain::id::{InspectionNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_proto::v1 as pb;
+use portcullis_wire::case_list::goods_summary;
 use portcullis_wire::inspection::{InspectionView, encode_inspection};
-
-use crate::services::cases;
 
 /// The best matches so far, among all containers and among those of the same HS heading.
 pub(super) struct SimilarScans {
@@ -70,7 +69,7 @@ impl SimilarScans {
         let heading = declared_heading(&case.manifest);
         let encode = || pb::SimilarScan {
             inspection: Some(encode_inspection(case, None, InspectionView::Basic, now)),
-            goods: cases::goods(case),
+            goods: goods_summary(case),
             heading: heading.map(|heading| format!("{heading:04}")).unwrap_or_default(),
             similarity_permille,
         };

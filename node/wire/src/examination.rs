@@ -1,18 +1,26 @@
-//! Examination records to and from their messages.
+//! Examination results, records and outcomes.
+
+use std::collections::BTreeSet;
 
 use portcullis_domain::examination::{Examination, ExaminationRecord, Find, Method, Quantity};
 use portcullis_domain::id::Timestamp;
+use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::Amount;
+use portcullis_domain::selection::{CERTAIN_PPM, Channel};
 use portcullis_proto::v1 as pb;
-use portcullis_wire::InvalidField;
-use portcullis_wire::vocabulary::{decode_any_family, encode_custom_family, encode_family};
+
+use crate::audience::Audience;
+use crate::inspection::{InspectionView, encode_inspection_for};
+use crate::invalid::InvalidField;
+use crate::search::encode_outcome;
+use crate::vocabulary::{decode_any_family, encode_custom_family, encode_family};
 
 /// The longest notes, in bytes. All records of an inspection then fit in one response.
 const NOTES_MAX: usize = 64 << 10;
 /// As milliseconds these are times in the early 1970s, as seconds they are today.
 const SECONDS: std::ops::Range<u64> = 100_000_000..100_000_000_000;
 
-pub(super) fn encode_method(method: Method) -> pb::ExaminationMethod {
+fn encode_method(method: Method) -> pb::ExaminationMethod {
     match method {
         Method::Tailgate => pb::ExaminationMethod::Tailgate,
         Method::Partial => pb::ExaminationMethod::Partial,
@@ -23,12 +31,15 @@ pub(super) fn encode_method(method: Method) -> pb::ExaminationMethod {
 }
 
 /// When the examination took place.
-pub(super) fn examined_at(record: &ExaminationRecord) -> Timestamp {
+fn examined_at(record: &ExaminationRecord) -> Timestamp {
     record.examination.examined_at.unwrap_or(record.at)
 }
 
-/// The examination, and its notes, which are not stored yet. Time, minutes and seal default to those of the `corrected` record.
-pub(super) fn decode_result(
+/// Reads an examination and its notes, which the caller has to store. Time, minutes and seal default to those of the `corrected` record.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_result(
     result: Option<pb::ExaminationResult>,
     corrected: Option<&ExaminationRecord>,
 ) -> Result<(Examination, String), InvalidField> {
@@ -83,7 +94,8 @@ fn decode_find(find: pb::ExaminationFind) -> Result<Find, InvalidField> {
     })
 }
 
-pub(super) fn encode_record(record: &ExaminationRecord, notes: String) -> pb::ExaminationVersion {
+/// Writes one version of an examination record, with its notes from the personal data store.
+pub fn encode_record(record: &ExaminationRecord, notes: String) -> pb::ExaminationVersion {
     let examination = &record.examination;
     pb::ExaminationVersion {
         result: Some(pb::ExaminationResult {
@@ -116,6 +128,33 @@ fn encode_find(find: &Find) -> pb::ExaminationFind {
         }),
         hiding_place: find.hiding_place.clone(),
     }
+}
+
+/// Writes an examined inspection as training data. `None` for an exercise, or without an examination.
+pub fn encode_examination_outcome(case: &Inspection, now: Timestamp) -> Option<pb::ExaminationOutcome> {
+    let record = case.targeting.examinations.last().filter(|_| !case.is_simulated())?;
+    let selection = case.targeting.selection.as_deref();
+    let finds = record.examination.finds.iter();
+    let custom_found: BTreeSet<_> = finds.clone().filter_map(|find| find.family.custom()).collect();
+    let found: BTreeSet<i32> = finds.map(|find| encode_family(find.family).into()).collect();
+    Some(pb::ExaminationOutcome {
+        inspection: Some(encode_inspection_for(
+            Audience::Customs,
+            case,
+            None,
+            InspectionView::Full,
+            now,
+        )),
+        outcome: encode_outcome(case).into(),
+        method: encode_method(record.examination.method).into(),
+        examined_at_ms: examined_at(record).0,
+        found: found.into_iter().collect(),
+        custom_found: custom_found.iter().map(ToString::to_string).collect(),
+        scan_ppm: selection.map_or(CERTAIN_PPM, |selection| selection.scan_ppm),
+        examination_ppm: case.examination_ppm(),
+        random: selection.is_some_and(|selection| selection.drawn() == Some(Channel::Examination)),
+        scanned: case.conclusion.is_some() && selection.is_none_or(|selection| selection.controls.scan),
+    })
 }
 
 #[cfg(test)]

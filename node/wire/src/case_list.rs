@@ -1,0 +1,52 @@
+//! Rows of the lists of cases that officers work through.
+
+use portcullis_domain::explanation::explain;
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::ledger::Ledger;
+use portcullis_proto::v1 as pb;
+
+use crate::audience::Audience;
+use crate::casework::encode_radiation_alarm;
+use crate::inspection::{InspectionView, encode_headline, encode_sum, encode_with_policy};
+
+/// The longest text about the goods, in characters.
+const GOODS_MAX: usize = 60;
+
+/// Writes a case that waits for an officer.
+pub fn encode_waiting_case(
+    ledger: &Ledger,
+    now: Timestamp,
+    deadline: Option<Timestamp>,
+    case: &Inspection,
+    audience: Audience,
+) -> pb::WaitingCase {
+    let policy = case
+        .conclusion
+        .as_ref()
+        .and_then(|conclusion| ledger.policy_of(&conclusion.policy));
+    let explained = policy.and_then(|policy| explain(policy, case));
+    let headline = encode_headline(audience, case, explained.as_ref());
+    pb::WaitingCase {
+        because: headline.sentence.clone(),
+        inspection: Some(pb::Inspection {
+            headline: Some(headline),
+            ..encode_with_policy(ledger, now, case, InspectionView::Basic, audience)
+        }),
+        decide_by_ms: deadline.map_or(0, |at| at.0),
+        worst: explained
+            .as_ref()
+            .and_then(|explained| Some(encode_sum(explained.sums.first()?))),
+        goods: goods_summary(case),
+        radiation: case.radiation_alarm().map(encode_radiation_alarm),
+    }
+}
+
+/// The declared goods in one line.
+pub fn goods_summary(case: &Inspection) -> String {
+    match case.manifest.goods.first() {
+        _ if case.manifest.empty => "empty".to_owned(),
+        Some(item) => item.description.chars().take(GOODS_MAX).collect(),
+        None => String::new(),
+    }
+}

@@ -1,0 +1,92 @@
+//! The writes in a batch of the `Submit` stream, and their results.
+
+use portcullis_domain::command::ExternalCommand;
+use portcullis_domain::outcome::Applied;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::submission::Command;
+use portcullis_proto::v1::submit_result::Result as Reply;
+use tonic::Status;
+
+use crate::invalid::InvalidField;
+use crate::{status, write};
+
+/// The kind of a submitted write, which determines its result message.
+#[derive(Debug, Clone, Copy)]
+pub enum Kind {
+    /// Announces a container.
+    Announce,
+    /// Records an officer's ruling.
+    Adjudicate,
+    /// Reports a departure.
+    ReportDeparture,
+    /// Amends an announcement.
+    Amend,
+    /// Withdraws an announcement.
+    Withdraw,
+    /// Records an exit.
+    RecordExit,
+}
+
+/// Reads the write at `index` of a batch. `ruling_salt` is passed to [`write::decode_adjudicate`]; `new_salt` is called once for an
+/// announcement or an amendment, and must return random bytes.
+///
+/// # Errors
+/// Names the first invalid field by its path in the batch.
+pub fn decode_submission(
+    index: usize,
+    submission: pb::Submission,
+    ruling_salt: Option<[u8; 16]>,
+    new_salt: fn() -> [u8; 16],
+) -> Result<(Kind, ExternalCommand), Status> {
+    let decoded = match submission.command {
+        Some(Command::Announce(request)) => {
+            write::decode_announce(request, &new_salt()).map(|command| (Kind::Announce, command))
+        }
+        Some(Command::Adjudicate(request)) => {
+            write::decode_adjudicate(request, ruling_salt).map(|command| (Kind::Adjudicate, command))
+        }
+        Some(Command::ReportDeparture(request)) => {
+            write::decode_report_departure(request).map(|command| (Kind::ReportDeparture, command))
+        }
+        Some(Command::AmendAnnouncement(request)) => {
+            write::decode_amend_announcement(request, &new_salt()).map(|command| (Kind::Amend, command))
+        }
+        Some(Command::WithdrawAnnouncement(request)) => {
+            write::decode_withdraw_announcement(request).map(|command| (Kind::Withdraw, command))
+        }
+        Some(Command::RecordExit(request)) => {
+            write::decode_record_exit(request).map(|command| (Kind::RecordExit, command))
+        }
+        None => Err(InvalidField::missing("command")),
+    };
+    decoded.map_err(|invalid| {
+        let field = format!("submissions[{index}].{}", invalid.field);
+        status::invalid(&InvalidField::new(field, invalid.reason))
+    })
+}
+
+/// Writes the result of a write that was applied.
+pub fn encode_success(kind: Kind, applied: &Applied) -> pb::SubmitResult {
+    let done = Some(write::encode_applied(applied));
+    let result = match kind {
+        Kind::Announce => Reply::Announced(write::encode_announce(applied)),
+        Kind::Adjudicate => Reply::Adjudicated(write::encode_adjudicate(applied)),
+        Kind::ReportDeparture => Reply::Departed(pb::ReportDepartureResponse { applied: done }),
+        Kind::Amend => Reply::Amended(write::encode_amend_announcement(applied)),
+        Kind::Withdraw => Reply::Withdrawn(pb::WithdrawAnnouncementResponse { applied: done }),
+        Kind::RecordExit => Reply::Exit(write::encode_record_exit(applied)),
+    };
+    pb::SubmitResult { result: Some(result) }
+}
+
+/// Writes the result of a write that failed, or whose outcome is unknown.
+pub fn encode_failure(status: &Status) -> pb::SubmitResult {
+    let failure = pb::Failure {
+        code: status.code().into(),
+        message: status.message().to_owned(),
+        details: status.details().to_vec().into(),
+    };
+    pb::SubmitResult {
+        result: Some(Reply::Failure(failure)),
+    }
+}
