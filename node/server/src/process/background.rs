@@ -1,0 +1,156 @@
+//! The supervised tasks that start last, once the node serves requests and its actors run.
+
+use portcullis_config::NodeConfig;
+use portcullis_domain::readiness::NotReady;
+use tokio::sync::watch;
+use tonic_health::server::HealthReporter;
+
+use super::certificate::reread;
+use super::identity::places;
+use super::serving::report_health;
+use super::startup::{Peers, Startup};
+use crate::access::grant_first_administrator;
+use crate::tasks::{Tasks, supervise};
+use crate::{alarms, members, retention};
+
+/// Starts the tasks and returns the node's readiness. The order matters: see `Process::start`.
+pub(super) fn start(
+    startup: &Startup,
+    peers: &Peers,
+    configs: &watch::Receiver<NodeConfig>,
+    health: &HealthReporter,
+) -> watch::Receiver<Result<(), NotReady>> {
+    let (heartbeats, stop) = (&peers.heartbeats, &startup.stop);
+    let tasks = heartbeats.tasks();
+    start_registration(startup, peers, configs);
+    start_credentials(startup, tasks);
+    start_maintenance(startup, peers);
+    let (ready, readiness) = watch::channel(Err(NotReady::Starting));
+    supervise!(
+        tasks,
+        "readiness",
+        stop,
+        [heartbeats, ready, health],
+        report_health(heartbeats, ready, health, stop)
+    );
+    readiness
+}
+
+/// Registers the cluster, the configured lanes and this node in the ledger, and finds members that have moved.
+fn start_registration(startup: &Startup, peers: &Peers, configs: &watch::Receiver<NodeConfig>) {
+    let Startup {
+        config,
+        platform,
+        address,
+        consensus,
+        stop,
+        ..
+    } = startup;
+    let (cluster, node, places) = (startup.cluster, config.node.id, places(config));
+    let (heartbeats, connector) = (&peers.heartbeats, &platform.connector);
+    let tasks = heartbeats.tasks();
+    supervise!(
+        tasks,
+        "bootstrap",
+        stop,
+        [consensus, heartbeats],
+        members::found(cluster, consensus, heartbeats, stop)
+    );
+    supervise!(
+        tasks,
+        "configured-lanes",
+        stop,
+        [configs, consensus, platform],
+        members::take_over_lanes(configs, consensus, platform, stop)
+    );
+    supervise!(
+        tasks,
+        "discovery",
+        stop,
+        [places, consensus, heartbeats, connector],
+        members::find(cluster, places, consensus, heartbeats, connector, stop)
+    );
+    supervise!(
+        tasks,
+        "enrolment",
+        stop,
+        [address, consensus, connector],
+        members::enrol(node, cluster, address, consensus, connector, stop)
+    );
+}
+
+/// Grants the first administrator's role, and reloads the node's certificate.
+fn start_credentials(startup: &Startup, tasks: &Tasks) {
+    let Startup {
+        config,
+        platform,
+        identity,
+        consensus,
+        stop,
+        ..
+    } = startup;
+    let (node, data_dir) = (config.node.id, &config.node.data_dir);
+    if let Some(name) = &config.administrator {
+        supervise!(
+            tasks,
+            "first-administrator",
+            stop,
+            [name, data_dir, consensus, platform],
+            grant_first_administrator(name, node, data_dir, consensus, platform, stop)
+        );
+    }
+    if let Some(identity) = identity {
+        supervise!(tasks, "certificate-reload", stop, [identity], reread(identity, stop));
+    }
+}
+
+/// Reconciles drill faults, alarms, stored readings, the Raft group and this node's zone with the ledger.
+fn start_maintenance(startup: &Startup, peers: &Peers) {
+    let Startup {
+        config,
+        platform,
+        consensus,
+        stop,
+        ..
+    } = startup;
+    let Peers {
+        heartbeats, archive, ..
+    } = peers;
+    let (tasks, node, zone) = (heartbeats.tasks(), config.node.id, &config.node.zone);
+    let faults = &platform.faults;
+    supervise!(
+        tasks,
+        "drill-faults",
+        stop,
+        [faults, consensus],
+        faults.follow(consensus, stop)
+    );
+    supervise!(
+        tasks,
+        "alarms",
+        stop,
+        [consensus, heartbeats],
+        alarms::watch(consensus, heartbeats, stop)
+    );
+    supervise!(
+        tasks,
+        "retention",
+        stop,
+        [consensus, heartbeats, archive],
+        retention::watch(consensus, heartbeats, archive, stop)
+    );
+    supervise!(
+        tasks,
+        "membership",
+        stop,
+        [consensus, heartbeats],
+        members::bring_in_line(node, consensus, heartbeats, stop)
+    );
+    supervise!(
+        tasks,
+        "zone",
+        stop,
+        [zone, consensus],
+        members::report_zone(node, zone, consensus, stop)
+    );
+}

@@ -1,0 +1,475 @@
+//! The steps that start a node, one for each subsystem, in the order in which `Process::start` calls them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU32;
+use std::time::Duration;
+
+use anyhow::Context;
+use arc_swap::ArcSwapOption;
+use portcullis_actors::{Host, HostConfig, Identity, Ports};
+use portcullis_config::NodeConfig;
+use portcullis_consensus::{Consensus, Member, Settings, Timing};
+use portcullis_domain::id::{BootId, ClusterId};
+use portcullis_domain::version::Version;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tokio_util::sync::CancellationToken;
+use tonic_health::server::HealthReporter;
+
+use super::certificate::{identify, tls_connector};
+use super::identity::{applicant, cluster_id, configured, settle_identity};
+use super::serving::{listen, serve};
+use super::space;
+use crate::access::{Access, Calls, Guard, Monitor};
+use crate::actor_ports::{ByContract, Core, Majority};
+use crate::archive::Archive;
+use crate::clock::PortTime;
+use crate::heartbeat::{Heartbeats, Sender};
+use crate::inference::Inference;
+use crate::last_hour::LastHour;
+use crate::link::{HostSlot, LinkServer, Links, Speaker};
+use crate::login::Logins;
+use crate::looks::Looks;
+use crate::members::{self, Taken};
+use crate::neighbours;
+use crate::platform::{Incoming, Platform};
+use crate::services::{Gateway, Parts};
+use crate::stamps::{AgreedClock, Stamps};
+use crate::tasks::{Tasks, supervise};
+use crate::telemetry::calls::Durations;
+use crate::telemetry::collector::Collector;
+use crate::telemetry::port::Port;
+use crate::telemetry::trace::Traces;
+use crate::telemetry::{journeys, lines};
+
+/// The least tolerance for a reading's timestamp, in real time. On an accelerated port clock, minutes pass while a lane fails over and
+/// a device resends its readings.
+const MIN_CAPTURE_TOLERANCE: Duration = Duration::from_secs(30);
+
+/// The state that all subsystems of a starting node share.
+pub(super) struct Startup {
+    pub(super) config: NodeConfig,
+    /// Its connector uses TLS if the node has a certificate.
+    pub(super) platform: Platform,
+    pub(super) identity: Option<portcullis_identity::Identity>,
+    pub(super) cluster: ClusterId,
+    pub(super) boot: BootId,
+    /// The address at which other nodes reach this one.
+    pub(super) address: String,
+    pub(super) consensus: Consensus,
+    pub(super) host: HostSlot,
+    /// Stops the server and the background tasks.
+    pub(super) stop: CancellationToken,
+    /// Ends open streams; cancelled before `stop`.
+    pub(super) streams: CancellationToken,
+    monitor: Monitor,
+    port_time: PortTime,
+    stamps: Stamps,
+}
+
+/// The connections to other nodes outside Raft, and the local state that heartbeats report.
+pub(super) struct Peers {
+    pub(super) heartbeats: Heartbeats,
+    pub(super) archive: Option<Archive>,
+    links: Links,
+    attached_devices: Arc<AtomicU32>,
+}
+
+/// The recorders of metrics, and the sampling of traces.
+pub(super) struct Metrics {
+    pub(super) calls: Durations,
+    pub(super) traces: Option<Traces>,
+    port: Port,
+    last_hour: LastHour,
+}
+
+impl Startup {
+    /// Binds the listener, determines the node and cluster ids, and opens the data directory. Also returns the cluster's response if
+    /// the node had to join to get its id.
+    pub(super) async fn open(
+        mut config: NodeConfig,
+        told: Option<ClusterId>,
+        platform: &Platform,
+    ) -> anyhow::Result<(Self, Incoming, Option<Taken>)> {
+        let identity = identify(&mut config)?;
+        let monitor = Monitor::default();
+        let incoming = listen(&config, identity.as_ref(), &monitor, platform).await?;
+        let connector = match &identity {
+            Some(identity) => tls_connector(identity.clone(), &platform.faults),
+            None => Arc::clone(&platform.connector),
+        };
+        let platform = Platform {
+            connector,
+            ..platform.clone()
+        };
+        let admission = settle_identity(&mut config, &platform).await?;
+        let cluster = cluster_id(&config, told, &platform)?;
+        let boot = portcullis_domain::mutant!(BootIdKept, BootId(config.node.id.0), BootId(rand::random::<u64>() >> 1));
+        let port_time = PortTime::by(config.clock, Arc::clone(&platform.wall));
+        let stamps = Stamps::new(port_time.clone());
+        let consensus = open_consensus(&config, cluster, stamps.clone(), &platform).await?;
+        let address = config
+            .address_of(config.node.id)
+            .map(ToString::to_string)
+            .unwrap_or_default();
+        let node = Self {
+            config,
+            platform,
+            identity,
+            cluster,
+            boot,
+            address,
+            consensus,
+            host: Arc::new(ArcSwapOption::empty()),
+            stop: CancellationToken::new(),
+            streams: CancellationToken::new(),
+            monitor,
+            port_time,
+            stamps,
+        };
+        Ok((node, incoming, admission))
+    }
+
+    /// Completes an interrupted join, then starts the links and heartbeats.
+    pub(super) async fn connect_peers(&self, mut admission: Option<Taken>) -> anyhow::Result<Peers> {
+        let Self {
+            config,
+            platform,
+            consensus,
+            stop,
+            ..
+        } = self;
+        let connector = &platform.connector;
+        if admission.is_none() && !config.cluster.join.is_empty() && consensus.membership().borrow().is_empty() {
+            // The node got its id, but stopped before it became a member.
+            let applicant = applicant(&config, consensus.incarnation());
+            admission = Some(members::join(&applicant, &config.cluster.join, connector).await?);
+        }
+        let known = admission.map_or_else(|| configured(&config), |admission| admission.neighbours);
+        let neighbours = neighbours::follow(config.node.id, known, consensus, stop);
+        let links = Links::start(self.speaker(), neighbours.clone(), connector, stop);
+        let attached_devices = Arc::new(AtomicU32::new(0));
+        let archive = config.archive.clone();
+        let archive = archive.map(|section| Archive::new(section, Arc::clone(&platform.open_archive)));
+        let sender = Sender {
+            cluster: self.cluster,
+            node: config.node.id,
+            boot: self.boot,
+            address: self.address.clone(),
+            listens_on: config.node.listen.to_string(),
+            capacity: config.node.capacity,
+            timing: config.liveness.clone(),
+            port_time: self.port_time.clone(),
+            stamps: self.stamps.clone(),
+            memory: platform.memory,
+            space: space::watch(config.node.data_dir.clone(), platform, stop.clone()),
+            devices: attached_devices.clone(),
+            identity: self.identity.clone(),
+            archive: archive.clone(),
+        };
+        let heartbeats = Heartbeats::start(
+            sender,
+            neighbours,
+            connector,
+            consensus.clone(),
+            self.host.clone(),
+            stop,
+        );
+        Ok(Peers {
+            heartbeats,
+            archive,
+            links,
+            attached_devices,
+        })
+    }
+
+    /// Starts authorization, rate limiting and the security alarms.
+    pub(super) fn start_access_control(&self, heartbeats: &Heartbeats) -> Access {
+        let Self {
+            config,
+            consensus,
+            monitor,
+            port_time,
+            stop,
+            ..
+        } = self;
+        let access = Access::new(
+            consensus.clone(),
+            config.administrator.clone(),
+            Calls::new(config.limits.calls_per_second),
+            port_time.clone(),
+            heartbeats.quorum(),
+        )
+        .monitored_by(monitor.clone());
+        supervise!(
+            heartbeats.tasks(),
+            "security-alarms",
+            stop,
+            [monitor, consensus],
+            monitor.raise_alarms(consensus, stop)
+        );
+        access
+    }
+
+    /// Starts the tasks that derive metrics from the decision log.
+    pub(super) fn start_metrics(&self, tasks: &Tasks) -> Metrics {
+        let Self {
+            config,
+            consensus,
+            port_time,
+            stop,
+            ..
+        } = self;
+        let traces = config.telemetry.as_ref().map(|section| Traces {
+            cluster: self.cluster,
+            clock: config.clock,
+            releases_percent: section.releases_percent,
+        });
+        let (calls, port) = (Durations::default(), Port::new(traces));
+        supervise!(
+            tasks,
+            "port-metrics",
+            stop,
+            [port, consensus],
+            port.follow(consensus, stop)
+        );
+        let last_hour = LastHour::default();
+        supervise!(
+            tasks,
+            "lane-statistics",
+            stop,
+            [last_hour, consensus, port_time],
+            last_hour.follow(consensus, port_time.now(), stop)
+        );
+        Metrics {
+            calls,
+            traces,
+            port,
+            last_hour,
+        }
+    }
+
+    /// Starts the client of the model servers and their health checks.
+    pub(super) fn start_inference(&self, tasks: &Tasks) -> anyhow::Result<Inference> {
+        let Self {
+            config,
+            consensus,
+            stop,
+            ..
+        } = self;
+        let (inference, node) = (Inference::new(&config.model_servers)?, config.node.id);
+        supervise!(
+            tasks,
+            "model-servers",
+            stop,
+            [inference, consensus],
+            inference.watch(node, consensus, stop)
+        );
+        Ok(inference)
+    }
+
+    /// Creates the gRPC services, which start their own background tasks.
+    pub(super) fn start_gateway(
+        &self,
+        peers: &Peers,
+        access: &Access,
+        metrics: &Metrics,
+        inference: &Inference,
+        tell: watch::Sender<Option<ClusterId>>,
+    ) -> anyhow::Result<Gateway> {
+        let Self { config, platform, .. } = self;
+        Ok(Gateway::new(Parts {
+            inference: inference.clone(),
+            cluster: self.cluster,
+            tell,
+            address: self.address.clone(),
+            connector: Arc::clone(&platform.connector),
+            boot: self.boot,
+            config: config.clone(),
+            consensus: self.consensus.clone(),
+            heartbeats: peers.heartbeats.clone(),
+            links: peers.links.clone(),
+            host: self.host.clone(),
+            port_time: self.port_time.clone(),
+            attached: Arc::clone(&peers.attached_devices),
+            archive: peers.archive.clone(),
+            access: access.clone(),
+            logins: Logins::new(&config.login, config.clock)?,
+            looks: Looks::new(&config.node.data_dir, platform.blocking),
+            calls: metrics.calls.clone(),
+            counted: metrics.port.clone(),
+            last_hour: metrics.last_hour.clone(),
+            identity: self.identity.clone(),
+            disk: Arc::clone(&platform.disk),
+            faults: platform.faults.clone(),
+            stop: self.streams.clone(),
+        }))
+    }
+
+    /// Starts the export of metrics, traces and logs, if a collector is configured.
+    pub(super) fn start_exporter(
+        &self,
+        gateway: &Gateway,
+        traces: Option<Traces>,
+        tasks: &Tasks,
+    ) -> anyhow::Result<Option<Collector>> {
+        let Self {
+            config,
+            platform,
+            consensus,
+            stop,
+            ..
+        } = self;
+        let Some((section, traces)) = config.telemetry.as_ref().zip(traces) else {
+            return Ok(None);
+        };
+        let (source, wall) = (gateway.clone(), Arc::clone(&platform.wall));
+        let collector = Collector::start(
+            section,
+            config,
+            move || source.figures(),
+            wall,
+            CancellationToken::new(),
+        )?;
+        gateway.send_traces(traces, collector.clone());
+        lines::send_to(traces, collector.clone());
+        supervise!(
+            tasks,
+            "traces",
+            stop,
+            [collector, consensus],
+            journeys::follow(traces, collector, consensus, stop)
+        );
+        Ok(Some(collector))
+    }
+
+    /// Starts the server. Returns the reporter for its gRPC health checks, and its task.
+    pub(super) fn serve(
+        &self,
+        incoming: Incoming,
+        gateway: Gateway,
+        access: Access,
+        calls: Durations,
+        heartbeats: &Heartbeats,
+    ) -> anyhow::Result<(HealthReporter, JoinHandle<Result<(), tonic::transport::Error>>)> {
+        let (health, health_service) = tonic_health::server::health_reporter();
+        let server = serve(
+            incoming,
+            &self.platform.pages,
+            &self.config,
+            &self.consensus,
+            gateway,
+            Guard::new(access, calls).behind(&self.config.login.trusted_proxies),
+            heartbeats.clone(),
+            LinkServer::new(self.speaker(), self.host.clone(), self.streams.clone()),
+            health_service,
+            self.stop.clone(),
+        )?;
+        Ok((health, server))
+    }
+
+    /// Initializes the Raft group with the configured peers.
+    pub(super) async fn bootstrap(&self) -> anyhow::Result<()> {
+        let members: BTreeMap<u64, Member> = self
+            .config
+            .cluster
+            .peers
+            .iter()
+            .map(|peer| (peer.id.0, Member::new(peer.address.to_string())))
+            .collect();
+        self.consensus
+            .initialize(members)
+            .await
+            .context("bootstrapping the cluster")
+    }
+
+    /// Starts the actor host, and the task that tells it of leader changes.
+    pub(super) async fn start_actors(&self, peers: &Peers, inference: Inference) -> anyhow::Result<()> {
+        let Self {
+            config,
+            consensus,
+            stop,
+            ..
+        } = self;
+        let core = Core(consensus.clone());
+        let ports = Ports {
+            proposer: Arc::new(core.clone()),
+            ledger: Arc::new(core.clone()),
+            link: Arc::new(peers.links.clone()),
+            blobs: Arc::new(core),
+            clock: Arc::new(AgreedClock(self.stamps.clone())),
+            quorum: Arc::new(Majority(peers.heartbeats.quorum())),
+            decoder: Arc::new(ByContract),
+            algorithms: Arc::new(inference),
+        };
+        let mut host_config = HostConfig::new(Identity {
+            node: config.node.id,
+            boot: self.boot,
+        });
+        host_config.capacity = config.node.capacity;
+        host_config.version = Version::NEWEST.number();
+        host_config.down_after = config.liveness.down;
+        host_config.suspect_after = config.liveness.suspect;
+        host_config.mailbox = config.limits.mailbox;
+        let tolerance_ms = MIN_CAPTURE_TOLERANCE.as_millis() as f64 * config.clock.speed;
+        host_config.capture_off_ms = host_config.capture_off_ms.max(tolerance_ms as u64);
+        let running = Host::start(host_config, ports).await.context("starting the actors")?;
+        self.host.store(Some(Arc::new(running.clone())));
+        supervise!(
+            peers.heartbeats.tasks(),
+            "leadership",
+            stop,
+            [consensus, running],
+            follow_leadership(consensus, running, stop)
+        );
+        Ok(())
+    }
+
+    fn speaker(&self) -> Speaker {
+        Speaker {
+            cluster: self.cluster,
+            node: self.config.node.id,
+            boot: self.boot,
+        }
+    }
+}
+
+async fn open_consensus(
+    config: &NodeConfig,
+    cluster: ClusterId,
+    stamps: Stamps,
+    platform: &Platform,
+) -> anyhow::Result<Consensus> {
+    let clock = Arc::new(move || stamps.now());
+    let mut settings = Settings::new(&config.node.data_dir, cluster, config.node.id.0, clock);
+    settings.timing = Timing {
+        heartbeat: config.raft.heartbeat,
+        election_min: config.raft.election_min,
+        election_max: config.raft.election_max,
+    };
+    settings.snapshot_every = config.raft.snapshot_every;
+    settings.keep_entries = config.raft.snapshot_every.saturating_mul(5) / 4;
+    settings.queue = config.limits.proposals;
+    settings.patience = config.limits.call;
+    settings.disk = Arc::clone(&platform.disk);
+    settings.log = platform.log.clone();
+    settings.open_store = Arc::clone(&platform.open_store);
+    settings.blocking = platform.blocking;
+    Consensus::open(settings, Arc::clone(&platform.connector))
+        .await
+        .context("opening the data directory")
+}
+
+/// Tells the actor host who leads, because the placement actor runs on the leader.
+async fn follow_leadership(consensus: Consensus, host: Host, stop: CancellationToken) {
+    let mut leadership = consensus.leadership();
+    loop {
+        let now = *leadership.borrow_and_update();
+        host.leader_changed((now.leader == Some(consensus.node())).then_some(now.term));
+        tokio::select! {
+            () = stop.cancelled() => return,
+            changed = leadership.changed() => if changed.is_err() { return },
+        }
+    }
+}
