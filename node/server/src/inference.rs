@@ -23,7 +23,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::health::Health;
 use crate::actor_ports::unstamped;
-use crate::seldom::Seldom;
+use crate::log_throttle::LogThrottle;
 use crate::telemetry::figure::{Figure, Kind};
 
 const PROBE_EVERY: Duration = Duration::from_secs(2);
@@ -42,7 +42,7 @@ struct Shared {
     servers: Vec<(Vec<String>, [Client; 2])>,
     health: Mutex<BTreeMap<Model, Health>>,
     background_slot: Semaphore,
-    warned: Seldom,
+    warned: LogThrottle,
 }
 
 /// The client settings of a configured server.
@@ -70,7 +70,7 @@ impl Inference {
             servers: servers.collect::<anyhow::Result<_>>()?,
             health: Mutex::default(),
             background_slot: Semaphore::new(1),
-            warned: Seldom::every(WARN_EVERY),
+            warned: LogThrottle::every(WARN_EVERY),
         };
         Ok(Self {
             shared: Arc::new(shared),

@@ -5,7 +5,7 @@
 //! | [`process`] | opens what is on disk, wires everything, serves, and stops in order |
 //! | [`platform`], [`clock`] | all that a node has of its machine |
 //! | [`peer`] | who is at the other end of a connection |
-//! | [`seldom`] | says something now and then |
+//! | [`log_throttle`] | rate-limits repeated log messages |
 //! | [`taken`] | what a node's file asks of the cluster, once |
 //! | [`access`] | who speaks to this node, and what they may do |
 //! | [`login`] | how people log in |
@@ -50,6 +50,7 @@ pub mod heartbeat;
 pub mod inference;
 pub mod last_hour;
 pub mod link;
+pub mod log_throttle;
 pub mod login;
 #[allow(
     clippy::disallowed_methods,
@@ -67,7 +68,6 @@ mod projection;
 pub mod retention;
 mod rollout;
 mod search;
-pub mod seldom;
 mod selector;
 pub mod services;
 pub mod stamps;
@@ -75,3 +75,9 @@ pub mod taken;
 mod tasks;
 pub mod telemetry;
 mod webhooks;
+
+/// The former path of [`log_throttle`].
+pub mod seldom {
+    /// The former name of [`LogThrottle`](crate::log_throttle::LogThrottle).
+    pub use crate::log_throttle::LogThrottle as Seldom;
+}

@@ -28,8 +28,8 @@ use tower::util::BoxCloneSyncService;
 
 use crate::archive::{self, OpenArchive};
 use crate::clock::{WallClock, unix_ms};
+use crate::log_throttle::LogThrottle;
 use crate::peer::Peer;
-use crate::seldom::Seldom;
 
 use self::faults::Faults;
 
@@ -135,7 +135,7 @@ async fn listen(address: SocketAddr) -> io::Result<Incoming> {
     let door = Door {
         listener: TcpListener::bind(address).await?,
         places: Arc::new(Semaphore::new(places)),
-        said: Seldom::every(SAID_EVERY),
+        said: LogThrottle::every(SAID_EVERY),
     };
     let connections = stream::unfold(door, |mut door| async move {
         let connection = door.next().await;
@@ -148,7 +148,7 @@ async fn listen(address: SocketAddr) -> io::Result<Incoming> {
 struct Door {
     listener: TcpListener,
     places: Arc<Semaphore>,
-    said: Seldom,
+    said: LogThrottle,
 }
 
 impl Door {
@@ -368,7 +368,7 @@ mod tests {
         let mut door = Door {
             listener,
             places: Arc::new(Semaphore::new(1)),
-            said: Seldom::every(SAID_EVERY),
+            said: LogThrottle::every(SAID_EVERY),
         };
         let _first = TcpStream::connect(address).await.unwrap();
         let held = door.next().await;

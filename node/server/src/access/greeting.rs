@@ -12,8 +12,8 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 
 use super::{Connections, Monitor, Peer, Proof, SAID_EVERY};
+use crate::log_throttle::LogThrottle;
 use crate::platform::{Connection, Incoming};
-use crate::seldom::Seldom;
 
 /// How long saying who one is may take.
 const GREETING_WITHIN: Duration = Duration::from_secs(5);
@@ -39,7 +39,7 @@ pub(crate) fn greeted_and_monitored(
     monitor: Monitor,
 ) -> Incoming {
     let (greeted, taken) = mpsc::channel(16);
-    let said = Seldom::every(SAID_EVERY);
+    let said = LogThrottle::every(SAID_EVERY);
     let places = Arc::new(Semaphore::new(GREETINGS));
     tokio::spawn(async move {
         loop {

@@ -45,8 +45,8 @@ pub use self::sessions::SOURCE as LOGIN_SOURCE;
 use self::sessions::{Sessions, Shown};
 pub use self::shares::{Calls, Connections};
 use crate::clock::PortTime;
+use crate::log_throttle::LogThrottle;
 pub use crate::peer::{Peer, Proof};
-use crate::seldom::Seldom;
 
 /// What is refused is told this often at most.
 const SAID_EVERY: Duration = Duration::from_secs(10);
@@ -146,7 +146,7 @@ pub struct Access {
     sessions: Sessions,
     /// Whether this node hears a majority of the others.
     quorum: watch::Receiver<bool>,
-    said: Seldom,
+    said: LogThrottle,
     monitor: Monitor,
 }
 
@@ -171,7 +171,7 @@ impl Access {
             first,
             calls,
             quorum,
-            said: Seldom::every(SAID_EVERY),
+            said: LogThrottle::every(SAID_EVERY),
             monitor: Monitor::default(),
         }
     }

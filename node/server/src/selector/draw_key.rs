@@ -9,8 +9,8 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use super::Selector;
+use crate::log_throttle::LogThrottle;
 use crate::personal::{Kind, Lookup};
-use crate::seldom::Seldom;
 use crate::tasks;
 
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -30,7 +30,7 @@ enum Search {
 
 /// While the policy is selective, keeps the logged key in `held`, and creates one if there is none.
 pub(super) async fn keep(selector: &Selector, held: watch::Sender<HeldKey>) {
-    let (mut nowhere_since, warning) = (None, Seldom::every(Duration::from_secs(60)));
+    let (mut nowhere_since, warning) = (None, LogThrottle::every(Duration::from_secs(60)));
     loop {
         let (draws, logged) = selector.consensus.peek(|ledger| {
             let draws = ledger.policy().is_some_and(|(_, policy)| policy.selection.is_some());

@@ -25,7 +25,7 @@ const PAGE_BYTES: usize = 3 << 20;
 #[tonic::async_trait]
 impl InspectionService for Gateway {
     type WatchStream = Pin<Box<dyn Stream<Item = Result<pb::WatchResponse, Status>> + Send>>;
-    type SubmitStream = super::submit::Answers;
+    type SubmitStream = super::submit::ResponseStream;
 
     async fn announce(&self, request: Request<pb::AnnounceRequest>) -> Result<Response<pb::AnnounceResponse>, Status> {
         let asked = Asked::of(&self.core, &request);
@@ -177,7 +177,7 @@ impl InspectionService for Gateway {
         &self,
         request: Request<tonic::Streaming<pb::SubmitRequest>>,
     ) -> Result<Response<Self::SubmitStream>, Status> {
-        Ok(Response::new(self.core.take_batches(request)))
+        Ok(Response::new(self.core.submit_stream(request)))
     }
 
     async fn adjudicate(
@@ -228,7 +228,7 @@ impl InspectionService for Gateway {
         };
         let officer = Principal::new(name.to_string()).map_err(|error| Status::internal(error.to_string()))?;
         let Viewed { view, read_point } = self.core.view(request.into_inner().consistency, &asked).await?;
-        let mut figures = self.queries.own_figures(&view, &officer).await?;
+        let mut figures = self.queries.officer_statistics(&view, &officer).await?;
         figures.read_point = Some(read_point);
         Ok(Response::new(figures))
     }

@@ -15,7 +15,6 @@ mod copies;
 mod documents;
 mod drills;
 mod examinations;
-mod figures;
 mod forward;
 mod holds;
 mod homes;
@@ -25,7 +24,8 @@ mod log;
 mod login;
 mod looks;
 mod membership;
-mod own_figures;
+mod metrics;
+mod officer_statistics;
 mod policies;
 mod privacy;
 mod readings;
@@ -87,7 +87,7 @@ pub struct Gateway {
     last_hour: LastHour,
     lists: crate::selector::Lists,
     members: Arc<membership::Members>,
-    metrics: Arc<figures::Metrics>,
+    metrics: Arc<metrics::Metrics>,
     node: Arc<cluster::LocalNode>,
     queries: Arc<search::Queries>,
     readings: Arc<readings::Readings>,
@@ -247,10 +247,10 @@ impl Gateway {
                 address: parts.address.clone(),
                 tell: parts.tell,
             }),
-            metrics: Arc::new(figures::Metrics {
+            metrics: Arc::new(metrics::Metrics {
                 core: core(),
                 calls: parts.calls,
-                counted: parts.counted,
+                port: parts.counted,
                 webhooks: webhooks.clone(),
                 inference: parts.inference.clone(),
                 archive: parts.archive.clone(),
@@ -295,7 +295,7 @@ impl Gateway {
 
     /// All metrics of this node.
     pub fn figures(&self) -> Vec<Figure> {
-        self.metrics.figures()
+        self.metrics.collect()
     }
 
     /// Whether clients and load balancers should use this node, and else why not.

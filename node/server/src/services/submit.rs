@@ -1,4 +1,4 @@
-//! Many writes over one stream: batches in, answers out as each batch is decided.
+//! The `Submit` stream: reads batches of writes, and responds to each batch once its writes are decided.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -19,87 +19,87 @@ use tonic::{Request, Status, Streaming};
 use super::{Asked, Core};
 use crate::actor_ports::unstamped;
 
-/// Answers to batches.
-pub(super) type Answers = Pin<Box<dyn Stream<Item = Result<pb::SubmitResponse, Status>> + Send>>;
+/// One response for each batch.
+pub(super) type ResponseStream = Pin<Box<dyn Stream<Item = Result<pb::SubmitResponse, Status>> + Send>>;
 
-/// Batches of one stream that may wait for their answer; a stream that sends more waits in its own connection.
-const BATCHES: usize = 1024;
-/// Writes in one batch.
-const BATCH: usize = 1024;
-/// As long as they have fewer writes together, batches that have come are handed on as one: as many as a Raft entry takes.
-const TOGETHER: usize = 64;
+/// The most batches of one stream that may await their response. Beyond that, flow control blocks the client.
+const MAX_PENDING_BATCHES: usize = 1024;
+/// The most writes in one batch.
+const MAX_BATCH_WRITES: usize = 1024;
+/// Batches that have already arrived are proposed as one group until it has this many writes, the capacity of a Raft entry.
+const COALESCE_WRITES: usize = 64;
 
-/// A batch that was read, with the place for its answer.
-struct Taken {
+/// A received batch, with the channel slot reserved for its response.
+struct PendingBatch {
     batch: pb::SubmitRequest,
-    place: mpsc::OwnedPermit<Result<pb::SubmitResponse, Status>>,
+    permit: mpsc::OwnedPermit<Result<pb::SubmitResponse, Status>>,
 }
 
-/// Keeps a group from overtaking the one before, which may still be storing its names. A sender is dropped to pass the turn on.
+/// Keeps groups in order: the previous one may still be storing its personal data. Dropping `own` lets the next group proceed.
 struct Turn {
     previous: Option<oneshot::Receiver<()>>,
     own: oneshot::Sender<()>,
 }
 
-/// What reading the next batch gave.
+/// The result of reading the next batch.
 enum Next {
-    Taken(Taken),
-    /// The stream is at its end, or what came was refused.
+    Batch(PendingBatch),
+    /// The stream has ended or failed, or the batch was too large.
     Ended,
 }
 
 impl Next {
     fn of(
         read: Result<Option<pb::SubmitRequest>, Status>,
-        place: mpsc::OwnedPermit<Result<pb::SubmitResponse, Status>>,
+        permit: mpsc::OwnedPermit<Result<pb::SubmitResponse, Status>>,
     ) -> Self {
         let Ok(Some(batch)) = read else { return Self::Ended };
-        if batch.submissions.len() > BATCH {
+        if batch.submissions.len() > MAX_BATCH_WRITES {
             let why = format!(
-                "a batch may have at most {BATCH} items, but this one has {}",
+                "a batch may have at most {MAX_BATCH_WRITES} items, but this one has {}",
                 batch.submissions.len()
             );
             let invalid = InvalidField::new("submissions", why);
-            place.send(Err(portcullis_wire::status::invalid(&invalid)));
+            permit.send(Err(portcullis_wire::status::invalid(&invalid)));
             return Self::Ended;
         }
-        Self::Taken(Taken { batch, place })
+        Self::Batch(PendingBatch { batch, permit })
     }
 }
 
 impl Core {
-    /// Takes batches until the client ends the stream or the node stops. What was taken is answered in either case.
-    pub(super) fn take_batches(self: &Arc<Self>, request: Request<Streaming<pb::SubmitRequest>>) -> Answers {
+    /// Reads batches until the client ends the stream or the node stops. Every accepted batch gets a response in either case.
+    pub(super) fn submit_stream(self: &Arc<Self>, request: Request<Streaming<pb::SubmitRequest>>) -> ResponseStream {
         let asked = Asked::of(self, &request);
         let mut batches = request.into_inner();
-        let (answers, outgoing) = mpsc::channel(BATCHES);
+        let (responses, outgoing) = mpsc::channel(MAX_PENDING_BATCHES);
         let core = self.clone();
         tokio::spawn(async move {
             let stop = core.stop.clone();
             let consensus = &core.consensus;
-            // Read, but there was no room for it together with those before.
-            let mut ahead = None;
+            // A batch that was read, but did not fit into the proposal queue with the previous group.
+            let mut carried_over = None;
             let mut ended = false;
             let mut previous = None;
             while !ended {
-                let first = match ahead.take() {
-                    Some(taken) => taken,
+                let first = match carried_over.take() {
+                    Some(pending) => pending,
                     None => {
-                        // A place for the answer first, so that a client that does not read its answers cannot pile up work.
-                        let Ok(place) = answers.clone().reserve_owned().await else {
+                        // Reserve the response slot first, so that a client that does not read responses cannot pile up work.
+                        let Ok(permit) = responses.clone().reserve_owned().await else {
                             return;
                         };
                         let read = tokio::select! {
                             read = batches.message() => read,
                             () = stop.cancelled() => return,
                         };
-                        match Next::of(read, place) {
-                            Next::Taken(taken) => taken,
+                        match Next::of(read, permit) {
+                            Next::Batch(pending) => pending,
                             Next::Ended => return,
                         }
                     }
                 };
-                // A stream that is faster than the log waits here, and with it its client.
+                // Backpressure: a client that is faster than the log waits here.
                 let room = tokio::select! {
                     room = consensus.room(first.batch.submissions.len(), first.batch.encoded_len()) => room,
                     () = stop.cancelled() => return,
@@ -107,28 +107,28 @@ impl Core {
                 let mut count = first.batch.submissions.len();
                 let mut rooms = vec![room];
                 let mut group = vec![first];
-                // Small batches that have come already go together: they would share a Raft entry anyway, and a task and a
+                // Coalesce small batches that have arrived: they would share a Raft entry anyway, and a task and a
                 // wake-up for each cost more than the commands in them.
-                while count < TOGETHER {
-                    let Ok(place) = answers.clone().try_reserve_owned() else {
+                while count < COALESCE_WRITES {
+                    let Ok(permit) = responses.clone().try_reserve_owned() else {
                         break;
                     };
                     let Some(read) = batches.message().now_or_never() else {
                         break;
                     };
-                    let Next::Taken(taken) = Next::of(read, place) else {
+                    let Next::Batch(pending) = Next::of(read, permit) else {
                         ended = true;
                         break;
                     };
-                    // To wait here could be to wait for the room that the group itself holds.
-                    let Some(room) = consensus.room_now(taken.batch.submissions.len(), taken.batch.encoded_len())
+                    // Waiting here could deadlock on the queue capacity that this group holds.
+                    let Some(room) = consensus.room_now(pending.batch.submissions.len(), pending.batch.encoded_len())
                     else {
-                        ahead = Some(taken);
+                        carried_over = Some(pending);
                         break;
                     };
-                    count += taken.batch.submissions.len();
+                    count += pending.batch.submissions.len();
                     rooms.push(room);
-                    group.push(taken);
+                    group.push(pending);
                 }
                 let core = core.clone();
                 let asked = asked.clone();
@@ -138,7 +138,7 @@ impl Core {
                     own,
                 };
                 tokio::spawn(async move {
-                    core.submit_together(group, turn, &asked).await;
+                    core.submit_group(group, turn, &asked).await;
                     drop(rooms);
                 });
             }
@@ -146,13 +146,13 @@ impl Core {
         Box::pin(ReceiverStream::new(outgoing))
     }
 
-    /// Proposes the commands of some batches and answers each batch.
-    async fn submit_together(&self, group: Vec<Taken>, turn: Turn, asked: &Asked) {
+    /// Proposes the commands of a group of batches, and responds to each batch.
+    async fn submit_group(&self, group: Vec<PendingBatch>, turn: Turn, asked: &Asked) {
         let started = Instant::now();
         let mut commands: Vec<ExternalCommand> = Vec::new();
         let group: Vec<_> = group
             .into_iter()
-            .map(|Taken { batch, place }| {
+            .map(|PendingBatch { batch, permit }| {
                 let decode = |(index, submission)| {
                     let (kind, mut command) = decode_submission(index, submission, self.ruling_salt(), rand::random)?;
                     self.access.sign(&asked.caller, &mut command)?;
@@ -160,7 +160,7 @@ impl Core {
                     Ok(kind)
                 };
                 let kinds: Vec<Result<Kind, Status>> = batch.submissions.into_iter().enumerate().map(decode).collect();
-                (batch.batch, kinds, place)
+                (batch.batch, kinds, permit)
             })
             .collect();
         let sealed = self
@@ -188,8 +188,8 @@ impl Core {
             sealed.decided();
         }
         let (mut outcomes, mut refusals) = (outcomes.into_iter(), refusals.into_iter());
-        for (batch, kinds, place) in group {
-            let answer = |kind: Result<Kind, Status>| {
+        for (batch, kinds, permit) in group {
+            let encode = |kind: Result<Kind, Status>| {
                 let kind = kind.and_then(|kind| refusals.next().flatten().map_or(Ok(kind), Err));
                 let result = kind.and_then(|kind| match outcomes.next() {
                     Some(Ok(Outcome::Applied(applied))) => Ok(encode_success(kind, &applied)),
@@ -199,8 +199,8 @@ impl Core {
                 });
                 result.unwrap_or_else(|status| encode_failure(&status))
             };
-            let results = kinds.into_iter().map(answer).collect();
-            place.send(Ok(pb::SubmitResponse { batch, results }));
+            let results = kinds.into_iter().map(encode).collect();
+            permit.send(Ok(pb::SubmitResponse { batch, results }));
         }
     }
 }

@@ -30,7 +30,7 @@ use super::line::Line;
 use super::otlp::{Process, Said, scope};
 use super::trace::Span;
 use crate::clock::WallClock;
-use crate::seldom::Seldom;
+use crate::log_throttle::LogThrottle;
 
 /// Spans that wait, and as many lines.
 const QUEUE: usize = 8192;
@@ -56,7 +56,7 @@ pub struct Collector {
 #[derive(Clone)]
 struct Shared {
     dropped: Arc<AtomicU64>,
-    said: Seldom,
+    said: LogThrottle,
     tasks: TaskTracker,
     /// Has them send what is left at once, and end.
     flushing: CancellationToken,
@@ -84,7 +84,7 @@ impl Collector {
         let process = Process::new(&config.cluster.name, config.node.id);
         let shared = Shared {
             dropped: Arc::default(),
-            said: Seldom::every(SAID_EVERY),
+            said: LogThrottle::every(SAID_EVERY),
             tasks: TaskTracker::new(),
             flushing: CancellationToken::new(),
             stop: stop.child_token(),

@@ -17,7 +17,7 @@ use super::message::Message;
 use super::sender::{Failure, Sender};
 use super::{Run, Webhooks};
 use crate::closed;
-use crate::seldom::Seldom;
+use crate::log_throttle::LogThrottle;
 
 /// The delay before a retry doubles between these.
 const RETRY_MIN: Duration = Duration::from_millis(250);
@@ -39,7 +39,7 @@ pub(super) struct Worker {
     /// When the first attempt at the current event began.
     since: Instant,
     delay: Duration,
-    warning: Seldom,
+    warning: LogThrottle,
 }
 
 /// Why a worker does not get past an entry.
@@ -66,7 +66,7 @@ impl Worker {
             next: webhook.cursor.0,
             since: Instant::now(),
             delay: RETRY_MIN,
-            warning: Seldom::every(Duration::from_secs(60)),
+            warning: LogThrottle::every(Duration::from_secs(60)),
         }
     }
 

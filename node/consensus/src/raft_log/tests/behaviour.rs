@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use openraft::entry::RaftEntry;
 use openraft::storage::{RaftLogReader, RaftLogStorage, RaftLogStorageExt};
 
-use super::{append, entry, files, open, seen};
+use super::{append, entry, files, open, read_contents};
 use crate::errors::OpenError;
 use crate::model::{Call, ModelDisk};
 use crate::raft_log::settings::LogSettings;
@@ -57,7 +57,7 @@ async fn an_entry_is_readable_at_once_and_everything_that_has_queued_shares_a_sy
     for index in 0..10 {
         waiting.push(append(&mut log, vec![entry(1, index, 20)]).await.unwrap());
     }
-    assert_eq!(seen(&mut log).await.entries.len(), 10);
+    assert_eq!(read_contents(&mut log).await.entries.len(), 10);
     assert_eq!(disk.calls(Call::Sync), before);
     assert!(waiting.iter_mut().all(|appended| appended.now().is_none()));
     for appended in waiting {
@@ -91,7 +91,7 @@ async fn hints_cost_no_sync_and_a_log_that_is_idle_does_nothing() {
     let copy = disk.copy();
     let mut log = open(&copy).unwrap();
     assert_eq!(log.read_committed().await.unwrap(), Some(log_id(1, 1, 7)));
-    assert_eq!(seen(&mut log).await.purged, Some(log_id(1, 1, 2)));
+    assert_eq!(read_contents(&mut log).await.purged, Some(log_id(1, 1, 2)));
 }
 
 #[tokio::test]
@@ -181,7 +181,7 @@ async fn files_are_used_again_and_what_was_in_them_never_comes_back() {
         disk.crash(seed);
         drop((lost, log));
         log = open(&disk).unwrap();
-        let state = seen(&mut log).await;
+        let state = read_contents(&mut log).await;
         assert_eq!(state.last, Some(log_id(seed, 1, index - 1)));
     }
     assert!(
@@ -214,14 +214,14 @@ async fn a_log_that_rotates_under_load_is_whole_after_a_restart_and_frees_its_fo
         }
     }
     last.unwrap().durable().await.unwrap();
-    let state = seen(&mut log).await;
+    let state = read_contents(&mut log).await;
     let clone = log.clone();
     log.close().await;
     assert!(append(&mut log, vec![entry(1, 4000, 1)]).await.is_err());
     // A clone that somebody still holds is no obstacle.
     let mut log = on_thread(folder.path(), &settings);
     drop(clone);
-    assert_eq!(seen(&mut log).await, state);
+    assert_eq!(read_contents(&mut log).await, state);
     assert_eq!(state.last, Some(log_id(1, 1, 3999)));
     assert!(log.disk_bytes() < 20 * (32 << 10), "{}", log.disk_bytes());
 }

@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 
 use openraft::storage::{RaftLogReader, RaftLogStorage};
 
-use super::{Seen, append, entry, files, open, open_begun, seen};
+use super::{LogContents, append, entry, files, open, open_begun, read_contents};
 use crate::model::ModelDisk;
 use crate::raft_log::types::{Vote, log_id};
 use crate::storage::disk::Disk;
 
 /// Three segments with everything that a log can hold, closed. The state it is in.
-async fn closed() -> (ModelDisk, Seen) {
+async fn closed() -> (ModelDisk, LogContents) {
     let disk = ModelDisk::default();
     let mut log = open(&disk).unwrap();
     log.save_vote(&Vote::new(2, 1)).await.unwrap();
@@ -24,18 +24,18 @@ async fn closed() -> (ModelDisk, Seen) {
     log.purge(log_id(2, 1, 2)).await.unwrap();
     let appended = append(&mut log, vec![entry(3, 17, 30)]).await.unwrap();
     appended.durable().await.unwrap();
-    let state = seen(&mut log).await;
+    let state = read_contents(&mut log).await;
     log.close().await;
     assert_eq!(files(&disk).len(), 3);
     (disk, state)
 }
 
-async fn state_of(disk: &ModelDisk) -> io::Result<Seen> {
+async fn state_of(disk: &ModelDisk) -> io::Result<LogContents> {
     let mut log = open(disk)?;
-    Ok(seen(&mut log).await)
+    Ok(read_contents(&mut log).await)
 }
 
-fn refused(result: io::Result<Seen>, file: &Path, what: &str) {
+fn refused(result: io::Result<LogContents>, file: &Path, what: &str) {
     let error = result.unwrap_err();
     assert_eq!(error.kind(), io::ErrorKind::InvalidData, "{error}");
     let text = error.to_string();
@@ -77,7 +77,7 @@ async fn damage_to_what_an_earlier_sync_covered_is_refused_also_after_a_crash() 
     for index in 0..3 {
         let appended = append(&mut log, vec![entry(1, index, 100)]).await.unwrap();
         appended.durable().await.unwrap();
-        ends.push(seen(&mut log).await);
+        ends.push(read_contents(&mut log).await);
     }
     disk.crash(1);
     let file = &files(&disk)[0];
@@ -103,7 +103,7 @@ async fn a_flipped_bit_of_the_very_last_batch_is_refused_and_not_taken_for_a_tor
         let appended = append(&mut log, vec![entry(1, index, 60)]).await.unwrap();
         appended.durable().await.unwrap();
     }
-    let state = seen(&mut log).await;
+    let state = read_contents(&mut log).await;
     disk.crash(1);
     let file = &files(&disk)[0];
     let content = disk.read(file).unwrap();

@@ -76,17 +76,17 @@ async fn append(log: &mut LogStore, entries: Vec<Entry>) -> std::io::Result<Appe
 
 /// All that a log holds.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-struct Seen {
+struct LogContents {
     vote: Option<Vote>,
     purged: Option<LogId>,
     last: Option<LogId>,
     entries: Vec<(LogId, Record)>,
 }
 
-async fn seen(log: &mut LogStore) -> Seen {
+async fn read_contents(log: &mut LogStore) -> LogContents {
     let state = log.get_log_state().await.unwrap();
     let entries = log.try_get_log_entries(..).await.unwrap();
-    Seen {
+    LogContents {
         vote: log.read_vote().await.unwrap(),
         purged: state.last_purged_log_id,
         last: state.last_log_id,

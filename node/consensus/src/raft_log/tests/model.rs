@@ -7,7 +7,7 @@
 use openraft::storage::RaftLogStorage;
 use proptest::prelude::*;
 
-use super::{Appended, Seen, append, entry, open, seen};
+use super::{Appended, LogContents, append, entry, open, read_contents};
 use crate::model::{Call, ModelDisk};
 use crate::raft_log::LogStore;
 use crate::raft_log::record::Record;
@@ -57,7 +57,7 @@ struct Run {
     disk: ModelDisk,
     log: LogStore,
     /// Everything that the log may be after a crash, the newest last.
-    states: Vec<Seen>,
+    states: Vec<LogContents>,
     /// How many states were forgotten because later ones were acknowledged.
     forgotten: usize,
     /// Appends that were not waited for, with the number of the state that they end in.
@@ -67,11 +67,11 @@ struct Run {
 }
 
 impl Run {
-    fn now(&self) -> &Seen {
+    fn now(&self) -> &LogContents {
         self.states.last().unwrap()
     }
 
-    fn change(&mut self, change: impl FnOnce(&mut Seen)) {
+    fn change(&mut self, change: impl FnOnce(&mut LogContents)) {
         let mut next = self.now().clone();
         change(&mut next);
         self.states.push(next);
@@ -103,9 +103,9 @@ impl Run {
             .collect();
         let appended = append(&mut self.log, entries.clone()).await;
         for entry in entries {
-            self.change(|seen| {
-                seen.last = Some(entry.log_id);
-                seen.entries.push((entry.log_id, Record::of(&entry.payload)));
+            self.change(|contents| {
+                contents.last = Some(entry.log_id);
+                contents.entries.push((entry.log_id, Record::of(&entry.payload)));
             });
         }
         appended.ok()
@@ -145,9 +145,9 @@ impl Run {
                         false => Some(self.now().entries[(index - first - 1) as usize].0),
                     };
                     self.log.truncate_after(after).await.unwrap();
-                    self.change(|seen| {
-                        seen.entries.truncate((index - first) as usize);
-                        seen.last = after;
+                    self.change(|contents| {
+                        contents.entries.truncate((index - first) as usize);
+                        contents.last = after;
                     });
                     self.term += 1;
                 }
@@ -157,24 +157,24 @@ impl Run {
                     let first = self.now().entries[0].0.index;
                     let upto = self.now().entries[(index - first) as usize].0;
                     self.log.purge(upto).await.unwrap();
-                    self.change(|seen| {
-                        seen.entries.drain(..=(index - first) as usize);
-                        seen.purged = Some(upto);
+                    self.change(|contents| {
+                        contents.entries.drain(..=(index - first) as usize);
+                        contents.purged = Some(upto);
                     });
                 }
             }
             Step::PurgeBehindTheEnd => {
                 let upto = log_id(self.term, 1, self.now().last.map_or(3, |id| id.index + 3));
                 self.log.purge(upto).await.unwrap();
-                self.change(|seen| {
-                    seen.entries.clear();
-                    (seen.purged, seen.last) = (Some(upto), Some(upto));
+                self.change(|contents| {
+                    contents.entries.clear();
+                    (contents.purged, contents.last) = (Some(upto), Some(upto));
                 });
             }
             Step::Vote => {
                 self.term += 1;
                 let vote = Vote::new(self.term, 1);
-                self.change(|seen| seen.vote = Some(vote));
+                self.change(|contents| contents.vote = Some(vote));
                 self.log.save_vote(&vote).await.unwrap();
                 self.acknowledged(self.number());
             }
@@ -216,7 +216,7 @@ impl Run {
                 self.pending.clear();
                 self.disk.crash(seed);
                 self.log = open(&self.disk).unwrap();
-                let found = seen(&mut self.log).await;
+                let found = read_contents(&mut self.log).await;
                 let known = self.states.iter().position(|state| *state == found);
                 assert!(known.is_some(), "found {found:#?}\nwhich is none of {:#?}", self.states);
                 self.states = vec![found];
@@ -225,7 +225,7 @@ impl Run {
             }
         }
         self.collect();
-        let found = seen(&mut self.log).await;
+        let found = read_contents(&mut self.log).await;
         assert_eq!(&found, self.now());
         let committed = self.log.read_committed().await.unwrap().map(|id| id.index);
         assert!(committed <= self.committed);
@@ -244,7 +244,7 @@ proptest! {
             let mut run = Run {
                 log: open(&disk).unwrap(),
                 disk,
-                states: vec![Seen::default()],
+                states: vec![LogContents::default()],
                 forgotten: 0,
                 pending: Vec::new(),
                 term: 1,

@@ -1,4 +1,4 @@
-//! What an officer has decided lately, for that officer.
+//! Statistics of an officer's recent rulings, shown only to that officer.
 
 use portcullis_consensus::View;
 use portcullis_domain::finding::Exercise;
@@ -9,11 +9,11 @@ use tonic::Status;
 
 use super::search::Queries;
 
-/// Containers that are looked through.
-const LOOKED_THROUGH: usize = 1_000;
+/// The number of recent inspections that are counted.
+const WINDOW: usize = 1_000;
 
 impl Queries {
-    pub(super) async fn own_figures(
+    pub(super) async fn officer_statistics(
         &self,
         view: &View,
         officer: &Principal,
@@ -21,7 +21,7 @@ impl Queries {
         let officer = officer.clone();
         let counted = self.fold_concluded(
             view,
-            LOOKED_THROUGH,
+            WINDOW,
             Default::default(),
             move |(figures, took), case, conclusion| match Exercise::of(&case.findings) {
                 Some(exercise) => count_exercise(figures, &exercise, &case.adjudications, &officer),
@@ -60,7 +60,7 @@ fn count(
     }
 }
 
-/// How an officer judged a case that was none, if it is known what was in it.
+/// Counts an officer's ruling on an exercise whose ground truth is known.
 fn count_exercise(
     figures: &mut pb::GetOwnFiguresResponse,
     exercise: &Exercise,

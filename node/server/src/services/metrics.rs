@@ -1,4 +1,4 @@
-//! How this node, the cluster and the port are, as figures for whoever watches over them.
+//! Collects the metrics of this node, the cluster and the port, and reports readiness.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ use crate::telemetry::port::Port;
 pub(super) struct Metrics {
     pub(super) core: Arc<Core>,
     pub(super) calls: Durations,
-    pub(super) counted: Port,
+    pub(super) port: Port,
     pub(super) webhooks: crate::webhooks::Webhooks,
     pub(super) inference: Inference,
     pub(super) archive: Option<Archive>,
@@ -36,24 +36,24 @@ pub(super) struct Metrics {
 }
 
 impl Metrics {
-    /// Everything that is known now.
-    pub(super) fn figures(&self) -> Vec<Figure> {
-        let mut figures = self.of_node();
-        figures.extend(self.of_certificates());
-        figures.extend(self.of_safekeeping());
-        figures.extend(self.of_tasks());
-        figures.push(self.core.access.monitor().figure());
-        figures.extend(self.of_neighbours());
-        figures.extend(self.core.consensus.peek(|ledger| self.of_port(ledger)));
-        figures.extend(self.core.consensus.peek(of_rollout));
-        figures.extend(self.counted.figures());
-        figures.extend(self.inference.figures());
-        figures.extend(self.webhooks.figures());
-        figures.push(self.calls.figure());
-        figures
+    /// The current value of every metric.
+    pub(super) fn collect(&self) -> Vec<Figure> {
+        let mut metrics = self.node_metrics();
+        metrics.extend(self.certificate_metrics());
+        metrics.extend(self.backup_metrics());
+        metrics.extend(self.task_metrics());
+        metrics.push(self.core.access.monitor().figure());
+        metrics.extend(self.peer_metrics());
+        metrics.extend(self.core.consensus.peek(|ledger| self.port_metrics(ledger)));
+        metrics.extend(self.core.consensus.peek(rollout_metrics));
+        metrics.extend(self.port.figures());
+        metrics.extend(self.inference.figures());
+        metrics.extend(self.webhooks.figures());
+        metrics.push(self.calls.figure());
+        metrics
     }
 
-    /// Whether clients and load balancers should come here, and else why not.
+    /// Whether clients and load balancers should use this node; if not, the reason.
     pub(super) fn is_ready(&self) -> Result<(), String> {
         if let Some(why) = self.core.consensus.status().fatal {
             return Err(format!("the node has to stop: {why}"));
@@ -62,16 +62,16 @@ impl Metrics {
             .heartbeats
             .readiness()
             .map_err(|why| match (why, self.core.no_majority()) {
-                (NotReady::NoQuorum, Some(counted)) => counted,
+                (NotReady::NoQuorum, Some(detail)) => detail,
                 _ => why.to_string(),
             })
     }
 
-    fn of_node(&self) -> Vec<Figure> {
+    fn node_metrics(&self) -> Vec<Figure> {
         let core = &self.core;
         let (status, own) = (core.consensus.status(), core.heartbeats.own());
         let load = &own.load;
-        // Whoever is cut off still remembers one.
+        // A partitioned node still remembers its last leader.
         let has_leader = status.leader.is_some() && *core.heartbeats.quorum().borrow();
         let copies = core.consensus.copies();
         let stages = core.consensus.commit_stages();
@@ -83,7 +83,7 @@ impl Metrics {
         ];
         let stage = |name: &str| vec![("stage", name.to_owned())];
         let version = vec![("version", env!("CARGO_PKG_VERSION").to_owned())];
-        let mut figures = vec![
+        let mut metrics = vec![
             Figure::gauge("portcullis_build_info", "Build information of the running binary.").at(version, 1.0),
             Figure::gauge("portcullis_uptime_seconds", "Time since the process started.")
                 .in_unit("seconds")
@@ -158,19 +158,19 @@ impl Metrics {
                 "portcullis_telemetry_dropped",
                 "Trace spans and log lines that were not delivered to a collector.",
             );
-            figures.push(figure.is(collector.dropped()));
+            metrics.push(figure.is(collector.dropped()));
         }
-        figures
+        metrics
     }
 
-    fn of_certificates(&self) -> Vec<Figure> {
+    fn certificate_metrics(&self) -> Vec<Figure> {
         let Some(identity) = &self.identity else {
             return Vec::new();
         };
         let seconds = |time: SystemTime| time.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
         let gauge = |name, help| Figure::gauge(name, help).in_unit("seconds");
         let (own, clients) = (identity.validity(), identity.clients());
-        let of_clients = |time: fn(&Validity) -> SystemTime| {
+        let per_client = |time: fn(&Validity) -> SystemTime| {
             clients
                 .iter()
                 .map(move |(name, validity)| (vec![("name", name.to_string())], seconds(time(validity))))
@@ -190,12 +190,12 @@ impl Metrics {
                 "portcullis_client_certificate_end_seconds",
                 "Expiry of the certificate that a client presented, as Unix time.",
             )
-            .with(of_clients(|validity| validity.ends)),
+            .with(per_client(|validity| validity.ends)),
             gauge(
                 "portcullis_client_certificate_start_seconds",
                 "Start of validity of the certificate that a client presented, as Unix time.",
             )
-            .with(of_clients(|validity| validity.starts)),
+            .with(per_client(|validity| validity.starts)),
             gauge(
                 "portcullis_crl_next_update_seconds",
                 "Next scheduled update of the certificate revocation lists, as Unix time.",
@@ -205,7 +205,7 @@ impl Metrics {
     }
 
     /// Background tasks and projections.
-    fn of_tasks(&self) -> Vec<Figure> {
+    fn task_metrics(&self) -> Vec<Figure> {
         let size = self.core.consensus.peek(|ledger| ledger.log().size());
         let records = self.core.heartbeats.tasks().records();
         let point = |task: &str, value: u64| (vec![("task", task.to_owned())], value as f64);
@@ -226,7 +226,7 @@ impl Metrics {
     }
 
     /// Backups and the archive.
-    fn of_safekeeping(&self) -> Vec<Figure> {
+    fn backup_metrics(&self) -> Vec<Figure> {
         let core = &self.core;
         let backed_up = backup::last_made_ms(&*self.disk, &core.config.node.data_dir).unwrap_or(0);
         let fails = self
@@ -248,8 +248,8 @@ impl Metrics {
         ]
     }
 
-    /// The other nodes, as this one hears them.
-    fn of_neighbours(&self) -> Vec<Figure> {
+    /// Heartbeats of the other nodes, and clock skew.
+    fn peer_metrics(&self) -> Vec<Figure> {
         let heartbeats = &self.core.heartbeats;
         let me = self.core.config.node.id;
         let members: Vec<NodeId> = self.core.consensus.members().into_keys().map(NodeId).collect();
@@ -257,7 +257,7 @@ impl Metrics {
         let label = |node: &NodeId| vec![("peer", node.0.to_string())];
         let ages = others().filter_map(|node| Some((label(node), heartbeats.heard(*node)?.at.elapsed().as_secs_f64())));
         let answers = others().map(|node| (label(node), f64::from(u8::from(heartbeats.answers(*node)))));
-        let mut figures = vec![
+        let mut metrics = vec![
             Figure::gauge("portcullis_peer_answers", "1 if the peer responds to this node.").with(answers),
             Figure::gauge(
                 "portcullis_peer_heard_seconds",
@@ -271,12 +271,12 @@ impl Metrics {
                 "portcullis_clock_error_seconds",
                 "Clock skew of this node; positive if it is ahead of the others.",
             );
-            figures.push(figure.in_unit("seconds").at(Vec::new(), error as f64 / 1000.0));
+            metrics.push(figure.in_unit("seconds").at(Vec::new(), error as f64 / 1000.0));
         }
-        figures
+        metrics
     }
 
-    fn of_port(&self, ledger: &Ledger) -> Vec<Figure> {
+    fn port_metrics(&self, ledger: &Ledger) -> Vec<Figure> {
         let now = self.core.now(ledger);
         let drill = ledger
             .drill(now)
@@ -303,8 +303,8 @@ impl Metrics {
             *lanes.entry(state).or_default() += 1;
         }
         let mut alarms: BTreeMap<&'static str, u64> = BTreeMap::new();
-        let wants_answer = |key: &AlarmKey| ledger.alarms().stands(key);
-        for (key, _) in ledger.alarms().iter().filter(|(key, _)| wants_answer(key)) {
+        let is_active = |key: &AlarmKey| ledger.alarms().stands(key);
+        for (key, _) in ledger.alarms().iter().filter(|(key, _)| is_active(key)) {
             *alarms.entry(key.kind()).or_default() += 1;
         }
         let by = |label: &'static str, counts: BTreeMap<&'static str, u64>| {
@@ -343,7 +343,7 @@ impl Metrics {
 }
 
 /// The counts are those of the current or latest run.
-fn of_rollout(ledger: &Ledger) -> [Figure; 3] {
+fn rollout_metrics(ledger: &Ledger) -> [Figure; 3] {
     let rollout = ledger.rollout();
     let running = [("shadow", false), ("canary", true)].map(|(mode, canary)| {
         let runs = rollout.running().is_some_and(|run| run.canary.is_some() == canary);
