@@ -78,6 +78,5 @@ mod webhooks;
 
 /// The former path of [`log_throttle`].
 pub mod seldom {
-    /// The former name of [`LogThrottle`](crate::log_throttle::LogThrottle).
     pub use crate::log_throttle::LogThrottle as Seldom;
 }

@@ -143,10 +143,10 @@ impl Startup {
         let connector = &platform.connector;
         if admission.is_none() && !config.cluster.join.is_empty() && consensus.membership().borrow().is_empty() {
             // The node got its id, but stopped before it became a member.
-            let applicant = applicant(&config, consensus.incarnation());
+            let applicant = applicant(config, consensus.incarnation());
             admission = Some(members::join(&applicant, &config.cluster.join, connector).await?);
         }
-        let known = admission.map_or_else(|| configured(&config), |admission| admission.neighbours);
+        let known = admission.map_or_else(|| configured(config), |admission| admission.neighbours);
         let neighbours = neighbours::follow(config.node.id, known, consensus, stop);
         let links = Links::start(self.speaker(), neighbours.clone(), connector, stop);
         let attached_devices = Arc::new(AtomicU32::new(0));
