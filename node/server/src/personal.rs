@@ -204,7 +204,7 @@ impl PersonalData {
             return Ok((Vec::new(), true));
         }
         let here = move |store: &mut Store| ids.into_iter().map(|id| Ok((id, store.get(id)?))).collect();
-        let mut found: Vec<(Digest, Lookup<Record>)> = self.read(here).await?;
+        let mut found: Vec<(Digest, Lookup<Record>)> = self.0.replica.with_unboxed(here).await.map_err(unavailable)?;
         let missing = found.iter().filter(|(_, record)| *record == Lookup::Missing);
         let missing: Vec<Digest> = missing.map(|(id, _)| *id).collect();
         let mut responded = true;

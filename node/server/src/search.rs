@@ -1,5 +1,6 @@
 //! Keeps this node's search index up to date with the decision log, and runs queries on it. Nothing that decides waits for it.
 
+use std::any::Any;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -139,12 +140,17 @@ impl SearchIndex {
     }
 }
 
+type BoxedWork = Box<dyn FnOnce() -> std::io::Result<Box<dyn Any + Send>> + Send>;
+
+/// Work and result are boxed, so that tokio's task code is compiled once instead of once for each caller.
 async fn blocking<T: Send + 'static>(
     shared: &Arc<Shared>,
     work: impl FnOnce(&Index) -> Result<T, Error> + Send + 'static,
 ) -> Result<T, Error> {
     let shared = Arc::clone(shared);
-    Blocking::Threads.run(move || Ok(work(&shared.index))).await?
+    let work: BoxedWork = Box::new(move || Ok(Box::new(work(&shared.index))));
+    let result = Blocking::Threads.run(work).await?;
+    *result.downcast().expect("the work returns this type")
 }
 
 struct Indexer {

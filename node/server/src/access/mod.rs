@@ -81,11 +81,16 @@ pub struct Known {
 impl Caller {
     /// The caller of a request.
     pub fn of<T>(request: &tonic::Request<T>) -> Self {
-        let Known { proof, session } = request.extensions().get().cloned().unwrap_or_default();
+        Self::from_parts(request.extensions(), request.metadata())
+    }
+
+    /// Not generic, so that it is compiled once instead of once for each gRPC method.
+    fn from_parts(extensions: &tonic::Extensions, metadata: &tonic::metadata::MetadataMap) -> Self {
+        let Known { proof, session } = extensions.get().cloned().unwrap_or_default();
         Self {
             proof,
             session,
-            passed_on: request.metadata().contains_key(PASSED_ON),
+            passed_on: metadata.contains_key(PASSED_ON),
         }
     }
 

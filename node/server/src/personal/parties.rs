@@ -74,11 +74,8 @@ impl PersonalData {
             )));
         }
         let no = case.no;
-        for record in self
-            .read(move |store| store.parties_of(no))
-            .await
-            .map_err(not_applied)?
-        {
+        let stored = self.0.replica.with_unboxed(move |store| store.parties_of(no)).await;
+        for record in stored.map_err(unavailable).map_err(not_applied)? {
             if let Kind::Party(role) = record.kind() {
                 let (id, name) = (record.id(), Lookup::Found(record.into_content()));
                 parties.push(NamedParty { role, id, name });

@@ -1,5 +1,6 @@
 //! This node's replica of the store: one connection, used off the async threads, with group commit.
 
+use std::any::Any;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -25,6 +26,8 @@ struct Medium {
     directory: PathBuf,
 }
 
+type BoxedWork = Box<dyn FnOnce(&mut Store) -> Result<Box<dyn Any + Send>, Error> + Send>;
+
 impl Replica {
     pub(super) fn new(disk: Arc<dyn Disk>, data_dir: &Path) -> Self {
         let directory = data_dir.join(DIRECTORY);
@@ -35,7 +38,17 @@ impl Replica {
         }
     }
 
+    /// Runs `work` on the store. Work and result are boxed, so that tokio's task code is compiled once instead of once for each caller.
     pub(super) async fn with<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut Store) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, Error> {
+        let work: BoxedWork = Box::new(move |store| Ok(Box::new(work(store)?)));
+        Ok(*self.with_unboxed(work).await?.downcast().expect("the work returns a T"))
+    }
+
+    /// [`Self::with`] without its two allocations, for the commit path.
+    pub(super) async fn with_unboxed<T: Send + 'static>(
         &self,
         work: impl FnOnce(&mut Store) -> Result<T, Error> + Send + 'static,
     ) -> Result<T, Error> {

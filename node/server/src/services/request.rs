@@ -12,6 +12,7 @@ use portcullis_domain::version::Rule;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::context::{Context, decode_context, encode_context};
 use tokio_util::sync::CancellationToken;
+use tonic::metadata::MetadataMap;
 use tonic::{Request, Status};
 
 use crate::access::{Access, Caller};
@@ -153,13 +154,16 @@ pub(super) struct Asked {
 impl Asked {
     /// Reads trace context and deadline; a call without a deadline gets the configured one, which is also the longest.
     pub(super) fn of<T>(core: &Core, request: &Request<T>) -> Self {
+        Self::from_metadata(core, Caller::of(request), request.metadata())
+    }
+
+    /// Not generic, so that it is compiled once instead of once for each gRPC method.
+    fn from_metadata(core: &Core, caller: Caller, metadata: &MetadataMap) -> Self {
         let longest = core.config.limits.call;
-        let stated = request
-            .metadata()
+        let stated = metadata
             .get("grpc-timeout")
             .and_then(|value| grpc_timeout(value.to_str().ok()?));
-        let traceparent = request
-            .metadata()
+        let traceparent = metadata
             .get("traceparent")
             .and_then(|value| value.to_str().ok())
             .filter(|value| value.len() <= 64)
@@ -168,7 +172,7 @@ impl Asked {
         // A little less than the caller waits, so that our answer, also "unknown", still reaches it.
         let within = stated.map_or(longest, |stated| stated.min(longest)).mul_f64(0.9);
         Self {
-            caller: Caller::of(request),
+            caller,
             traceparent,
             within,
         }
