@@ -4,8 +4,6 @@
 //! signature, with the header of its `impl`, names both a protobuf type and a domain type. Messages that a handler builds inline are
 //! not detected. The scan relies on rustfmt's layout.
 
-#![allow(clippy::unwrap_used, reason = "a test that cannot read the source fails")]
-
 use std::collections::BTreeSet;
 use std::path::Path;
 

@@ -19,7 +19,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 pub use self::certificate::{identify, warnings as certificate_warnings};
-use self::startup::Startup;
+use self::startup::{ServerTask, Startup};
 use crate::heartbeat::Heartbeats;
 use crate::link::HostSlot;
 use crate::platform::Platform;
@@ -56,7 +56,7 @@ pub struct Process {
     host: HostSlot,
     stop: CancellationToken,
     streams: CancellationToken,
-    server: tokio::task::JoinHandle<Result<(), tonic::transport::Error>>,
+    server: ServerTask,
     exporter: Option<Collector>,
     readiness: watch::Receiver<Result<(), NotReady>>,
 }

@@ -47,6 +47,8 @@ use crate::telemetry::{journeys, lines};
 /// a device resends its readings.
 const MIN_CAPTURE_TOLERANCE: Duration = Duration::from_secs(30);
 
+pub(super) type ServerTask = JoinHandle<Result<(), tonic::transport::Error>>;
+
 /// The state that all subsystems of a starting node share.
 pub(super) struct Startup {
     pub(super) config: NodeConfig,
@@ -352,7 +354,7 @@ impl Startup {
         access: Access,
         calls: Durations,
         heartbeats: &Heartbeats,
-    ) -> anyhow::Result<(HealthReporter, JoinHandle<Result<(), tonic::transport::Error>>)> {
+    ) -> anyhow::Result<(HealthReporter, ServerTask)> {
         let (health, health_service) = tonic_health::server::health_reporter();
         let server = serve(
             incoming,

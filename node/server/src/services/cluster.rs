@@ -139,7 +139,7 @@ impl ClusterService for Gateway {
         Ok(Response::new(pb::GetDiagnosticsResponse {
             status: Some(self.node.node_status()),
             configuration: recent::without_people(&configuration),
-            figures: block_in_place(|| figure::text(&self.metrics.figures())),
+            figures: block_in_place(|| figure::text(&self.metrics.collect())),
             log: recent::lines(),
         }))
     }

@@ -130,7 +130,7 @@ impl Core {
         rule: &RuleRecord,
         now: Timestamp,
     ) -> Result<pb::TargetingRule, Status> {
-        let text = self.personal.text(Some(spec.note)).await?;
+        let text = self.personal.text(Some(rule.spec.note)).await?;
         // In place of a note that is erased or unavailable, the text says so.
         let RuleNote { reason, instructions } = serde_json::from_str(&text).unwrap_or(RuleNote {
             reason: text,
