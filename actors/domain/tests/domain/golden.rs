@@ -10,7 +10,7 @@ use std::path::PathBuf;
 
 use portcullis_domain::access::{Grant, Role};
 use portcullis_domain::alarm::AlarmKey;
-use portcullis_domain::codec::{Canonical, from_bytes, to_bytes};
+use portcullis_domain::codec::{Canonical, CodecError, from_bytes, to_bytes};
 use portcullis_domain::command::{
     AbortCause, ActorBody, ActorCommand, ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand,
 };
@@ -39,6 +39,8 @@ use portcullis_domain::retention::{DeletionRule, Fate, Retention};
 use portcullis_domain::ruling::FirstRuling;
 use portcullis_domain::session::Login;
 use portcullis_domain::version::Version;
+
+use crate::golden_events::golden_events;
 
 const AT: Timestamp = Timestamp(1_767_225_600_000);
 const INSPECTION: InspectionNo = InspectionNo(70);
@@ -328,7 +330,9 @@ fn scheduler_key() -> ActorKey {
     ActorKey::Scheduler(TerminalId::new("north").expect("a label"))
 }
 
-/// One event of every kind. The match below does not compile when a kind is missing from it.
+/// One event of every kind that no other test pins. Append new ones: the position selects the actor of the leaf.
+///
+/// The tests of `portcullis-wire` read their sample events from the golden files.
 fn events() -> Vec<Event> {
     let (inspection, lane, aborted) = (INSPECTION, LANE, vec![INSPECTION]);
     let (node, boot) = (NodeId(1), BootId(101));
@@ -660,110 +664,6 @@ fn amendment() -> Amendment {
         ready_at: Some(AT),
         due_at: None,
         priority: Some(3),
-    }
-}
-
-/// Position of an event's kind, so that the compiler asks for a golden line for each new kind.
-fn kind_of_event(event: &Event) -> usize {
-    match event {
-        Event::Founded { .. } => 0,
-        Event::NodeUp { .. } => 1,
-        Event::NodeDown { .. } => 2,
-        Event::Placed { .. } => 3,
-        Event::VersionActivated { .. } => 4,
-        Event::LaneDefined { .. } => 5,
-        Event::LaneOpened { .. } => 6,
-        Event::LaneClosed { .. } => 7,
-        Event::PolicyAdded { .. } => 8,
-        Event::PolicyActivated { .. } => 9,
-        Event::Announced { .. } => 10,
-        Event::AnnouncedAgain { .. } => 11,
-        Event::Profiled { .. } => 12,
-        Event::Enqueued { .. } => 13,
-        Event::Assigned { .. } => 14,
-        Event::PassStarted { .. } => 15,
-        Event::EvidenceRecorded { .. } => 16,
-        Event::Aborted { .. } => 17,
-        Event::Concluded { .. } => 18,
-        Event::EvidenceAfterConclusion { .. } => 19,
-        Event::Adjudicated { .. } => 20,
-        Event::Departed { .. } => 21,
-        Event::NodeEnrolled { .. } => 22,
-        Event::NodeDrained { .. } => 23,
-        Event::NodeUndrained { .. } => 24,
-        Event::NodeRemoved { .. } => 25,
-        Event::Restored { .. } => 26,
-        Event::PolicyAdopted { .. } => 27,
-        Event::DriftAlarmed { .. } => 28,
-        Event::ChartReset { .. } => 29,
-        Event::ModelAdded { .. } => 30,
-        Event::Amended { .. } => 31,
-        Event::Withdrawn { .. } => 32,
-        Event::Disputed { .. } => 33,
-        Event::LeftUnreleased { .. } => 34,
-        Event::AlarmRaised { .. } => 35,
-        Event::AlarmCleared { .. } => 36,
-        Event::AlarmAcknowledged { .. } => 37,
-        Event::AlarmShelved { .. } => 38,
-        Event::RetentionSet { .. } => 39,
-        Event::ReadingsDeleted { .. } => 40,
-        Event::LaneRemoved { .. } => 41,
-        Event::RoleGranted { .. } => 42,
-        Event::RoleRevoked { .. } => 43,
-        Event::LoginLinkMade { .. } => 44,
-        Event::SessionBegan { .. } => 45,
-        Event::SessionUsed { .. } => 46,
-        Event::SessionsEnded { .. } => 47,
-        Event::Reserved { .. } => 48,
-        Event::RulingSealed { .. } => 49,
-        Event::RulingsDiffer { .. } => 50,
-        Event::Ruled { .. } => 51,
-        Event::LaneSwitched { .. } => 52,
-        Event::SecondLookGranted { .. } => 53,
-        Event::DrillBegan { .. } => 54,
-        Event::DrillEnded { .. } => 55,
-        Event::DrillMarked { .. } => 56,
-        Event::DrillApproved { .. } => 57,
-        Event::DrillRulesSet { .. } => 58,
-        Event::AccountBound { .. } => 59,
-        Event::RemovalAuthorized { .. } => 60,
-        Event::CopiesSet { .. } => 61,
-        Event::NodeZoneSet { .. } => 62,
-        Event::DocumentStored(_) => unreachable!("pinned in documents.rs"),
-        Event::LogKeySet { .. } => 63,
-        Event::LogKeyRetired { .. } => 64,
-        Event::Selected { .. }
-        | Event::RuleAdded { .. }
-        | Event::RuleRetired { .. }
-        | Event::ListImported { .. }
-        | Event::ListRemoved { .. }
-        | Event::HoldPlaced { .. }
-        | Event::ApprovalRequested { .. }
-        | Event::Approved { .. }
-        | Event::ExaminationRecorded { .. }
-        | Event::NoteAdded { .. }
-        | Event::NoteRetracted { .. }
-        | Event::Reassigned { .. }
-        | Event::SafetyInstructionSet { .. }
-        | Event::PhotoAdded { .. }
-        | Event::DrawKeySet { .. }
-        | Event::SharingChanged { .. }
-        | Event::ShareQueried { .. }
-        | Event::PersonalDataErased { .. }
-        | Event::LegalHoldSet { .. }
-        | Event::PrivacyRetentionSet { .. } => unreachable!("pinned in selection.rs"),
-        Event::LaneModeSet { .. }
-        | Event::Observed { .. }
-        | Event::PolicyProposed { .. }
-        | Event::PolicyApproved { .. }
-        | Event::RolloutStarted { .. }
-        | Event::RolloutStopped { .. }
-        | Event::ShadowCompared { .. }
-        | Event::CanaryAssessed { .. }
-        | Event::CanaryRolledBack { .. }
-        | Event::FairnessChecked { .. }
-        | Event::RolloutRequirementsSet { .. } => unreachable!("pinned in rollout.rs"),
-        Event::WebhookChanged { .. } | Event::WebhooksAdvanced { .. } => unreachable!("pinned in webhooks.rs"),
     }
 }
 
@@ -1390,10 +1290,17 @@ pub(crate) fn damage<T: Canonical>(name: &str, bytes: &[u8]) {
 #[test]
 fn leaves_of_every_event_have_the_bytes_they_always_had() {
     let leaves = leaves();
-    let kinds: BTreeSet<usize> = leaves.iter().map(|(_, leaf)| kind_of_event(&leaf.event)).collect();
-    assert_eq!(kinds.len(), leaves.len(), "each kind once");
-    assert_eq!(kinds.last(), Some(&(leaves.len() - 1)), "no kind is missing");
+    let tags: BTreeSet<u8> = leaves.iter().map(|(_, leaf)| to_bytes(&leaf.event)[0]).collect();
+    assert_eq!(tags.len(), leaves.len(), "each kind once");
     compare("leaves.hex", &leaves);
+
+    let pinned: BTreeSet<u8> = golden_events().iter().map(|event| to_bytes(event)[0]).collect();
+    let is_declared = |tag: &u8| !matches!(from_bytes::<Event>(&[*tag]), Err(CodecError::UnknownTag { .. }));
+    let declared: BTreeSet<u8> = (0..=u8::MAX).filter(is_declared).collect();
+    assert_eq!(
+        pinned, declared,
+        "every event tag needs a golden leaf; add a sample to `events`"
+    );
 }
 
 #[test]

@@ -8,6 +8,7 @@ mod equipment;
 mod first_release;
 mod fusion;
 mod golden;
+mod golden_events;
 mod growth;
 mod history;
 mod parts;

@@ -14,6 +14,9 @@ use crate::sensing::evidence::Evidence;
 const CONFIGURATION: [u8; 10] = [1, 5, 10, 13, 14, 15, 81, 82, 90, 96];
 
 impl Event {
+    /// The tags of the events that say something about readings: see [`mentioned`](crate::keeping::mentioned).
+    pub(crate) const MENTION_READINGS: [u8; 5] = [26, 29, 31, 33, 61];
+
     /// The policy that it holds in full.
     pub fn policy(&self) -> Option<&Arc<Policy>> {
         match self {

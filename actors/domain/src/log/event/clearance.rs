@@ -1,0 +1,35 @@
+//! The effect of an event on the clearance of its container.
+
+use super::Event;
+use crate::screening::inspection::{Ruling, Stage};
+use crate::screening::policy::Tier;
+
+impl Event {
+    /// Whether the event's container may leave from now on; none if the event does not change that. A seized container is never
+    /// cleared, and a clearance ends with the visit.
+    pub fn clearance(&self) -> Option<bool> {
+        match self {
+            Self::Concluded { verdict, .. } => Some(verdict.tier == Tier::Release),
+            Self::Adjudicated { ruling, .. } | Self::Ruled { ruling, .. } => Some(*ruling == Ruling::Release),
+            Self::Selected {
+                stage: Stage::Observed, ..
+            } => None,
+            Self::Selected { stage, .. } | Self::Approved { stage: Some(stage), .. } => Some(*stage == Stage::Released),
+            Self::ExaminationRecorded {
+                examination,
+                found_before: Some(false),
+                ..
+            } if !examination.finds.is_empty() => Some(false),
+            Self::HoldPlaced {
+                inspection: Some(_), ..
+            }
+            | Self::EvidenceAfterConclusion { reopened: true, .. }
+            | Self::Amended { reopened: true, .. }
+            | Self::Disputed { .. }
+            | Self::Announced { .. }
+            | Self::Withdrawn { .. }
+            | Self::Departed { .. } => Some(false),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,103 @@
+//! The records of the personal data store that events refer to.
+
+use std::sync::Arc;
+
+use crate::auth::webhook::WebhookChange;
+use crate::base::id::{Digest, InspectionNo};
+use crate::freight::manifest::packed::PackedManifest;
+use crate::freight::manifest::{Announcement, Personal};
+use crate::log::command::StoredDocument;
+use crate::screening::examination::Examination;
+use crate::screening::privacy::Record;
+use crate::screening::selection::{Hold, Selection};
+use crate::screening::sharing;
+use crate::screening::targeting::{ListVersion, RuleSpec};
+
+/// The type of a field that the event table lists under `personal`.
+pub(super) trait PersonalRecords {
+    /// `inspection` is the one that the event is about, if any.
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>);
+}
+
+impl PersonalRecords for Digest {
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        records.push((inspection, *self));
+    }
+}
+
+impl<T: PersonalRecords> PersonalRecords for Option<T> {
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        if let Some(value) = self {
+            value.add_records(inspection, records);
+        }
+    }
+}
+
+impl PersonalRecords for PackedManifest {
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        for party in self.parties() {
+            if let Personal::Sealed(commitment) = party.identity.sealed() {
+                records.push((inspection, commitment));
+            }
+        }
+    }
+}
+
+impl PersonalRecords for Announcement {
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        self.manifest.add_records(inspection, records);
+    }
+}
+
+impl PersonalRecords for Arc<Selection> {
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        records.extend(self.hits().map(|hit| (inspection, hit.record)));
+    }
+}
+
+impl PersonalRecords for Arc<Hold> {
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        self.note.add_records(inspection, records);
+    }
+}
+
+impl PersonalRecords for Examination {
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        self.notes.add_records(inspection, records);
+    }
+}
+
+impl PersonalRecords for Arc<RuleSpec> {
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        self.note.add_records(inspection, records);
+    }
+}
+
+impl PersonalRecords for ListVersion {
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        self.record.add_records(inspection, records);
+    }
+}
+
+impl PersonalRecords for WebhookChange {
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        self.secret().add_records(inspection, records);
+    }
+}
+
+impl PersonalRecords for sharing::Change {
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        self.secret().add_records(inspection, records);
+    }
+}
+
+/// A document lists its own inspections, and has its records under each of them.
+impl PersonalRecords for StoredDocument {
+    fn add_records(&self, _: Option<InspectionNo>, records: &mut Vec<Record>) {
+        let inspections = self.inspections.iter().map(|(no, _)| Some(*no));
+        for inspection in inspections.chain(self.inspections.is_empty().then_some(None)) {
+            self.digest.add_records(inspection, records);
+            self.names.add_records(inspection, records);
+        }
+    }
+}

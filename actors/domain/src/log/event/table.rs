@@ -1,0 +1,105 @@
+//! The macros that expand the event table.
+
+/// Generates `Event`, its encoding, `kind`, `subjects`, `personal_records`, and the patterns of `area_patterns!`.
+///
+/// ```text
+/// Area {
+///     /// Documentation.
+///     TAG => Variant as "name" about [FIELDS] personal [FIELDS] { field: Type, ... },
+/// }
+/// ```
+///
+/// - `Area` selects the functions that apply the event to the ledger and convert it to protobuf. The enum itself is flat.
+/// - The encoding is the tag byte, then the fields in order.
+/// - The name is a literal, or a block that computes it from the fields.
+/// - `about` lists the fields that name the event's subjects: see `subjects.rs`.
+/// - `personal` is optional, and lists the fields that refer to the personal data store: see `personal.rs`.
+macro_rules! events {
+    ($($area:ident {$(
+        $(#[$doc:meta])*
+        $tag:literal => $variant:ident as $name:tt about [$($subject:ident),*] $(personal [$($personal:ident),+])?
+        $({ $($(#[$field_doc:meta])* $field:ident: $type:ty,)* })?
+        $(($inner:ident: $inner_type:ty))?,
+    )+})+) => {
+        /// An event of the decision log.
+        #[derive(Debug, Clone, PartialEq, Eq)]
+        pub enum Event {
+            $($($(#[$doc])* $variant $({ $($(#[$field_doc])* $field: $type,)* })? $(($inner_type))?,)+)+
+        }
+
+        canonical!(enum Event { $($($tag => $variant $({ $($field),* })? $(($inner))?,)+)+ });
+
+        #[allow(unused_variables, reason = "every arm binds all fields of its variant")]
+        impl Event {
+            /// The event's name, as in API and logs.
+            pub fn kind(&self) -> &'static str {
+                match self {
+                    $($(Self::$variant $({ $($field),* })? $(($inner))? => $name,)+)+
+                }
+            }
+
+            /// The inspections, container and lane that the event is about.
+            pub fn subjects(&self) -> Subjects {
+                let mut subjects = Subjects::default();
+                match self {
+                    $($(Self::$variant $({ $($field),* })? $(($inner))? => {
+                        $(Subject::add_to($subject, &mut subjects);)*
+                    })+)+
+                }
+                subjects
+            }
+
+            /// The records that this event commits to. A record can appear in several events. Before cluster version 3, parties
+            /// have commitments and no records.
+            pub fn personal_records(&self) -> Vec<Record> {
+                let mut records = Vec::new();
+                match self {
+                    $($(Self::$variant $({ $($field),* })? $(($inner))? => {$(
+                        let inspection = self.subjects().inspections.first().copied();
+                        $(PersonalRecords::add_records($personal, inspection, &mut records);)+
+                    )?})+)+
+                }
+                records
+            }
+        }
+
+        area_patterns!([] [] [] $($area [$($variant)+])+);
+    };
+}
+
+/// Generates two pattern macros: `events_in!(Area)` matches the events of an area, and `events_outside!(Area)` all others.
+///
+/// A dispatcher matches on `events_in!`. The function for an area ends its match with `events_outside!` instead of a wildcard, so
+/// it does not compile until it handles every event of its area.
+///
+/// Each step consumes one area. The three lists hold the variants of the earlier areas, and the rules of the two macros so far.
+macro_rules! area_patterns {
+    (
+        [$($earlier:ident)*] [$($inside:tt)*] [$($outside:tt)*]
+        $area:ident [$($own:ident)+] $($next:ident [$($later:ident)+])*
+    ) => {
+        area_patterns!(
+            [$($earlier)* $($own)+]
+            [$($inside)* ($area) => { $($crate::event::Event::$own { .. })|+ };]
+            [$($outside)* ($area) => {
+                $(| $crate::event::Event::$earlier { .. })* $($(| $crate::event::Event::$later { .. })+)*
+            };]
+            $($next [$($later)+])*
+        );
+    };
+    ([$($all:ident)+] [$($inside:tt)+] [$($outside:tt)+]) => {
+        // Exported for `portcullis-wire` only. This crate cannot name a generated macro by its exported path, hence the aliases.
+        #[doc(hidden)]
+        #[macro_export]
+        macro_rules! __events_in { $($inside)+ }
+
+        #[doc(hidden)]
+        #[macro_export]
+        macro_rules! __events_outside { $($outside)+ }
+
+        #[doc(hidden)]
+        pub use {__events_in as events_in, __events_outside as events_outside};
+    };
+}
+
+pub(super) use {area_patterns, events};
