@@ -14,6 +14,7 @@ mod alarms;
 mod announcements;
 mod answers;
 mod cases;
+mod casework;
 mod cluster;
 mod copies;
 mod digest_map;

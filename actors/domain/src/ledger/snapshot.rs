@@ -7,7 +7,7 @@ use super::Ledger;
 use super::exits::Departures;
 use super::four_eyes::Origins;
 use super::rollout::Rollout;
-use super::targeting::Targets;
+use super::targeting::{Sharing, Targets};
 use crate::auth::session::Sessions;
 use crate::auth::webhook::Webhooks;
 use crate::base::codec::{Canonical, CodecError, Reader};
@@ -107,6 +107,8 @@ impl Canonical for Ledger {
         if self.holds(Rule::ContainersAreSelected) {
             self.cases.put_targeting(out);
             self.targets.put(out);
+            self.safety_instruction.put(out);
+            self.sharing.put(out);
         }
         if self.holds(Rule::PoliciesAreRolledOut) {
             self.cases.put_rollout(out);
@@ -179,6 +181,8 @@ impl Canonical for Ledger {
             zones: OrdMap::new(),
             copies: None,
             targets: Targets::default(),
+            safety_instruction: String::new(),
+            sharing: Sharing::default(),
             rollout: Rollout::default(),
             log_keys: imbl::Vector::new(),
             webhooks: Webhooks::default(),
@@ -236,6 +240,8 @@ impl Canonical for Ledger {
         if ledger.holds(Rule::ContainersAreSelected) {
             ledger.cases.take_targeting(from)?;
             ledger.targets = Canonical::take(from)?;
+            ledger.safety_instruction = Canonical::take(from)?;
+            ledger.sharing = Canonical::take(from)?;
         }
         if ledger.holds(Rule::PoliciesAreRolledOut) {
             ledger.cases.take_rollout(from)?;

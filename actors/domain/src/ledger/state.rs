@@ -12,7 +12,7 @@ use super::four_eyes::Origins;
 use super::log_keys::LogKey;
 use super::policies::Activation;
 use super::rollout::Rollout;
-use super::targeting::Targets;
+use super::targeting::{Sharing, Targets};
 use crate::auth::access::{Grant, Name};
 use crate::auth::session::Sessions;
 use crate::auth::webhook::Webhooks;
@@ -94,6 +94,9 @@ pub struct Ledger {
     /// None until a port has set it.
     pub(super) copies: Option<u8>,
     pub(super) targets: Targets,
+    /// Shown to officers with a radiation alarm; empty until a port has set it.
+    pub(super) safety_instruction: String,
+    pub(super) sharing: Sharing,
     pub(super) rollout: Rollout,
     pub(super) log_keys: Vector<LogKey>,
     pub(super) webhooks: Webhooks,

@@ -1,7 +1,6 @@
 //! The ledger's state for targeting, and how it is read.
 
 mod approvals;
-mod casework;
 mod evolve;
 mod examinations;
 mod privacy;
@@ -13,6 +12,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, Vector};
 
+use super::validation::refuse;
 use super::{Decision, Ledger};
 use crate::base::codec::canonical;
 use crate::base::id::{EntryNo, InspectionNo, ListName, Principal, RuleNo, Timestamp};
@@ -23,6 +23,8 @@ use crate::screening::inspection::Inspection;
 use crate::screening::privacy::PrivacyRetention;
 use crate::screening::selection::{Budget, Day, Hold, Selection, SelectionPolicy};
 use crate::screening::targeting::{Action, DrawKey, Request, RuleRecord, WatchList};
+
+pub(super) use sharing::Sharing;
 
 /// A withdrawn container keeps its draw and its controls for this long, in milliseconds: 90 days.
 pub const CARRIED_MS: u64 = 90 * 24 * 3600 * 1000;
@@ -47,13 +49,10 @@ pub(super) struct Targets {
     withdrawals: Vector<(Timestamp, EquipmentId)>,
     legal_holds: OrdMap<InspectionNo, EntryNo>,
     retention: PrivacyRetention,
-    safety_instruction: String,
-    sharing: sharing::Sharing,
 }
 
 canonical!(struct Targets {
-    rules, lists, holds, requests, key, section, budget, today, earlier_day, carried, withdrawals, legal_holds, retention,
-    safety_instruction, sharing
+    rules, lists, holds, requests, key, section, budget, today, earlier_day, carried, withdrawals, legal_holds, retention
 });
 
 /// The selection of a withdrawn announcement, which the next announcement of the container inherits.
@@ -185,8 +184,4 @@ pub(super) fn check_releasable(case: &Inspection) -> Result<(), Refusal> {
     };
     let why = format!("{} ({}) {why}", case.equipment, case.no);
     Err(Refusal::new(RefusalReason::ControlOutstanding, "ruling", why))
-}
-
-fn refuse<T>(reason: RefusalReason, field: &str, why: impl Into<String>) -> Result<T, Refusal> {
-    Err(Refusal::new(reason, field, why))
 }

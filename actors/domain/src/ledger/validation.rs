@@ -24,3 +24,7 @@ pub(super) fn invalid(field: &str, error: &InvalidId) -> Refusal {
         format!("{}: {}", error.value, error.why),
     )
 }
+
+pub(super) fn refuse<T>(reason: RefusalReason, field: &str, why: impl Into<String>) -> Result<T, Refusal> {
+    Err(Refusal::new(reason, field, why))
+}

@@ -123,7 +123,7 @@ impl Ledger {
                 false => drop(targets.legal_holds.remove(inspection)),
             },
             (Event::PrivacyRetentionSet { retention, .. }, _) => targets.retention = *retention,
-            (Event::SafetyInstructionSet { text }, _) => targets.safety_instruction.clone_from(text),
+            (Event::SafetyInstructionSet { text }, _) => self.safety_instruction.clone_from(text),
             _ => {}
         }
         if let Some(no) = event.subjects().inspections.first() {

@@ -15,7 +15,7 @@ use crate::screening::selection::{Day, Ground};
 use crate::screening::sharing::{Change, ChangeKind, NAME_MAX, Partner, SHARES_MAX, Share, Terms};
 
 #[derive(Debug, Clone, PartialEq, Default)]
-pub(super) struct Sharing {
+pub(in crate::ledger) struct Sharing {
     shares: OrdMap<ListName, Share>,
     partners: OrdMap<ListName, Partner>,
 }
@@ -25,27 +25,27 @@ canonical!(struct Sharing { shares, partners });
 impl Ledger {
     /// The watch lists that other agencies may query, by the name of the share.
     pub fn shares(&self) -> impl Iterator<Item = (&ListName, &Share)> {
-        self.targets.sharing.shares.iter()
+        self.sharing.shares.iter()
     }
 
     /// One share.
     pub fn share(&self, name: &ListName) -> Option<&Share> {
-        self.targets.sharing.shares.get(name)
+        self.sharing.shares.get(name)
     }
 
     /// The agencies whose lists this port checks against, by name.
     pub fn partners(&self) -> impl Iterator<Item = (&ListName, &Partner)> {
-        self.targets.sharing.partners.iter()
+        self.sharing.partners.iter()
     }
 
     /// Whether there is a partner.
     pub fn has_partners(&self) -> bool {
-        !self.targets.sharing.partners.is_empty()
+        !self.sharing.partners.is_empty()
     }
 
     pub(super) fn change_sharing(&self, mut change: Change) -> Result<Decision, Refusal> {
         check_reason(&change.reason)?;
-        let (name, partners) = (&change.name, &self.targets.sharing.partners);
+        let (name, partners) = (&change.name, &self.sharing.partners);
         if name.as_str().len() > NAME_MAX {
             let why = format!("it has more than {NAME_MAX} characters");
             return refuse(RefusalReason::InvalidArgument, "name", why);
@@ -91,7 +91,7 @@ impl Ledger {
                 (terms.key, terms.secret) = (old.key, old.secret);
                 Ok(old.quota != terms.quota)
             }
-            None if self.targets.sharing.shares.len() >= SHARES_MAX => {
+            None if self.sharing.shares.len() >= SHARES_MAX => {
                 let why = format!("there are {SHARES_MAX} shares; revoke one first");
                 refuse(RefusalReason::TooMany, "name", why)
             }
@@ -153,7 +153,7 @@ impl Ledger {
     }
 
     pub(in crate::ledger) fn evolve_sharing(&mut self, Change { name, kind, .. }: Change) {
-        let Sharing { shares, partners } = &mut self.targets.sharing;
+        let Sharing { shares, partners } = &mut self.sharing;
         match kind {
             ChangeKind::Grant(terms) => {
                 let new = || Share {
@@ -180,7 +180,7 @@ impl Ledger {
     }
 
     pub(in crate::ledger) fn count_query(&mut self, name: &ListName, identifiers: u32, at: Timestamp) {
-        if let Some(share) = self.targets.sharing.shares.get_mut(name) {
+        if let Some(share) = self.sharing.shares.get_mut(name) {
             share.used = share.used_at(at).saturating_add(identifiers);
             share.day = share.day.max(Day::of(at).start);
             share.total += u64::from(identifiers);

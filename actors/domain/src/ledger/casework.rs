@@ -1,12 +1,12 @@
-//! Notes, reassignment, and the response to radiation.
+//! Casework: officers' notes, reassignment, radiation alarms and the safety instruction.
 
-use super::refuse;
+use super::validation::refuse;
+use super::{Decision, Ledger, Scope};
 use crate::auth::access::{Name, Role};
 use crate::base::id::{Digest, EntryNo, InspectionNo, Principal};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
-use crate::ledger::{Decision, Ledger, Scope};
 use crate::log::course::Spot;
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
@@ -19,7 +19,7 @@ const OFFICERS: &[Role] = &[Role::Officer, Role::SeniorOfficer];
 impl Ledger {
     /// The instruction that officers see with a radiation alarm; empty if the port has set none.
     pub fn safety_instruction(&self) -> &str {
-        &self.targets.safety_instruction
+        &self.safety_instruction
     }
 
     pub(super) fn add_note(
@@ -119,14 +119,14 @@ impl Ledger {
             let why = format!("give an instruction of 1 to {NOTE_BYTES_MAX} bytes");
             return refuse(RefusalReason::InvalidArgument, "text", why);
         }
-        match text == self.targets.safety_instruction {
+        match text == self.safety_instruction {
             true => Decision::nothing_new(Answer::Done),
             false => Decision::event(Event::SafetyInstructionSet { text }),
         }
     }
 
     /// An exercise raises none: it must not start a real response.
-    pub(in crate::ledger) fn raise_radiation_alarm(&mut self, spot: Spot, no: InspectionNo) {
+    pub(super) fn raise_radiation_alarm(&mut self, spot: Spot, no: InspectionNo) {
         let stopped = self
             .cases
             .get(no)
@@ -141,7 +141,7 @@ impl Ledger {
     }
 
     /// Releasing or seizing the container resolves its alarm.
-    pub(in crate::ledger) fn settle_radiation_alarm(&mut self, no: InspectionNo) {
+    pub(super) fn settle_radiation_alarm(&mut self, no: InspectionNo) {
         if let Some(case) = self
             .cases
             .get(no)
