@@ -1,4 +1,4 @@
-//! Who may say what about alarms. What is abnormal by the log itself raises them as it happens, in `evolve.rs`.
+//! Who may say what about alarms. What is abnormal by the log itself raises them as it happens, in `evolve/`.
 
 use super::validation::check_reason;
 use super::{Decision, Ledger};

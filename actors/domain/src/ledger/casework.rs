@@ -8,7 +8,7 @@ use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::log::course::Spot;
-use crate::log::event::Event;
+use crate::log::event::{Actor, Event, events_outside};
 use crate::log::outcome::Answer;
 use crate::screening::casework::{ImageMark, NOTE_BYTES_MAX, NOTES_MAX};
 use crate::screening::inspection::Stage;
@@ -122,6 +122,16 @@ impl Ledger {
         match text == self.safety_instruction {
             true => Decision::nothing_new(Answer::Done),
             false => Decision::event(Event::SafetyInstructionSet { text }),
+        }
+    }
+
+    pub(super) fn evolve_casework(&mut self, spot: Spot, actor: &Actor, event: Event) {
+        match event {
+            Event::NoteAdded { inspection, .. }
+            | Event::NoteRetracted { inspection, .. }
+            | Event::Reassigned { inspection, .. } => self.follow(spot, inspection, actor, event),
+            Event::SafetyInstructionSet { text } => self.safety_instruction = text,
+            events_outside!(Casework) => {}
         }
     }
 

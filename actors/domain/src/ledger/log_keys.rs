@@ -4,7 +4,7 @@ use super::validation::check_reason;
 use super::{Decision, Ledger};
 use crate::base::codec::canonical;
 use crate::base::id::{ClusterId, Digest, EntryNo};
-use crate::log::event::Event;
+use crate::log::event::{Event, events_outside};
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
 /// A signing key of the log.
@@ -93,7 +93,7 @@ impl Ledger {
                     (key.retired, key.lost) = (true, lost);
                 }
             }
-            _ => {}
+            (Event::LogKeySet { .. }, None) | (events_outside!(LogKey), _) => {}
         }
     }
 }

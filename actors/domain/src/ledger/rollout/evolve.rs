@@ -7,7 +7,7 @@ use crate::base::id::{Digest, InspectionNo};
 use crate::cluster::alarm::{AlarmKey, RolloutAlarm};
 use crate::ledger::{Activation, Ledger};
 use crate::log::course::Spot;
-use crate::log::event::{Actor, Event};
+use crate::log::event::{Actor, Event, events_outside};
 use crate::screening::policy::{Policy, Tier};
 use crate::screening::rollout::{Comparison, Evaluation, Side};
 
@@ -80,7 +80,7 @@ impl Ledger {
                 held,
                 containers,
             } => self.roll_back(spot, policy, side, (held, containers)),
-            _ => {}
+            events_outside!(Rollout) => {}
         }
     }
 

@@ -8,7 +8,7 @@ use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::course::Spot;
-use crate::log::event::{Actor, Event};
+use crate::log::event::{Actor, Event, events_outside};
 use crate::screening::selection::{Day, Hold, Selection};
 use crate::screening::targeting::{Action, DrawKey, Request, RuleRecord, WatchList};
 
@@ -94,23 +94,6 @@ impl Ledger {
                     Action::Waive { .. } | Action::DismissHit { .. } => {}
                 }
             }
-            (
-                Event::ExaminationRecorded {
-                    examination,
-                    found_before,
-                    rules,
-                    ..
-                },
-                _,
-            ) => {
-                for rule in rules {
-                    self.change_rule(*rule, |rule| {
-                        rule.examined += u64::from(found_before.is_none());
-                        rule.finds = rule.finds.saturating_sub(u64::from(*found_before == Some(true)));
-                        rule.finds += u64::from(!examination.finds.is_empty());
-                    });
-                }
-            }
             (&Event::DrawKeySet { public, secret }, _) => {
                 let replaced = targets.key.replace(DrawKey { public, secret, entry });
                 if replaced.is_some() {
@@ -118,20 +101,22 @@ impl Ledger {
                     self.alarms.raise(AlarmKey::Draw, entry, at, detail);
                 }
             }
-            (Event::LegalHoldSet { inspection, held, .. }, _) => match held {
-                true => drop(targets.legal_holds.insert(*inspection, entry)),
-                false => drop(targets.legal_holds.remove(inspection)),
-            },
-            (Event::PrivacyRetentionSet { retention, .. }, _) => targets.retention = *retention,
-            (Event::SafetyInstructionSet { text }, _) => self.safety_instruction.clone_from(text),
-            _ => {}
+            // Only a person's command produces these.
+            (
+                Event::RuleAdded { .. }
+                | Event::ListImported { .. }
+                | Event::HoldPlaced { .. }
+                | Event::ApprovalRequested { .. },
+                None,
+            ) => {}
+            (events_outside!(Targeting), _) => {}
         }
         if let Some(no) = event.subjects().inspections.first() {
             self.follow(spot, *no, actor, event);
         }
     }
 
-    fn change_rule(&mut self, no: RuleNo, change: impl FnOnce(&mut RuleRecord)) {
+    pub(super) fn change_rule(&mut self, no: RuleNo, change: impl FnOnce(&mut RuleRecord)) {
         if let Some(rule) = self.targets.rules.get_mut(&no) {
             change(rule);
         }

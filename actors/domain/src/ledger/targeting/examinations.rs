@@ -6,7 +6,8 @@ use crate::base::refusal::{Refusal, RefusalReason};
 use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
 use crate::log::command::Summary;
-use crate::log::event::Event;
+use crate::log::course::Spot;
+use crate::log::event::{Actor, Event, events_outside};
 use crate::screening::examination::{Examination, PHOTOS_MAX, RECORDS_MAX};
 use crate::screening::fusion::CLOCKS_APART_MS;
 use crate::screening::inspection::Stage;
@@ -101,5 +102,28 @@ impl Ledger {
             ),
         };
         refuse(RefusalReason::WrongStage, "inspection", format!("{no} {why}"))
+    }
+
+    pub(in crate::ledger) fn evolve_examination(&mut self, spot: Spot, actor: &Actor, event: Event) {
+        match event {
+            Event::ExaminationRecorded {
+                inspection,
+                ref examination,
+                found_before,
+                ref rules,
+                ..
+            } => {
+                for rule in rules {
+                    self.change_rule(*rule, |rule| {
+                        rule.examined += u64::from(found_before.is_none());
+                        rule.finds = rule.finds.saturating_sub(u64::from(found_before == Some(true)));
+                        rule.finds += u64::from(!examination.finds.is_empty());
+                    });
+                }
+                self.follow(spot, inspection, actor, event);
+            }
+            Event::PhotoAdded { inspection, .. } => self.follow(spot, inspection, actor, event),
+            events_outside!(Examination) => {}
+        }
     }
 }

@@ -1,11 +1,11 @@
 //! Erasure, legal holds and retention periods. The ledger orders an erasure, and each node carries it out.
 
 use super::{HOLDS_MAX, refuse};
-use crate::base::id::InspectionNo;
+use crate::base::id::{EntryNo, InspectionNo};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
-use crate::log::event::Event;
+use crate::log::event::{Event, events_outside};
 use crate::log::outcome::Answer;
 use crate::screening::privacy::{ERASED_MAX, PrivacyRetention, RETENTION_DAYS_MAX, Record};
 
@@ -76,6 +76,19 @@ impl Ledger {
         match retention == self.targets.retention {
             true => Decision::nothing_new(Answer::Done),
             false => Decision::event(Event::PrivacyRetentionSet { retention, reason }),
+        }
+    }
+
+    pub(in crate::ledger) fn evolve_privacy(&mut self, entry: EntryNo, event: &Event) {
+        match event {
+            // Each node erases the records from its own store.
+            Event::PersonalDataErased { .. } => {}
+            Event::LegalHoldSet { inspection, held, .. } => match held {
+                true => drop(self.targets.legal_holds.insert(*inspection, entry)),
+                false => drop(self.targets.legal_holds.remove(inspection)),
+            },
+            Event::PrivacyRetentionSet { retention, .. } => self.targets.retention = *retention,
+            events_outside!(Privacy) => {}
         }
     }
 }

@@ -1,0 +1,138 @@
+//! Applies events about cluster membership, versions and actor placement.
+
+use crate::base::id::{InspectionNo, NodeId};
+use crate::base::version::Rule;
+use crate::cluster::alarm::AlarmKey;
+use crate::cluster::placement::{ActorKey, NodeRecord, Placement};
+use crate::ledger::{Activation, Ledger};
+use crate::log::course::Spot;
+use crate::log::event::{Actor, Event, events_outside};
+
+impl Ledger {
+    pub(super) fn evolve_cluster(&mut self, spot: Spot, actor: Actor, event: Event) {
+        let Spot { entry, at, .. } = spot;
+        match event {
+            Event::Founded { cluster, policy } => {
+                self.cluster = Some(cluster);
+                self.version = 1;
+                let digest = policy.digest();
+                self.policies.insert(digest, policy);
+                self.activate(spot, digest, actor, String::new());
+            }
+            Event::NodeUp {
+                node,
+                boot,
+                capacity,
+                version,
+                aborted,
+            } => {
+                self.unplace_all(node);
+                self.requeue(spot, &aborted);
+                let record = NodeRecord {
+                    boot,
+                    up: true,
+                    capacity,
+                    version,
+                    since: spot.at,
+                };
+                self.nodes.insert(node, record);
+                self.alarms.clear(&AlarmKey::Node(node), at);
+            }
+            Event::NodeDown { node, aborted, .. } => {
+                self.unplace_all(node);
+                self.requeue(spot, &aborted);
+                if let Some(record) = self.nodes.get_mut(&node) {
+                    record.up = false;
+                    record.since = spot.at;
+                }
+                let missed = self
+                    .roster
+                    .get(&node)
+                    .is_some_and(|known| !known.drained && !known.removed);
+                if self.holds(Rule::AlarmsStand) && missed {
+                    let detail = format!("{node} does not answer and was not drained");
+                    self.alarms.raise(AlarmKey::Node(node), entry, at, detail);
+                }
+            }
+            Event::Placed {
+                key,
+                epoch,
+                node,
+                boot,
+                aborted,
+            } => {
+                self.requeue(spot, &aborted);
+                let placement = Placement {
+                    node,
+                    boot,
+                    epoch,
+                    live: true,
+                };
+                self.placements.insert(key, placement);
+            }
+            Event::VersionActivated { version } => {
+                self.version = version;
+                if self.holds(Rule::VersionOnRecord) {
+                    self.version_active = Some(Activation::at(spot, actor, String::new()));
+                }
+            }
+            Event::NodeEnrolled {
+                node,
+                incarnation,
+                address,
+            } => {
+                let enrolment = self.roster.entry(node).or_default();
+                enrolment.incarnation = Some(incarnation);
+                enrolment.address = address;
+            }
+            Event::NodeDrained { node } => self.roster.entry(node).or_default().drained = true,
+            Event::NodeUndrained { node } => self.roster.entry(node).or_default().drained = false,
+            Event::NodeRemoved { node } => {
+                self.roster.entry(node).or_default().removed = true;
+                for key in [
+                    AlarmKey::Node(node),
+                    AlarmKey::Clock(node),
+                    AlarmKey::Disk(node),
+                    AlarmKey::Archive(node),
+                    AlarmKey::Algorithm(node),
+                ] {
+                    self.alarms.forget(&key);
+                }
+            }
+            Event::Restored { cluster, former, .. } => {
+                self.cluster = Some(cluster);
+                self.former = None;
+                // Retention rules must not delete the readings of an old backup right after the restore.
+                self.retention = None;
+                // The data directories of the former cluster are not part of this one. Their node ids stay in `nodes`.
+                self.roster.clear();
+                self.zones.clear();
+                self.alarms.forget_nodes();
+                self.restore_webhooks(spot, former);
+            }
+            Event::NodeZoneSet { node, zone } => drop(self.zones.insert(node, zone)),
+            events_outside!(Cluster) => {}
+        }
+    }
+
+    fn requeue(&mut self, spot: Spot, broken_off: &[InspectionNo]) {
+        for no in broken_off {
+            self.leave_lane(spot, *no);
+            self.cases.change(*no, |case| case.broke_off(spot));
+        }
+    }
+
+    fn unplace_all(&mut self, node: NodeId) {
+        let lost: Vec<ActorKey> = self
+            .placements
+            .iter()
+            .filter(|(_, placement)| placement.node == node && placement.live)
+            .map(|(key, _)| key.clone())
+            .collect();
+        for key in lost {
+            if let Some(placement) = self.placements.get_mut(&key) {
+                placement.live = false;
+            }
+        }
+    }
+}

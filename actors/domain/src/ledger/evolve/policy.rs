@@ -1,0 +1,24 @@
+//! Applies events about policies and models.
+
+use crate::ledger::Ledger;
+use crate::log::course::Spot;
+use crate::log::event::{Actor, Event, events_outside};
+
+impl Ledger {
+    pub(super) fn evolve_policy(&mut self, spot: Spot, actor: Actor, event: Event) {
+        match event {
+            Event::PolicyAdded { policy } => {
+                self.policies.insert(policy.digest(), policy);
+            }
+            // `keep_model` takes the bytes of the model from the command.
+            Event::ModelAdded { .. } => {}
+            Event::PolicyActivated { policy } => self.activate(spot, policy, actor, String::new()),
+            Event::PolicyAdopted { policy, reason } => {
+                let digest = policy.digest();
+                self.policies.insert(digest, policy);
+                self.activate(spot, digest, actor, reason);
+            }
+            events_outside!(Policy) => {}
+        }
+    }
+}

@@ -1,0 +1,20 @@
+//! Applies events about the retention and replication of raw readings.
+
+use crate::ledger::{Activation, Ledger};
+use crate::log::course::Spot;
+use crate::log::event::{Actor, Event, events_outside};
+
+impl Ledger {
+    pub(super) fn evolve_retention(&mut self, spot: Spot, actor: Actor, event: Event) {
+        match event {
+            Event::RetentionSet { rules, reason } => {
+                self.retention = Some((rules, Activation::at(spot, actor, reason)));
+            }
+            Event::CopiesSet { copies, .. } => self.copies = Some(copies),
+            Event::ReadingsDeleted { fate, until, .. } => {
+                self.swept.insert(fate, until);
+            }
+            events_outside!(Retention) => {}
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! Applies events about call-ups, passes, evidence and conclusions.
+
+use crate::ledger::{DeviceMark, Ledger};
+use crate::log::course::Spot;
+use crate::log::event::{Actor, Event, events_outside};
+use crate::screening::drift::DriftAlarm;
+use crate::sensing::evidence::Evidence;
+
+impl Ledger {
+    /// Returns the drift alarms that a conclusion raises.
+    pub(super) fn evolve_scan(&mut self, spot: Spot, actor: Actor, event: Event) -> Vec<DriftAlarm> {
+        let mut raised = Vec::new();
+        match event {
+            Event::Profiled { inspection, .. } | Event::Enqueued { inspection } => {
+                self.follow(spot, inspection, &actor, event)
+            }
+            Event::Assigned { inspection, lane, .. } => {
+                self.leave_lane(spot, inspection);
+                self.follow(spot, inspection, &actor, event);
+                self.change_lane(spot, lane, |lane| lane.next = Some(inspection));
+            }
+            Event::PassStarted { inspection, lane, .. } => {
+                self.follow(spot, inspection, &actor, event);
+                self.change_lane(spot, lane, |lane| {
+                    lane.next = None;
+                    lane.current = Some(inspection);
+                });
+            }
+            Event::EvidenceRecorded {
+                inspection,
+                ref evidence,
+                ..
+            }
+            | Event::EvidenceAfterConclusion {
+                inspection,
+                ref evidence,
+                ..
+            } => {
+                self.mark_devices(evidence);
+                self.follow(spot, inspection, &actor, event);
+            }
+            Event::Aborted { inspection, .. } => {
+                self.leave_lane(spot, inspection);
+                self.follow(spot, inspection, &actor, event);
+            }
+            Event::SecondLookGranted { inspection, .. } => {
+                self.leave_lane(spot, inspection);
+                self.follow(spot, inspection, &actor, event);
+            }
+            Event::Concluded {
+                inspection,
+                ref evidence,
+                ref verdict,
+                ..
+            }
+            | Event::Observed {
+                inspection,
+                ref evidence,
+                ref verdict,
+                ..
+            } => {
+                self.note_unassessed(inspection);
+                raised = self.watch_for_drift(spot, inspection, evidence, verdict);
+                self.leave_lane(spot, inspection);
+                self.follow(spot, inspection, &actor, event);
+            }
+            events_outside!(Scan) => {}
+        }
+        raised
+    }
+
+    fn mark_devices(&mut self, evidence: &[Evidence]) {
+        for range in evidence.iter().filter_map(|one| one.readings.as_ref()) {
+            let mark = DeviceMark {
+                boot: range.boot,
+                sequence: range.last,
+            };
+            let known = self.devices.get(&range.device).copied();
+            self.devices
+                .insert(range.device.clone(), known.map_or(mark, |known| known.max(mark)));
+        }
+    }
+}

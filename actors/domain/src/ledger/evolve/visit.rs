@@ -1,0 +1,96 @@
+//! Applies events about the announcement and departure of containers.
+
+use crate::base::id::InspectionNo;
+use crate::base::version::Rule;
+use crate::cluster::alarm::AlarmKey;
+use crate::ledger::Ledger;
+use crate::log::course::Spot;
+use crate::log::event::{Actor, Event, events_outside};
+use crate::screening::inspection::Inspection;
+
+impl Ledger {
+    pub(super) fn evolve_visit(&mut self, spot: Spot, actor: Actor, event: Event) {
+        let Spot { entry, at, .. } = spot;
+        match event {
+            Event::Announced {
+                inspection,
+                announcement,
+                findings,
+            } => {
+                let Actor::External { source, .. } = actor else {
+                    return;
+                };
+                self.cases
+                    .open(Inspection::opened(spot, inspection, source, announcement, findings));
+            }
+            Event::AnnouncedAgain { inspection, .. }
+            | Event::Disputed { inspection, .. }
+            | Event::Amended { inspection, .. } => self.follow(spot, inspection, &actor, event),
+            Event::Departed { inspection, equipment } => {
+                let counts = self.cases.get(inspection).is_some_and(|case| !case.is_simulated());
+                let seizer = self.seizer_of(inspection);
+                if counts {
+                    self.end_hold(&equipment);
+                }
+                self.close(inspection, counts);
+                if self.holds(Rule::AlarmsStand) && counts {
+                    let key = AlarmKey::Exit(equipment.clone());
+                    match seizer {
+                        Some(seizer) => {
+                            let detail =
+                                format!("{equipment} ({inspection}) was seized and left without an authorized removal");
+                            self.alarms.raise(key.clone(), entry, at, detail);
+                            self.involve(key, &[&seizer]);
+                        }
+                        None => {
+                            self.alarms.clear(&key, at);
+                            self.forget_involved(&key);
+                        }
+                    }
+                    self.departures.add(equipment, inspection, at);
+                }
+            }
+            // The container never arrived, so it does not count as a departure.
+            Event::Withdrawn { inspection, .. } => {
+                self.carry_selection(inspection, at);
+                self.close(inspection, false);
+            }
+            Event::LeftUnreleased {
+                inspection,
+                ref equipment,
+                ref gate,
+            } => {
+                let case = inspection.and_then(|no| self.cases.get(no));
+                let what = match case {
+                    Some(case) => format!("{equipment} ({}) left and is {}", case.no, case.stage),
+                    None => format!("{equipment} left and was never announced"),
+                };
+                let detail = match gate.as_str() {
+                    "" => what,
+                    gate => format!("{what}; gate {gate}"),
+                };
+                self.alarms.raise(AlarmKey::Exit(equipment.clone()), entry, at, detail);
+                if let Some(seizer) = inspection.and_then(|no| self.seizer_of(no)) {
+                    self.involve(AlarmKey::Exit(equipment.clone()), &[&seizer]);
+                }
+                if let Some(no) = inspection {
+                    self.follow(spot, no, &actor, event);
+                }
+            }
+            Event::DocumentStored(_) => {}
+            events_outside!(Visit) => {}
+        }
+    }
+
+    /// Removes an inspection from the state, which must not grow with the number of visits. The decision log keeps it.
+    fn close(&mut self, no: InspectionNo, counts: bool) {
+        let Some(requests) = self.cases.close(no) else {
+            return;
+        };
+        self.personal.remove(&no);
+        self.sealed.remove(&no);
+        self.removals.remove(&no);
+        self.closed += u64::from(counts);
+        self.expiring.extend(requests.iter().map(|key| (self.now, *key)));
+    }
+}
