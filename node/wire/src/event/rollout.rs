@@ -1,32 +1,17 @@
 //! The details of events about observe-only lanes and candidate policies.
 
-use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::event::{Event, Leaf, events_outside};
 use portcullis_domain::id::{EntryNo, PassNo};
-use portcullis_domain::inspection::Conclusion;
 use portcullis_domain::rollout::Side;
 use portcullis_proto::v1::event::{self as of, Details};
 
 use crate::announcement::encode_digest;
 use crate::audience::Audience;
-use crate::inspection::{encode_conclusion, encode_evidence};
+use crate::inspection::encode_evidence;
 use crate::policy::encode_policy_for;
 use crate::rollout::{encode_canary, encode_comparison, encode_evaluation, encode_fairness, encode_requirements};
 
-/// The fields that every reader of the log may know; none for an event without such fields.
-pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
-    match event {
-        Event::Observed {
-            inspection, equipment, ..
-        } => Some(Details::Observed(of::Observed {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            proposal: None,
-        })),
-        _ => None,
-    }
-}
-
-/// None for an event about something else.
+/// All fields; none for an event of another area.
 pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<Details> {
     Some(match &leaf.event {
         Event::LaneModeSet {
@@ -37,23 +22,6 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) ->
             lane: lane.0,
             observe_only: *observe_only,
             reason: reason.clone(),
-        }),
-        Event::Observed {
-            inspection,
-            equipment,
-            policy,
-            evidence,
-            verdict,
-        } => Details::Observed(of::Observed {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            proposal: Some(encode_conclusion(&Conclusion {
-                verdict: verdict.clone(),
-                policy: *policy,
-                evidence: evidence.clone(),
-                at: leaf.at,
-                entry,
-            })),
         }),
         Event::PolicyProposed { policy, evaluation } => Details::PolicyProposed(of::PolicyProposed {
             policy: Some(encode_policy_for(audience, policy)),
@@ -112,6 +80,6 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) ->
                 reason: reason.clone(),
             })
         }
-        _ => return None,
+        events_outside!(Rollout) => return None,
     })
 }

@@ -1,17 +1,12 @@
-//! The details of events about selection, holds, examinations and personal data.
+//! The details of events about selection, rules, watch lists and holds.
 
-use portcullis_domain::event::Event;
-use portcullis_domain::examination::Find;
-use portcullis_domain::privacy::Record;
+use portcullis_domain::event::{Event, events_outside};
 use portcullis_domain::selection::{Ground, Selection};
 use portcullis_domain::targeting::Action;
-use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::event::{self as of, Details};
 
 use crate::announcement::encode_digest;
-use crate::casework::encode_mark;
 use crate::selection::{encode_channel, encode_sensors};
-use crate::vocabulary::{encode_custom_family, encode_family};
 
 /// The fields that every reader of the log may know; none for an event without such fields.
 pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
@@ -32,7 +27,7 @@ pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
     })
 }
 
-/// All fields; none for an event about something else.
+/// All fields; none for an event of another area.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     let hit = |action: &Action| match action {
         Action::DismissHit { hit, .. } => encode_digest(hit),
@@ -123,93 +118,11 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             reason: reason.clone(),
             stage: stage.map(|stage| stage.as_str().to_owned()),
         }),
-        Event::ExaminationRecorded {
-            inspection,
-            equipment,
-            examination,
-            correction,
-            found_before,
-            rules,
-        } => Details::ExaminationRecorded(of::ExaminationRecorded {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            method: examination.method.as_str().to_owned(),
-            examined_at_ms: examination.examined_at.map(|at| at.0),
-            minutes: examination.minutes,
-            found: !examination.finds.is_empty(),
-            finds: examination.finds.iter().map(encode_find).collect(),
-            new_seal: examination.new_seal.clone(),
-            notes_sha256: examination.notes.as_ref().map(encode_digest).unwrap_or_default(),
-            correction: correction.clone(),
-            found_before: *found_before,
-            rules: rules.iter().map(|rule| rule.0).collect(),
-        }),
-        Event::PhotoAdded {
-            inspection,
-            equipment,
-            photo,
-        } => Details::PhotoAdded(of::PhotoAdded {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            photo_sha256: encode_digest(photo),
-        }),
-        Event::NoteAdded {
-            inspection,
-            equipment,
-            text,
-            mark,
-        } => Details::NoteAdded(of::NoteAdded {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            text_sha256: text.as_ref().map(encode_digest).unwrap_or_default(),
-            mark: mark.map(encode_mark),
-        }),
-        Event::NoteRetracted {
-            inspection,
-            equipment,
-            note,
-        } => Details::NoteRetracted(of::NoteRetracted {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            note: note.0,
-        }),
-        Event::Reassigned {
-            inspection,
-            equipment,
-            to,
-            ends,
-        } => Details::Reassigned(of::Reassigned {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            to: to.as_ref().map(ToString::to_string).unwrap_or_default(),
-            ends_at_ms: ends.0,
-        }),
-        Event::SafetyInstructionSet { text } => {
-            Details::SafetyInstructionSet(of::SafetyInstructionSet { text: text.clone() })
-        }
         Event::DrawKeySet { public, secret } => Details::DrawKeySet(of::DrawKeySet {
             public_key: public.to_vec().into(),
             secret_sha256: encode_digest(secret),
         }),
-        Event::PersonalDataErased { records, reason } => Details::PersonalDataErased(of::PersonalDataErased {
-            records: records.iter().map(encode_record).collect(),
-            reason: reason.clone(),
-        }),
-        Event::LegalHoldSet {
-            inspection,
-            held,
-            reason,
-        } => Details::LegalHoldSet(of::LegalHoldSet {
-            inspection: inspection.0,
-            held: *held,
-            reason: reason.clone(),
-        }),
-        Event::PrivacyRetentionSet { retention, reason } => Details::PrivacyRetentionSet(of::PrivacyRetentionSet {
-            days: retention.days,
-            found_days: retention.found_days,
-            reason: reason.clone(),
-        }),
-        _ => return None,
+        events_outside!(Targeting) => return None,
     })
 }
 
@@ -262,26 +175,4 @@ fn encode_ground(ground: &Ground) -> of::Ground {
         Ground::Everything | Ground::Unscreened | Ground::Hold | Ground::Budget | Ground::Manifest => {}
     }
     shown
-}
-
-fn encode_find(find: &Find) -> of::Find {
-    of::Find {
-        family: encode_family(find.family).into(),
-        custom_family: encode_custom_family(find.family),
-        goods: find.goods.clone(),
-        quantity_thousandths: find.quantity.as_ref().map(|quantity| quantity.thousandths),
-        unit: find.quantity.as_ref().map(|one| one.unit.clone()).unwrap_or_default(),
-        value: find.value.as_ref().map(|amount| pb::Amount {
-            hundredths: amount.hundredths,
-            currency: amount.currency.to_string(),
-        }),
-        hiding_place: find.hiding_place.clone(),
-    }
-}
-
-fn encode_record((inspection, commitment): &Record) -> of::ErasedRecord {
-    of::ErasedRecord {
-        inspection: inspection.map(|no| no.0),
-        sha256: encode_digest(commitment),
-    }
 }

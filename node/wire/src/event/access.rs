@@ -1,0 +1,52 @@
+//! The details of events about roles, accounts and sessions.
+
+use portcullis_domain::event::{Event, events_outside};
+use portcullis_proto::v1::event::{self as of, Details};
+
+use crate::access::encode_grant;
+use crate::announcement::encode_digest;
+
+/// All fields; none for an event of another area.
+pub(super) fn encode_details(event: &Event) -> Option<Details> {
+    Some(match event {
+        Event::RoleGranted { grant, reason } => Details::RoleGranted(of::RoleGranted {
+            grant: Some(encode_grant(grant)),
+            reason: reason.clone(),
+        }),
+        Event::RoleRevoked { grant, reason } => Details::RoleRevoked(of::RoleRevoked {
+            grant: Some(encode_grant(grant)),
+            reason: reason.clone(),
+        }),
+        Event::LoginLinkMade { name, ends, reason, .. } => Details::LoginLinkMade(of::LoginLinkMade {
+            name: name.to_string(),
+            ends_at_ms: ends.0,
+            reason: reason.clone(),
+        }),
+        Event::SessionBegan {
+            session,
+            name,
+            link,
+            ends,
+            ..
+        } => Details::SessionBegan(of::SessionBegan {
+            id: encode_digest(session),
+            name: name.to_string(),
+            ends_at_ms: ends.0,
+            link: link.is_some(),
+        }),
+        Event::SessionUsed { session } => Details::SessionUsed(of::SessionUsed {
+            id: encode_digest(session),
+        }),
+        Event::SessionsEnded { name, session, reason } => Details::SessionsEnded(of::SessionsEnded {
+            name: name.to_string(),
+            id: session.as_ref().map(encode_digest).unwrap_or_default(),
+            reason: reason.clone(),
+        }),
+        Event::AccountBound { name, account, reason } => Details::AccountBound(of::AccountBound {
+            name: name.to_string(),
+            account: account.as_ref().map(encode_digest).unwrap_or_default(),
+            reason: reason.clone(),
+        }),
+        events_outside!(Access) => return None,
+    })
+}

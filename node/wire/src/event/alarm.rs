@@ -1,0 +1,52 @@
+//! The details of events about alarms and drift charts.
+
+use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::event::{Event, events_outside};
+use portcullis_proto::v1::event::{self as of, Details};
+
+use crate::audience::{Audience, WITHHELD_TEXT, is_confidential_alarm};
+use crate::drift::encode_trend;
+use crate::vocabulary::{encode_modality, encode_sensor_kind};
+
+/// All fields; none for an event of another area.
+pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Details> {
+    let alarm_text = |alarm: &AlarmKey, text: &str| {
+        let withheld = audience != Audience::Customs && is_confidential_alarm(alarm);
+        if withheld { WITHHELD_TEXT } else { text }.to_owned()
+    };
+    Some(match event {
+        Event::DriftAlarmed { alarm } => Details::DriftAlarmed(of::DriftAlarmed {
+            chart: alarm.chart.to_string(),
+            trend: encode_trend(alarm.trend) as i32,
+            lane: alarm.lane.map(|lane| lane.0),
+            modality: alarm.modality.map_or(0, |modality| encode_modality(modality) as i32),
+            sensor_kind: alarm.modality.map(encode_sensor_kind).unwrap_or_default(),
+            after: alarm.after,
+            run: alarm.run,
+            since_ms: alarm.since.0,
+            inspection: alarm.inspection.0,
+        }),
+        Event::ChartReset { chart, lane, reason } => Details::ChartReset(of::ChartReset {
+            chart: chart.to_string(),
+            lane: lane.map(|lane| lane.0),
+            reason: reason.clone(),
+        }),
+        Event::AlarmRaised { alarm, detail } => Details::AlarmRaised(of::AlarmRaised {
+            alarm: alarm.to_string(),
+            detail: alarm_text(alarm, detail),
+        }),
+        Event::AlarmCleared { alarm } => Details::AlarmCleared(of::AlarmCleared {
+            alarm: alarm.to_string(),
+        }),
+        Event::AlarmAcknowledged { alarm, reason } => Details::AlarmAcknowledged(of::AlarmAcknowledged {
+            alarm: alarm.to_string(),
+            reason: alarm_text(alarm, reason),
+        }),
+        Event::AlarmShelved { alarm, until, reason } => Details::AlarmShelved(of::AlarmShelved {
+            alarm: alarm.to_string(),
+            until_ms: until.0,
+            reason: alarm_text(alarm, reason),
+        }),
+        events_outside!(Alarm) => return None,
+    })
+}

@@ -1,0 +1,48 @@
+//! The details of events about notes, reassignment and the safety instruction.
+
+use portcullis_domain::event::{Event, events_outside};
+use portcullis_proto::v1::event::{self as of, Details};
+
+use crate::announcement::encode_digest;
+use crate::casework::encode_mark;
+
+/// All fields; none for an event of another area.
+pub(super) fn encode_details(event: &Event) -> Option<Details> {
+    Some(match event {
+        Event::NoteAdded {
+            inspection,
+            equipment,
+            text,
+            mark,
+        } => Details::NoteAdded(of::NoteAdded {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            text_sha256: text.as_ref().map(encode_digest).unwrap_or_default(),
+            mark: mark.map(encode_mark),
+        }),
+        Event::NoteRetracted {
+            inspection,
+            equipment,
+            note,
+        } => Details::NoteRetracted(of::NoteRetracted {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            note: note.0,
+        }),
+        Event::Reassigned {
+            inspection,
+            equipment,
+            to,
+            ends,
+        } => Details::Reassigned(of::Reassigned {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            to: to.as_ref().map(ToString::to_string).unwrap_or_default(),
+            ends_at_ms: ends.0,
+        }),
+        Event::SafetyInstructionSet { text } => {
+            Details::SafetyInstructionSet(of::SafetyInstructionSet { text: text.clone() })
+        }
+        events_outside!(Casework) => return None,
+    })
+}

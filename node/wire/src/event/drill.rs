@@ -1,0 +1,39 @@
+//! The details of events about drills.
+
+use portcullis_domain::event::{Event, events_outside};
+use portcullis_proto::v1::event::{self as of, Details};
+
+use crate::drill::encode_verdict;
+
+/// All fields; none for an event of another area.
+pub(super) fn encode_details(event: &Event) -> Option<Details> {
+    Some(match event {
+        Event::DrillBegan {
+            name,
+            plan,
+            ends,
+            approved_by,
+        } => Details::DrillBegan(of::DrillBegan {
+            approved_by: approved_by.as_ref().map(ToString::to_string).unwrap_or_default(),
+            name: name.clone(),
+            plan: plan.clone(),
+            ends_at_ms: ends.0,
+        }),
+        Event::DrillEnded { name, verdict, reason } => Details::DrillEnded(of::DrillEnded {
+            name: name.clone(),
+            verdict: encode_verdict(*verdict) as i32,
+            reason: reason.clone(),
+        }),
+        Event::DrillMarked { mark } => Details::DrillMarked(of::DrillMarked { mark: *mark }),
+        Event::DrillApproved { name, plan, ends } => Details::DrillApproved(of::DrillApproved {
+            name: name.clone(),
+            plan: plan.0.to_vec().into(),
+            ends_at_ms: ends.0,
+        }),
+        Event::DrillRulesSet { second_person, reason } => Details::DrillRulesSet(of::DrillRulesSet {
+            second_person: *second_person,
+            reason: reason.clone(),
+        }),
+        events_outside!(Drill) => return None,
+    })
+}

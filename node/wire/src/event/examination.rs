@@ -1,0 +1,61 @@
+//! The details of events about examinations.
+
+use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::examination::Find;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::event::{self as of, Details};
+
+use crate::announcement::encode_digest;
+use crate::vocabulary::{encode_custom_family, encode_family};
+
+/// All fields; none for an event of another area.
+pub(super) fn encode_details(event: &Event) -> Option<Details> {
+    Some(match event {
+        Event::ExaminationRecorded {
+            inspection,
+            equipment,
+            examination,
+            correction,
+            found_before,
+            rules,
+        } => Details::ExaminationRecorded(of::ExaminationRecorded {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            method: examination.method.as_str().to_owned(),
+            examined_at_ms: examination.examined_at.map(|at| at.0),
+            minutes: examination.minutes,
+            found: !examination.finds.is_empty(),
+            finds: examination.finds.iter().map(encode_find).collect(),
+            new_seal: examination.new_seal.clone(),
+            notes_sha256: examination.notes.as_ref().map(encode_digest).unwrap_or_default(),
+            correction: correction.clone(),
+            found_before: *found_before,
+            rules: rules.iter().map(|rule| rule.0).collect(),
+        }),
+        Event::PhotoAdded {
+            inspection,
+            equipment,
+            photo,
+        } => Details::PhotoAdded(of::PhotoAdded {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            photo_sha256: encode_digest(photo),
+        }),
+        events_outside!(Examination) => return None,
+    })
+}
+
+fn encode_find(find: &Find) -> of::Find {
+    of::Find {
+        family: encode_family(find.family).into(),
+        custom_family: encode_custom_family(find.family),
+        goods: find.goods.clone(),
+        quantity_thousandths: find.quantity.as_ref().map(|quantity| quantity.thousandths),
+        unit: find.quantity.as_ref().map(|one| one.unit.clone()).unwrap_or_default(),
+        value: find.value.as_ref().map(|amount| pb::Amount {
+            hundredths: amount.hundredths,
+            currency: amount.currency.to_string(),
+        }),
+        hiding_place: find.hiding_place.clone(),
+    }
+}

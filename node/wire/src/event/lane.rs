@@ -1,0 +1,24 @@
+//! The details of events about lanes.
+
+use portcullis_domain::event::{Event, events_outside};
+use portcullis_proto::v1::event::{self as of, Details};
+
+use crate::lane::encode_lane_spec;
+
+/// All fields; none for an event of another area.
+pub(super) fn encode_details(event: &Event) -> Option<Details> {
+    Some(match event {
+        Event::LaneDefined { spec } => Details::LaneDefined(of::LaneDefined {
+            definition: Some(encode_lane_spec(spec)),
+        }),
+        Event::LaneOpened { lane } => Details::LaneOpened(of::LaneOpened { lane: lane.0 }),
+        Event::LaneClosed { lane } => Details::LaneClosed(of::LaneClosed { lane: lane.0 }),
+        Event::LaneSwitched { lane, open, reason } => Details::LaneSwitched(of::LaneSwitched {
+            lane: lane.0,
+            open: *open,
+            reason: reason.clone(),
+        }),
+        Event::LaneRemoved { lane } => Details::LaneRemoved(of::LaneRemoved { lane: lane.0 }),
+        events_outside!(Lane) => return None,
+    })
+}

@@ -1,0 +1,21 @@
+//! The details of events about the signing key of the log.
+
+use portcullis_domain::event::{Event, events_outside};
+use portcullis_proto::v1::event::{self as of, Details};
+
+/// All fields; none for an event of another area.
+pub(super) fn encode_details(event: &Event) -> Option<Details> {
+    Some(match event {
+        Event::LogKeySet {
+            public, endorsement, ..
+        } => Details::LogKeySet(of::LogKeySet {
+            public_key: public.to_vec().into(),
+            endorsed: endorsement.is_some(),
+        }),
+        Event::LogKeyRetired { lost, reason } => Details::LogKeyRetired(of::LogKeyRetired {
+            lost: *lost,
+            reason: reason.clone(),
+        }),
+        events_outside!(LogKey) => return None,
+    })
+}

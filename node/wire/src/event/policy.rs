@@ -1,0 +1,31 @@
+//! The details of events about policies and models.
+
+use portcullis_domain::event::{Event, events_outside};
+use portcullis_proto::v1::event::{self as of, Details};
+
+use crate::announcement::encode_digest;
+use crate::audience::Audience;
+use crate::policy::encode_policy_for;
+
+/// All fields; none for an event of another area.
+pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Details> {
+    Some(match event {
+        Event::PolicyAdded { policy } => Details::PolicyAdded(of::PolicyAdded {
+            policy: Some(encode_policy_for(audience, policy)),
+            policy_sha256: encode_digest(&policy.digest()),
+        }),
+        Event::ModelAdded { model, size } => Details::ModelAdded(of::ModelAdded {
+            model_sha256: encode_digest(model),
+            size: *size,
+        }),
+        Event::PolicyActivated { policy } => Details::PolicyActivated(of::PolicyActivated {
+            policy_sha256: encode_digest(policy),
+        }),
+        Event::PolicyAdopted { policy, reason } => Details::PolicyAdopted(of::PolicyAdopted {
+            policy: Some(encode_policy_for(audience, policy)),
+            policy_sha256: encode_digest(&policy.digest()),
+            reason: reason.clone(),
+        }),
+        events_outside!(Policy) => return None,
+    })
+}

@@ -1,0 +1,39 @@
+//! The details of events about the erasure and retention of personal data.
+
+use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::privacy::Record;
+use portcullis_proto::v1::event::{self as of, Details};
+
+use crate::announcement::encode_digest;
+
+/// All fields; none for an event of another area.
+pub(super) fn encode_details(event: &Event) -> Option<Details> {
+    Some(match event {
+        Event::PersonalDataErased { records, reason } => Details::PersonalDataErased(of::PersonalDataErased {
+            records: records.iter().map(encode_record).collect(),
+            reason: reason.clone(),
+        }),
+        Event::LegalHoldSet {
+            inspection,
+            held,
+            reason,
+        } => Details::LegalHoldSet(of::LegalHoldSet {
+            inspection: inspection.0,
+            held: *held,
+            reason: reason.clone(),
+        }),
+        Event::PrivacyRetentionSet { retention, reason } => Details::PrivacyRetentionSet(of::PrivacyRetentionSet {
+            days: retention.days,
+            found_days: retention.found_days,
+            reason: reason.clone(),
+        }),
+        events_outside!(Privacy) => return None,
+    })
+}
+
+fn encode_record((inspection, commitment): &Record) -> of::ErasedRecord {
+    of::ErasedRecord {
+        inspection: inspection.map(|no| no.0),
+        sha256: encode_digest(commitment),
+    }
+}

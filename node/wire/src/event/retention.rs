@@ -1,0 +1,33 @@
+//! The details of events about the retention and replication of raw readings.
+
+use portcullis_domain::event::{Event, events_outside};
+use portcullis_proto::v1::event::{self as of, Details};
+
+use crate::retention::encode_retention;
+
+/// All fields; none for an event of another area.
+pub(super) fn encode_details(event: &Event) -> Option<Details> {
+    Some(match event {
+        Event::RetentionSet { rules, reason } => Details::RetentionSet(of::RetentionSet {
+            retention: Some(encode_retention(rules)),
+            reason: reason.clone(),
+        }),
+        Event::ReadingsDeleted {
+            fate,
+            rule,
+            inspections,
+            archived,
+            ..
+        } => Details::ReadingsDeleted(of::ReadingsDeleted {
+            fate: fate.to_string(),
+            rule: rule.to_string(),
+            inspections: inspections.iter().map(|no| no.0).collect(),
+            archived: *archived,
+        }),
+        Event::CopiesSet { copies, reason } => Details::CopiesSet(of::CopiesSet {
+            copies: (*copies).into(),
+            reason: reason.clone(),
+        }),
+        events_outside!(Retention) => return None,
+    })
+}

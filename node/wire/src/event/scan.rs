@@ -1,0 +1,147 @@
+//! The details of events about call-ups, passes, evidence and conclusions.
+
+use portcullis_domain::command::AbortCause;
+use portcullis_domain::event::{Event, Leaf, events_outside};
+use portcullis_domain::evidence::Evidence;
+use portcullis_domain::id::{EntryNo, PassNo};
+use portcullis_domain::inspection::Conclusion;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::event::{self as of, Details};
+
+use crate::inspection::{encode_conclusion, encode_evidence, encode_reason};
+use crate::vocabulary::{encode_modality, encode_tier};
+
+/// The fields that every reader of the log may know; none for an event without such fields.
+pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
+    match event {
+        Event::Observed {
+            inspection, equipment, ..
+        } => Some(Details::Observed(of::Observed {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            proposal: None,
+        })),
+        _ => None,
+    }
+}
+
+/// All fields; none for an event of another area.
+pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
+    let recorded = |evidence: &Evidence, pass: PassNo| encode_evidence(evidence, entry, pass, leaf.at);
+    Some(match &leaf.event {
+        Event::Profiled {
+            inspection,
+            evidence,
+            queued,
+        } => Details::Profiled(of::Profiled {
+            inspection: inspection.0,
+            evidence: Some(recorded(evidence, PassNo(0))),
+            queued: *queued,
+        }),
+        Event::Enqueued { inspection } => Details::Enqueued(of::Enqueued {
+            inspection: inspection.0,
+        }),
+        Event::Assigned {
+            inspection,
+            lane,
+            claimed,
+        } => Details::Assigned(of::Assigned {
+            inspection: inspection.0,
+            lane: lane.0,
+            claimed: *claimed,
+        }),
+        Event::PassStarted { inspection, lane, pass } => Details::PassStarted(of::PassStarted {
+            inspection: inspection.0,
+            lane: lane.0,
+            pass: pass.0,
+        }),
+        Event::EvidenceRecorded {
+            inspection,
+            pass,
+            evidence,
+            completes_pass,
+        } => Details::EvidenceRecorded(of::EvidenceRecorded {
+            inspection: inspection.0,
+            pass: pass.0,
+            evidence: evidence.iter().map(|one| recorded(one, *pass)).collect(),
+            completes_pass: *completes_pass,
+        }),
+        Event::Aborted {
+            inspection,
+            lane,
+            cause,
+        } => Details::Aborted(of::Aborted {
+            inspection: inspection.0,
+            lane: lane.0,
+            cause: encode_cause(*cause) as i32,
+        }),
+        Event::SecondLookGranted {
+            inspection,
+            equipment,
+            with,
+            verdict,
+            ends,
+        } => Details::SecondLookGranted(of::SecondLookGranted {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            with: encode_modality(*with) as i32,
+            tier: encode_tier(verdict.tier) as i32,
+            reasons: verdict.reasons.iter().map(encode_reason).collect(),
+            ends_at_ms: ends.0,
+        }),
+        Event::Concluded {
+            inspection,
+            equipment,
+            policy,
+            evidence,
+            verdict,
+        } => Details::Concluded(of::Concluded {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            conclusion: Some(encode_conclusion(&Conclusion {
+                verdict: verdict.clone(),
+                policy: *policy,
+                evidence: evidence.clone(),
+                at: leaf.at,
+                entry,
+            })),
+        }),
+        Event::Observed {
+            inspection,
+            equipment,
+            policy,
+            evidence,
+            verdict,
+        } => Details::Observed(of::Observed {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            proposal: Some(encode_conclusion(&Conclusion {
+                verdict: verdict.clone(),
+                policy: *policy,
+                evidence: evidence.clone(),
+                at: leaf.at,
+                entry,
+            })),
+        }),
+        Event::EvidenceAfterConclusion {
+            inspection,
+            evidence,
+            reopened,
+        } => Details::EvidenceAfterConclusion(of::EvidenceAfterConclusion {
+            inspection: inspection.0,
+            evidence: evidence.iter().map(|one| recorded(one, PassNo(0))).collect(),
+            reopened: *reopened,
+        }),
+        events_outside!(Scan) => return None,
+    })
+}
+
+fn encode_cause(cause: AbortCause) -> pb::AbortCause {
+    match cause {
+        AbortCause::NodeLost => pb::AbortCause::NodeLost,
+        AbortCause::LaneMoved => pb::AbortCause::LaneMoved,
+        AbortCause::DeviceLost => pb::AbortCause::DeviceLost,
+        AbortCause::TimedOut => pb::AbortCause::TimedOut,
+        AbortCause::LaneClosed => pb::AbortCause::LaneClosed,
+    }
+}

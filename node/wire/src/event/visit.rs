@@ -1,0 +1,89 @@
+//! The details of events about the announcement and departure of containers.
+
+use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::finding::Finding;
+use portcullis_proto::v1::event::{self as of, Details};
+
+use crate::announcement::{encode_digest, encode_manifest, encode_sealed_announcement};
+use crate::vocabulary::encode_finding;
+
+/// All fields; none for an event of another area.
+pub(super) fn encode_details(event: &Event) -> Option<Details> {
+    let findings = |findings: &[Finding]| findings.iter().map(encode_finding).collect();
+    Some(match event {
+        Event::Announced {
+            inspection,
+            announcement,
+            findings: odd,
+        } => Details::Announced(of::Announced {
+            inspection: inspection.0,
+            announcement: Some(encode_sealed_announcement(announcement)),
+            findings: findings(odd),
+        }),
+        Event::AnnouncedAgain {
+            inspection,
+            equipment,
+            findings: odd,
+        } => Details::AnnouncedAgain(of::AnnouncedAgain {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            findings: findings(odd),
+        }),
+        Event::Amended {
+            inspection,
+            equipment,
+            amendment,
+            declaration,
+            replaces,
+            findings: odd,
+            reopened,
+        } => Details::Amended(of::Amended {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            terminal: amendment.terminal.as_ref().map(ToString::to_string),
+            ready_at_ms: amendment.ready_at.map(|at| at.0),
+            due_at_ms: amendment.due_at.map(|at| at.0),
+            priority: amendment.priority.map(u32::from),
+            declaration: declaration.as_ref().map(|manifest| encode_manifest(manifest, false)),
+            replaces: *replaces,
+            findings: findings(odd),
+            reopened: *reopened,
+        }),
+        Event::Disputed {
+            inspection,
+            equipment,
+            findings: what,
+        } => Details::Disputed(of::Disputed {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            findings: findings(what),
+        }),
+        Event::Withdrawn {
+            inspection,
+            equipment,
+            reason,
+        } => Details::Withdrawn(of::Withdrawn {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            reason: reason.clone(),
+        }),
+        Event::Departed { inspection, equipment } => Details::Departed(of::Departed {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+        }),
+        Event::LeftUnreleased {
+            inspection,
+            equipment,
+            gate,
+        } => Details::LeftUnreleased(of::LeftUnreleased {
+            inspection: inspection.map(|inspection| inspection.0),
+            equipment_id: equipment.to_string(),
+            gate: gate.clone(),
+        }),
+        Event::DocumentStored(document) => Details::DocumentStored(of::DocumentStored {
+            sha256: encode_digest(&document.digest),
+            inspections: document.inspections.iter().map(|(no, _)| no.0).collect(),
+        }),
+        events_outside!(Visit) => return None,
+    })
+}
