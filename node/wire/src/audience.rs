@@ -331,9 +331,10 @@ mod tests {
             crate::webhook::tests::events(),
         ]
         .concat();
+        let confidential = Vec::from_iter(targeting.iter().map(Event::kind));
         for event in samples::events()
             .into_iter()
-            .filter(|event| !targeting.contains(event) && !matches!(event, Event::Observed { .. }))
+            .filter(|event| !confidential.contains(&event.kind()) && !matches!(event, Event::Observed { .. }))
         {
             assert_eq!(
                 entry(Audience::Logistics, event.clone()),

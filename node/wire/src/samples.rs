@@ -1,17 +1,17 @@
 //! Values that the tests of this crate share.
 
+#[path = "../../../actors/domain/tests/domain/golden_events.rs"]
+mod golden_events;
 mod rollout;
 mod targeting;
 
 use std::time::Duration;
 
-use portcullis_domain::access::{Grant, Role};
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::AbortCause;
 use portcullis_domain::drift::{ChartKey, DriftAlarm, Trend};
-use portcullis_domain::drill::DrillVerdict;
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::event::{Actor, Amendment, Event};
+use portcullis_domain::event::{Actor, Event};
 use portcullis_domain::evidence::{Ability, Evidence, Modality, Noted, ReadingRange, Step, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{Case, Reason, Verdict, judge};
@@ -34,9 +34,9 @@ use portcullis_domain::reading::{
     SignedReading, SourceDocument, Spectrum, SwabPurpose, ThreatCategory, ThreatFlag, ThreatObject, ThreatReport,
     TraceAlarm, Weighing,
 };
-use portcullis_domain::retention::{DeletionRule, Fate, Retention};
-use portcullis_domain::ruling::FirstRuling;
+use portcullis_domain::retention::{DeletionRule, Fate};
 
+use self::golden_events::golden_events;
 pub(crate) use self::rollout::{candidate_events, observing_events};
 pub(crate) use self::targeting::{SECRET, examined, selective_policy, targeting_events};
 use crate::context::Context;
@@ -747,8 +747,33 @@ pub(crate) fn concluded(policy: &Policy) -> Inspection {
     }
 }
 
-/// One event of each kind, in the order of their tags.
+/// At least one event of each kind. A new kind needs no sample here: its golden leaf in `portcullis-domain` is one.
 pub(crate) fn events() -> Vec<Event> {
+    [
+        released_events(),
+        golden_events(),
+        variations(),
+        targeting_events(),
+        observing_events(),
+        candidate_events(),
+        crate::webhook::tests::events(),
+    ]
+    .concat()
+}
+
+/// Adds the golden events that pass `filter`, for the kinds that `events` lacks.
+fn with_golden_events(mut events: Vec<Event>, filter: impl Fn(&Event) -> bool) -> Vec<Event> {
+    let kinds = Vec::from_iter(events.iter().map(Event::kind));
+    events.extend(
+        golden_events()
+            .into_iter()
+            .filter(|event| filter(event) && !kinds.contains(&event.kind())),
+    );
+    events
+}
+
+/// The inputs of `tests/golden/detail_json.txt`, in its order. Newer kinds have no JSON form, so this list does not grow.
+fn released_events() -> Vec<Event> {
     let policy = Policy::first();
     let (inspection, lane, node, boot) = (InspectionNo(9), LaneId(3), NodeId(2), BootId(77));
     let one = || evidence(Modality::Radiation, Weights([1, 2, 3, 4, 5, 6]), Ability::Clear);
@@ -761,7 +786,7 @@ pub(crate) fn events() -> Vec<Event> {
     };
     let mut announcement = announcement();
     announcement.manifest = announcement.manifest.sealed();
-    let mut events = vec![
+    vec![
         Event::Founded {
             cluster: ClusterId([5; 16]),
             policy: policy.clone().into(),
@@ -845,7 +870,7 @@ pub(crate) fn events() -> Vec<Event> {
             equipment: equipment(),
             policy: policy.digest(),
             evidence: vec![0, 1],
-            verdict: verdict.clone(),
+            verdict,
         },
         Event::EvidenceAfterConclusion {
             inspection,
@@ -893,72 +918,19 @@ pub(crate) fn events() -> Vec<Event> {
             lane: None,
             reason: "a new trade lane".to_owned(),
         },
-        Event::Amended {
-            inspection,
-            equipment: equipment(),
-            amendment: Amendment {
-                terminal: Some("south".parse().unwrap()),
-                ready_at: Some(Timestamp(8_000)),
-                due_at: None,
-                priority: Some(3),
-            },
-            declaration: Some(self::announcement().manifest.sealed()),
-            replaces: Some(0),
-            findings: vec![finding()],
-            reopened: true,
-        },
-        Event::Withdrawn {
-            inspection,
-            equipment: equipment(),
-            reason: "another ship".to_owned(),
-        },
-        Event::Disputed {
-            inspection,
-            equipment: equipment(),
-            findings: vec![finding()],
-        },
-        Event::LeftUnreleased {
-            inspection: Some(inspection),
-            equipment: equipment(),
-            gate: "gate 4".to_owned(),
-        },
-        Event::Reserved {
-            inspection,
-            equipment: equipment(),
-            ends: Timestamp(9_000),
-        },
-        Event::RulingSealed {
-            inspection,
-            equipment: equipment(),
-            seal: Digest([7; 32]),
-            ends: Timestamp(9_000),
-        },
-        Event::RulingsDiffer {
-            inspection,
-            equipment: equipment(),
-            first: FirstRuling {
-                adjudication: Adjudication {
-                    ruling: Ruling::Release,
-                    by: "officer-1".parse().unwrap(),
-                    reason: "papers seen".to_owned(),
-                    at: Timestamp(7_000),
-                },
-                salt: [9; 16],
-            },
-            ruling: Ruling::Hold,
-            reason: "seal broken".to_owned(),
-            ends: Timestamp(9_000),
-        },
+    ]
+}
+
+/// Events with other options or enum values than their golden leaves.
+fn variations() -> Vec<Event> {
+    let (inspection, lane, node) = (InspectionNo(9), LaneId(3), NodeId(2));
+    vec![
         Event::Ruled {
             inspection,
             equipment: equipment(),
             ruling: Ruling::Release,
             reason: "papers seen".to_owned(),
             first: None,
-        },
-        Event::AlarmRaised {
-            alarm: AlarmKey::Clock(node),
-            detail: "3,600 s ahead".to_owned(),
         },
         Event::AlarmCleared {
             alarm: AlarmKey::Clock(node),
@@ -972,16 +944,6 @@ pub(crate) fn events() -> Vec<Event> {
             until: Timestamp(9_000),
             reason: "the part comes tomorrow".to_owned(),
         },
-        Event::RetentionSet {
-            rules: Retention {
-                released: Some(90),
-                held: Some(1825),
-                seized: None,
-                free_percent: Some(10),
-                archive: true,
-            },
-            reason: "the customs code".to_owned(),
-        },
         Event::ReadingsDeleted {
             fate: Fate::Released,
             rule: DeletionRule::Age { days: 90 },
@@ -989,113 +951,26 @@ pub(crate) fn events() -> Vec<Event> {
             inspections: vec![inspection],
             archived: true,
         },
-        Event::LaneRemoved { lane },
-        Event::RoleGranted {
-            grant: grant(),
-            reason: "works here".to_owned(),
-        },
-        Event::RoleRevoked {
-            grant: grant(),
-            reason: "has left".to_owned(),
-        },
-        Event::LoginLinkMade {
-            link: Digest([5; 32]),
-            name: grant().name,
-            ends: Timestamp(9_000),
-            reason: "first day".to_owned(),
-        },
         Event::SessionBegan {
             session: Digest([6; 32]),
-            name: grant().name,
+            name: "person/ana".parse().unwrap(),
             link: None,
             ends: Timestamp(9_000),
             idle_ms: 1_800_000,
         },
-        Event::SessionUsed {
-            session: Digest([6; 32]),
-        },
         Event::SessionsEnded {
-            name: grant().name,
+            name: "person/ana".parse().unwrap(),
             session: Some(Digest([6; 32])),
             reason: "lost telephone".to_owned(),
-        },
-        Event::LaneSwitched {
-            lane,
-            open: false,
-            reason: "the road is wet".to_owned(),
-        },
-        Event::SecondLookGranted {
-            inspection,
-            equipment: equipment(),
-            with: Modality::RadiographyAbove,
-            verdict,
-            ends: Timestamp(9),
-        },
-        Event::DrillBegan {
-            name: "leader-cut-off".to_owned(),
-            plan: "name = \"leader-cut-off\"".to_owned(),
-            ends: Timestamp(9),
-            approved_by: Some("person/ben".parse().unwrap()),
-        },
-        Event::DrillEnded {
-            name: "leader-cut-off".to_owned(),
-            verdict: DrillVerdict::Passed,
-            reason: "served on after 0.4 s".to_owned(),
-        },
-        Event::DrillMarked { mark: 7 },
-        Event::DrillApproved {
-            name: "leader-cut-off".to_owned(),
-            plan: Digest([0xd1; 32]),
-            ends: Timestamp(9),
-        },
-        Event::DrillRulesSet {
-            second_person: true,
-            reason: "a working port".to_owned(),
-        },
-        Event::AccountBound {
-            name: "person/ana".parse().expect("a name"),
-            account: Some(Digest([0xac; 32])),
-            reason: "staff list".to_owned(),
-        },
-        Event::RemovalAuthorized {
-            inspection: InspectionNo(7),
-            equipment: "MSKU1234565".parse().expect("a number"),
-            reason: "order 17".to_owned(),
-        },
-        Event::LogKeySet {
-            public: [0xa1; 32],
-            secret: Digest([0xa2; 32]),
-            endorsement: Some([0xa3; 64]),
         },
         Event::LogKeyRetired {
             lost: false,
             reason: "yearly".to_owned(),
-        },
-        Event::CopiesSet {
-            copies: 3,
-            reason: "five nodes".to_owned(),
         },
         Event::DocumentStored(portcullis_domain::command::StoredDocument {
             digest: Digest([7; 32]),
             names: None,
             inspections: vec![(InspectionNo(9), equipment())],
         }),
-        Event::NodeZoneSet {
-            node: NodeId(2),
-            zone: "east".to_owned(),
-        },
-    ];
-    events.extend(targeting_events());
-    events.extend(observing_events());
-    events.extend(candidate_events());
-    events.extend(crate::webhook::tests::events());
-    events
-}
-
-fn grant() -> Grant {
-    Grant {
-        name: "person/ana".parse().unwrap(),
-        role: Role::Officer,
-        terminal: Some("T1".parse().unwrap()),
-    }
+    ]
 }

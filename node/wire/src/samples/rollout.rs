@@ -1,11 +1,11 @@
 //! Samples of the events of a rollout.
 
-use portcullis_domain::event::Event;
+use portcullis_domain::event::{Event, events_in};
 use portcullis_domain::id::{EntryNo, LaneId, Timestamp};
 use portcullis_domain::policy::Policy;
-use portcullis_domain::rollout::{Band, Canary, Comparison, FairnessCheck, Requirements, Side};
+use portcullis_domain::rollout::{Band, Canary, Comparison, Side};
 
-use super::{SECRET, concluded};
+use super::{SECRET, concluded, with_golden_events};
 
 /// Those about an observe-only lane.
 pub(crate) fn observing_events() -> Vec<Event> {
@@ -29,9 +29,7 @@ pub(crate) fn observing_events() -> Vec<Event> {
 
 /// Those for customs alone.
 pub(crate) fn candidate_events() -> Vec<Event> {
-    let (case, policy, reason) = (concluded(&Policy::first()), Policy::first().digest(), || {
-        SECRET.to_owned()
-    });
+    let (case, policy) = (concluded(&Policy::first()), Policy::first().digest());
     let verdict = &case.conclusion.as_deref().unwrap().verdict;
     let comparison = Comparison::of(
         &case,
@@ -49,23 +47,15 @@ pub(crate) fn candidate_events() -> Vec<Event> {
             high_ppm: 150_000,
         },
     };
-    vec![
+    let events = vec![
         Event::PolicyProposed {
             policy: Policy::first().into(),
             evaluation: None,
         },
-        Event::PolicyApproved {
-            policy,
-            reason: reason(),
-        },
         Event::RolloutStarted {
             policy,
             canary: Some(canary),
-            reason: reason(),
-        },
-        Event::RolloutStopped {
-            policy,
-            reason: reason(),
+            reason: SECRET.to_owned(),
         },
         Event::ShadowCompared {
             policy,
@@ -83,16 +73,8 @@ pub(crate) fn candidate_events() -> Vec<Event> {
             held: 5,
             containers: 5,
         },
-        Event::FairnessChecked {
-            policy,
-            check: FairnessCheck {
-                containers: 2000,
-                disparities: 1,
-            },
-        },
-        Event::RolloutRequirementsSet {
-            requirements: Requirements::default(),
-            reason: reason(),
-        },
-    ]
+    ];
+    with_golden_events(events, |event| {
+        matches!(event, events_in!(Rollout)) && !matches!(event, Event::LaneModeSet { .. })
+    })
 }

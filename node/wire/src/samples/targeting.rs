@@ -3,17 +3,16 @@
 use std::sync::Arc;
 
 use portcullis_domain::casework::ImageMark;
-use portcullis_domain::event::Event;
+use portcullis_domain::event::{Event, events_in};
 use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::examination::{Examination, ExaminationRecord, Find, Method, Quantity};
 use portcullis_domain::id::{Digest, EntryNo, InspectionNo, RuleNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::policy::Policy;
-use portcullis_domain::privacy::PrivacyRetention;
 use portcullis_domain::selection::{Channel, Controls, Ground, History, Hold, ListHit, Selection, SelectionPolicy};
-use portcullis_domain::targeting::{Action, Condition, Expr, ListVersion, RuleSpec};
+use portcullis_domain::targeting::{Action, Condition, Expr, RuleSpec};
 
-use super::{concluded, equipment};
+use super::{concluded, equipment, with_golden_events};
 
 /// Stands in every confidential text.
 pub(crate) const SECRET: &str = "tip-off";
@@ -109,7 +108,7 @@ pub(crate) fn examined() -> Inspection {
     case
 }
 
-/// Every kind from `selected` on; twice where a field decides how much of it is disclosed.
+/// Every confidential kind outside rollouts and webhooks; twice where a field decides how much of it is disclosed.
 pub(crate) fn targeting_events() -> Vec<Event> {
     let (inspection, rule) = (InspectionNo(9), RuleNo(4));
     let reason = || SECRET.to_owned();
@@ -138,14 +137,7 @@ pub(crate) fn targeting_events() -> Vec<Event> {
         until: Some(Timestamp(90_000)),
         note: COMMITMENT,
     };
-    let list = ListVersion {
-        name: "ofac".parse().unwrap(),
-        version: Digest([0x11; 32]),
-        record: COMMITMENT,
-        entries: 12,
-        max_age_days: 7,
-    };
-    vec![
+    let events = vec![
         Event::Selected {
             inspection,
             equipment: equipment(),
@@ -158,12 +150,6 @@ pub(crate) fn targeting_events() -> Vec<Event> {
         Event::RuleAdded {
             rule,
             spec: spec.into(),
-        },
-        Event::RuleRetired { rule, reason: reason() },
-        Event::ListImported { list: list.clone() },
-        Event::ListRemoved {
-            name: list.name,
-            reason: reason(),
         },
         hold_placed(Some(inspection)),
         hold_placed(None),
@@ -226,23 +212,6 @@ pub(crate) fn targeting_events() -> Vec<Event> {
             to: Some("person/ana".parse().unwrap()),
             ends: Timestamp(9),
         },
-        Event::SafetyInstructionSet { text: reason() },
-        Event::SharingChanged {
-            change: portcullis_domain::sharing::Change {
-                name: "north".parse().unwrap(),
-                kind: portcullis_domain::sharing::ChangeKind::Rotate,
-                reason: "weekly".to_owned(),
-            },
-        },
-        Event::ShareQueried {
-            share: "north".parse().unwrap(),
-            grantee: "system/north".parse().unwrap(),
-            identifiers: 3,
-        },
-        Event::DrawKeySet {
-            public: [0x22; 32],
-            secret: COMMITMENT,
-        },
         Event::PersonalDataErased {
             records: vec![(Some(inspection), COMMITMENT)],
             reason: reason(),
@@ -252,9 +221,15 @@ pub(crate) fn targeting_events() -> Vec<Event> {
             held: true,
             reason: reason(),
         },
-        Event::PrivacyRetentionSet {
-            retention: PrivacyRetention::default(),
-            reason: reason(),
-        },
-    ]
+    ];
+    with_golden_events(events, |event| {
+        matches!(
+            event,
+            events_in!(Targeting)
+                | events_in!(Examination)
+                | events_in!(Casework)
+                | events_in!(Privacy)
+                | events_in!(Sharing)
+        )
+    })
 }
