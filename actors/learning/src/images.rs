@@ -90,13 +90,13 @@ pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result
         .filter(|way| count(Some(*way)) >= IMAGES_MIN)
         .collect();
     let of = learned.len() as u64;
-    let sides: Vec<Seen<'_>> = images
+    let sides: Vec<LabelledImage<'_>> = images
         .iter()
-        .filter_map(|image| Seen::of(image, Some(&image.side)))
+        .filter_map(|image| LabelledImage::of(image, Some(&image.side)))
         .collect();
-    let aboves: Vec<Seen<'_>> = images
+    let aboves: Vec<LabelledImage<'_>> = images
         .iter()
-        .filter_map(|image| Seen::of(image, image.above.as_ref()))
+        .filter_map(|image| LabelledImage::of(image, image.above.as_ref()))
         .collect();
     let (customary_side, customary_above) = (Habits::of(&sides), Habits::of(&aboves));
     let (mut side, mut above) = (Vec::new(), Vec::new());
@@ -112,7 +112,7 @@ pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result
             row_share: 0.8,
             feature_share: 0.6,
         };
-        let used: Vec<Seen<'_>> = sides.iter().copied().filter(|seen| seen.shows(hiding)).collect();
+        let used: Vec<LabelledImage<'_>> = sides.iter().copied().filter(|seen| seen.shows(hiding)).collect();
         let (choice, boosted) = learn(&used, &customary_side, &growth);
         let (bias, trees) = boosted.in_integers(choice.calibration);
         // From odds among the images to a likelihood ratio, and from that of this way to that of the family by this way.
@@ -131,12 +131,12 @@ pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result
             trees,
         ));
         let known = odds_by_others(&used, &customary_side, &growth, choice);
-        let both: Vec<Seen<'_>> = used
+        let both: Vec<LabelledImage<'_>> = used
             .iter()
             .zip(known)
             .filter_map(|(seen, margin)| {
                 let look = seen.image.above.as_ref()?;
-                Some(Seen { look, margin, ..*seen })
+                Some(LabelledImage { look, margin, ..*seen })
             })
             .collect();
         if both.iter().filter(|seen| seen.hiding.is_some()).count() >= IMAGES_MIN {
@@ -182,7 +182,7 @@ fn with_fields_missing((number, image): (usize, &Image)) -> Image {
 
 /// One image of a container.
 #[derive(Clone, Copy)]
-struct Seen<'a> {
+struct LabelledImage<'a> {
     image: &'a Image,
     look: &'a Look,
     hiding: Option<Hiding>,
@@ -190,7 +190,7 @@ struct Seen<'a> {
     margin: f64,
 }
 
-impl<'a> Seen<'a> {
+impl<'a> LabelledImage<'a> {
     fn of(image: &'a Image, look: Option<&'a Look>) -> Option<Self> {
         Some(Self {
             image,
@@ -216,8 +216,8 @@ struct Habits {
 }
 
 impl Habits {
-    fn of(seen: &[Seen<'_>]) -> Self {
-        let early: Vec<Seen<'_>> = decided(seen, |at| at % DECIDES > 0);
+    fn of(seen: &[LabelledImage<'_>]) -> Self {
+        let early: Vec<LabelledImage<'_>> = decided(seen, |at| at % DECIDES > 0);
         Self {
             early: customary(&early),
             all: customary(seen),
@@ -225,12 +225,12 @@ impl Habits {
     }
 }
 
-fn decided<'a>(seen: &[Seen<'a>], takes: impl Fn(usize) -> bool) -> Vec<Seen<'a>> {
+fn decided<'a>(seen: &[LabelledImage<'a>], takes: impl Fn(usize) -> bool) -> Vec<LabelledImage<'a>> {
     let numbered = seen.iter().copied().enumerate();
     numbered.filter(|(at, _)| takes(*at)).map(|(_, seen)| seen).collect()
 }
 
-fn learn(seen: &[Seen<'_>], habits: &Habits, growth: &Growth) -> (Choice, Boosted) {
+fn learn(seen: &[LabelledImage<'_>], habits: &Habits, growth: &Growth) -> (Choice, Boosted) {
     let early = Table::of(&decided(seen, |at| at % DECIDES > 0), &habits.early);
     let later = Table::of(&decided(seen, |at| at % DECIDES == 0), &habits.early);
     let choice = boosting::choose(early.rows(), later.rows(), growth, &|_| ());
@@ -239,7 +239,7 @@ fn learn(seen: &[Seen<'_>], habits: &Habits, growth: &Growth) -> (Choice, Booste
 }
 
 /// Natural-log odds of each image by trees that did not learn from it: what trees have learned from, they know too well.
-fn odds_by_others(seen: &[Seen<'_>], habits: &Habits, growth: &Growth, choice: Choice) -> Vec<f64> {
+fn odds_by_others(seen: &[LabelledImage<'_>], habits: &Habits, growth: &Growth, choice: Choice) -> Vec<f64> {
     let mut odds = vec![0.0; seen.len()];
     for half in 0..2 {
         let learned = Table::of(&decided(seen, |at| at % 2 != half), &habits.all);
@@ -266,7 +266,7 @@ struct Table {
 }
 
 impl Table {
-    fn of(seen: &[Seen<'_>], customary: &Customary) -> Self {
+    fn of(seen: &[LabelledImage<'_>], customary: &Customary) -> Self {
         let mut matrix = Matrix::new();
         for one in seen {
             let figures = customary.figures(one.look);
@@ -294,7 +294,7 @@ impl Table {
 }
 
 /// What honest goods look like, all of them and by chapter.
-fn customary(seen: &[Seen<'_>]) -> Customary {
+fn customary(seen: &[LabelledImage<'_>]) -> Customary {
     let honest = seen.iter().filter(|one| one.hiding.is_none());
     let traits: Vec<(&Look, [f64; TRAITS])> = honest.filter_map(|one| Some((one.look, one.look.traits?))).collect();
     let every: Vec<[f64; TRAITS]> = traits.iter().map(|(_, traits)| *traits).collect();

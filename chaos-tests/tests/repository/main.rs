@@ -1,6 +1,7 @@
 //! Checks of the repository itself: manifests, module structure and documentation.
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
+mod conversions;
 mod dependencies;
 mod docs;
 mod import_cycles;

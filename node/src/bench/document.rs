@@ -28,7 +28,7 @@ use super::inspect::{CYCLE_S, ROOM, actors_have_homes, announce_all};
 use super::system::{Kind, System};
 use crate::cli::{DocumentBenchArgs, Exit, GlobalOptions, print_document};
 use crate::demo::{Blueprint, Cluster};
-use crate::simulated_port::{Happened, Nodes, Port, demo_asks, follow, start_devices};
+use crate::simulated_port::{Happened, Nodes, Port, demo_context, follow, start_devices};
 
 const LANES: u32 = 8;
 /// Passes that are measured before the document is sent.
@@ -202,7 +202,7 @@ async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, content: Vec<u8>) -> a
 
     let bytes = content.len();
     let mut request = pb::SubmitDocumentRequest {
-        context: Some(demo_asks("document")),
+        context: Some(demo_context("document")),
         content: content.into(),
         terminal: lanes.first().context("there is no lane")?.terminal.to_string(),
         ready_at_ms: Some(port.clock.now().0 + ARRIVES_IN_MS),
@@ -242,7 +242,7 @@ async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, content: Vec<u8>) -> a
         .cpu()
         .zip(cpu)
         .map(|(after, before)| after.saturating_sub(before).as_secs_f64());
-    request.context = Some(demo_asks("document-again"));
+    request.context = Some(demo_context("document-again"));
     let (again, repeat_s) = send(&request).await?;
     traffic.abort();
     let again = again.counts.unwrap_or_default();

@@ -10,7 +10,7 @@ use tonic::Status;
 
 use crate::cli::{FaultKind, FaultSpec};
 use crate::local::Server;
-use crate::simulated_port::{CALL_WITHIN, Nodes, demo_asks};
+use crate::simulated_port::{CALL_WITHIN, Nodes, demo_context};
 
 /// A drill that the demo has begun.
 pub(super) struct Drill {
@@ -42,7 +42,7 @@ impl Drill {
              [holds]\nsilent_at_most_ms = 60000\nback_within_s = 60\n"
         );
         let begin = pb::BeginDrillRequest {
-            context: Some(demo_asks(&format!("drill-{:016x}", rand::random::<u64>()))),
+            context: Some(demo_context(&format!("drill-{:016x}", rand::random::<u64>()))),
             name: name.to_owned(),
             plan,
             lasts_ms: on_record_ms.clamp(1, LASTS_MAX_MS),
@@ -79,7 +79,7 @@ impl Drill {
     /// Writes its verdict into the log.
     pub(super) async fn end(self, verdict: pb::DrillVerdict, reason: &str, nodes: &Nodes) -> Result<(), Status> {
         let request = pb::EndDrillRequest {
-            context: Some(demo_asks(&format!("drill-{}-end", self.entry))),
+            context: Some(demo_context(&format!("drill-{}-end", self.entry))),
             verdict: verdict.into(),
             reason: reason.to_owned(),
             drill: Some(self.entry),

@@ -12,7 +12,7 @@ use portcullis_simulator::{PortPlan, Shielding, SourceKind, Visit};
 use portcullis_wire::policy::encode_policy;
 
 use crate::cli::{DemoArgs, Sensors};
-use crate::simulated_port::{Happened, Nodes, Port, announce, announcement, demo_asks, with_names};
+use crate::simulated_port::{Happened, Nodes, Port, announce, announcement, demo_context, with_names};
 
 /// A demo with fewer containers has no prepared cases.
 const CONTAINERS_MIN: u32 = 20;
@@ -126,7 +126,7 @@ impl Showcase {
     /// Sets the safety instruction, and adds the watch list, the rules, the holds and the shadow policy.
     pub(super) async fn prepare(&self, nodes: &Nodes, active: &Policy) -> anyhow::Result<()> {
         let instruction = pb::SetSafetyInstructionRequest {
-            context: Some(demo_asks("safety-instruction")),
+            context: Some(demo_context("safety-instruction")),
             text: SAFETY_INSTRUCTION.to_owned(),
         };
         nodes
@@ -134,7 +134,7 @@ impl Showcase {
             .await
             .context("setting the safety instruction")?;
         let list = pb::ImportWatchlistRequest {
-            context: Some(demo_asks("watch-list")),
+            context: Some(demo_context("watch-list")),
             name: "port-alerts".to_owned(),
             files: vec![pb::WatchlistFile {
                 name: "port-alerts.csv".to_owned(),
@@ -146,7 +146,7 @@ impl Showcase {
         nodes.write(&list).await.context("importing the watch list")?;
         for rule in self.rules(active) {
             let request = pb::AddRuleRequest {
-                context: Some(demo_asks(&format!("rule-{}", rule.name))),
+                context: Some(demo_context(&format!("rule-{}", rule.name))),
                 definition: Some(rule),
             };
             nodes.write(&request).await.context("adding a rule")?;
@@ -165,7 +165,7 @@ impl Showcase {
         for (equipment_id, reason) in holds {
             let Some(equipment_id) = equipment_id else { continue };
             let request = pb::PlaceHoldRequest {
-                context: Some(demo_asks(&format!("hold-{equipment_id}"))),
+                context: Some(demo_context(&format!("hold-{equipment_id}"))),
                 equipment_id,
                 reason: reason.to_owned(),
             };
@@ -213,13 +213,13 @@ async fn start_shadow(nodes: &Nodes, active: &Policy) -> Result<(), tonic::Statu
         family.review -= SHADOW_SHIFT;
     }
     let proposal = pb::ProposePolicyRequest {
-        context: Some(demo_asks("candidate")),
+        context: Some(demo_context("candidate")),
         policy: Some(encode_policy(&candidate)),
         evaluation: None,
     };
     nodes.write(&proposal).await?;
     let start = pb::StartRolloutRequest {
-        context: Some(demo_asks("shadow")),
+        context: Some(demo_context("shadow")),
         sha256: candidate.digest().0.to_vec().into(),
         canary: None,
         reason: "How many more reviews does a lower threshold cost?".to_owned(),

@@ -23,7 +23,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::TERMINAL;
-use super::rpc::Nodes;
+use super::cluster_client::Nodes;
 use super::scene::Scene;
 
 /// Port time that the truck of a container needs which the simulated port did not announce.

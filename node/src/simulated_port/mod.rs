@@ -11,20 +11,20 @@
 //! | `rpc` | calls with deadlines and failover between nodes |
 //! | `watch` | follows the decision log without gaps |
 
+mod cluster_client;
 mod device;
 mod lanes;
 mod officer;
 mod parties;
-mod rpc;
 mod scene;
 mod terminal;
 mod watch;
 
+pub(crate) use cluster_client::{CALL_WITHIN, Nodes, demo_context, host_of};
 pub(crate) use device::{Port, start_devices};
 pub(crate) use lanes::{demo_lanes, simulated_lane};
 pub(crate) use officer::examine;
 pub(crate) use parties::with_names;
-pub(crate) use rpc::{CALL_WITHIN, Nodes, demo_asks, host_of};
 pub(crate) use scene::Scene;
 pub(crate) use terminal::{announce, announce_all, announcement};
 pub(crate) use watch::{Happened, follow};

@@ -12,8 +12,8 @@ use portcullis_simulator::Truth;
 use portcullis_wire::vocabulary::encode_family;
 use tonic::Status;
 
+use super::cluster_client::CALL_WITHIN;
 use super::device::Port;
-use super::rpc::CALL_WITHIN;
 
 /// Records a full examination, retrying at one node after the other. Containers that others announced are left alone.
 ///

@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use super::rpc::Nodes;
+use super::cluster_client::Nodes;
 
 /// A node sends a bookmark every second; one that is silent for longer is not asked any more.
 const SILENCE: Duration = Duration::from_millis(2500);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Seen;
+use super::Coverage;
 use crate::base::id::{Principal, Timestamp};
 use crate::log::event::{Actor, Event, Leaf};
 use crate::screening::targeting::Action;
@@ -12,7 +12,7 @@ use crate::screening::targeting::Action;
 pub(super) struct Approvals(BTreeMap<Action, Option<(Principal, Timestamp)>>);
 
 impl Approvals {
-    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Seen, found: &mut impl FnMut(String)) {
+    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Coverage, found: &mut impl FnMut(String)) {
         let officer = match &leaf.actor {
             Actor::External { principal, .. } => Some(principal),
             Actor::Placed { .. } | Actor::Cluster => None,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Seen;
+use super::Coverage;
 use crate::base::id::{Digest, InspectionNo};
 use crate::freight::equipment::EquipmentId;
 use crate::log::event::Event;
@@ -64,7 +64,7 @@ impl Draws {
         self.rates.is_some()
     }
 
-    pub(super) fn check(&self, drawn: &Drawn<'_>, seen: Seen, found: &mut impl FnMut(String)) {
+    pub(super) fn check(&self, drawn: &Drawn<'_>, seen: Coverage, found: &mut impl FnMut(String)) {
         let Drawn {
             inspection, equipment, ..
         } = *drawn;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Seen;
+use super::Coverage;
 use crate::base::finding::is_exercise;
 use crate::base::id::{InspectionNo, LaneId};
 use crate::log::event::{Event, Leaf};
@@ -24,7 +24,7 @@ pub(super) struct Exits {
 
 impl Exits {
     /// Only an observe-only lane may replace a conclusion by a proposal.
-    fn follow_modes(&mut self, leaf: &Leaf, seen: Seen, found: &mut impl FnMut(String)) {
+    fn follow_modes(&mut self, leaf: &Leaf, seen: Coverage, found: &mut impl FnMut(String)) {
         match &leaf.event {
             Event::LaneModeSet { lane, observe_only, .. } => drop(self.observing.insert(*lane, *observe_only)),
             Event::LaneRemoved { lane } => drop(self.observing.insert(*lane, false)),
@@ -41,7 +41,7 @@ impl Exits {
         }
     }
 
-    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Seen, found: &mut impl FnMut(String)) {
+    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Coverage, found: &mut impl FnMut(String)) {
         self.follow_modes(leaf, seen, found);
         match &leaf.event {
             Event::Announced {

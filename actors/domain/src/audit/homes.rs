@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Seen;
+use super::Coverage;
 use crate::base::id::{Epoch, NodeId};
 use crate::cluster::placement::ActorKey;
 use crate::log::event::{Actor, Event, Leaf};
@@ -19,7 +19,7 @@ struct Home {
 pub(super) struct Homes(BTreeMap<ActorKey, Home>);
 
 impl Homes {
-    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Seen, found: &mut impl FnMut(String)) {
+    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Coverage, found: &mut impl FnMut(String)) {
         if let Actor::Placed { key, epoch } = &leaf.actor {
             let kind = leaf.event.kind();
             match (self.0.get(key), seen) {
@@ -29,7 +29,7 @@ impl Homes {
                     home.epoch,
                     if home.live { "live" } else { "over" }
                 )),
-                (None, Seen::Since(first)) if epoch.0 < first.0 => {}
+                (None, Coverage::Since(first)) if epoch.0 < first.0 => {}
                 (None, _) => found(format!("{kind} is of {key}, which has no home")),
             }
         }

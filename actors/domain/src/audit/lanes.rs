@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Seen;
+use super::Coverage;
 use crate::base::id::{DeviceId, InspectionNo, LaneId};
 use crate::freight::equipment::EquipmentId;
 use crate::log::event::{Event, Leaf};
@@ -24,7 +24,7 @@ pub(super) struct Lanes {
 }
 
 impl Lanes {
-    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Seen, found: &mut impl FnMut(String)) {
+    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Coverage, found: &mut impl FnMut(String)) {
         match &leaf.event {
             Event::Announced {
                 inspection,

@@ -49,12 +49,12 @@ pub struct Breach {
 
 /// From where on an audit has seen the log.
 #[derive(Debug, Clone, Copy)]
-enum Seen {
+enum Coverage {
     All,
     Since(CommandNo),
 }
 
-impl Seen {
+impl Coverage {
     fn is_all(self) -> bool {
         matches!(self, Self::All)
     }
@@ -72,7 +72,7 @@ impl Seen {
 /// entries that it has seen. From entry 0 on, its memory is bounded by the open inspections and the recent withdrawals.
 #[derive(Debug, Default)]
 pub struct Audit {
-    seen: Option<Seen>,
+    seen: Option<Coverage>,
     /// The entries between those of one case are missing.
     one_case: bool,
     /// The open inspections, with the entry of their conclusion.
@@ -90,7 +90,7 @@ impl Audit {
     /// Follows only the entries of one case and its configuration, and so checks neither lanes nor placements.
     pub fn of_case(inspection: InspectionNo) -> Self {
         Self {
-            seen: Some(Seen::Since(CommandNo(inspection.0))),
+            seen: Some(Coverage::Since(CommandNo(inspection.0))),
             one_case: true,
             ..Self::default()
         }
@@ -110,8 +110,8 @@ impl Audit {
 
     fn check(&mut self, entry: u64, leaf: &Leaf) {
         let seen = *self.seen.get_or_insert(match entry {
-            0 => Seen::All,
-            _ => Seen::Since(leaf.number),
+            0 => Coverage::All,
+            _ => Coverage::Since(leaf.number),
         });
         let mut found = |promise, what: String| {
             let what = format!("entry {entry}: {what}");

@@ -5,7 +5,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Seen;
+use super::Coverage;
 use super::draws::{Drawn, Draws};
 use crate::base::finding::is_exercise;
 use crate::base::id::{InspectionNo, Timestamp};
@@ -51,7 +51,7 @@ pub(super) struct Selections {
 }
 
 impl Selections {
-    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Seen, found: &mut impl FnMut(String)) {
+    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Coverage, found: &mut impl FnMut(String)) {
         let was_selective = self.draws.are_due();
         self.draws.follow(&leaf.event);
         if was_selective && !self.draws.are_due() {
@@ -161,7 +161,7 @@ impl Selections {
         self.visits.entry(inspection).or_default()
     }
 
-    fn select(&mut self, leaf: &Leaf, seen: Seen, found: &mut impl FnMut(String)) {
+    fn select(&mut self, leaf: &Leaf, seen: Coverage, found: &mut impl FnMut(String)) {
         let Event::Selected {
             inspection,
             equipment,
@@ -242,7 +242,7 @@ impl Selections {
     }
 
     /// A seized container leaves with customs, and that ends its hold. An exercise ends whatever is outstanding.
-    fn depart(&mut self, no: InspectionNo, equipment: &EquipmentId, seen: Seen, found: &mut impl FnMut(String)) {
+    fn depart(&mut self, no: InspectionNo, equipment: &EquipmentId, seen: Coverage, found: &mut impl FnMut(String)) {
         let outstanding = self.outstanding(no, equipment);
         let visit = self.visits.remove(&no).unwrap_or_default();
         if visit.exercise {

@@ -30,7 +30,7 @@ pub(super) struct Member<'a> {
 
 /// What one reading of a container's files left.
 #[derive(Default)]
-struct Seen {
+struct Surveyed {
     scan: Option<(u64, Thumbnail)>,
     pass: Option<(u64, Vec<Evidence>)>,
     unreadable: Vec<Unreadable>,
@@ -81,9 +81,9 @@ pub(super) fn survey<'a>(run: &Run<'a>, progress: &dyn Fn(u64, u64)) -> (Vec<Mem
     (members, data)
 }
 
-fn look(run: &Run<'_>, at: usize) -> Seen {
+fn look(run: &Run<'_>, at: usize) -> Surveyed {
     let container = &run.source.containers()[at];
-    let mut seen = Seen::default();
+    let mut seen = Surveyed::default();
     let mut refuse = |file: &String, error: String| {
         let file = file.clone();
         seen.unreadable.push(Unreadable { file, error });
@@ -101,7 +101,7 @@ fn look(run: &Run<'_>, at: usize) -> Seen {
         let readings = readings.map_err(|error| refuse(file, error)).ok()?;
         Some((fingerprint(&readings), judging::of_pass(run, container, readings)))
     });
-    Seen { scan, pass, ..seen }
+    Surveyed { scan, pass, ..seen }
 }
 
 /// Equal for passes with the same counts.
@@ -120,7 +120,7 @@ fn fingerprint(pass: &[ReadingContent]) -> u64 {
 }
 
 /// Of equal scans or passes one is kept. A find goes before a copy that is presumed honest.
-fn drop_duplicates(containers: &[Container], seen: &mut [Seen]) -> Vec<Copied> {
+fn drop_duplicates(containers: &[Container], seen: &mut [Surveyed]) -> Vec<Copied> {
     let mut order: Vec<usize> = (0..containers.len()).collect();
     order.sort_by_key(|at| containers[*at].is_honest());
     let (mut first, mut duplicates) = (BTreeMap::new(), Vec::new());

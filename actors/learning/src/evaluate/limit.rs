@@ -13,11 +13,11 @@ use crate::world::{Container, Look, World};
 pub(super) struct Limit<'a> {
     world: &'a World,
     /// By which sensors saw, one bit each: how to weigh their scores.
-    seen: BTreeMap<u64, Seen>,
+    seen: BTreeMap<u64, SensorSubset>,
 }
 
 /// For one set of sensors that saw.
-struct Seen {
+struct SensorSubset {
     /// For each family that occurs: its share of threats, R^-1 d, and d^T R^-1 d / 2.
     families: Vec<(f64, Vec<f64>, f64)>,
 }
@@ -45,7 +45,7 @@ impl<'a> Limit<'a> {
             .enumerate()
         {
             match look {
-                Look::Seen(score) => {
+                Look::SensorSubset(score) => {
                     bits |= 1_u64 << index;
                     scores.push(score - sensor.drift_per_hour * container.hours);
                     habits += libm::log((1.0 - shields).max(f64::MIN_POSITIVE));
@@ -59,7 +59,7 @@ impl<'a> Limit<'a> {
             }
         }
         let world = self.world;
-        let seen = self.seen.entry(bits).or_insert_with(|| Seen::new(world, bits));
+        let seen = self.seen.entry(bits).or_insert_with(|| SensorSubset::new(world, bits));
         let logs: Vec<f64> = seen
             .families
             .iter()
@@ -74,7 +74,7 @@ impl<'a> Limit<'a> {
     }
 }
 
-impl Seen {
+impl SensorSubset {
     fn new(world: &World, bits: u64) -> Self {
         let sensors: Vec<usize> = (0..world.sensors.len())
             .filter(|index| bits >> index & 1 == 1)

@@ -30,7 +30,7 @@ const SAMPLES_MIN: f64 = 100.0;
 const MICRO: f64 = 1_000_000.0;
 
 /// What each container's charts would be given.
-struct Seen<'a> {
+struct ChartInput<'a> {
     weight: f64,
     looked: Looked<'a>,
 }
@@ -38,9 +38,9 @@ struct Seen<'a> {
 /// The watch of a policy whose everything else is settled. A modality or share is left out if the samples say too little
 /// about it or if it never varies.
 pub(super) fn watch(policy: &Policy, samples: &[&Labelled], options: &LearnOptions) -> Watch {
-    let seen: Vec<Seen<'_>> = samples
+    let seen: Vec<ChartInput<'_>> = samples
         .iter()
-        .map(|sample| Seen {
+        .map(|sample| ChartInput {
             weight: sample.weight,
             looked: look(policy, sample),
         })
@@ -66,7 +66,7 @@ pub(super) fn watch(policy: &Policy, samples: &[&Labelled], options: &LearnOptio
     }
 }
 
-fn weights_of(modality: Modality, seen: &[Seen<'_>]) -> Option<WeightReference> {
+fn weights_of(modality: Modality, seen: &[ChartInput<'_>]) -> Option<WeightReference> {
     let mut sums: Vec<(f64, f64)> = Vec::new();
     for one in seen {
         let Looked { verdict, evidence, .. } = &one.looked;
@@ -125,7 +125,7 @@ fn weights_of(modality: Modality, seen: &[Seen<'_>]) -> Option<WeightReference> 
     })
 }
 
-fn share_of(share: Share, seen: &[Seen<'_>]) -> Option<ShareReference> {
+fn share_of(share: Share, seen: &[ChartInput<'_>]) -> Option<ShareReference> {
     let mut tally = estimate::Share::default();
     for one in seen {
         let Looked { verdict, evidence, .. } = &one.looked;

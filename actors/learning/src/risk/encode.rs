@@ -24,13 +24,13 @@ pub(super) struct Encoding {
 
 /// What one key was seen with.
 #[derive(Debug, Clone, Copy, Default)]
-struct Seen {
+struct KeyCounts {
     rows: u32,
     frauds: u32,
     criticals: u32,
 }
 
-impl Seen {
+impl KeyCounts {
     fn add(&mut self, record: &Record) {
         self.rows += 1;
         self.frauds += u32::from(record.fraud);
@@ -99,7 +99,7 @@ impl Encoding {
         let folds = folds.max(2);
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let fold_of: Vec<u32> = records.iter().map(|_| rng.next_u32() % folds).collect();
-        let mut all = Seen::default();
+        let mut all = KeyCounts::default();
         records.iter().for_each(|record| all.add(record));
         let shares = all.shares();
         let (prior, critical_prior) = all.odds(shares, weight);
@@ -187,18 +187,18 @@ fn varies(records: &[Record], field: Field) -> bool {
 /// The keys of all rows in one table.
 struct Column {
     /// Every key, sorted, with what it was seen with in all rows.
-    seen: BTreeMap<String, (usize, Seen)>,
+    seen: BTreeMap<String, (usize, KeyCounts)>,
     /// Position of each row's key.
     key_of: Vec<usize>,
     /// What each key was seen with in each fold; `key * folds + fold`.
-    by_fold: Vec<Seen>,
-    all: Vec<Seen>,
+    by_fold: Vec<KeyCounts>,
+    all: Vec<KeyCounts>,
     folds: u32,
 }
 
 impl Column {
     fn new(records: &[Record], fields: &[Field], fold_of: &[u32], folds: u32) -> Self {
-        let mut seen: BTreeMap<String, (usize, Seen)> = BTreeMap::new();
+        let mut seen: BTreeMap<String, (usize, KeyCounts)> = BTreeMap::new();
         for record in records {
             seen.entry(record.item.key(fields).into_owned())
                 .or_default()
@@ -208,8 +208,8 @@ impl Column {
         for (at, (place, _)) in seen.values_mut().enumerate() {
             *place = at;
         }
-        let all: Vec<Seen> = seen.values().map(|(_, seen)| *seen).collect();
-        let mut by_fold = vec![Seen::default(); all.len() * folds as usize];
+        let all: Vec<KeyCounts> = seen.values().map(|(_, seen)| *seen).collect();
+        let mut by_fold = vec![KeyCounts::default(); all.len() * folds as usize];
         let mut key_of = Vec::with_capacity(records.len());
         for (record, fold) in records.iter().zip(fold_of) {
             let key = seen.get(record.item.key(fields).as_ref()).map_or(0, |(at, _)| *at);
@@ -381,13 +381,13 @@ mod tests {
 
     #[test]
     fn odds_are_drawn_to_those_of_all_rows() {
-        let seen = Seen {
+        let seen = KeyCounts {
             rows: 20,
             frauds: 20,
             criticals: 0,
         };
         // (20 + 20 x 0.2) / 40 = 0.6, odds of 1.5.
         assert_eq!(seen.odds((0.2, 0.01), 20.0).0, 1_761);
-        assert_eq!(Seen::default().odds((0.2, 0.01), 20.0).0, -6_021);
+        assert_eq!(KeyCounts::default().odds((0.2, 0.01), 20.0).0, -6_021);
     }
 }

@@ -113,18 +113,18 @@ impl Drawing {
         (0..COLUMNS).step_by(100).map(strip).collect()
     }
 
-    fn seen(&self) -> Seen {
-        Seen::of(&self.strips(None), "22G1")
+    fn seen(&self) -> FinishedPass {
+        FinishedPass::of(&self.strips(None), "22G1")
     }
 }
 
 /// A finished pass.
-struct Seen {
+struct FinishedPass {
     interpreter: RadiographyInterpreter,
     manifest: Manifest,
 }
 
-impl Seen {
+impl FinishedPass {
     fn of(strips: &[ImageStrip], size_type: &str) -> Self {
         let mut interpreter = RadiographyInterpreter::new();
         strips.iter().for_each(|strip| _ = interpreter.push_strip(strip));
@@ -205,7 +205,7 @@ fn stated_rows_that_are_a_little_wrong_or_include_the_floor_are_corrected() {
         CEILING - 8..FLOOR + 16,
         0..ROWS,
     ] {
-        let seen = Seen::of(&Drawing::truck().strips(Some(rows.clone())), "22G1");
+        let seen = FinishedPass::of(&Drawing::truck().strips(Some(rows.clone())), "22G1");
         seen.assert_box(0, FRONT..DOORS, 3);
         assert_eq!(seen.ability(), Ability::Clear, "{rows:?}");
         assert!(seen.load().goods_kg.abs() < 50.0, "{rows:?}: {:?}", seen.load());
@@ -215,7 +215,7 @@ fn stated_rows_that_are_a_little_wrong_or_include_the_floor_are_corrected() {
 #[test]
 fn a_low_heavy_load_is_not_taken_for_the_stated_floor() {
     let plates = Drawing::truck().with(FRONT + 10..DOORS - 15, FLOOR - 18..FLOOR, 0.002);
-    let seen = Seen::of(&plates.strips(Some(CEILING..FLOOR)), "22G1");
+    let seen = FinishedPass::of(&plates.strips(Some(CEILING..FLOOR)), "22G1");
     seen.assert_box(0, FRONT..DOORS, 0);
     assert!(seen.load().goods_kg > 1_500.0, "{:?}", seen.load());
 }
@@ -223,7 +223,7 @@ fn a_low_heavy_load_is_not_taken_for_the_stated_floor() {
 #[test]
 fn without_a_chassis_the_stated_floor_holds_unless_the_image_ends_with_it() {
     let floor = |drawing: Drawing, end: u32| {
-        let seen = Seen::of(&drawing.strips(Some(CEILING..end)), "22G1");
+        let seen = FinishedPass::of(&drawing.strips(Some(CEILING..end)), "22G1");
         seen.outline().boxes[0][2].1
     };
     let bare = Drawing::air().with(FRONT..DOORS, CEILING..FLOOR + 6, 0.87);
@@ -247,7 +247,7 @@ fn a_tilted_box_is_made_level_and_its_roof_is_no_unsteady_beam() {
     let level_kg = level.seen().load().goods_kg;
     for tilt in [-0.035, 0.012, 0.035] {
         for rows in [None, Some(CEILING..FLOOR)] {
-            let seen = Seen::of(&Drawing { tilt, ..level.clone() }.strips(rows), "22G1");
+            let seen = FinishedPass::of(&Drawing { tilt, ..level.clone() }.strips(rows), "22G1");
             assert_eq!(seen.ability(), Ability::Clear, "{tilt}");
             assert_eq!(seen.detail(FindingCode::BeamUnsteady), None);
             let [left, right, _, below] = seen.outline().boxes[0].map(|(x, y)| (f64::from(x), f64::from(y)));
@@ -293,7 +293,7 @@ fn a_reefer_unit_is_a_region_of_its_own_at_either_end_declared_or_not() {
             mirrored,
             ..Drawing::truck().with_reefer_unit()
         };
-        let seen = Seen::of(&reefer.strips(None), size_type);
+        let seen = FinishedPass::of(&reefer.strips(None), size_type);
         let [(left, _), (right, _), ..] = seen.outline().reefer_unit.unwrap();
         let bulkhead = if mirrored { COLUMNS - left } else { right };
         assert!((FRONT + 56..FRONT + 64).contains(&bulkhead), "{size_type}: {bulkhead}");
@@ -339,10 +339,10 @@ fn places_are_measured_from_the_front_whichever_way_the_truck_points() {
 #[test]
 fn a_length_that_is_a_little_off_is_corrected_and_one_that_cannot_fit_is_not_clear() {
     let strips = Drawing::truck().with_goods(0.1).strips(None);
-    let right_kg = Seen::of(&strips, "22G1").load().goods_kg;
+    let right_kg = FinishedPass::of(&strips, "22G1").load().goods_kg;
     let with_pitch = |column_um| {
         let strips = strips.iter().cloned().map(|strip| ImageStrip { column_um, ..strip });
-        Seen::of(&strips.collect::<Vec<_>>(), "22G1")
+        FinishedPass::of(&strips.collect::<Vec<_>>(), "22G1")
     };
     for seen in [8_500, 11_500].map(with_pitch) {
         assert_eq!(seen.ability(), Ability::Clear);
@@ -352,7 +352,7 @@ fn a_length_that_is_a_little_off_is_corrected_and_one_that_cannot_fit_is_not_cle
             seen.load()
         );
     }
-    for seen in [with_pitch(7_000), with_pitch(14_000), Seen::of(&strips, "42G1")] {
+    for seen in [with_pitch(7_000), with_pitch(14_000), FinishedPass::of(&strips, "42G1")] {
         assert_ne!(seen.ability(), Ability::Clear);
         assert!(!seen.load().mass_comparable);
         assert!(
@@ -380,8 +380,8 @@ fn an_image_without_a_container_is_shielded_and_says_so() {
 fn dead_rows_are_interpolated_whether_dark_stuck_or_reported() {
     const DEAD: [u32; 5] = [1, 100, 101, 200, 250];
     let sound = Drawing::truck().with_goods(0.1).strips(None);
-    let sound_kg = Seen::of(&sound, "22G1").load().goods_kg;
-    assert_eq!(Seen::of(&sound, "22G1").detail(FindingCode::RowsDead), None);
+    let sound_kg = FinishedPass::of(&sound, "22G1").load().goods_kg;
+    assert_eq!(FinishedPass::of(&sound, "22G1").detail(FindingCode::RowsDead), None);
     let reading = |level: u16| {
         let mut strips = sound.clone();
         each_pixel(
@@ -399,7 +399,7 @@ fn dead_rows_are_interpolated_whether_dark_stuck_or_reported() {
         });
     }
     for strips in [reading(0), reading(20_000), reading(TRANSMISSION_FULL), reported] {
-        let seen = Seen::of(&strips, "22G1");
+        let seen = FinishedPass::of(&strips, "22G1");
         assert!(seen.detail(FindingCode::RowsDead).unwrap().starts_with("4 of "));
         assert_eq!(seen.ability(), Ability::Clear);
         assert!(
@@ -419,7 +419,7 @@ fn a_thin_steel_shelf_is_no_dead_row_and_a_dead_module_is_not_clear() {
         &mut strips,
         |row, pixel| if (200..216).contains(&row) { 0 } else { pixel },
     );
-    assert_ne!(Seen::of(&strips, "22G1").ability(), Ability::Clear);
+    assert_ne!(FinishedPass::of(&strips, "22G1").ability(), Ability::Clear);
 }
 
 #[test]
@@ -429,7 +429,7 @@ fn in_eight_bits_a_load_with_a_trace_of_signal_is_penetrated_and_a_black_one_is_
         each_pixel(&mut strips, |row, pixel| {
             if pixel == 0 { grey(row) * 235 } else { pixel / 235 * 235 }
         });
-        Seen::of(&strips, "22G1")
+        FinishedPass::of(&strips, "22G1")
     };
     let (faint, steady) = (with_grey(|row| u16::from(row % 3 == 0)), with_grey(|_| 1));
     assert_eq!((faint.ability(), faint.load().dark_share), (Ability::Clear, 0.0));

@@ -1,4 +1,4 @@
-//! Asking the nodes of a demo, with deadlines, whichever of them answers.
+//! The simulated port's client of the cluster: calls with timeouts that fail over from node to node.
 
 use std::time::Duration;
 
@@ -10,14 +10,14 @@ use portcullis_wire::policy::encode_policy;
 use tonic::Status;
 use tonic::transport::Channel;
 
-/// Longest time of one call.
+/// Timeout of one call.
 pub(crate) const CALL_WITHIN: Duration = Duration::from_secs(3);
-/// Longest time in which a node tells the status.
-const STATUS_WITHIN: Duration = Duration::from_secs(1);
-/// So often every node is asked for a write.
-const WRITE_TRIES: usize = 3;
+/// Timeout of a status request.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
+/// Attempts of a write on each node.
+const WRITE_ATTEMPTS: usize = 3;
 
-/// The nodes, asked in turn.
+/// The nodes, in failover order.
 #[derive(Debug, Clone)]
 pub(crate) struct Nodes {
     channels: Vec<(String, Channel)>,
@@ -33,12 +33,12 @@ impl Nodes {
         }
     }
 
-    /// The n-th node's channel, counting round.
+    /// The n-th node's channel, wrapping around.
     pub(crate) fn nth(&self, n: usize) -> Channel {
         self.channels[n % self.channels.len()].1.clone()
     }
 
-    /// The channel to the node at this address, which may have come later.
+    /// The channel to the node at this address, which may have joined since.
     pub(crate) fn at(&self, address: &str) -> Channel {
         let known = self.channels.iter().find(|(known, _)| known == address);
         known.map_or_else(|| channel(address), |(_, channel)| channel.clone())
@@ -46,10 +46,10 @@ impl Nodes {
 
     /// The status of the cluster as the first node that answers sees it.
     pub(crate) async fn status(&self) -> Result<pb::GetStatusResponse, Status> {
-        self.first(&pb::GetStatusRequest {}, 1, STATUS_WITHIN).await
+        self.first(&pb::GetStatusRequest {}, 1, STATUS_TIMEOUT).await
     }
 
-    /// The status of each node that answers, by itself.
+    /// Each node's own status.
     pub(crate) async fn each(&self) -> Vec<Result<pb::GetNodeStatusResponse, Status>> {
         let mut all = Vec::new();
         for (_, channel) in &self.channels {
@@ -58,7 +58,7 @@ impl Nodes {
         all
     }
 
-    /// The first answer that a node gives; each is asked so many times, and the last refusal counts.
+    /// The first successful response in `tries` rounds over the nodes, or the last error.
     async fn first<R: Call>(&self, request: &R, tries: usize, limit: Duration) -> Result<R::Answer, Status> {
         let mut last = Status::unavailable("there are no nodes");
         for (_, channel) in std::iter::repeat_n(&self.channels, tries).flatten() {
@@ -70,25 +70,25 @@ impl Nodes {
         Err(last)
     }
 
-    /// Has whichever node can take a write.
+    /// Sends a write to the first node that accepts it.
     pub(crate) async fn write<R: Call>(&self, request: &R) -> Result<(), Status> {
-        self.first(request, WRITE_TRIES, CALL_WITHIN).await.map(drop)
+        self.first(request, WRITE_ATTEMPTS, CALL_WITHIN).await.map(drop)
     }
 
-    /// Brings a manifest risk model in, through whichever node does it.
+    /// Uploads a manifest risk model.
     pub(crate) async fn add_model(&self, model: &'static [u8]) -> Result<(), Status> {
         let digest = Digest::of(model).to_string();
         let request = pb::AddModelRequest {
-            context: Some(demo_asks(&format!("model-{}", digest.get(..16).unwrap_or(&digest)))),
+            context: Some(demo_context(&format!("model-{}", digest.get(..16).unwrap_or(&digest)))),
             model: model.into(),
         };
         self.write(&request).await
     }
 
-    /// Makes a policy the active one, through whichever node does it.
+    /// Activates a policy.
     pub(crate) async fn activate(&self, policy: &Policy, reason: &str) -> Result<(), Status> {
         let request = pb::ActivatePolicyRequest {
-            context: Some(demo_asks("policy")),
+            context: Some(demo_context("policy")),
             policy: Some(encode_policy(policy)),
             reason: reason.to_owned(),
         };
@@ -108,7 +108,7 @@ impl Nodes {
     }
 }
 
-pub(crate) fn demo_asks(request_id: &str) -> pb::RequestContext {
+pub(crate) fn demo_context(request_id: &str) -> pb::RequestContext {
     pb::RequestContext {
         source: "simulated-terminal".to_owned(),
         request_id: request_id.to_owned(),
