@@ -45,7 +45,7 @@ impl<'a> Limit<'a> {
             .enumerate()
         {
             match look {
-                Look::SensorSubset(score) => {
+                Look::Seen(score) => {
                     bits |= 1_u64 << index;
                     scores.push(score - sensor.drift_per_hour * container.hours);
                     habits += libm::log((1.0 - shields).max(f64::MIN_POSITIVE));
