@@ -31,7 +31,9 @@ struct Shift {
 impl Tools {
     async fn find() -> Option<Self> {
         let python = interpreter("axe_playwright_python").await?;
-        let found = Command::new("sh").args(["-c", "command -v chromium"]).output().await;
+        // The headless shell has the same engine, and needs less than half the CPU time.
+        let search = "command -v chromium-headless-shell || command -v chromium";
+        let found = Command::new("sh").args(["-c", search]).output().await;
         let browser = String::from_utf8(found.unwrap().stdout).unwrap().trim().to_owned();
         if browser.is_empty() {
             Missing::Program("chromium").skip("not installed");

@@ -179,12 +179,21 @@ async fn every_panel_has_data_and_alerts_fire_and_resolve_by_real_faults() {
         let words: Vec<&str> = words.split(' ').chain(["--endpoint", endpoint]).collect();
         portcullis(&words, Duration::from_secs(20)).await
     };
-    let held = eventually("a container is held", async || {
-        let held = ask("inspection ls --stage held -o json").await.good();
-        let first = held["inspections"][0]["equipment_id"].as_str().map(str::to_owned);
-        first.ok_or_else(|| held.to_string())
-    })
-    .await;
+    // The first hold comes after a number of containers, so the deadline is for progress and the limit is a count.
+    let mut entries = 0;
+    let held = loop {
+        let list = eventually("the log grows", async || {
+            let list = ask("inspection ls --stage held -o json").await.good();
+            let grown = list["read_point"]["log_size"].as_u64() > Some(entries + 20);
+            grown.then(|| list.clone()).ok_or_else(|| list.to_string())
+        })
+        .await;
+        if let Some(held) = list["inspections"][0]["equipment_id"].as_str() {
+            break held.to_owned();
+        }
+        entries = list["read_point"]["log_size"].as_u64().unwrap();
+        assert!(entries < 3000, "no container is held: {list}");
+    };
     ask(&format!("inspection exit {held} --gate 4 -o json")).await.good();
     prometheus.until("ContainerLeft", true).await;
     ask(&format!("alarm ack exit:{held} --reason stopped -o json"))
