@@ -20,13 +20,21 @@ thread_local! {
 
 /// Blocks until the current test holds a slot, which it keeps until it ends. Call it before computing any deadline.
 ///
-/// A test holds at most one slot and never waits while holding it, so repeated calls return at once and cannot deadlock.
+/// A test takes its slots once and never waits while holding them, so repeated calls return at once and cannot deadlock.
 /// A call from a helper thread or a spawned task does nothing: that work runs under the slot of its test.
 ///
 /// # Panics
 /// If `TEST_CLUSTER_SLOTS` is set and is not a positive number.
 pub fn take_cluster_slot() {
     BUDGET.hold();
+}
+
+/// Like [`take_cluster_slot`], but waits for all slots. For a test that keeps every core busy by itself and has a time limit.
+///
+/// # Panics
+/// If `TEST_CLUSTER_SLOTS` is set and is not a positive number.
+pub fn take_all_cluster_slots() {
+    BUDGET.hold_many(BUDGET.size);
 }
 
 /// Three slots for every two cores, because a test cluster spends much of its time waiting.
@@ -45,41 +53,47 @@ fn is_test_thread() -> bool {
 
 /// A counting semaphore.
 struct Budget {
+    size: usize,
     free: Mutex<usize>,
     released: Condvar,
 }
 
-/// Returns itself to its budget when dropped.
-struct Slot(&'static Budget);
+/// Returns this many slots to its budget when dropped.
+struct Slot(&'static Budget, usize);
 
 impl Budget {
     const fn new(slots: usize) -> Self {
         Self {
+            size: slots,
             free: Mutex::new(slots),
             released: Condvar::new(),
         }
     }
 
     fn hold(&'static self) {
+        self.hold_many(1);
+    }
+
+    fn hold_many(&'static self, count: usize) {
         if is_test_thread() {
             HELD.with(|held| {
-                held.get_or_init(|| self.take());
+                held.get_or_init(|| self.take(count));
             });
         }
     }
 
-    fn take(&'static self) -> Slot {
+    fn take(&'static self, count: usize) -> Slot {
         let free = self.free.lock().unwrap_or_else(PoisonError::into_inner);
-        let free = self.released.wait_while(free, |free| *free == 0);
-        *free.unwrap_or_else(PoisonError::into_inner) -= 1;
-        Slot(self)
+        let free = self.released.wait_while(free, |free| *free < count);
+        *free.unwrap_or_else(PoisonError::into_inner) -= count;
+        Slot(self, count)
     }
 }
 
 impl Drop for Slot {
     fn drop(&mut self) {
-        *self.0.free.lock().unwrap_or_else(PoisonError::into_inner) += 1;
-        self.0.released.notify_one();
+        *self.0.free.lock().unwrap_or_else(PoisonError::into_inner) += self.1;
+        self.0.released.notify_all();
     }
 }
 
@@ -114,6 +128,23 @@ mod tests {
         for test in tests {
             test.join().unwrap();
         }
+    }
+
+    #[test]
+    fn a_test_that_takes_all_slots_runs_alone() {
+        static THREE: Budget = Budget::new(3);
+        static RUNNING: AtomicUsize = AtomicUsize::new(0);
+        let test = |count| {
+            THREE.hold_many(count);
+            assert!(RUNNING.fetch_add(count, Ordering::SeqCst) + count <= 3);
+            (0..20).for_each(|_| thread::yield_now());
+            RUNNING.fetch_sub(count, Ordering::SeqCst);
+        };
+        let counts = [1, 3, 1, 1, 3, 1, 1, 1];
+        for test in counts.map(|count| spawn("some::test", move || test(count))) {
+            test.join().unwrap();
+        }
+        assert_eq!(*THREE.free.lock().unwrap(), 3);
     }
 
     #[test]

@@ -6,5 +6,5 @@
 mod budget;
 mod skip;
 
-pub use budget::take_cluster_slot;
+pub use budget::{take_all_cluster_slots, take_cluster_slot};
 pub use skip::Missing;

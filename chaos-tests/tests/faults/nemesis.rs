@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use portcullis_chaos::disk;
 use portcullis_chaos::nemesis::sandbox;
 use portcullis_chaos::program::program;
-use portcullis_test_support::{Missing, take_cluster_slot};
+use portcullis_test_support::{Missing, take_all_cluster_slots, take_cluster_slot};
 use serde_json::Value;
 
 /// Longest time of a run; one that takes longer is killed, and the test fails.
@@ -122,6 +122,7 @@ fn is_up(place: &Path) {
 
 #[test]
 fn faults_of_every_kind_are_proven_done_and_undone_break_no_promise_and_leave_nothing() {
+    take_all_cluster_slots();
     let place = tempfile::tempdir().unwrap();
     let faults = "isolate-leader,pause-long,sync-fails,torn-power-loss,reset,kill-all";
     let arguments = [
