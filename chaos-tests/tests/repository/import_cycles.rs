@@ -25,7 +25,7 @@ fn no_groups_of_a_crate_import_each_other_in_a_cycle() {
 
 #[test]
 fn a_cycle_is_found_through_reexports_and_relative_paths_and_is_named_with_its_files() {
-    let lib = "mod disk; mod log; mod state; pub use state::machine::{Machine, Other as Renamed};";
+    let lib = "mod disk; mod log; mod state; pub use state::machine::{Machine, Other as Renamed}; pub use other::xml;";
     let disk = "fn open<'a>(c: char) -> &'a str { if c == '\"' { return r#\"\"{\"#; } crate::Renamed::new() }";
     let machine = "pub(crate) mod inner { use super::super::super::{log::{Entry, Log}, state}; }";
     let suite = "use crate::state; use crate::disk;";
@@ -48,6 +48,7 @@ fn a_cycle_is_found_through_reexports_and_relative_paths_and_is_named_with_its_f
     );
     for harmless in [
         "use crate::log::Entry; use disk::Disk;",
+        "use crate::xml;",
         "// use crate::disk;\n/* /* */ crate::disk */ const WHAT: &str = \"crate::disk \\\" crate::disk\";",
         "#[cfg(test)]\n#[allow(unused)]\nmod tests { fn f() { crate::disk::open() } }",
         "#[cfg(test)] use crate::disk::{self, Disk}; struct Log;",
@@ -324,7 +325,8 @@ fn way_back<'a>(imports: &'a Imports, start: &'a String) -> Option<Vec<&'a Strin
     let mut ways = VecDeque::from([vec![start]]);
     let mut seen = BTreeSet::new();
     while let Some(way) = ways.pop_front() {
-        for next in imports[way[way.len() - 1]].keys() {
+        // A re-export from another crate has no entry.
+        for next in imports.get(way[way.len() - 1]).into_iter().flat_map(BTreeMap::keys) {
             if next == start {
                 return Some(way);
             }

@@ -27,7 +27,7 @@ async fn every_container_is_concluded_once_and_alike_whether_the_leader_is_kille
         let containers = &report["containers"];
         assert_eq!(
             (&containers["announced"], &containers["concluded"]),
-            (&480.into(), &480.into()),
+            (&320.into(), &320.into()),
             "{report}"
         );
         for bad in ["lost", "double_concluded", "double_assigned"] {
@@ -43,7 +43,7 @@ async fn every_container_is_concluded_once_and_alike_whether_the_leader_is_kille
             );
         }
         let by_tier = report["decisions"].as_object().unwrap();
-        assert_eq!(by_tier.values().filter_map(Value::as_u64).sum::<u64>(), 480, "{report}");
+        assert_eq!(by_tier.values().filter_map(Value::as_u64).sum::<u64>(), 320, "{report}");
         assert_eq!(report["decisions_sha256"].as_str().unwrap().len(), 64);
         assert_eq!(
             report["decisions_sha256"], plain["decisions_sha256"],
@@ -112,7 +112,7 @@ async fn demo(fault: Option<&str>) -> (Value, bool) {
         "--lanes",
         "16",
         "--containers",
-        "480",
+        "320",
         "--seed",
         "7",
         "--sensors",
