@@ -1,5 +1,6 @@
 //! Inspections as clients see them.
 
+mod gate;
 mod headline;
 
 use std::collections::BTreeSet;
@@ -55,7 +56,7 @@ pub fn encode_inspection(
     encode_inspection_for(Audience::default(), inspection, policy, view, now)
 }
 
-/// Like [`encode_inspection_for`], with the policy looked up in the ledger.
+/// Like [`encode_inspection_for`], with the policy and the release gate looked up in the ledger.
 pub fn encode_with_policy(
     ledger: &Ledger,
     now: Timestamp,
@@ -67,7 +68,10 @@ pub fn encode_with_policy(
         Some(conclusion) => ledger.policy_of(&conclusion.policy),
         None => ledger.policy().map(|(_, active)| active),
     };
-    encode_inspection_for(audience, case, policy.map(AsRef::as_ref), view, now)
+    pb::Inspection {
+        release_gate: gate::encode_gate(audience, &ledger.release_gate(case)),
+        ..encode_inspection_for(audience, case, policy.map(AsRef::as_ref), view, now)
+    }
 }
 
 /// Writes an inspection as it is `now`. `policy` is the one that its conclusion was judged by, or else the active one; without it
@@ -155,6 +159,7 @@ pub fn encode_inspection_for(
         required_sensors: encode_sensors(built_in),
         on_hold: inspection.targeting.hold.is_some(),
         examination: encode_examination_result(inspection, audience).into(),
+        release_gate: Vec::new(),
     }
 }
 

@@ -1,0 +1,47 @@
+//! The release gate of an inspection: what keeps its container from being released.
+
+use portcullis_domain::gate::Blocker;
+use portcullis_proto::v1 as pb;
+
+use crate::audience::Audience;
+
+/// Writes the open entries. Without a customs role, neither their kinds nor their number can be told.
+pub(super) fn encode_gate(audience: Audience, blockers: &[Blocker]) -> Vec<pb::GateEntry> {
+    match audience {
+        Audience::Customs => blockers.iter().map(encode_entry).collect(),
+        Audience::Logistics => Vec::from_iter(blockers.first().map(|_| pb::GateEntry {
+            kind: "customs".to_owned(),
+            description: "Customs has not released the container.".to_owned(),
+            next_step: "Keep the container at the terminal and follow lane call-ups.".to_owned(),
+            ..pb::GateEntry::default()
+        })),
+    }
+}
+
+fn encode_entry(blocker: &Blocker) -> pb::GateEntry {
+    pb::GateEntry {
+        kind: blocker.as_str().to_owned(),
+        description: blocker.description().to_owned(),
+        closed_by: blocker.closed_by().as_str().to_owned(),
+        next_step: blocker.next_step().to_owned(),
+        emergency_overrides: blocker.emergency_overrides(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn customs_gets_each_entry_and_logistics_one_that_is_the_same_for_every_reason() {
+        let open = [Blocker::Hold, Blocker::WatchlistHit];
+        let all = encode_gate(Audience::Customs, &open);
+        let summary = Vec::from_iter(all.iter().map(|one| (one.kind.as_str(), one.emergency_overrides)));
+        assert_eq!(summary, [("hold", false), ("watchlist_hit", true)]);
+
+        let public = encode_gate(Audience::Logistics, &open);
+        assert_eq!((public.len(), public[0].kind.as_str()), (1, "customs"));
+        assert_eq!(public, encode_gate(Audience::Logistics, &[Blocker::Scan]));
+        assert_eq!(encode_gate(Audience::Logistics, &[]), []);
+    }
+}
