@@ -144,6 +144,16 @@ impl Store {
         ids.into_iter().filter_map(|id| stored(sql, id).transpose()).collect()
     }
 
+    /// Those of these inspections whose container is seized, whether or not it has left.
+    pub fn seized_among(&self, inspections: &BTreeSet<InspectionNo>) -> Result<BTreeSet<InspectionNo>, Error> {
+        let (sql, mut seized) = (&mut self.statements(), BTreeSet::new());
+        let query = "SELECT inspection FROM visit WHERE inspection = ? AND seized";
+        for no in inspections {
+            seized.extend(sql.first(query, [int(no.0)], inspection)?);
+        }
+        Ok(seized)
+    }
+
     /// What is known about a hit of the party or container `name` on the list entry `entry`.
     pub fn known_hit(&self, name: &str, entry: &str, no: InspectionNo) -> Result<KnownHit, Error> {
         let sql = &mut self.statements();

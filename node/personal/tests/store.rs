@@ -323,3 +323,21 @@ fn a_copy_of_a_store_in_use_restores_and_holds_up_checkpoints_meanwhile() {
         (store.get(photo).unwrap(), Lookup::Missing)
     );
 }
+
+#[test]
+fn a_seizure_outlasts_the_departure_and_ends_with_its_reversal() {
+    let mut store = Store::in_memory(KEY).unwrap();
+    let [left, reversed, ordinary] = [1, 2, 3].map(|no| {
+        add(&mut store, no, IMPORTER, "Nordlicht");
+        InspectionNo(no)
+    });
+    let changes = [
+        Change::Seized(left, true),
+        Change::Departed(left),
+        Change::Seized(reversed, true),
+        Change::Seized(reversed, false),
+    ];
+    apply(&mut store, 4, changes);
+    let asked = [left, reversed, ordinary, InspectionNo(9)].into();
+    assert_eq!(Vec::from_iter(store.seized_among(&asked).unwrap()), [left]);
+}

@@ -62,7 +62,8 @@ Example:
     },
     /// Erase one trader's names, hits, notes, photos and original documents from every node. This cannot be undone.
     ///
-    /// Run it again to see whether the remaining nodes have confirmed.
+    /// The records of open and seized inspections are spared, and the exit code is then 6. Run it again to see whether the
+    /// remaining nodes have confirmed.
     #[command(after_help = "\
 Example:
   portcullis privacy erase \"Nordlicht Handel GmbH\" --reason \"request 2026-114\"")]
@@ -72,6 +73,9 @@ Example:
         /// Reason, kept in the log without the name.
         #[arg(long)]
         reason: String,
+        /// Also erase the records of open and seized inspections. It does not override a legal hold.
+        #[arg(long)]
+        force: bool,
         /// Request options.
         #[command(flatten)]
         options: RequestOptions,
@@ -148,12 +152,18 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
             )?;
         }
         PrivacyCommand::Export { name } => export(cluster, output, name).await?,
-        PrivacyCommand::Erase { name, reason, options } => {
+        PrivacyCommand::Erase {
+            name,
+            reason,
+            force,
+            options,
+        } => {
             let context = context(&options, None)?;
             let request = v1::ErasePersonalDataRequest {
                 context: encode(&context),
                 name,
                 reason,
+                force,
             };
             let done = cluster.ask(&request).await?;
             let json = || {
@@ -172,6 +182,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
                 json
             };
             output.document(json, |layout| text::erasure(&done, layout))?;
+            if !done.spared_open.is_empty() || !done.spared_seized.is_empty() {
+                return Ok(Exit::Precondition);
+            }
         }
         PrivacyCommand::Hold {
             inspection,

@@ -134,7 +134,26 @@ async fn an_evidence_pack_has_one_case_states_what_is_absent_and_needs_a_role() 
     assert_eq!(count(&verify(&period).await, "documents", None), 1);
     assert!(mentions(&period, "Lindqvist"));
 
-    by(&port, ana, "privacy erase Okonkwo --reason request").await.good();
+    // The seizure protects its records after the container has left, and the list that it shares with another trader.
+    for container in [CONTAINER, OTHER] {
+        eventually("the container leaves", async || {
+            let left = by(&port, tos, &format!("inspection depart {container}")).await;
+            (left.code == Some(0)).then_some(()).ok_or(left.stderr)
+        })
+        .await;
+    }
+    let parties = by(&port, ana, &format!("privacy parties {CONTAINER}")).await.good();
+    let seized = json!([parties["inspection"]]);
+    for (name, erased_parties) in [("Okonkwo", 0), ("Lindqvist", 1)] {
+        let done = by(&port, ana, &format!("privacy erase {name} --reason request")).await;
+        assert_eq!(done.code, Some(6), "{done:?}");
+        let done = done.json();
+        assert_eq!(done["erased"]["parties"], erased_parties, "{done}");
+        assert_eq!(done["spared"]["documents"], 1, "{done}");
+        assert_eq!((&done["spared_seized"], &done["spared_open"]), (&seized, &json!([])));
+    }
+    let forced = by(&port, ana, "privacy erase Okonkwo --force --reason request").await;
+    assert_eq!(forced.good()["forced"], seized);
     port.nodes[0].kill().await.unwrap();
     by(&port, ana, &format!("{} --timeout 30s", export(&erased)))
         .await

@@ -88,7 +88,14 @@ async fn erase(port: &Port) -> Value {
     let reason = format!("request by {NAME}, {NUMBER}");
     port.by(
         BEN,
-        &["privacy", "erase", "quillfeather trading gmbh", "--reason", &reason],
+        &[
+            "privacy",
+            "erase",
+            "quillfeather trading gmbh",
+            "--force",
+            "--reason",
+            &reason,
+        ],
     )
     .await
     .good()
@@ -121,7 +128,7 @@ async fn an_erased_name_is_in_no_file_of_any_node_also_one_that_was_down_and_pro
         "the same parties keep their commitments: {unchanged}"
     );
     announce(&port, &declaration(&port, "TEMU3412100", &trader)).await;
-    announce(
+    let mentioning = announce(
         &port,
         &declaration(&port, "CSQU3054383", &format!("<Name>{OTHER}</Name>")),
     )
@@ -188,9 +195,23 @@ async fn an_erased_name_is_in_no_file_of_any_node_also_one_that_was_down_and_pro
         );
     }
 
+    let counts = |parties, notes| json!({ "parties": parties, "hits": 0, "notes": notes, "photos": 0, "documents": 1 });
+    let open = json!([first["inspection"], mentioning["inspection"]]);
+    let unforced = port.by(BEN, &["privacy", "erase", NAME, "--reason", "request"]).await;
+    assert_eq!(unforced.code, Some(6), "{unforced:?}");
+    let unforced = unforced.json();
+    assert_eq!(
+        (&unforced["spared"], &unforced["spared_open"], &unforced["kept"]),
+        (&counts(2, 1), &open, &counts(2, 0)),
+        "{unforced}"
+    );
+    assert!(unforced["next_step"].as_str().unwrap().contains("--force"));
+    assert_eq!(importer(&parties(&port, "MSKU1234565").await), [NUMBER, NAME]);
+
+    // Force overrides the open inspections, but not the legal hold.
     port.nodes[2].kill().await.unwrap();
     let partly = erase(&port).await;
-    let counts = |parties, notes| json!({ "parties": parties, "hits": 0, "notes": notes, "photos": 0, "documents": 1 });
+    assert_eq!(partly["forced"], open, "{partly}");
     assert_eq!(
         (&partly["erased"], &partly["kept"]),
         (&counts(2, 1), &counts(2, 0)),

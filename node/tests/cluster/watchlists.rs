@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::certified::{Port, refused};
 use crate::support::{Finished, eventually};
 
-/// An officer, analyst and auditor.
+/// An officer, analyst, auditor and privacy officer.
 const BEN: &str = "person-ben";
 /// An officer.
 const CLEO: &str = "person-cleo";
@@ -48,6 +48,16 @@ async fn a_hit_leads_to_review_and_a_dismissal_outlasts_new_versions_visits_and_
         refused(&port.by(TERMINAL, words).await, "NOT_PERMITTED");
     }
 
+    let release = [
+        "inspection",
+        "adjudicate",
+        EARLIER,
+        "release",
+        "--reason",
+        "known trader",
+    ];
+    failed(&port.by(BEN, &release).await, "CONTROL_OUTSTANDING");
+
     damaged_files_leave_the_list_alone(&port, first, &imported["version"]).await;
     two_officers_dismiss(&port).await;
 
@@ -73,6 +83,14 @@ async fn a_hit_leads_to_review_and_a_dismissal_outlasts_new_versions_visits_and_
     until_alarm_stands(&port, true).await;
     assert_eq!(import(&port, &second, &[]).await.good()["renewed"], true);
     until_alarm_stands(&port, false).await;
+
+    // A released container whose name was erased cannot be checked against the next version, so an officer has to see it.
+    let erase = ["privacy", "erase", TRADER, "--force", "--reason", "request"];
+    port.by(BEN, &erase).await.good();
+    import(&port, &format!("{second}Tessaly Grain,,\n"), &[]).await.good();
+    at_stage(&port, RETURNING, "under_review").await;
+    let listed = port.by(BEN, &["watchlist", "hits", RETURNING]).await.good();
+    assert_eq!(listed["unscreened"], true, "{listed}");
 
     let remove = ["watchlist", "remove", "local", "--reason", "ended"];
     refused(&port.by(CLEO, &remove).await, "NOT_PERMITTED");
@@ -125,7 +143,7 @@ async fn two_officers_dismiss(port: &Port) {
 async fn selective_port() -> Port {
     let port = Port::found_with_short_timeouts().await;
     port.issue(&port.path("pki"), "person", "cleo").await;
-    for role in ["officer", "analyst", "auditor"] {
+    for role in ["officer", "analyst", "auditor", "privacy-officer"] {
         port.grant("person/ben", role, &[]).await;
     }
     port.grant("person/cleo", "officer", &[]).await;

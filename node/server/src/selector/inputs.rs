@@ -21,10 +21,12 @@ const CALL: Duration = Duration::from_secs(3);
 /// What could be read.
 #[derive(Debug, Default)]
 pub(super) struct Gathered {
-    /// Without the proof. `unscreened` is set if a name, a list or the record of a hit failed.
+    /// Without the proof. `unscreened` is set if a name is erased, or a name, a list or the record of a hit failed.
     pub(super) inputs: Inputs,
     /// The trader's history was wanted and could not be read.
     pub(super) lacks_history: bool,
+    /// A name cannot be screened because it was erased, which no retry will change.
+    pub(super) erased: bool,
 }
 
 /// Screens an inspection against `lists`, and reads its trader's history if that is wanted.
@@ -56,7 +58,7 @@ pub(super) async fn gather(
     for party in parties {
         match party.name {
             Lookup::Found(name) => values.push((Field::Party(party.role), String::from_utf8_lossy(&name).into_owned())),
-            Lookup::Erased => {}
+            Lookup::Erased => gathered.erased = true,
             Lookup::Missing => unread = true,
         }
     }
@@ -72,7 +74,7 @@ pub(super) async fn gather(
         }
     }
     let (hits, recorded) = record_new(personal, case, found).await;
-    (gathered.inputs.hits, gathered.inputs.unscreened) = (hits, unread || !recorded);
+    (gathered.inputs.hits, gathered.inputs.unscreened) = (hits, unread || !recorded || gathered.erased);
     gathered
 }
 

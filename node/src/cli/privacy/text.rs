@@ -142,14 +142,37 @@ fn counts(counts: Option<v1::PersonalRecordCounts>) -> Option<String> {
     (!text.is_empty()).then_some(text)
 }
 
+/// A line with these inspections, if there are any. A vessel's manifest can have thousands.
+fn inspections(label: &str, numbers: &[u64]) -> Option<String> {
+    const SHOWN: usize = 20;
+    let more = match numbers.len().saturating_sub(SHOWN) {
+        0 => String::new(),
+        more => format!(" and {more} more (`-o json` lists all)"),
+    };
+    (!numbers.is_empty()).then(|| format!("{label}: {}{more}.", list(numbers.iter().take(SHOWN))))
+}
+
 pub(super) fn erasure(done: &v1::ErasePersonalDataResponse, layout: Layout) -> String {
-    let kept = counts(done.kept);
+    let (kept, spared) = (counts(done.kept), counts(done.spared));
+    let incomplete = kept.is_some() || spared.is_some();
     let mut lines = vec![match counts(done.erased) {
+        Some(erased) if incomplete => format!(
+            "Erased {erased} ({}). The erasure is incomplete.",
+            entry_text(done.applied)
+        ),
         Some(erased) => format!("Erased {erased} ({}).", entry_text(done.applied)),
-        None if kept.is_some() => "Nothing was erased.".to_owned(),
+        None if incomplete => "Nothing was erased.".to_owned(),
         None => NO_RECORD.to_owned(),
     }];
     lines.extend(kept.map(|kept| format!("Legal holds keep {kept}. Inspections: {}.", list(&done.legal_holds))));
+    lines.extend(spared.map(|spared| format!("Spared {spared}.")));
+    lines.extend(inspections("Spared because they are open", &done.spared_open));
+    lines.extend(inspections("Spared because they are seized", &done.spared_seized));
+    lines.extend((!done.next_step.is_empty()).then(|| plain(&done.next_step)));
+    lines.extend(inspections(
+        "Open or seized inspections that lost records",
+        &done.forced,
+    ));
     lines.extend(unavailable(done.unavailable_records));
     lines.push(match &done.unconfirmed_nodes[..] {
         [] => "Every node has confirmed that its files hold no erased data.".to_owned(),
@@ -218,6 +241,10 @@ mod tests {
             erased: count(2, 1),
             kept: count(1, 0),
             legal_holds: vec![17],
+            spared: count(3, 0),
+            spared_open: (101..=125).collect(),
+            spared_seized: vec![40],
+            next_step: "Use --force.".to_owned(),
             watch_lists: vec!["ofac".to_owned()],
             unconfirmed_nodes: vec![3],
             ..Default::default()
@@ -226,6 +253,12 @@ mod tests {
         for part in [
             "Erased 2 party records, 1 note",
             "keep 1 party record. Inspections: 17",
+            "The erasure is incomplete",
+            "Spared 3 party records",
+            "they are open: 101, 102",
+            "120 and 5 more",
+            "they are seized: 40.",
+            "Use --force.",
             "yet: node 3",
             "ofac",
         ] {

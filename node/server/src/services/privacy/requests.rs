@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use portcullis_consensus::View;
 use portcullis_domain::command::{ExternalBody, TargetingCommand};
-use portcullis_domain::id::{Digest, RequestId};
+use portcullis_domain::id::{Digest, InspectionNo, RequestId};
 use portcullis_personal::{Linked, Record, Store, redact};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::announcement::encode_role;
@@ -24,6 +24,9 @@ const PAGE_RECORDS: usize = 5_000;
 const PAGE_BYTES: usize = 2 << 20;
 /// The longest wait for the nodes to confirm an erasure.
 const CONFIRM_WITHIN: Duration = Duration::from_secs(5);
+/// What to do about spared records.
+const SPARED_NEXT_STEP: &str = "Repeat the erasure once the open inspections are closed. To erase these records now, or those of a \
+     seizure, set `force` (`privacy erase --force`). That destroys evidence, and watch lists can no longer be checked against the name.";
 
 /// The records about a name as of `view`, and the number of records that this node could not examine.
 async fn about(core: &Core, view: &View, name: &str) -> Result<(Vec<Linked>, u64), Status> {
@@ -34,6 +37,38 @@ async fn about(core: &Core, view: &View, name: &str) -> Result<(Vec<Linked>, u64
 
 fn is_held(view: &View, record: &Linked) -> bool {
     record.inspections.iter().any(|no| view.ledger.is_under_legal_hold(*no))
+}
+
+/// The inspections whose records only a forced erasure removes.
+struct Protected {
+    /// Without the seized ones.
+    open: BTreeSet<InspectionNo>,
+    seized: BTreeSet<InspectionNo>,
+}
+
+impl Protected {
+    /// Finds them among the inspections of these records.
+    async fn among(core: &Core, view: &View, records: &[Linked]) -> Result<Self, Status> {
+        let all: BTreeSet<InspectionNo> = records.iter().flat_map(|record| &record.inspections).copied().collect();
+        // The store may be ahead of the view, and so know an inspection that has just been opened.
+        let is_open = |no: &InspectionNo| view.ledger.inspection(*no).is_some() || no.0 > view.ledger.number().0;
+        let open: BTreeSet<InspectionNo> = all.iter().copied().filter(is_open).collect();
+        let seized = core.personal.read(move |store| store.seized_among(&all)).await?;
+        Ok(Self {
+            open: &open - &seized,
+            seized,
+        })
+    }
+
+    /// One inspection is enough to protect a shared record, such as a vessel's manifest.
+    fn covers(&self, record: &Linked) -> bool {
+        let mut inspections = record.inspections.iter();
+        inspections.any(|no| self.open.contains(no) || self.seized.contains(no))
+    }
+}
+
+fn numbers(inspections: &BTreeSet<InspectionNo>) -> Vec<u64> {
+    inspections.iter().map(|no| no.0).collect()
 }
 
 pub(super) async fn export(
@@ -123,13 +158,23 @@ pub(super) async fn erase(
         .chain([&request.name])
         .map(|name| (name.as_str(), "[name]"));
     let reason = redact(&request.reason, &names.collect::<Vec<_>>());
-    let (kept, mut erased): (Vec<Linked>, Vec<Linked>) = records.into_iter().partition(|record| is_held(&view, record));
+    let (kept, unheld): (Vec<Linked>, Vec<Linked>) = records.into_iter().partition(|record| is_held(&view, record));
+    let protected = Protected::among(core, &view, &unheld).await.map_err(not_applied)?;
+    let (spared, mut erased): (Vec<Linked>, Vec<Linked>) = unheld
+        .into_iter()
+        .partition(|record| !request.force && protected.covers(record));
+    let (spared_open, spared_seized, forced) = match request.force {
+        true => (Vec::new(), Vec::new(), numbers(&(&protected.open | &protected.seized))),
+        false => (numbers(&protected.open), numbers(&protected.seized), Vec::new()),
+    };
     // Old list versions may have the name in any encoding. If they are all there is, the name's aliases are unknown, and the
     // reason could hold one.
     let reason = if erased.is_empty() {
         "old watch-list versions, on a request for erasure".to_owned()
-    } else {
+    } else if forced.is_empty() {
         reason
+    } else {
+        format!("forced: {reason}")
     };
     erased.extend(core.personal.ended_lists(&view.ledger).await.map_err(not_applied)?);
     // Names go last: if this call is interrupted, the next one finds the remaining notes and originals through them.
@@ -194,6 +239,11 @@ pub(super) async fn erase(
         watch_lists: view.ledger.watch_lists().map(|one| one.list.name.to_string()).collect(),
         unconfirmed_nodes: unconfirmed.into_iter().map(|node| node.0).collect(),
         unavailable_records,
+        spared: Some(count(&spared)),
+        spared_open,
+        spared_seized,
+        next_step: if spared.is_empty() { "" } else { SPARED_NEXT_STEP }.to_owned(),
+        forced,
     })
 }
 
