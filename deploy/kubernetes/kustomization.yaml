@@ -10,4 +10,4 @@ configMapGenerator:
       - node.toml
 images:
   - name: portcullis
-    newTag: 0.3.0
+    newTag: 0.4.0

@@ -109,6 +109,33 @@ tests:
   - interval: 1m
     input_series:
       - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_alarms{about="late",instance="a:7401",job="portcullis"}', values: '1x400' }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="PortcullisLateFinding",alertstate="firing",severity="critical"}', value: 1 }
+  - interval: 1m
+    input_series:
+      - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_alarms{about="manifest",instance="a:7401",job="portcullis"}', values: '1x400' }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="PortcullisManifestOverdue",alertstate="firing",severity="warning"}', value: 1 }
+  - interval: 1m
+    input_series:
+      - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_alarms{about="storage",instance="a:7401",job="portcullis"}', values: '1x400' }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="PortcullisStorageOverdue",alertstate="firing",severity="warning"}', value: 1 }
+  - interval: 1m
+    input_series:
+      - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
       - { series: 'portcullis_alarms{about="list",instance="a:7401",job="portcullis"}', values: '1x400' }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}

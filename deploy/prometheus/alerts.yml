@@ -92,6 +92,33 @@ groups:
           summary: "A radiation portal has stopped a container"
           description: "Unacknowledged radiation alarms: {{ $value }}."
           runbook_url: docs/runbook.md#portcullisradiation
+      - alert: PortcullisLateFinding
+        expr: max(portcullis_alarms{about="late"}) > 0
+        for: 0m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A container that has left has a watch-list hit or contradicting documents"
+          description: "Such containers: {{ $value }}."
+          runbook_url: docs/runbook.md#portcullislatefinding
+      - alert: PortcullisManifestOverdue
+        expr: max(portcullis_alarms{about="manifest"}) > 0
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Containers are waiting for an overdue manifest"
+          description: "Unacknowledged manifest alarms: {{ $value }}."
+          runbook_url: docs/runbook.md#portcullismanifestoverdue
+      - alert: PortcullisStorageOverdue
+        expr: max(portcullis_alarms{about="storage"}) > 0
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Containers have passed their storage deadline"
+          description: "Unacknowledged storage alarms: {{ $value }}."
+          runbook_url: docs/runbook.md#portcullisstorageoverdue
       - alert: PortcullisDecidedAlone
         expr: max(portcullis_alarms{about="alone"}) > 0
         for: 0m

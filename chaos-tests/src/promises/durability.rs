@@ -219,6 +219,18 @@ fn says(leaf: &Leaf, request: &Request, answer: &[u8]) -> bool {
                 ruling,
                 reason,
                 ..
+            }
+            | Event::Ruled {
+                inspection,
+                ruling,
+                reason,
+                ..
+            }
+            | Event::RulingsDiffer {
+                inspection,
+                ruling,
+                reason,
+                ..
             },
         ) => {
             let wanted = match asked.ruling() {
@@ -228,6 +240,11 @@ fn says(leaf: &Leaf, request: &Request, answer: &[u8]) -> bool {
                 pb::Ruling::Unspecified => None,
             };
             asked.inspection == inspection.0 && wanted == Some(*ruling) && asked.reason == *reason
+        }
+        // The first of two rulings is secret until the second one is made.
+        (Request::Adjudicate(asked), Event::RulingSealed { inspection, .. }) => {
+            let told = pb::AdjudicateResponse::decode(answer).unwrap_or_default();
+            asked.inspection == inspection.0 && told.awaits_officer
         }
         (Request::ReportDeparture(asked), Event::Departed { equipment, .. }) => same(equipment, &asked.equipment_id),
         (Request::DefineLane(asked), Event::LaneDefined { spec }) => {

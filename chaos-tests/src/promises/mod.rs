@@ -1,4 +1,4 @@
-//! The promises P1 to P10, P13 and P15, each a check of what a run left behind: what clients saw, and what the nodes hold.
+//! The promises P1 to P10, P13, P15 and P19, each a check of what a run left behind: what clients saw, and what the nodes hold.
 //!
 //! A check judges evidence and asks nobody. The runner gathers: a [`crate::history::History`] from its workload, the
 //! logs from the nodes, and what only it knows, such as when everything was healed.
@@ -12,6 +12,7 @@ mod lane_exclusivity;
 mod linearizable_reads;
 mod liveness;
 mod reading_retention;
+mod release_gate;
 mod replica_agreement;
 mod reproducibility;
 #[cfg(test)]
@@ -87,6 +88,7 @@ pub fn check(evidence: &Evidence) -> Vec<Violation> {
         liveness::check(evidence),
         reading_retention::check(evidence, &record),
         selection::check(&record),
+        release_gate::check(&record),
     ];
     found.into_iter().flat_map(|found| found.violations).collect()
 }

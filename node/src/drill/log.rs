@@ -32,7 +32,7 @@ const ENTRIES_MAX: u64 = 100_000;
 const TRIES: u32 = 5;
 const AGAIN: Duration = Duration::from_millis(200);
 
-const AUDITED: [(Promise, &str); 5] = [
+const AUDITED: [(Promise, &str); 6] = [
     (Promise::OneConclusion, "No container was concluded twice"),
     (Promise::OneLane, "No lane or container was taken twice"),
     (
@@ -43,6 +43,10 @@ const AUDITED: [(Promise, &str); 5] = [
     (
         Promise::SelectionStands,
         "No selection or hold was undone by one person",
+    ),
+    (
+        Promise::ReleaseGate,
+        "No container was released with an open entry in its release gate",
     ),
 ];
 
@@ -55,7 +59,7 @@ pub(super) struct Log {
     /// The node says that there are no more, although there should be.
     falls_short: bool,
     audit: Audit,
-    /// Some entries were confidential, so selections cannot be audited.
+    /// Some entries were confidential, so selections and the release gate cannot be audited.
     redacted: bool,
     conclusions: usize,
     began_at: Option<Timestamp>,
@@ -120,7 +124,7 @@ impl Log {
     }
 
     /// An operator gets only the hash of a confidential entry, and its effect on clearance. The audit follows an event with
-    /// the same effect, which is enough for every promise but the one about selections.
+    /// the same effect, which is enough for every promise but those about selections and the release gate.
     fn take_in_redacted(&mut self, event: &v1::Event, hash: &[u8]) -> Result<(), Status> {
         let invalid = |what: &str| Status::data_loss(format!("its {what} is invalid"));
         let hash = Digest(hash.try_into().map_err(|_| invalid("hash"))?);
@@ -266,7 +270,7 @@ pub(super) fn promises(logs: &[Log], marks: &Marks, barrier_orders: Option<&[Equ
     let redacted = logs.iter().any(|log| log.redacted);
     let audited = AUDITED
         .into_iter()
-        .filter(|(promise, _)| !(redacted && *promise == Promise::SelectionStands));
+        .filter(|(promise, _)| !(redacted && matches!(promise, Promise::SelectionStands | Promise::ReleaseGate)));
     checks.extend(audited.map(|(promise, what)| {
         let mut breaches = logs.iter().flat_map(|log| log.audit.breaches());
         let breach = breaches

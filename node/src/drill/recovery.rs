@@ -64,12 +64,20 @@ pub(super) async fn alarms(members: &Members) -> Vec<v1::Alarm> {
     Vec::new()
 }
 
-/// Those that have been raised since, for the first time or again. Radiation alarms come from cargo, not from a drill.
+/// Whether an alarm comes from cargo, and so not from a drill.
+fn is_about_cargo(name: &str) -> bool {
+    matches!(
+        name.split_once(':'),
+        Some(("radiation" | "late" | "manifest" | "storage", _))
+    )
+}
+
+/// Those that have been raised since, for the first time or again, without those about cargo.
 pub(super) async fn new_alarms(members: &Members, before: &Alarms) -> Vec<v1::Alarm> {
     let now = alarms(members).await.into_iter();
     let raised = |alarm: &v1::Alarm| before.get(&alarm.name).is_none_or(|times| alarm.times > *times);
     now.filter(raised)
-        .filter(|alarm| !alarm.name.starts_with("radiation:"))
+        .filter(|alarm| !is_about_cargo(&alarm.name))
         .collect()
 }
 

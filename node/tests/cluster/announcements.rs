@@ -176,9 +176,12 @@ async fn a_container_that_leaves_without_permission_raises_an_alarm_and_a_releas
             .map(drop)
     };
     let case = cluster.inspection(1, no).await.inspection.unwrap();
-    if case.stage() != pb::Stage::Released {
-        adjudicate("release-1", pb::Ruling::Release).await.unwrap();
-    }
+    assert_ne!(
+        case.stage(),
+        pb::Stage::Released,
+        "after that exit, only an officer releases it"
+    );
+    adjudicate("release-1", pb::Ruling::Release).await.unwrap();
     adjudicate("hold", pb::Ruling::Hold).await.unwrap();
     adjudicate("release-2", pb::Ruling::Release).await.unwrap();
     let gone = cluster

@@ -121,8 +121,12 @@ async fn an_examination_is_recorded_and_corrected_after_departure_and_outcomes_f
     assert_eq!(by(&port, ben, &reverse).await.good()["awaits_officer"], true);
     failed(&by(&port, ben, &reverse).await, "another officer");
     assert_eq!(by(&port, ana, &reverse).await.good()["awaits_officer"], false);
+    // After a find, one officer's release is not enough.
+    let depart = format!("inspection depart {CONTAINER}");
     by(&port, ben, &adjudicate("release")).await.good();
-    by(&port, tos, &format!("inspection depart {CONTAINER}")).await.good();
+    failed(&by(&port, tos, &depart).await, "NOT_RELEASED");
+    by(&port, ana, &adjudicate("release")).await.good();
+    by(&port, tos, &depart).await.good();
 
     let correct = format!("{examine} --nothing-found --correct laboratory");
     refused(&by(&port, eve, &correct).await, "NOT_PERMITTED");

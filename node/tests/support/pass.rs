@@ -91,21 +91,31 @@ pub(crate) async fn scanned(cluster: &Cluster, inspection: u64, visit: &Visit, b
         .await;
 }
 
-/// Has the container released, if it is not yet, and reports that it left.
-pub(crate) async fn left(cluster: &Cluster, case: &pb::Inspection) {
-    if case.stage() != pb::Stage::Released {
+/// Releases a container, with a second officer if that is needed, as after a radiation alarm.
+async fn release(cluster: &Cluster, inspection: u64, request_id: &str) {
+    for officer in ["ana", "ben"] {
         let adjudicate = pb::AdjudicateRequest {
-            context: context(&format!("release-{}", case.number)),
-            inspection: case.number,
+            context: context(&format!("{request_id}-{officer}")).map(|context| pb::RequestContext {
+                principal: officer.to_owned(),
+                ..context
+            }),
+            inspection,
             ruling: pb::Ruling::Release.into(),
             reason: "looked at".to_owned(),
             ..pb::AdjudicateRequest::default()
         };
-        cluster
-            .inspections(1)
-            .adjudicate(deadline(adjudicate, CALL))
-            .await
-            .unwrap();
+        let ruled = cluster.inspections(1).adjudicate(deadline(adjudicate, CALL)).await;
+        if !ruled.unwrap().into_inner().awaits_officer {
+            return;
+        }
+    }
+    panic!("two officers have not released inspection {inspection}");
+}
+
+/// Has the container released, if it is not yet, and reports that it left.
+pub(crate) async fn left(cluster: &Cluster, case: &pb::Inspection) {
+    if case.stage() != pb::Stage::Released {
+        release(cluster, case.number, &format!("release-{}", case.number)).await;
     }
     let depart = pb::ReportDepartureRequest {
         context: context(&format!("gone-{}", case.number)),
