@@ -51,6 +51,22 @@ pub(crate) fn parse(text: &str) -> Option<u64> {
     u64::try_from(ms).ok()
 }
 
+/// Reads how far ahead a time is, such as `90m`, `25h` or `3d`, in milliseconds. A bare number is seconds. More than ten years is a
+/// slip of units.
+pub(crate) fn parse_ahead(text: &str) -> Option<u64> {
+    let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
+    let unit_ms = match unit {
+        "ms" => 1,
+        "" | "s" => 1000,
+        "m" => 60_000,
+        "h" => 3_600_000,
+        "d" => DAY_MS,
+        _ => return None,
+    };
+    let ms = number.parse::<u64>().ok()?.checked_mul(unit_ms)?;
+    (1..=3_660 * DAY_MS).contains(&ms).then_some(ms)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -86,6 +102,21 @@ mod tests {
         }
         assert_eq!(parse("2026-03-29T02:30+02:00"), parse("2026-03-29T00:30Z"));
         assert_eq!(parse("2026-03-01 12:00:00.5"), Some(1_772_366_400_500));
+    }
+
+    #[test]
+    fn a_time_ahead_may_be_days_or_more_than_24_hours() {
+        for (text, ms) in [
+            ("10", 10_000),
+            ("90m", 5_400_000),
+            ("25h", 90_000_000),
+            ("3d", 3 * DAY_MS),
+        ] {
+            assert_eq!(parse_ahead(text), Some(ms), "{text}");
+        }
+        for text in ["", "d", "0", "-1h", "1.5d", "3w", "4000d", "99999999999999999999h"] {
+            assert_eq!(parse_ahead(text), None, "{text}");
+        }
     }
 
     #[test]

@@ -32,8 +32,8 @@ pub enum ReadError {
     },
     /// A message of another type.
     #[error(
-        "segment {segment} begins a message of type {message_type}, which is not supported; send CUSCAR, COPRAR, BAPLIE \
-         or CODECO"
+        "segment {segment} begins a message of type {message_type}, which is not supported; send CUSCAR, COPRAR, BAPLIE, \
+         CODECO or COARRI"
     )]
     Unsupported {
         /// The position of its UNH.

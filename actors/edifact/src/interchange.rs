@@ -15,7 +15,8 @@ pub struct Locode(String);
 /// What the reader has to know about this port.
 #[derive(Debug, Clone, Default)]
 pub struct ReadOptions {
-    /// A BAPLIE yields only the containers that are discharged at one of these ports. Empty: all of them.
+    /// The codes of this port. A BAPLIE or CUSCAR skips the containers for other ports, and only an arrival here counts.
+    /// Empty: every port is taken for this one.
     pub ports: Vec<Locode>,
 }
 
@@ -69,6 +70,8 @@ pub enum MessageType {
     Baplie,
     /// Gate-in or gate-out report.
     Codeco,
+    /// Discharge or loading report.
+    Coarri,
 }
 
 /// What a message does to the document with its number (code list 1225).
@@ -128,6 +131,8 @@ pub struct Item {
     pub equipment: EquipmentId,
     /// What to do.
     pub action: Action,
+    /// When the vessel that brings it arrives at this port (DTM+178, or else 132). None for a container that is loaded here.
+    pub arrival: Option<DateTime>,
     /// Deviations that concern this container. Those of its number (`EquipmentId::findings`) are not among them.
     pub findings: Vec<Finding>,
 }
@@ -145,12 +150,16 @@ pub enum Action {
     GateOut(GateMove),
     /// The function is [`Function::Delete`] or [`Function::Cancel`]: retract what the earlier message of this type said.
     Cancel,
+    /// COARRI: it was loaded onto the vessel.
+    Loaded(GateMove),
+    /// COARRI: it was discharged. The manifest is that of a plan.
+    Discharged(Manifest),
 }
 
-/// A move through a terminal's gate.
+/// A move through a terminal's gate, or onto a vessel.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GateMove {
-    /// When (DTM+7).
+    /// When (DTM+7; in a COARRI also DTM+203).
     pub at: Option<DateTime>,
     /// The container was empty.
     pub empty: bool,
@@ -185,6 +194,10 @@ pub enum SkipReason {
     NotAContainer(String),
     /// Its number or its data cannot be used; the text says why and what to do.
     Invalid(String),
+    /// COARRI: it remains on board, is shifted, or is discharged only to be reloaded.
+    Restow,
+    /// COARRI: it was expected, but was not moved.
+    Shortlanded,
 }
 
 impl Locode {
@@ -222,6 +235,7 @@ impl MessageType {
             Self::Coprar => "COPRAR",
             Self::Baplie => "BAPLIE",
             Self::Codeco => "CODECO",
+            Self::Coarri => "COARRI",
         }
     }
 }
@@ -247,6 +261,8 @@ impl fmt::Display for SkipReason {
             Self::OtherPort(port) => write!(f, "its port of discharge is {port}"),
             Self::NotAContainer(qualifier) => write!(f, "equipment of type {qualifier} is not a container"),
             Self::Invalid(why) => f.write_str(why),
+            Self::Restow => f.write_str("it is reported as restowed or remaining on board"),
+            Self::Shortlanded => f.write_str("it is reported as shortlanded"),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! UN/EDIFACT: reads what carriers and terminals send, and writes the responses of customs.
 //!
-//! Everything here is a pure function. [`read()`] takes CUSCAR, COPRAR, BAPLIE and CODECO: what is sloppy but unambiguous is read
-//! with a finding, and what is truncated is refused. [`cusres`], [`contrl`] and [`aperak`] write the responses.
+//! Everything here is a pure function. [`read()`] takes CUSCAR, COPRAR, BAPLIE, CODECO and COARRI: what is sloppy but unambiguous
+//! is read with a finding, and what is truncated is refused. [`cusres`], [`contrl`] and [`aperak`] write the responses.
 
 mod error;
 mod interchange;

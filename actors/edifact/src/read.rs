@@ -9,6 +9,7 @@ mod goods;
 mod header;
 mod lists;
 mod notes;
+mod ports;
 mod segment;
 mod text;
 
@@ -23,6 +24,7 @@ use self::cuscar::Cuscar;
 use self::header::Header;
 use self::lists::List;
 use self::notes::Notes;
+use self::ports::Ports;
 use self::segment::{NAME_MAX, Segment, cut, segments};
 use crate::error::ReadError;
 use crate::interchange::{Address, Envelope, Interchange, MessageType, ReadOptions};
@@ -57,7 +59,7 @@ struct Reader<'a> {
     notes: Notes,
     open: Option<Open>,
     names: BTreeSet<String>,
-    message: Option<(Header, Body)>,
+    message: Option<(Header<'a>, Body)>,
     read: Interchange,
 }
 
@@ -102,7 +104,7 @@ pub fn receipt(bytes: &[u8]) -> Option<Receipt> {
     (messages > 0 && open == 0).then_some(Receipt { rejected })
 }
 
-/// Reads a file of CUSCAR, COPRAR, BAPLIE and CODECO messages, in time and memory linear in its size.
+/// Reads a file of CUSCAR, COPRAR, BAPLIE, CODECO and COARRI messages, in time and memory linear in its size.
 ///
 /// Names and identifiers of parties may belong to persons, so each is salted; `salt` must give random bytes.
 ///
@@ -314,7 +316,7 @@ impl Reader<'_> {
                 ""
             }
         };
-        let header = Header::new(unh, sender)?;
+        let header = Header::new(unh, sender, Ports(&self.options.ports))?;
         let body = match header.message.message_type {
             MessageType::Cuscar => Body::Cuscar(Cuscar::default()),
             _ => Body::List(Box::default()),
@@ -331,7 +333,7 @@ impl Reader<'_> {
         check_trailer(unt, "UNT", count, &header.message.reference, &mut header.notes);
         match body {
             Body::Cuscar(cuscar) => cuscar.finish(&mut header, self.read.digest, &mut self.budget)?,
-            Body::List(list) => list.finish(&mut header, self.read.digest, &self.options.ports)?,
+            Body::List(list) => list.finish(&mut header, self.read.digest)?,
         }
         self.read.messages.push(header.finish());
         Ok(())

@@ -1,4 +1,5 @@
-//! `bench document`: the time from sending a vessel's document until its last container is selected, and what that costs the lanes.
+//! `bench document`: the time from sending a vessel's stowage plan and manifest until its last container is selected, and what that
+//! costs the lanes.
 //!
 //! All times but the call's are read from the decision log, so a slow event stream does not count.
 
@@ -14,6 +15,7 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::selection::SelectionPolicy;
+use portcullis_edifact::{Action, ReadOptions};
 use portcullis_proto::v1 as pb;
 use portcullis_server::clock::unix_ms;
 use portcullis_simulator::Outfit;
@@ -44,13 +46,13 @@ const ARRIVES_IN_MS: u64 = 365 * 24 * 3600 * 1000;
 struct Measured {
     bytes: usize,
     containers: usize,
-    /// Until the response.
+    /// Until the response to the last file.
     call_s: f64,
     /// Until the last container is selected.
     selected_s: f64,
     /// Processor time of all nodes meanwhile, lanes included.
     server_cpu_s: Option<f64>,
-    /// A second call with the same file.
+    /// Sending the same files again.
     repeat_s: f64,
     lanes_before: Passes,
     lanes_during: Passes,
@@ -118,10 +120,12 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
     ensure!(args.rate <= 100.0, "--rate: at most 100 containers per second");
     let content = match &args.file {
         Some(file) => std::fs::read(file).with_context(|| format!("--file: reading {}", file.display()))?,
-        None => generated(args.containers).into_bytes(),
+        None => generated_plan(args.containers).into_bytes(),
     };
+    let manifest = manifest_for(&content).map(String::into_bytes);
+    let files: Vec<Vec<u8>> = [content].into_iter().chain(manifest).collect();
     let measured = Bed::run(args.bed.dir.as_deref(), async |bed| {
-        Ok((measure(bed, args, content).await?, bed.machine.clone()))
+        Ok((measure(bed, args, &files).await?, bed.machine.clone()))
     });
     let Some((measured, machine)) = measured.await? else {
         return Ok(Exit::Interrupted.into());
@@ -154,7 +158,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
     Ok(Exit::Ok.into())
 }
 
-async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, content: Vec<u8>) -> anyhow::Result<Measured> {
+async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, files: &[Vec<u8>]) -> anyhow::Result<Measured> {
     let speed = args.rate * CYCLE_S * ROOM / f64::from(LANES);
     let clock = PortClock {
         origin: Timestamp(unix_ms()),
@@ -200,26 +204,30 @@ async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, content: Vec<u8>) -> a
         timings.next(&mut events).await?;
     }
 
-    let bytes = content.len();
-    let mut request = pb::SubmitDocumentRequest {
-        context: Some(demo_context("document")),
-        content: content.into(),
+    let bytes = files.iter().map(Vec::len).sum();
+    let request = pb::SubmitDocumentRequest {
         terminal: lanes.first().context("there is no lane")?.terminal.to_string(),
         ready_at_ms: Some(port.clock.now().0 + ARRIVES_IN_MS),
         ..pb::SubmitDocumentRequest::default()
     };
     let client = crate::client::Cluster::new(&addresses, WITHIN).map_err(|failure| anyhow::anyhow!("{failure}"))?;
-    let send = async |request: &pb::SubmitDocumentRequest| {
-        let started = Instant::now();
-        let response = client
-            .ask(request)
-            .await
-            .map_err(|failure| anyhow::anyhow!("{}", failure.what))?;
-        anyhow::Ok((response, started.elapsed().as_secs_f64()))
+    let send = async |round: &str| {
+        let (started, mut responses) = (Instant::now(), Vec::new());
+        for (number, file) in files.iter().enumerate() {
+            let request = pb::SubmitDocumentRequest {
+                context: Some(demo_context(&format!("{round}-{number}"))),
+                content: file.clone().into(),
+                ..request.clone()
+            };
+            let response = client.ask(&request).await;
+            responses.push(response.map_err(|failure| anyhow::anyhow!("{}", failure.what))?);
+        }
+        anyhow::Ok((responses, started.elapsed().as_secs_f64()))
     };
     let (cpu, sent) = (system.cpu(), port.clock.now().0);
-    let (response, call_s) = send(&request).await?;
-    let results = response.messages.iter().flat_map(|message| &message.containers);
+    let (responses, call_s) = send("document").await?;
+    let messages = responses.iter().flat_map(|response| &response.messages);
+    let results = messages.flat_map(|message| &message.containers);
     let announced = results.filter(|result| result.outcome() == pb::ContainerOutcome::Announced);
     let mut waiting: BTreeSet<u64> = announced.filter_map(|result| result.inspection).collect();
     let (containers, mut last, deadline) = (waiting.len(), sent, Instant::now() + WITHIN);
@@ -230,7 +238,7 @@ async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, content: Vec<u8>) -> a
             waiting.pop_first();
         } else if Instant::now() > deadline {
             bail!(
-                "up to {} of {containers} containers are not selected after {} s",
+                "up to {} of {containers} containers are not selected after {} s; a laden container needs declared goods",
                 waiting.len(),
                 WITHIN.as_secs()
             );
@@ -242,12 +250,11 @@ async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, content: Vec<u8>) -> a
         .cpu()
         .zip(cpu)
         .map(|(after, before)| after.saturating_sub(before).as_secs_f64());
-    request.context = Some(demo_context("document-again"));
-    let (again, repeat_s) = send(&request).await?;
+    let (again, repeat_s) = send("document-again").await?;
     traffic.abort();
-    let again = again.counts.unwrap_or_default();
+    let mut again = again.iter().filter_map(|response| response.counts);
     ensure!(
-        again.announced + again.amended + again.withdrawn == 0,
+        again.all(|counts| counts.announced + counts.amended + counts.withdrawn == 0),
         "sending the document again changed something"
     );
     Ok(Measured {
@@ -281,24 +288,62 @@ async fn activate_selection(nodes: &Nodes) -> anyhow::Result<()> {
         .context("activating the selective policy")
 }
 
-/// A list in which every container has goods and two parties, and one importer has every fourth container.
-fn generated(containers: u32) -> String {
+/// A stowage plan of laden containers.
+fn generated_plan(containers: u32) -> String {
+    let mut plan = "UNB+UNOA:2+BENCH+PORT+260301:1200+1'UNH+1+BAPLIE:D:95B:UN:SMDG22'BGM++PLAN+9'".to_owned();
+    for number in 0..containers {
+        let mass = 12_000 + number % 14_000;
+        // Without a check digit, so that the simulated traffic has none of these numbers.
+        let _ = write!(
+            plan,
+            "LOC+147+{number:07}'MEA+WT++KGM:{mass}'EQD+CN+BNCU{number:06}+45G1+++5'"
+        );
+    }
+    let _ = write!(plan, "UNT+{}+1'UNZ+1+1'", 3 * containers + 3);
+    plan
+}
+
+/// A manifest for the laden containers that a file only plans, without which they are never selected. Each has goods and two parties,
+/// and one importer has every fourth container. None if the file has no such container.
+fn manifest_for(content: &[u8]) -> Option<String> {
     const GOODS: [&str; 4] = [
         "coffee,090111",
         "toys,950300",
         "ceramic tiles,690721",
         "car tyres,401110",
     ];
-    let mut list = "Container,Size type,Goods,HS code,Gross mass (kg),Origin,Importer,Exporter\n".to_owned();
-    for number in 0..containers {
-        let (goods, mass) = (GOODS[number as usize % GOODS.len()], 8_000 + number % 14_000);
-        let importer = if number % 4 == 0 { 0 } else { number % 1_999 };
-        // Without a check digit, so that the simulated traffic has none of these numbers.
-        let _ = writeln!(
-            list,
-            "BNCU{number:06},45G1,{goods},{mass},BR,Importer {importer},Exporter {}",
-            number % 499
-        );
+    let read = portcullis_edifact::read(content, &ReadOptions::default(), rand::random).ok()?;
+    let (mut planned, mut declared) = (BTreeMap::new(), BTreeSet::new());
+    for item in read.messages.into_iter().flat_map(|message| message.items) {
+        match item.action {
+            Action::Plan(plan) | Action::Discharged(plan) if !plan.empty => drop(planned.insert(item.equipment, plan)),
+            Action::Declare(_) => drop(declared.insert(item.equipment)),
+            _ => {}
+        }
     }
-    list
+    planned.retain(|container, _| !declared.contains(container));
+    let mut list = "Container,Goods,HS code,Gross mass (kg),UN number,Origin,Importer,Exporter\n".to_owned();
+    for (number, (container, plan)) in planned.iter().enumerate() {
+        let goods = GOODS[number % GOODS.len()];
+        let importer = if number % 4 == 0 { 0 } else { number % 1_999 };
+        // It repeats the plan's mass and dangerous goods, because a contradiction leads to review.
+        let mut dangerous: Vec<String> = plan
+            .goods
+            .iter()
+            .filter_map(|item| Some(format!("{:04}", item.dangerous_goods?)))
+            .collect();
+        dangerous.resize(dangerous.len().max(1), String::new());
+        let share = plan
+            .declared_mass_g()
+            .map(|grams| grams / 1_000 / dangerous.len() as u64);
+        let mass = share.map(|kg| kg.to_string()).unwrap_or_default();
+        for un in dangerous {
+            let exporter = number % 499;
+            let _ = writeln!(
+                list,
+                "{container},{goods},{mass},{un},BR,Importer {importer},Exporter {exporter}"
+            );
+        }
+    }
+    (!planned.is_empty()).then_some(list)
 }

@@ -25,7 +25,6 @@ use serde_json::{Value, json};
 use super::files;
 use super::inspection::equipment;
 use super::request::{RequestOptions, context, encode, entry_text, receipt};
-use super::span::parse_span;
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
@@ -36,22 +35,22 @@ use crate::time;
 /// `portcullis announce`.
 #[derive(Debug, Clone, Args)]
 pub struct AnnounceArgs {
-    /// WCO declaration (XML), EDIFACT interchange (CUSCAR, COPRAR, BAPLIE, CODECO), or CSV or xlsx list of containers.
+    /// WCO declaration (XML), EDIFACT interchange (CUSCAR, COPRAR, BAPLIE, CODECO, COARRI), or CSV or xlsx list of containers.
     #[arg(long, value_name = "FILE", required_unless_present = "equipment")]
     pub declaration: Option<PathBuf>,
     /// Container ID. With a declaration: announce only this container, or supply the ID if the declaration has none.
     #[arg(long, value_name = "ID")]
     pub equipment: Option<String>,
-    /// Description of the goods, without a declaration. Repeatable.
+    /// Description of the goods, without a declaration. Repeatable. A selective policy waits for goods before it selects.
     #[arg(long, conflicts_with = "declaration")]
     pub goods: Vec<String>,
     /// Terminal where the container arrives.
     #[arg(long, default_value = "T1")]
     pub terminal: String,
-    /// Time from which the containers can be called up, such as the vessel's arrival; immediately by default.
+    /// Time from which the containers can be called up, such as +3d; by default the arrival that an EDIFACT message states, or now.
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub ready: Option<String>,
-    /// When the container must leave: a time such as 2026-03-01T12:00Z, or +90m for 90 minutes from now.
+    /// When the container must leave: a time such as 2026-03-01T12:00Z, or +90m, +25h or +3d from now.
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub due: Option<String>,
     /// Priority; higher goes first (0 = ordinary).
@@ -445,15 +444,13 @@ pub(super) async fn port_time(
     let Some(text) = text else { return Ok(None) };
     let bad = || {
         Failure::usage(option, format!("{text:?} is not a time"))
-            .next("use a time such as 2026-03-01T12:00Z or 2026-03-01T14:00+02:00, or +90m for 90 minutes from now")
+            .next("use a time such as 2026-03-01T12:00Z or 2026-03-01T14:00+02:00, or +90m, +25h or +3d from now")
     };
     match text.strip_prefix('+') {
         Some(span) => {
-            let span = parse_span(span).map_err(|_| bad())?;
+            let span = time::parse_ahead(span).ok_or_else(bad)?;
             let now = Timestamp(cluster.status().await?.port_time_ms);
-            Ok(Some(
-                now.plus_millis(u64::try_from(span.as_millis()).unwrap_or(u64::MAX)),
-            ))
+            Ok(Some(now.plus_millis(span)))
         }
         None => time::parse(text).map(|ms| Some(Timestamp(ms))).ok_or_else(bad),
     }

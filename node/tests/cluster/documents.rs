@@ -1,5 +1,12 @@
-//! Documents on a cluster with certificates: plans, manifests, cancellations, repetitions, permissions and erasure.
+//! Documents on a cluster with certificates: plans, manifests, cancellations, repetitions, permissions, erasure and a
+//! vessel's call.
 
+use std::collections::BTreeSet;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use portcullis_config::policy_to_toml;
+use portcullis_domain::policy::{Policy, SelectionPolicy};
+use portcullis_edifact::{Action, ReadOptions};
 use serde_json::{Value, json};
 
 use crate::certified::{Port, refused};
@@ -57,9 +64,155 @@ async fn shown(port: &Port, container: &str) -> Value {
     port.by(BEN, &["inspection", "show", container]).await.good()["inspection"].clone()
 }
 
+async fn reaches(port: &Port, container: &str, stage: &str) {
+    eventually("the container reaches its stage", async || {
+        let now = shown(port, container).await["stage"].clone();
+        (now == stage)
+            .then_some(())
+            .ok_or(format!("{container} is {now}, not {stage}"))
+    })
+    .await;
+}
+
+/// A manifest without masses, which no plan can contradict.
+fn cargo(number: &str, transport: &str, container: &str, discharge: &str) -> String {
+    let body =
+        format!("{transport}EQD+CN+{container}++++5'CNI+1'LOC+11+{discharge}'GID+1'FTX+AAA+++TEA'SGP+{container}'");
+    interchange("CUSCAR", &format!("85+{number}"), 9, &body)
+}
+
+/// Releases on documents whatever has goods.
+async fn activate_selection(port: &Port) {
+    let policy = Policy {
+        name: "selective".to_owned(),
+        selection: Some(SelectionPolicy::with_budget(0)),
+        ..Policy::first()
+    };
+    let file = port.path("selective.toml");
+    std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
+    port.by("person-ana", &["policy", "activate", &file, "--reason", "test"])
+        .await
+        .good();
+}
+
+/// Sends a plan, then the manifest of its last laden container without dangerous goods, which it returns.
+async fn only_the_manifest_releases(port: &Port, plan: &str) -> String {
+    let read = portcullis_edifact::read(plan.as_bytes(), &ReadOptions::default(), || [0; 16]).unwrap();
+    let sent = eventually("the plan is applied", async || {
+        let sent = send(port, plan, &[]).await;
+        if sent.code == Some(0) {
+            Ok(sent.json())
+        } else {
+            Err(sent.stderr)
+        }
+    })
+    .await;
+    let announced = sent["announced"].as_array().unwrap();
+    let (mut laden, mut declared) = (BTreeSet::new(), String::new());
+    for item in &read.messages[0].items {
+        let container = item.equipment.as_str();
+        if let Action::Plan(stowed) = &item.action
+            && !stowed.empty
+            && announced.iter().any(|one| one["equipment_id"] == container)
+        {
+            laden.insert(container);
+            if stowed.goods.is_empty() {
+                container.clone_into(&mut declared);
+            }
+        }
+    }
+    reaches(port, &declared, "profiled").await;
+    send(port, &cargo(&declared, "", &declared, "NLRTM"), &[]).await.good();
+    reaches(port, &declared, "released").await;
+    let listed = port.by(BEN, &["inspection", "ls", "--stage", "released"]).await.good();
+    let released = listed["inspections"].as_array().unwrap().iter();
+    let released = released.map(|one| one["equipment_id"].as_str().unwrap());
+    assert_eq!(
+        Vec::from_iter(released.filter(|id| laden.contains(id))),
+        [declared.as_str()]
+    );
+    declared
+}
+
+/// Whether the EDI gateway's first status of each container is a release.
+async fn told_released<const N: usize>(port: &Port, containers: [&str; N]) -> [bool; N] {
+    let partners = port.path("partners.toml");
+    std::fs::write(&partners, include_str!("../../../docs/samples/partners.toml")).unwrap();
+    std::fs::create_dir_all(port.path("north-quay/inbox")).unwrap();
+    let ran = port.by(TOS, &["edi", "run", "--partners", &partners, "--once"]).await;
+    assert_eq!(ran.code, Some(0), "{ran:?}");
+    let files = std::fs::read_dir(port.path("north-quay/outbox")).unwrap();
+    let told: String = files
+        .filter_map(|file| std::fs::read_to_string(file.unwrap().path()).ok())
+        .collect();
+    containers.map(|container| {
+        assert!(told.contains(container), "{container}: {told}");
+        told.contains(&format!("GIS+4'EQD+CN+{container}'"))
+    })
+}
+
+async fn loading_ends_a_visit_and_discharge_or_arrival_begins_one(port: &Port) {
+    const HOUR_MS: u64 = 3_600_000;
+    let apply = async |content: &str| counts(&send(port, content, &[]).await);
+    let report = |name: &str, function, moves: &[(&str, u8)]| {
+        let moved = |(id, status): &(&str, u8)| format!("EQD+CN+{id}+45G1++{status}+5'");
+        interchange("COARRI", name, function, &moves.iter().map(moved).collect::<String>())
+    };
+    let (waiting, released, unknown) = ("VSLU000001", "VSLU000002", "VSLU000003");
+    let stowed = plan(9, &[(waiting, "NLRTM"), (released, "NLRTM")]).replace("+P1+", "+P2+");
+    assert_eq!(only_the_manifest_releases(port, &stowed).await, released);
+    assert_eq!(told_released(port, [waiting, released]).await, [false, true]);
+
+    let first_visit = shown(port, released).await["number"].clone();
+    let restows = report("270+R1", 9, &[(released, 14), (unknown, 5)]);
+    assert_eq!(apply(&restows).await, json!({ "skipped": 2 }));
+    let loading = report("270+L1", 9, &[(released, 2), (waiting, 2)]);
+    assert_eq!(apply(&loading).await, json!({ "departed": 1, "left_unreleased": 1 }));
+    let alarms = port.by(BEN, &["alarm", "ls"]).await.stdout;
+    assert!(alarms.contains(&format!("exit:{waiting}")), "{alarms}");
+    for listed in [&[(released, 2)][..], &[]] {
+        assert_eq!(apply(&report("270+L1", 1, listed)).await, json!({ "refused": 1 }));
+    }
+
+    let now = u64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs()).unwrap() * 1000;
+    let arriving = |at: u64| {
+        let at = chrono::DateTime::from_timestamp_millis(i64::try_from(at).unwrap()).unwrap();
+        format!("LOC+60+NLRTM'DTM+132:{}:204'", at.format("%Y%m%d%H%M%S"))
+    };
+    let ready = async |container: &str| shown(port, container).await["ready_at_ms"].as_u64().unwrap();
+    let eta = now + 72 * HOUR_MS;
+    assert_eq!(
+        apply(&cargo("M2", &arriving(eta), released, "DEHAM")).await,
+        json!({ "skipped": 1 })
+    );
+    assert_eq!(
+        apply(&cargo("M2", &arriving(eta), released, "NLRTM")).await,
+        json!({ "announced": 1 })
+    );
+    assert_ne!(shown(port, released).await["number"], first_visit);
+    assert_eq!(ready(released).await, eta);
+    let discharge = report("98+D1", 9, &[(released, 3), (unknown, 3)]);
+    assert_eq!(apply(&discharge).await, json!({ "amended": 1, "announced": 1 }));
+    assert!(ready(released).await < now + HOUR_MS);
+    assert_eq!(apply(&discharge).await, json!({ "duplicates": 2 }));
+
+    let far = arriving(now + 100 * 24 * HOUR_MS);
+    let implausible = send(port, &cargo("M3", &far, "VSLU000004", "NLRTM"), &[]).await.good();
+    assert_eq!(implausible["messages"][0]["findings"][0]["code"], "ELEMENT_UNUSED");
+    assert!(ready("VSLU000004").await < now + HOUR_MS);
+    send(
+        port,
+        &cargo("M4", &arriving(eta), "VSLU000005", "NLRTM"),
+        &["--ready", "+5d"],
+    )
+    .await
+    .good();
+    assert!(ready("VSLU000005").await > eta + 24 * HOUR_MS);
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn documents_combine_apply_once_and_are_erased_with_a_trader() {
-    let port = Port::found_with("[cluster]\nlocodes = [\"NLRTM\", \"CAHAL\"]\n").await;
+    let port = Port::found_with("[cluster]\nlocodes = [\"NLRTM\", \"CAHAL\", \"BHBAH\", \"BHKBS\"]\n").await;
     port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
     for role in ["officer", "privacy-officer"] {
         port.grant("person/ben", role, &[]).await;
@@ -163,9 +316,14 @@ async fn documents_combine_apply_once_and_are_erased_with_a_trader() {
     );
     assert_eq!(goods().await, Value::Null, "the plan remains");
 
+    activate_selection(&port).await;
+    Box::pin(loading_ends_a_visit_and_discharge_or_arrival_begins_one(&port)).await;
+
     let Some(data) = test_data("a vessel's stowage plan") else {
         return;
     };
+    let public = std::fs::read(data.join("edifact-more/baplie_smdg22.edi")).unwrap();
+    only_the_manifest_releases(&port, &String::from_utf8_lossy(&public)).await;
     let file = data.join("edifact-more/baplie_smdg15.edi");
     let vessel = [
         "announce",
@@ -191,5 +349,5 @@ async fn documents_combine_apply_once_and_are_erased_with_a_trader() {
         .unwrap()
         .iter()
         .map(|one| one["inspection"].as_u64().unwrap());
-    assert_eq!(inspections.collect::<std::collections::BTreeSet<_>>().len(), 9_995);
+    assert_eq!(inspections.collect::<BTreeSet<_>>().len(), 9_995);
 }

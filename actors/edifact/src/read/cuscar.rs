@@ -12,9 +12,10 @@ use super::equipment::{Equipment, Route, country_of};
 use super::goods::{Goods, Placement};
 use super::header::Header;
 use super::notes::Notes;
+use super::ports::Itinerary;
 use super::segment::{NAME_MAX, Segment, cut};
 use crate::error::ReadError;
-use crate::interchange::{Action, MessageType};
+use crate::interchange::{Action, MessageType, SkipReason};
 use crate::limits::Budget;
 
 /// What a goods item or party takes of the budget besides its text, in bytes.
@@ -37,6 +38,7 @@ struct Consignment {
     /// The consignment whose parties apply if this one names none.
     master: Option<usize>,
     route: Route,
+    itinerary: Itinerary,
     origin: Text,
     /// The equipment that it names for all its goods.
     equipment: BTreeSet<usize>,
@@ -95,11 +97,20 @@ impl Cuscar {
     pub(super) fn take(
         &mut self,
         segment: &Segment<'_>,
-        header: &mut Header,
+        header: &mut Header<'_>,
         budget: &mut Budget,
         salt: &mut dyn FnMut() -> [u8; 16],
     ) -> Result<(), ReadError> {
         let in_consignment = !self.consignments.is_empty();
+        if segment.tag() == "LOC" {
+            match self.group {
+                Group::Header => {}
+                Group::Equipment(index) => self.equipment[index].itinerary.take(segment, header.ports),
+                // One goods item's port of discharge says nothing about the others.
+                Group::Goods if !header.ports.is_here(&segment.place()) => {}
+                Group::Consignment | Group::Goods => self.consignment().itinerary.take(segment, header.ports),
+            }
+        }
         match (segment.tag(), segment.qualifier()) {
             ("EQD", _) => {
                 let index = self.named(segment.get(1, 0), segment, budget)?;
@@ -169,7 +180,7 @@ impl Cuscar {
             .expect("its segments are taken only after one has begun")
     }
 
-    fn begin(&mut self, master: Option<usize>, header: &Header, budget: &mut Budget) -> Result<(), ReadError> {
+    fn begin(&mut self, master: Option<usize>, header: &Header<'_>, budget: &mut Budget) -> Result<(), ReadError> {
         budget.manifest_bytes.add(ENTRY_BYTES)?;
         let route = master
             .map_or(&header.route, |master| &self.consignments[master].route)
@@ -331,10 +342,42 @@ impl Cuscar {
         Ok(parties)
     }
 
-    pub(super) fn finish(mut self, header: &mut Header, digest: Digest, budget: &mut Budget) -> Result<(), ReadError> {
+    /// The itinerary of each consignment in a container, and the container's own if it may add to them.
+    fn itineraries(&self, equipment: &Equipment, load: &Load, header: &Header<'_>) -> Vec<Itinerary> {
+        let outer = equipment.itinerary.within(&header.itinerary);
+        let mut itineraries = Vec::new();
+        for consignment in load.consignments.iter().map(|number| &self.consignments[*number]) {
+            let master = consignment.master.map(|master| &self.consignments[master].itinerary);
+            // An earlier bill under the same CNI can keep a consignment here, but not send it on.
+            let master = master.map(|master| master.within(&outer));
+            let master = master.filter(|master| master.other_port().is_none());
+            itineraries.push(consignment.itinerary.within(master.as_ref().unwrap_or(&outer)));
+        }
+        if itineraries.is_empty() || equipment.itinerary.names_this_port() {
+            itineraries.push(outer);
+        }
+        itineraries
+    }
+
+    pub(super) fn finish(
+        mut self,
+        header: &mut Header<'_>,
+        digest: Digest,
+        budget: &mut Budget,
+    ) -> Result<(), ReadError> {
         let loads = self.loads(&mut header.notes, budget)?;
         let document = header.document(digest);
         for (mut equipment, mut load) in std::mem::take(&mut self.equipment).into_iter().zip(loads) {
+            let itineraries = self.itineraries(&equipment, &load, header);
+            let other_ports: Option<Vec<&str>> = itineraries.iter().map(Itinerary::other_port).collect();
+            if let Some([port, ..]) = other_ports.as_deref() {
+                let reason = SkipReason::OtherPort((*port).to_owned());
+                header.message.skipped.push(equipment.skipped(reason));
+                continue;
+            }
+            let arrival = header
+                .arrival()
+                .filter(|_| !itineraries.iter().any(Itinerary::is_export));
             let parties = self.parties_of(&load, &mut equipment.notes, budget)?;
             for (item, sequence) in load.goods.iter_mut().zip(1..) {
                 item.sequence = sequence;
@@ -353,7 +396,7 @@ impl Cuscar {
                 Ok((id, Action::Declare(manifest)))
             });
             match read {
-                Ok((id, action)) => header.message.items.push(equipment.into_item(id, action)),
+                Ok((id, action)) => header.message.items.push(equipment.into_item(id, action, arrival)),
                 Err(reason) => header.message.skipped.push(equipment.skipped(reason)),
             }
         }

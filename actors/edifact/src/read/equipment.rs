@@ -7,6 +7,7 @@ use portcullis_domain::manifest::{Document, GOODS_ITEMS_MAX, GoodsItem, Manifest
 use portcullis_domain::text::Text;
 
 use super::notes::Notes;
+use super::ports::Itinerary;
 use super::segment::{Segment, cut};
 use crate::interchange::{Action, DateTime, Item, Locode, MessageType, SkipReason, Skipped};
 
@@ -26,6 +27,8 @@ pub(super) struct Equipment {
     /// Data element 8053; empty if goods are said to be in it, whatever it is.
     pub(super) qualifier: String,
     size_type: Text,
+    /// Data element 8249.
+    pub(super) status: String,
     pub(super) empty: bool,
     verified_g: Option<u64>,
     with_tare_g: Option<u64>,
@@ -33,6 +36,7 @@ pub(super) struct Equipment {
     tare_g: Option<u64>,
     seals: Vec<Text>,
     pub(super) route: Route,
+    pub(super) itinerary: Itinerary,
     dangerous: Vec<GoodsItem>,
     /// Masses and texts now belong to the last DGS.
     in_dangerous: bool,
@@ -87,6 +91,7 @@ impl Equipment {
                 if let Some(code) = stated {
                     self.size_type = code.to_ascii_uppercase().into();
                 }
+                cut(segment.get(4, 0), 3).clone_into(&mut self.status);
                 self.empty = segment.get(5, 0) == "4";
                 self.in_dangerous = false;
             }
@@ -105,6 +110,7 @@ impl Equipment {
             }
             ("LOC", _) => self.route.take(segment),
             ("DTM", "7") => self.moved = segment.date_time(&mut self.notes),
+            ("DTM", "203") if message_type == MessageType::Coarri => self.moved = segment.date_time(&mut self.notes),
             // One more than a manifest takes is enough to refuse it.
             ("DGS", _) if self.dangerous.len() <= GOODS_ITEMS_MAX => {
                 self.in_dangerous = true;
@@ -165,11 +171,12 @@ impl Equipment {
         }
     }
 
-    pub(super) fn into_item(self, equipment: EquipmentId, action: Action) -> Item {
+    pub(super) fn into_item(self, equipment: EquipmentId, action: Action, arrival: Option<DateTime>) -> Item {
         Item {
             segment: self.segment,
             equipment,
             action,
+            arrival,
             findings: self.notes.finish(),
         }
     }

@@ -6,28 +6,37 @@ use portcullis_domain::manifest::Document;
 
 use super::equipment::Route;
 use super::notes::Notes;
+use super::ports::{Arrival, Itinerary, Ports};
 use super::segment::{Segment, cut};
 use crate::error::ReadError;
-use crate::interchange::{Function, Message, MessageType};
+use crate::interchange::{DateTime, Function, Message, MessageType};
 
 /// A message that is being read.
-pub(super) struct Header {
+pub(super) struct Header<'a> {
     pub(super) message: Message,
     /// The position of BGM and its document name code.
     pub(super) document_name: Option<(usize, String)>,
     /// The ports of the whole message.
     pub(super) route: Route,
+    pub(super) itinerary: Itinerary,
+    pub(super) ports: Ports<'a>,
+    arrival: Arrival,
+    /// The places in the header of a COARRI, with their qualifiers.
+    pub(super) places: Vec<(String, String)>,
+    /// The code of FTX+OSI, by which early COARRI guides tell discharge (`D`) from loading (`L`).
+    pub(super) service: String,
     pub(super) notes: Notes,
 }
 
-impl Header {
-    pub(super) fn new(unh: &Segment<'_>, sender: &str) -> Result<Self, ReadError> {
+impl<'a> Header<'a> {
+    pub(super) fn new(unh: &Segment<'_>, sender: &str, ports: Ports<'a>) -> Result<Self, ReadError> {
         let name = cut(unh.get(1, 0), 6).to_ascii_uppercase();
         let types = [
             MessageType::Cuscar,
             MessageType::Coprar,
             MessageType::Baplie,
             MessageType::Codeco,
+            MessageType::Coarri,
         ];
         let Some(message_type) = types.into_iter().find(|known| known.as_str() == name) else {
             return Err(ReadError::Unsupported {
@@ -56,12 +65,21 @@ impl Header {
             message,
             document_name: None,
             route: Route::default(),
+            itinerary: Itinerary::default(),
+            ports,
+            arrival: Arrival::default(),
+            places: Vec::new(),
+            service: String::new(),
             notes: Notes::default(),
         })
     }
 
     /// Takes a segment that precedes the first container or consignment.
     pub(super) fn take(&mut self, segment: &Segment<'_>) {
+        let message_type = self.message.message_type;
+        if self.announces_arrival() {
+            self.arrival.take(segment, message_type, self.ports, &mut self.notes);
+        }
         match (segment.tag(), segment.qualifier()) {
             ("BGM", name) => {
                 self.document_name = Some((segment.position, cut(name, 3).to_owned()));
@@ -86,9 +104,30 @@ impl Header {
                     self.message.voyage = Some(format!("{vessel}/{voyage}"));
                 }
             }
-            ("LOC", _) => self.route.take(segment),
+            ("LOC", qualifier) => {
+                self.route.take(segment);
+                self.itinerary.take(segment, self.ports);
+                if message_type == MessageType::Coarri {
+                    self.places.push((cut(qualifier, 3).to_owned(), segment.place()));
+                }
+            }
+            ("FTX", "OSI") => cut(segment.get(2, 0), 3).clone_into(&mut self.service),
             _ => {}
         }
+    }
+
+    /// Whether its containers come with the vessel. Those of a loading order must be screened before it arrives.
+    fn announces_arrival(&self) -> bool {
+        match self.message.message_type {
+            MessageType::Cuscar | MessageType::Baplie => true,
+            MessageType::Coprar => matches!(&self.document_name, Some((_, code)) if code == "43" || code == "118"),
+            MessageType::Codeco | MessageType::Coarri => false,
+        }
+    }
+
+    /// When the vessel arrives at this port, if the message's containers come with it.
+    pub(super) fn arrival(&self) -> Option<DateTime> {
+        self.arrival.time()
     }
 
     /// By code list 1225.

@@ -1,4 +1,4 @@
-//! COPRAR, BAPLIE and CODECO: lists of equipment.
+//! COPRAR, BAPLIE, CODECO and COARRI: lists of equipment.
 
 use std::collections::HashMap;
 
@@ -7,9 +7,10 @@ use portcullis_domain::id::Digest;
 
 use super::equipment::{Equipment, Route};
 use super::header::Header;
+use super::ports::Ports;
 use super::segment::Segment;
 use crate::error::ReadError;
-use crate::interchange::{Action, GateMove, Locode, MessageType, SkipReason};
+use crate::interchange::{Action, GateMove, MessageType, SkipReason};
 use crate::limits::Budget;
 
 #[derive(Default)]
@@ -26,7 +27,7 @@ impl List {
     pub(super) fn take(
         &mut self,
         segment: &Segment<'_>,
-        header: &mut Header,
+        header: &mut Header<'_>,
         budget: &mut Budget,
     ) -> Result<(), ReadError> {
         let message_type = header.message.message_type;
@@ -62,31 +63,37 @@ impl List {
             .extend(self.current.replace(next).filter(|last| last.segment != 0));
     }
 
-    pub(super) fn finish(mut self, header: &mut Header, digest: Digest, ports: &[Locode]) -> Result<(), ReadError> {
+    pub(super) fn finish(mut self, header: &mut Header<'_>, digest: Digest) -> Result<(), ReadError> {
         self.begin(Route::default());
         if let Some(stated) = self.stated.filter(|stated| *stated != self.done.len()) {
             let detail = format!("CNT states {stated} containers, the message has {}", self.done.len());
             header.notes.add(FindingCode::CountDiffers, "CNT", detail);
         }
         let message_type = header.message.message_type;
-        let gate = match message_type == MessageType::Codeco && !header.retracts() {
-            true => Some(direction(header)?),
-            false => None,
-        };
+        let report = report(header)?;
+        let foreign = foreign_port(header, report);
         let document = header.document(digest);
         let mut first_at = HashMap::new();
         for mut equipment in self.done {
-            let for_here = match message_type {
-                MessageType::Baplie => discharged_at(ports, &mut equipment),
+            let for_here = match (message_type, &foreign) {
+                (_, Some(port)) => Err(SkipReason::Invalid(format!(
+                    "the report is from {port}; if that is this port, add it to cluster.locodes"
+                ))),
+                (MessageType::Baplie, _) => discharged_at(header.ports, &mut equipment),
+                (MessageType::Coarri, _) => crossed_quay(&equipment),
                 _ => Ok(()),
             };
             let read = for_here.and_then(|()| equipment.id()).and_then(|id| {
-                let action = match gate {
+                let moved = GateMove {
+                    at: equipment.moved,
+                    empty: equipment.empty,
+                };
+                let action = match report {
                     _ if header.retracts() => Action::Cancel,
-                    Some(action) => action(GateMove {
-                        at: equipment.moved,
-                        empty: equipment.empty,
-                    }),
+                    Some(Report::GateIn) => Action::GateIn(moved),
+                    Some(Report::GateOut) => Action::GateOut(moved),
+                    Some(Report::Loading) => Action::Loaded(moved),
+                    Some(Report::Discharge) => Action::Discharged(equipment.manifest(&document, Vec::new())?),
                     None => Action::Plan(equipment.manifest(&document, Vec::new())?),
                 };
                 Ok((id, action))
@@ -95,8 +102,9 @@ impl List {
                 Err(reason) => header.message.skipped.push(equipment.skipped(reason)),
                 Ok((id, action)) => {
                     let first = *first_at.entry(id.clone()).or_insert(equipment.segment);
-                    if first == equipment.segment || gate.is_some() {
-                        header.message.items.push(equipment.into_item(id, action));
+                    if first == equipment.segment || matches!(report, Some(Report::GateIn | Report::GateOut)) {
+                        let item = equipment.into_item(id, action, header.arrival());
+                        header.message.items.push(item);
                     } else {
                         let detail = format!(
                             "{id} is listed again in segment {}; segment {first} was used",
@@ -111,29 +119,75 @@ impl List {
     }
 }
 
-/// The way through the gate, by the document name code of a CODECO.
-fn direction(header: &Header) -> Result<fn(GateMove) -> Action, ReadError> {
-    match &header.document_name {
-        Some((_, code)) if code == "34" => Ok(Action::GateIn),
-        Some((_, code)) if code == "36" => Ok(Action::GateOut),
-        other => Err(ReadError::Ambiguous {
-            segment: other.as_ref().map_or(header.message.segment, |(position, _)| *position),
-            why: "a CODECO needs BGM with 34 (gate-in) or 36 (gate-out)".to_owned(),
-        }),
+/// The kind of move that a CODECO or COARRI reports.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Report {
+    GateIn,
+    GateOut,
+    Discharge,
+    Loading,
+}
+
+/// By the document name code (list 1001). None for a message that is no report, or retracts one.
+fn report(header: &Header<'_>) -> Result<Option<Report>, ReadError> {
+    let (segment, code) = match &header.document_name {
+        Some((position, code)) => (*position, code.as_str()),
+        None => (header.message.segment, ""),
+    };
+    let ambiguous = |why: String| Err(ReadError::Ambiguous { segment, why });
+    match (header.message.message_type, code, header.service.as_str()) {
+        _ if header.retracts() => Ok(None),
+        (MessageType::Cuscar | MessageType::Coprar | MessageType::Baplie, ..) => Ok(None),
+        (MessageType::Codeco, "34", _) => Ok(Some(Report::GateIn)),
+        (MessageType::Codeco, "36", _) => Ok(Some(Report::GateOut)),
+        (MessageType::Codeco, ..) => ambiguous("a CODECO needs BGM with 34 (gate-in) or 36 (gate-out)".to_owned()),
+        (MessageType::Coarri, "44" | "98" | "119", "L") | (MessageType::Coarri, "46" | "122" | "270", "D") => {
+            ambiguous(format!(
+                "BGM {code} and FTX+OSI disagree on whether the COARRI reports discharge or loading"
+            ))
+        }
+        (MessageType::Coarri, "44" | "98" | "119", _) => Ok(Some(Report::Discharge)),
+        (MessageType::Coarri, "46" | "122" | "270", _) => Ok(Some(Report::Loading)),
+        (MessageType::Coarri, ..) => ambiguous(format!(
+            "a COARRI needs BGM with 44, 98 or 119 (discharge) or 46, 122 or 270 (loading), not {code:?}"
+        )),
     }
 }
 
-/// In doubt a container is for this port: one too many is withdrawn, one too few is never screened.
-fn discharged_at(ports: &[Locode], equipment: &mut Equipment) -> Result<(), SkipReason> {
-    let port = &equipment.route.discharge;
-    // A terminal's code may follow that of the port.
-    if ports.is_empty() || ports.iter().any(|ours| port.starts_with(ours.as_str())) {
-        return Ok(());
+/// The port that a COARRI is from, if it is another one. Its loading report would end the visits of containers that are bound here.
+fn foreign_port(header: &Header<'_>, report: Option<Report>) -> Option<String> {
+    let operation = match report? {
+        Report::Discharge => "11",
+        Report::Loading => "9",
+        Report::GateIn | Report::GateOut => return None,
+    };
+    // 165 is the location of the activity.
+    let places = header
+        .places
+        .iter()
+        .filter(|(kind, _)| kind == operation || kind == "165");
+    let places: Vec<&String> = places.map(|(_, place)| place).collect();
+    let elsewhere = places.iter().all(|place| header.ports.is_elsewhere(place));
+    places.first().filter(|_| elsewhere).map(|place| (*place).clone())
+}
+
+/// By the equipment status (list 8249): remain on board, shifter, reloader; shortlanded.
+fn crossed_quay(equipment: &Equipment) -> Result<(), SkipReason> {
+    match equipment.status.as_str() {
+        "4" | "5" | "14" => Err(SkipReason::Restow),
+        "7" => Err(SkipReason::Shortlanded),
+        _ => Ok(()),
     }
-    if port.get(..5).is_some_and(|code| code.parse::<Locode>().is_ok()) {
+}
+
+fn discharged_at(ports: Ports<'_>, equipment: &mut Equipment) -> Result<(), SkipReason> {
+    let port = &equipment.route.discharge;
+    if ports.is_elsewhere(port) {
         return Err(SkipReason::OtherPort(port.clone()));
     }
-    let detail = "the port of discharge is missing or no UN/LOCODE; this port was assumed";
-    equipment.notes.add(FindingCode::ElementMissing, "LOC", detail);
+    if !ports.0.is_empty() && !ports.is_here(port) {
+        let detail = "the port of discharge is missing or no UN/LOCODE; this port was assumed";
+        equipment.notes.add(FindingCode::ElementMissing, "LOC", detail);
+    }
     Ok(())
 }

@@ -1,6 +1,7 @@
 mod fuzz;
 mod messages;
 mod published;
+mod vessels;
 
 use portcullis_domain::finding::Finding;
 use portcullis_domain::manifest::Manifest;
@@ -27,7 +28,7 @@ fn message(identifier: &str, body: &str) -> Message {
 
 fn manifest(item: &Item) -> &Manifest {
     match &item.action {
-        Action::Declare(manifest) | Action::Plan(manifest) => manifest,
+        Action::Declare(manifest) | Action::Plan(manifest) | Action::Discharged(manifest) => manifest,
         other => panic!("{other:?}"),
     }
 }

@@ -1,6 +1,7 @@
 //! Documents: applying a file, and reading its stored original.
 
 mod apply;
+mod discharge;
 mod omitted;
 mod read;
 
@@ -11,6 +12,7 @@ use bytes::Bytes;
 use portcullis_actors::block_in_place;
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::id::{Digest, InspectionNo};
+use portcullis_domain::ledger::Ledger;
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::document_service_server::DocumentService;
@@ -176,7 +178,12 @@ async fn read_and_apply(
     original: Arc<Record>,
     begin: ExternalCommand,
 ) -> Result<pb::SubmitDocumentResponse, Status> {
-    let document = block_in_place(|| read::read(submission, &core.config.cluster.locodes));
+    let port = read::Port {
+        locodes: &core.config.cluster.locodes,
+        now: core.port_time.now(),
+        cluster_version: core.consensus.peek(Ledger::version),
+    };
+    let document = block_in_place(|| read::read(submission, &port));
     let mut document = document.map_err(|invalid| status::invalid(&invalid))?;
     let names = block_in_place(|| Record::document_names(&original, document.names.iter().map(String::as_str)));
     let begun = core.write(begin, asked).await?;

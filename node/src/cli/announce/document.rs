@@ -181,6 +181,16 @@ fn text(response: &v1::SubmitDocumentResponse, layout: Layout) -> String {
     if total > results.len() {
         parts.push(layout.paragraph(&format!("Use -o json for the results of all {total} containers.")));
     }
+    let opens_without_goods = |message: &v1::DocumentMessage| {
+        let is_plan = matches!(message.r#type.as_str(), "BAPLIE" | "COPRAR" | "COARRI");
+        let mut results = message.containers.iter();
+        results.any(|one| one.outcome() == Effect::Announced && !one.duplicate && (is_plan || one.goods == 0))
+    };
+    if response.messages.iter().any(opens_without_goods) {
+        parts.push(layout.paragraph(
+            "Under a selective policy, a laden container is neither selected nor released until a manifest declares its goods.",
+        ));
+    }
     for message in response
         .messages
         .iter()

@@ -47,10 +47,10 @@ proptest! {
 
     #[test]
     fn a_corrupted_file_is_refused_or_yields_valid_manifests(
-        message_type in select(vec!["CUSCAR", "COPRAR", "BAPLIE", "CODECO"]),
+        (message_type, name) in select(vec![("CUSCAR", 85), ("COPRAR", 43), ("BAPLIE", 36), ("CODECO", 36), ("COARRI", 98)]),
         edits in proptest::collection::vec(edit(), 1..8),
     ) {
-        let mut bytes = SAMPLE.replace("CUSCAR", message_type).replace("BGM+85", "BGM+36").into_bytes();
+        let mut bytes = SAMPLE.replace("CUSCAR", message_type).replace("BGM+85", &format!("BGM+{name}")).into_bytes();
         for (place, at_segment, removed, inserted) in edits {
             let mut at = place.index(bytes.len());
             if at_segment {
@@ -62,7 +62,7 @@ proptest! {
         let options = ReadOptions { ports: vec!["NLRTM".parse().unwrap()] };
         let messages = read(&bytes, &options, || [0; 16]).map(|read| read.messages).unwrap_or_default();
         for item in messages.iter().flat_map(|message| &message.items) {
-            if let Action::Declare(manifest) | Action::Plan(manifest) = &item.action {
+            if let Action::Declare(manifest) | Action::Plan(manifest) | Action::Discharged(manifest) = &item.action {
                 prop_assert!(manifest.check().is_ok());
             }
         }

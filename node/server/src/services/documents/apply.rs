@@ -19,6 +19,7 @@ use portcullis_wire::status::{self, WriteAnswer};
 use tokio::time::timeout;
 use tonic::Status;
 
+use super::discharge::{availability, keep_plans, was_announced};
 use super::omitted::cancel_omitted;
 use super::read::{Item, Message};
 use crate::actor_ports::unstamped;
@@ -51,6 +52,7 @@ impl Attempt<'_> {
         let ended = self.ledger.document_outcome(&end).is_some();
         let listed: Vec<usize> = messages.iter().map(|message| message.items.len()).collect();
         block_in_place(|| cancel_omitted(messages, self.original.id(), self.ledger));
+        keep_plans(messages, self.ledger);
         for (number, (message, listed)) in messages.iter_mut().zip(listed).enumerate() {
             // A later copy reports the refusals of the first, but must not cancel what has been announced since.
             if ended {
@@ -77,7 +79,16 @@ impl Attempt<'_> {
         }
         let total = steps.len();
         for (number, batch) in steps.chunks_mut(BATCH).enumerate() {
-            let applied = timeout(3 * self.asked.within, self.apply_batch(batch, ended)).await;
+            let within = 3 * self.asked.within;
+            let work = async {
+                self.apply_batch(batch, ended).await?;
+                // A later copy must not undo a ready time that was set since.
+                match ended {
+                    true => Ok(()),
+                    false => self.make_available(batch).await,
+                }
+            };
+            let applied = timeout(within, work).await;
             let why = match applied {
                 Ok(Ok(())) => continue,
                 Ok(Err(error)) => error.message().to_owned(),
@@ -163,6 +174,45 @@ impl Attempt<'_> {
         };
         self.store().await?;
         self.write(id, DocumentCommand::Store(document)).await
+    }
+
+    /// Lets the lanes call up the discharged containers of an applied batch.
+    async fn make_available(&self, batch: &mut [Step<'_>]) -> Result<(), Status> {
+        if !batch.iter().any(|(_, item)| was_announced(item)) {
+            return Ok(());
+        }
+        // An earlier message of this document may have announced them.
+        let view = self.core.view(pb::Consistency::Lease.into(), self.asked).await?.view;
+        let now = self.core.port_time.now();
+        let (mut commands, mut results) = (Vec::new(), Vec::new());
+        for (id, item) in batch.iter_mut().filter(|(_, item)| was_announced(item)) {
+            let Some(amend) = availability(&mut item.result, &view.ledger, now) else {
+                continue;
+            };
+            let context = Context {
+                request: self.id(&format!("available {id} {}", now.0))?,
+                ..self.submission.context.clone()
+            };
+            let mut command = context.command(amend);
+            match self.core.access.sign(&self.asked.caller, &mut command) {
+                Ok(()) => {
+                    commands.push(command);
+                    results.push(&mut item.result);
+                }
+                Err(denied) => refuse(&mut item.result, &denied),
+            }
+        }
+        if commands.is_empty() {
+            return Ok(());
+        }
+        for (result, outcome) in results.into_iter().zip(self.propose(commands).await?) {
+            let outcome = outcome.map_err(|error| failed_write(&error))?;
+            record(result, &outcome, self.begun);
+            if matches!(outcome, Outcome::Applied(_)) {
+                result.set_outcome(pb::ContainerOutcome::Amended);
+            }
+        }
+        Ok(())
     }
 
     /// Stores the names of the whole batch in one round, then proposes it.

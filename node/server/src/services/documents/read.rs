@@ -5,7 +5,7 @@ use portcullis_detectors::declaration::{self, DeclarationError, DeclaredContaine
 use portcullis_domain::command::{DocumentCommand, Revision};
 use portcullis_domain::document::MessageReference;
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::finding::Finding;
+use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::manifest::{Announcement, FINDINGS_MAX, Manifest};
 use portcullis_edifact::{self as edifact, Action, Function, ReadOptions, SkipReason};
@@ -16,8 +16,19 @@ use portcullis_wire::document::{CONTAINERS_MAX, Submission, add_findings, declin
 
 /// A local time without an offset is at most this far behind UTC.
 const BEHIND_UTC_MAX_MS: u64 = 12 * 3600 * 1000;
+/// An arrival that is further ahead is taken for a mistake.
+const ARRIVAL_DAYS_MAX: u64 = 90;
+/// Nodes of earlier versions would take a discharge report for a declaration.
+const DISCHARGE_VERSION: u32 = 4;
 /// So many findings about a file and its message are copied to each of its inspections.
 const SHARED_FINDINGS_MAX: usize = 5;
+
+/// What reading depends on besides the request.
+pub(super) struct Port<'a> {
+    pub(super) locodes: &'a [String],
+    pub(super) now: Timestamp,
+    pub(super) cluster_version: u32,
+}
 
 pub(super) struct Document {
     pub(super) format: pb::DocumentFormat,
@@ -40,6 +51,8 @@ pub(super) struct Item {
     /// Complete unless there is a command.
     pub(super) result: pb::ContainerResult,
     pub(super) command: Option<DocumentCommand>,
+    /// It is reported as discharged.
+    pub(super) discharged: bool,
 }
 
 impl Item {
@@ -56,7 +69,11 @@ impl Item {
         };
         add_findings(&mut result.findings, findings);
         add_findings(&mut result.findings, &equipment.findings());
-        Self { result, command }
+        Self {
+            result,
+            command,
+            discharged: false,
+        }
     }
 
     fn declined(written: String, position: u64, outcome: pb::ContainerOutcome, reason: &str, detail: String) -> Self {
@@ -66,7 +83,11 @@ impl Item {
             ..pb::ContainerResult::default()
         };
         decline(&mut result, outcome, reason, detail);
-        Self { result, command: None }
+        Self {
+            result,
+            command: None,
+            discharged: false,
+        }
     }
 }
 
@@ -75,9 +96,9 @@ fn unreadable(error: impl std::error::Error + Send + Sync + 'static) -> InvalidF
 }
 
 /// Reads the whole document, so that nothing is applied of one that is refused.
-pub(super) fn read(submission: &Submission, locodes: &[String]) -> Result<Document, InvalidField> {
+pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document, InvalidField> {
     let mut document = if edifact::is_interchange(&submission.content) {
-        interchange(submission, locodes)?
+        interchange(submission, port)?
     } else if may_be_list(&submission.content) {
         list(submission)?
     } else {
@@ -113,7 +134,7 @@ pub(super) fn read(submission: &Submission, locodes: &[String]) -> Result<Docume
     };
     if submission.simulated {
         if document.messages.iter().any(removes) {
-            let why = "an exercise can only announce containers, and this document cancels some or reports gate moves";
+            let why = "an exercise can only announce containers, and this document cancels some or reports gate moves or loading";
             return Err(InvalidField::new("simulated", why));
         }
         document
@@ -238,13 +259,13 @@ fn list(submission: &Submission) -> Result<Document, InvalidField> {
     })
 }
 
-fn interchange(submission: &Submission, locodes: &[String]) -> Result<Document, InvalidField> {
-    let ports = locodes.iter().filter_map(|code| code.parse().ok()).collect();
+fn interchange(submission: &Submission, port: &Port<'_>) -> Result<Document, InvalidField> {
+    let ports = port.locodes.iter().filter_map(|code| code.parse().ok()).collect();
     let read = edifact::read(&submission.content, &ReadOptions { ports }, rand::random).map_err(unreadable)?;
     let messages = read
         .messages
         .into_iter()
-        .map(|one| message(submission, one, &read.findings));
+        .map(|one| message(submission, port, one, &read.findings));
     Ok(Document {
         format: pb::DocumentFormat::Edifact,
         messages: messages.collect(),
@@ -253,7 +274,35 @@ fn interchange(submission: &Submission, locodes: &[String]) -> Result<Document, 
     })
 }
 
-fn message(submission: &Submission, message: edifact::Message, of_file: &[Finding]) -> Message {
+/// The ready time that a vessel's arrival gives; none if that has passed. A time without an offset is read as UTC.
+fn ready_time(
+    arrival: edifact::DateTime,
+    due_at: Option<Timestamp>,
+    now: Timestamp,
+) -> Result<Option<Timestamp>, Finding> {
+    let at = Timestamp(arrival.utc_ms().unwrap_or(arrival.local_ms));
+    let why = if at <= now {
+        return Ok(None);
+    } else if at > now.plus_millis(ARRIVAL_DAYS_MAX * 24 * 3600 * 1000) {
+        format!("more than {ARRIVAL_DAYS_MAX} days ahead")
+    } else if due_at.is_some_and(|due_at| due_at < at) {
+        "after the due time".to_owned()
+    } else {
+        return Ok(Some(at));
+    };
+    let detail = format!("the vessel's arrival is {why} and was ignored; its containers can be called up at once");
+    Err(Finding::new(FindingCode::ElementUnused, "DTM", detail))
+}
+
+fn message(submission: &Submission, port: &Port<'_>, mut message: edifact::Message, of_file: &[Finding]) -> Message {
+    let arrival = message.items.iter().find_map(|item| item.arrival);
+    let arrival = arrival.filter(|_| submission.ready_at.is_none());
+    let arrives_at = arrival
+        .map_or(Ok(None), |arrival| ready_time(arrival, submission.due_at, port.now))
+        .unwrap_or_else(|finding| {
+            message.findings.insert(0, finding);
+            None
+        });
     let kind = message.message_type.as_str();
     let issuer = match message.sender.as_str() {
         "" => format!("source {} {kind}", submission.context.source),
@@ -277,7 +326,17 @@ fn message(submission: &Submission, message: edifact::Message, of_file: &[Findin
     } else {
         own
     };
-    let is_gate_report = message.message_type == edifact::MessageType::Codeco;
+    let irrevocable = match message.message_type {
+        edifact::MessageType::Codeco => {
+            Some("a recorded gate move cannot be cancelled; if the container is still in the port, announce it again")
+        }
+        edifact::MessageType::Coarri => Some(
+            "a COARRI cannot be cancelled; announce a container again that was not loaded, or withdraw one that was not \
+             discharged",
+        ),
+        _ => None,
+    };
+    let vessel = format!("vessel {}", message.voyage.as_deref().unwrap_or("(not named)"));
     let shared = [
         &message.findings[..],
         &of_file[..of_file.len().min(SHARED_FINDINGS_MAX)],
@@ -288,50 +347,58 @@ fn message(submission: &Submission, message: edifact::Message, of_file: &[Findin
             segment,
             equipment,
             action,
+            arrival,
             findings,
         } = item;
         let with = |command| Item::new(&equipment, segment as u64, &findings, Some(command));
-        let skipped =
-            |reason, why: &str| Item::declined(equipment.to_string(), segment as u64, Skipped, reason, why.to_owned());
+        let declined = |outcome, reason, why: &str| {
+            Item::declined(equipment.to_string(), segment as u64, outcome, reason, why.to_owned())
+        };
+        let exit = |gate: String, moved: edifact::GateMove| DocumentCommand::Exit {
+            equipment: equipment.clone(),
+            gate,
+            empty: moved.empty,
+            latest: moved
+                .at
+                .map(|at| Timestamp(at.utc_ms().unwrap_or(at.local_ms + BEHIND_UTC_MAX_MS))),
+        };
+        let discharged = matches!(action, Action::Discharged(_));
         match action {
-            Action::Declare(manifest) | Action::Plan(manifest) => {
+            Action::Discharged(_) if port.cluster_version < DISCHARGE_VERSION => {
+                let why = format!("a discharge report needs cluster version {DISCHARGE_VERSION}; finish the upgrade");
+                declined(Refused, "VERSION_NOT_ACTIVE", &why)
+            }
+            Action::Declare(manifest) | Action::Plan(manifest) | Action::Discharged(manifest) => {
                 let manifest = with_reference(manifest, &own);
                 let container = DeclaredContainer {
                     equipment,
                     manifest,
                     findings,
                 };
-                declare(submission, container, segment as u64, &shared, revision)
+                let mut item = declare(submission, container, segment as u64, &shared, revision);
+                if let Some(DocumentCommand::Declare { announcement, .. }) = &mut item.command {
+                    announcement.ready_at = announcement.ready_at.or(arrival.and(arrives_at));
+                }
+                Item { discharged, ..item }
             }
-            Action::GateIn(_) => skipped("GATE_IN", "only gate-out moves are recorded"),
-            Action::GateOut(gate_move) => with(DocumentCommand::Exit {
-                equipment: equipment.clone(),
-                gate: submission.terminal.to_string(),
-                empty: gate_move.empty,
-                latest: gate_move
-                    .at
-                    .map(|at| Timestamp(at.utc_ms().unwrap_or(at.local_ms + BEHIND_UTC_MAX_MS))),
-            }),
-            Action::Cancel if is_gate_report => {
-                let why = "a recorded gate move cannot be cancelled; if the container is still in the port, announce it again";
-                Item::declined(
-                    equipment.to_string(),
-                    segment as u64,
-                    Refused,
-                    "WRONG_STAGE",
-                    why.to_owned(),
-                )
-            }
-            Action::Cancel => with(DocumentCommand::Cancel {
-                equipment: equipment.clone(),
-                reference: earlier.as_str().into(),
-            }),
+            Action::GateIn(_) => declined(Skipped, "GATE_IN", "only gate-out moves are recorded"),
+            Action::GateOut(moved) => with(exit(submission.terminal.to_string(), moved)),
+            Action::Loaded(moved) => with(exit(vessel.clone(), moved)),
+            Action::Cancel => match irrevocable {
+                Some(why) => declined(Refused, "WRONG_STAGE", why),
+                None => with(DocumentCommand::Cancel {
+                    equipment: equipment.clone(),
+                    reference: earlier.as_str().into(),
+                }),
+            },
         }
     };
     let skipped = message.skipped.into_iter().map(|one| {
         let (outcome, reason) = match one.reason {
             SkipReason::OtherPort(_) => (Skipped, "OTHER_PORT"),
             SkipReason::NotAContainer(_) => (Skipped, "NOT_A_CONTAINER"),
+            SkipReason::Restow => (Skipped, "RESTOW"),
+            SkipReason::Shortlanded => (Skipped, "SHORTLANDED"),
             SkipReason::Invalid(_) => (Refused, "INVALID_ARGUMENT"),
         };
         Item::declined(one.written, one.segment as u64, outcome, reason, one.reason.to_string())
@@ -346,7 +413,13 @@ fn message(submission: &Submission, message: edifact::Message, of_file: &[Findin
         ..pb::DocumentMessage::default()
     };
     add_findings(&mut header.findings, &message.findings);
-    let whole = matches!(message.function, Function::Replace | Function::Cancel) && !is_gate_report;
+    if items.is_empty() && matches!(message.function, Function::Cancel | Function::Delete) {
+        header.refusal = irrevocable.map(|why| pb::DocumentRefusal {
+            reason: "WRONG_STAGE".to_owned(),
+            detail: why.to_owned(),
+        });
+    }
+    let whole = matches!(message.function, Function::Replace | Function::Cancel) && irrevocable.is_none();
     Message {
         header,
         supersedes: whole.then_some(earlier),

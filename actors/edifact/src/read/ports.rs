@@ -1,0 +1,110 @@
+//! Whether cargo is for this port, and when its vessel arrives here.
+//!
+//! In doubt cargo is for this port: one container too many is withdrawn, one too few is never screened.
+
+use super::notes::Notes;
+use super::segment::Segment;
+use crate::interchange::{DateTime, Locode, MessageType};
+
+/// The codes of this port; none if they are not configured.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Ports<'a>(pub(super) &'a [Locode]);
+
+impl Ports<'_> {
+    /// A terminal's code may follow that of the port.
+    pub(super) fn is_here(self, place: &str) -> bool {
+        self.0.iter().any(|ours| place.starts_with(ours.as_str()))
+    }
+
+    /// Whether the place is certainly another port.
+    pub(super) fn is_elsewhere(self, place: &str) -> bool {
+        !self.0.is_empty() && !self.is_here(place) && place.get(..5).is_some_and(|code| code.parse::<Locode>().is_ok())
+    }
+}
+
+/// What the LOC segments of a message, container or consignment say about this port.
+#[derive(Debug, Default, Clone)]
+pub(super) struct Itinerary {
+    /// It names this port other than for loading, or a port of discharge that may be this one.
+    comes_here: bool,
+    /// Whether this is its port of loading, if it states one.
+    loaded_here: Option<bool>,
+    discharged_elsewhere: Option<String>,
+}
+
+impl Itinerary {
+    /// Takes LOC, by code list 3227.
+    pub(super) fn take(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
+        let place = loc.place();
+        match loc.qualifier() {
+            "5" | "6" | "9" => self.loaded_here = self.loaded_here.max(Some(ports.is_here(&place))),
+            "11" | "12" if ports.is_elsewhere(&place) => self.discharged_elsewhere = Some(place),
+            "11" | "12" => self.comes_here = true,
+            _ => self.comes_here |= ports.is_here(&place),
+        }
+    }
+
+    /// With what it leaves open taken from the enclosing group.
+    pub(super) fn within(&self, outer: &Self) -> Self {
+        let states_discharge = self.comes_here || self.discharged_elsewhere.is_some();
+        Self {
+            loaded_here: self.loaded_here.or(outer.loaded_here),
+            ..if states_discharge { self } else { outer }.clone()
+        }
+    }
+
+    pub(super) fn names_this_port(&self) -> bool {
+        self.comes_here || self.is_export()
+    }
+
+    pub(super) fn is_export(&self) -> bool {
+        self.loaded_here == Some(true)
+    }
+
+    /// Its port of discharge, if it is neither loaded nor discharged here.
+    pub(super) fn other_port(&self) -> Option<&str> {
+        let elsewhere = self.discharged_elsewhere.as_deref();
+        elsewhere.filter(|_| !self.names_this_port())
+    }
+}
+
+/// The vessel's arrival at this port, from the segments of the main transport.
+#[derive(Debug, Default)]
+pub(super) struct Arrival {
+    in_main_transport: bool,
+    /// Whether the last port of arrival is another port.
+    elsewhere: Option<bool>,
+    /// The last LOC is a port that the vessel leaves.
+    after_departure_port: bool,
+    estimated: Option<DateTime>,
+    actual: Option<DateTime>,
+}
+
+impl Arrival {
+    /// Takes a segment of the message's header. A time belongs to the port of arrival before it, or else to the first one.
+    pub(super) fn take(&mut self, segment: &Segment<'_>, kind: MessageType, ports: Ports<'_>, notes: &mut Notes) {
+        let may_be_here = self.elsewhere != Some(true);
+        match (segment.tag(), segment.qualifier()) {
+            ("TDT", stage) => self.in_main_transport = stage == "20",
+            _ if !self.in_main_transport => {}
+            ("LOC", "5" | "6" | "9") => self.after_departure_port = true,
+            ("LOC", "11" | "12" | "60" | "61" | "153") => {
+                let elsewhere = ports.is_elsewhere(&segment.place());
+                if elsewhere && self.elsewhere.is_none() {
+                    (self.estimated, self.actual) = (None, None);
+                }
+                (self.elsewhere, self.after_departure_port) = (Some(elsewhere), false);
+            }
+            ("DTM", "132") if may_be_here && self.estimated.is_none() => self.estimated = segment.date_time(notes),
+            // In a stowage plan it is the arrival at the port that wrote the plan.
+            ("DTM", "178") if may_be_here && !self.after_departure_port && kind != MessageType::Baplie => {
+                self.actual = self.actual.or_else(|| segment.date_time(notes));
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn time(&self) -> Option<DateTime> {
+        self.actual.or(self.estimated)
+    }
+}
