@@ -12,7 +12,7 @@ function narrow() {
       if (part.disabled && part.selected) form.elements.code.value = '';
     } else {
       part.hidden = !fits;
-      if (!fits) form.elements.alone.checked = false;
+      if (!fits && part.contains(form.elements.alone ?? null)) form.elements.alone.checked = false;
     }
   }
 }
@@ -26,7 +26,10 @@ if (form) {
 /** Shows what is about to be signed, and resolves with whether it is. */
 function ask(chosen) {
   for (const [name, value] of Object.entries(chosen)) dialog.querySelector(`[data-of=${name}]`).textContent = value;
-  for (const row of dialog.querySelectorAll('[data-if=alone]')) row.hidden = !form.elements.alone?.checked;
+  const ruling = form.querySelector('[name=ruling]:checked').value;
+  const alone = ruling === 'emergency_release' || Boolean(form.elements.alone?.checked);
+  const shown = { alone, overrides: alone && document.getElementById('overrides')?.hidden === false };
+  for (const row of dialog.querySelectorAll('[data-if]')) row.hidden = !shown[row.dataset.if];
   dialog.returnValue = '';
   dialog.showModal();
   return new Promise((resolve) => dialog.addEventListener('close', () => resolve(dialog.returnValue === 'yes'), { once: true }));

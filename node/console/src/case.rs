@@ -17,7 +17,7 @@ use crate::language::say;
 use crate::viewer::{Scan, Tools};
 use crate::words::{chance, container, dated, source, span, tier, time};
 use crate::{
-    Backend, compare, decision, declaration, evidence, examinations, history, notes, search, selection, sums,
+    Backend, compare, decision, declaration, evidence, examinations, gate, history, notes, search, selection, sums,
     targeting, verdict, viewer,
 };
 
@@ -31,11 +31,15 @@ pub(crate) fn routes() -> Router<Backend> {
         .route("/case/{inspection}/notes/{note}/retract", post(notes::retract))
 }
 
-async fn load(asking: &Asking, inspection: u64) -> Result<pb::GetInspectionResponse, Status> {
+pub(crate) async fn load(
+    asking: &Asking,
+    inspection: u64,
+    view: pb::InspectionView,
+) -> Result<pb::GetInspectionResponse, Status> {
     let request = |consistency: pb::Consistency| pb::GetInspectionRequest {
         target: Some(Target::Inspection(inspection)),
         consistency: consistency.into(),
-        ..pb::GetInspectionRequest::default()
+        view: view.into(),
     };
     // An officer must see their own ruling on any node. Without a leader, this node's state is better than nothing.
     let found = match asking
@@ -55,14 +59,19 @@ async fn load(asking: &Asking, inspection: u64) -> Result<pb::GetInspectionRespo
 }
 
 async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Response {
-    let mut found = match load(&asking, inspection).await {
+    let mut found = match load(&asking, inspection, pb::InspectionView::Full).await {
         Ok(found) => found,
         Err(status) if status.code() == Code::NotFound => return refused(&status, "/queue"),
         Err(status) => return failed(&status),
     };
     let (asking, case) = (&asking, &found.inspection.take().unwrap_or_default());
     let policy = asking.policies().get_policy(pb::GetPolicyRequest::default()).await;
-    let policy = policy.ok().and_then(|found| found.into_inner().policy);
+    let policy = policy
+        .ok()
+        .and_then(|found| found.into_inner().policy)
+        .unwrap_or_default();
+    let examined = examinations::records(asking, &frame, inspection).await;
+    let open = gate::list(&frame, case, &policy, &examined.finds);
     let casework = notes::load(asking, &frame, inspection).await;
     let unreadable = casework.as_ref().err().map(said);
     let casework = casework.unwrap_or_default();
@@ -87,14 +96,14 @@ async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Resp
         div.case {
             div.lead {
                 p.paper { b { (say!("record-title")) } }
-                (head(&frame, case, &links, casework.radiation.is_some()))
+                (head(&frame, case, &links, &open, casework.radiation.is_some()))
                 (notes::radiation(&casework))
                 @if let Some(unreadable) = &unreadable { div role="alert" { b { (say!("casework-unreadable")) } (unreadable) } }
                 @if selected { (grounds) }
                 @if let Some(scan) = scans.first() { (image(asking, case, scan, &casework.notes, tools(scan)).await) }
                 div.declared { (declaration::goods(case)) (selection::parties(asking, &frame, case, search::trader_address).await) }
             }
-            aside.side { (decision::panel(asking, &frame, case, &policy.unwrap_or_default()).await) }
+            aside.side { (decision::panel(asking, &frame, case, &policy).await) }
             div.rest {
                 @if let Some(scan) = scans.first() {
                     section.rule { h2 { (say!("image-findings", source = source(scan.evidence.modality()))) } (image_findings(scan)) }
@@ -103,7 +112,7 @@ async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Resp
                     (image(asking, case, scan, &casework.notes, tools(scan)).await) (image_findings(scan))
                 }
                 (history::decisions(case, &found.timeline))
-                (examinations::records(asking, &frame, inspection).await)
+                (examined.section)
                 (notes::section(&frame, case, &casework.notes))
                 @if !selected { (grounds) }
                 (evidence::all(asking, case).await)
@@ -128,7 +137,7 @@ pub(crate) async fn evidence_only(asking: &Asking, frame: &Frame, case: &pb::Ins
     html! {
         div.case {
             div.lead {
-                (head(frame, case, &Markup::default(), false))
+                (head(frame, case, &Markup::default(), &Markup::default(), false))
                 @for scan in &scans { (image(asking, case, scan, &[], Tools::Viewing).await) (image_findings(scan)) }
                 (declaration::goods(case))
             }
@@ -154,11 +163,15 @@ fn image_findings(scan: &Scan<'_>) -> Markup {
     html! { (viewer::table(scan)) (evidence::findings(&scan.evidence.findings)) }
 }
 
-fn head(frame: &Frame, case: &pb::Inspection, links: &Markup, radiates: bool) -> Markup {
+/// `open` is the release gate, which takes the place of the next step.
+fn head(frame: &Frame, case: &pb::Inspection, links: &Markup, open: &Markup, radiates: bool) -> Markup {
     let now = frame.now();
     let concluded = case.conclusion.as_ref();
     let standing = case.headline.as_ref().map(pb::Headline::status);
     let examines = standing == Some(Standing::Examination) && frame.may("ExaminationService/RecordExamination");
+    // The gate says the rest. Before cluster version 4 it has no entry for radiation.
+    let warns = radiates && !gate::has(case, "radiation");
+    let needs_step = case.release_gate.is_empty() || warns || (case.awaited.is_some() && !gate::has(case, "decision"));
     let flagged = concluded.is_some_and(|one| one.tier() != pb::Tier::Release);
     html! {
         header {
@@ -168,10 +181,11 @@ fn head(frame: &Frame, case: &pb::Inspection, links: &Markup, radiates: bool) ->
                 nav.noprint aria-label=(say!("case-links")) { (links) }
             }
             p.verdict #headline { (verdict::sentence(case)) }
-            @if let Some(step) = verdict::next_step(case) {
+            (open)
+            @if let Some(step) = verdict::next_step(case).filter(|_| needs_step) {
                 p.step.noprint {
-                    b { (say!("step-next")) } " " @if radiates { (say!("step-radiation")) } @else { (step) }
-                    @if examines && !radiates { " " a href=(format!("/examinations/{}", case.number)) { (say!("step-open-examination")) } }
+                    b { (say!("step-next")) } " " @if warns { (say!("step-radiation")) } @else { (step) }
+                    @if examines && !radiates && case.release_gate.is_empty() { " " a href=(format!("/examinations/{}", case.number)) { (say!("step-open-examination")) } }
                 }
             }
             dl.facts {

@@ -1,6 +1,7 @@
 //! The decision panel of a case: what has been decided, what is outstanding, and the form to sign.
 
 mod actions;
+mod contradiction;
 mod signing;
 
 use maud::{Markup, html};
@@ -8,6 +9,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection::ExaminationResult;
 
 use self::actions::{Action, examination_due, offered, reasons, reasons_for};
+pub use self::contradiction::reason_contradiction;
 pub(crate) use self::signing::decide;
 use crate::asking::Asking;
 use crate::frame::{Frame, request_field};
@@ -15,6 +17,7 @@ use crate::handover::{self, awaited, has_ruled, reservation};
 use crate::language::{phrase, say};
 use crate::selection::counts_as;
 use crate::words::{person, ruling, span, stage};
+use crate::{gate, verdict};
 
 /// The longest text that fits into the API's reason beside a standard one.
 const WORDS_MAX: usize = 440;
@@ -61,15 +64,20 @@ pub(crate) async fn panel(asking: &Asking, frame: &Frame, case: &pb::Inspection,
     let ruled = has_ruled(frame, case);
     let sealed = awaited.is_some_and(|awaited| awaited.adjudications.is_empty());
     let taken = reserved.filter(|reserved| !frame.is_me(&reserved.by));
-    // The rulings that the policy reserves for two officers, unless the reader is the second or third.
+    // The rulings that take two officers, unless the reader is the second or third.
     let takes_two = |action: &Action| {
         let mut rules = policy.two_officers.iter();
-        (awaited.is_none() || ruled)
-            && rules.any(|one| counts_as(case, one.concluded()) && action.ruling() == Some(one.ruling()))
+        let by_policy = rules.any(|one| counts_as(case, one.concluded()) && action.ruling() == Some(one.ruling()));
+        let by_gate = *action == Action::Release && gate::needs_two(case);
+        (awaited.is_none() || ruled) && *action != Action::EmergencyRelease && (by_policy || by_gate)
     };
     let two: Vec<_> = actions.iter().copied().filter(takes_two).collect();
     let form = || form(frame, case, &actions, &two, &selection.approvals);
     let signed = signed(frame, case);
+    let stands = match verdict::awaits_manifest(case) {
+        true => say!("stage-awaiting-manifest"),
+        false => stage(case.stage()),
+    };
     let title = match awaited {
         Some(_) if ruled || !may => say!("waits-for-another-officer"),
         Some(_) if sealed => say!("your-decision-as-second"),
@@ -103,7 +111,7 @@ pub(crate) async fn panel(asking: &Asking, frame: &Frame, case: &pb::Inspection,
             } @else if waits && signed.is_none() {
                 (form())
             } @else {
-                @if !waits { p.m { (say!("stands", stage = stage(case.stage()))) } }
+                @if !waits { p.m { (say!("stands", stage = &stands)) } }
                 @if may && !actions.is_empty() {
                     @let to_approve = actions.iter().any(|one| is_requested(&selection.approvals, *one));
                     details #further open[to_approve] { summary { (say!("further-actions")) } (form()) }
@@ -166,6 +174,8 @@ fn outstanding(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectio
         due || (held && case.examination() == ExaminationResult::None && frame.status.cluster_version >= 3);
     html! {
         @if due { p.m { (say!("release-needs-examination")) } } @else if case.on_hold { p.m { (say!("release-needs-lifting")) } }
+        @else if gate::has(case, "watchlist_hit") { p.m { (say!("release-needs-dismissal")) } }
+        @else if gate::has(case, "manifest") { p.m { (say!("release-needs-manifest")) } }
         @if examinable { p { a.btn href=(format!("/examinations/{}", case.number)) { (say!("to-the-examination")) } } }
     }
 }
@@ -194,6 +204,8 @@ fn form(
     approvals: &[pb::PendingApproval],
 ) -> Markup {
     let values = |actions: &[Action]| actions.iter().map(|one| one.value()).collect::<Vec<_>>().join(" ");
+    let overridden = gate::overridden(case);
+    let releases = values(&[Action::Release, Action::EmergencyRelease]);
     html! {
         form method="post" action=(format!("/case/{}/decision", case.number)) data-decide="" {
             (request_field())
@@ -221,18 +233,26 @@ fn form(
             (frame.name_field())
             @if !two.is_empty() {
                 div.s.m data-for=(values(two)) {
+                    @if two.contains(&Action::Release) && gate::needs_two(case) {
+                        p data-for=(Action::Release.value()) { (say!("release-takes-two")) }
+                    }
                     p { (say!("takes-two")) }
                     label { input type="checkbox" name="alone" value="1"; " " (say!("emergency-means")) }
                 }
             }
+            @if let Some(overridden) = &overridden {
+                @if two.contains(&Action::Release) || actions.contains(&Action::EmergencyRelease) {
+                    p.s.m #overrides data-for=(releases) { (overridden) }
+                }
+            }
             button.go { (say!("check-and-sign")) }
         }
-        (signature(&case.equipment_id))
+        (signature(&case.equipment_id, overridden.as_deref()))
     }
 }
 
 /// What a script shows before it sends the form. Without one there is a page in between.
-fn signature(container: &str) -> Markup {
+fn signature(container: &str, overridden: Option<&str>) -> Markup {
     html! {
         dialog #sign aria-labelledby="sign-title" {
             h2 #sign-title { (say!("sign-this")) }
@@ -244,6 +264,7 @@ fn signature(container: &str) -> Markup {
                 dt data-if="alone" { (say!("emergency")) } dd data-if="alone" { (say!("without-second")) }
             }
             p data-of="effect" {}
+            @if let Some(overridden) = overridden { p.caution data-if="overrides" { (overridden) } }
             p.s.m { (say!("signing-means")) }
             form.row method="dialog" { button value="no" { (say!("back")) } button.go value="yes" { (say!("sign")) } }
         }

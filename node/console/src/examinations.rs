@@ -43,17 +43,30 @@ pub(crate) fn routes() -> Router<Backend> {
         .route("/photos.js", get(move || async move { script }))
 }
 
-/// The records and photos of an inspection, for other pages. Empty if it has none, or the reader may not see them.
-pub(crate) async fn records(asking: &Asking, frame: &Frame, inspection: u64) -> Markup {
+/// An inspection's examinations, for other pages.
+#[derive(Default)]
+pub(crate) struct Records {
+    /// The records and photos.
+    pub(crate) section: Markup,
+    /// The finds in a line.
+    pub(crate) finds: String,
+}
+
+/// Empty if the inspection has no records or photos, or the reader may not see them.
+pub(crate) async fn records(asking: &Asking, frame: &Frame, inspection: u64) -> Records {
     if !frame.may(READ) {
-        return Markup::default();
+        return Records::default();
     }
-    let content = match examination(asking, inspection, FRESH).await {
-        Ok(found) if found.records.is_empty() && found.photos.is_empty() => return Markup::default(),
-        Ok(found) => html! { (history::all(&found)) (photos::gallery(&found)) },
-        Err(status) => said(&status),
+    let (content, finds) = match examination(asking, inspection, FRESH).await {
+        Ok(found) if found.records.is_empty() && found.photos.is_empty() => return Records::default(),
+        Ok(found) => (
+            html! { (history::all(&found)) (photos::gallery(&found)) },
+            history::finds(&found),
+        ),
+        Err(status) => (said(&status), String::new()),
     };
-    html! { section.rule #records { header { h2 { (say!("exams-records")) } } (content) } }
+    let section = html! { section.rule #records { header { h2 { (say!("exams-records")) } } (content) } };
+    Records { section, finds }
 }
 
 async fn examination(asking: &Asking, inspection: u64, consistency: i32) -> Result<pb::GetExaminationResponse, Status> {

@@ -302,7 +302,7 @@ mod tests {
     use super::*;
 
     /// Texts for codes that the contract explains in English.
-    const OF_CODES: [&str; 5] = ["finding-", "refusal-", "event-", "alarm-", "chart-"];
+    const OF_CODES: [&str; 6] = ["finding-", "refusal-", "event-", "alarm-", "chart-", "gate-"];
 
     /// The names of all texts of a language, each with what stands in it.
     fn names(source: &str) -> BTreeMap<String, BTreeSet<String>> {

@@ -15,6 +15,7 @@
 //! | `me` | who I am, and what I may do |
 //! | `practice` | cases that are over, to practise on |
 //! | `verdict`, `sums` | a case's headline in the reader's language, and its score breakdown |
+//! | `gate` | what is open before a case can be released |
 //! | `declaration`, `notes`, `history`, `compare` | a case's goods, notes and radiation alarm, record of decisions, and similar cargo |
 //! | `selection` | a case's channel, hold, examination result and parties |
 //! | `viewer`, `material` | the X-ray images with their marks; material colour from two energies |
@@ -41,6 +42,7 @@ mod evidence;
 mod examinations;
 mod form;
 mod frame;
+mod gate;
 mod handover;
 mod history;
 mod lanes;
@@ -76,6 +78,7 @@ use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
 use tower::util::BoxCloneSyncService;
 
+pub use decision::reason_contradiction;
 pub use report::{CaseRecord, Report, standalone_page};
 pub use reports::{report_cell_text, report_csv, report_html, report_json};
 

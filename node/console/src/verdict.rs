@@ -17,6 +17,7 @@ pub(crate) fn sentence(case: &pb::Inspection) -> Markup {
 /// The current status, such as "Held for review".
 pub(crate) fn status(case: &pb::Inspection) -> String {
     match case.headline.as_ref().map(pb::Headline::status).unwrap_or_default() {
+        Status::Announced | Status::AwaitingScan if awaits_manifest(case) => say!("status-awaiting-manifest"),
         Status::Announced => say!("status-announced"),
         Status::AwaitingScan => say!("status-awaiting-scan"),
         Status::Scanning => say!("status-scanning"),
@@ -32,6 +33,12 @@ pub(crate) fn status(case: &pb::Inspection) -> String {
         Status::Observed => say!("status-observed"),
         Status::Unspecified => capital(&stage(case.stage())),
     }
+}
+
+/// Whether nothing happens to a container until its goods are declared.
+pub(crate) fn awaits_manifest(case: &pb::Inspection) -> bool {
+    let mut entries = case.release_gate.iter();
+    matches!(case.stage(), pb::Stage::Announced | pb::Stage::Profiled) && entries.any(|one| one.kind == "manifest")
 }
 
 /// The reason of a case in the queue.

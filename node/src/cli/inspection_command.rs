@@ -43,7 +43,7 @@ Examples:
   portcullis inspection search --goods \"used tyre\" --origin CN,VN --since 2026-12-01
   portcullis inspection search --hs 24 --tier review,exam --outcome released")]
     Search(SearchArgs),
-    /// Show an inspection: the reasons for its decision, the evidence and the timeline.
+    /// Show an inspection: what is open before its release, the reasons for its decision, the evidence and the timeline.
     Show {
         /// Inspection number, or the ID of a container in the port.
         #[arg(value_name = "ID|CONTAINER")]
@@ -68,19 +68,27 @@ Example:
         to: PathBuf,
     },
     /// Record an officer's decision about a container that is under review, held or released.
+    ///
+    /// `inspection show` lists what is open before a release. A release is refused while a hold, an examination, a watch-list
+    /// hit or a missing manifest is open. After a find or a radiation alarm, it takes two officers.
+    ///
+    /// In an emergency, --alone decides without a second officer. Such a release also overrides a find, a radiation alarm, a
+    /// watch-list hit and a missing manifest, but never a hold or an examination. It raises an alarm that names what it
+    /// overrode, and that another person must acknowledge.
     #[command(after_help = "\
-Example:
-  portcullis inspection adjudicate 126 release --reason \"seal and papers checked\"")]
+Examples:
+  portcullis inspection adjudicate 126 release --reason \"seal and papers checked\"
+  portcullis inspection adjudicate 127 release --alone --reason \"fire in the stack\"")]
     Adjudicate {
         /// Inspection number, or container ID.
         #[arg(value_name = "ID|CONTAINER")]
         target: String,
         /// Decision.
         ruling: Ruling,
-        /// Reason for the decision, kept in the log.
+        /// Reason, kept in the log. A standard reason that contradicts the decision or a recorded find is refused.
         #[arg(long)]
         reason: String,
-        /// Emergency override of the policy's four-eyes approval. Raises an alarm.
+        /// Emergency: decide without a second officer, and despite a hit or a missing manifest. Raises an alarm.
         #[arg(long)]
         alone: bool,
         /// Request options; the principal is the officer.

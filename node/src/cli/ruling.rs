@@ -1,6 +1,7 @@
 //! `portcullis inspection queue`, `reserve` and `adjudicate`: what officers do.
 
 use clap::ValueEnum;
+use portcullis_console::reason_contradiction;
 use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::json;
@@ -43,6 +44,28 @@ async fn number(cluster: &Cluster, target: Target) -> Result<u64, Failure> {
     }
 }
 
+/// Refuses a standard reason of the console that contradicts the ruling or a recorded find.
+async fn check_reason(cluster: &Cluster, inspection: u64, ruling: v1::Ruling, reason: &str) -> Result<(), Failure> {
+    if let Some(why) = reason_contradiction(ruling, reason, false) {
+        return Err(Failure::usage("--reason", why));
+    }
+    let Some(why) = reason_contradiction(ruling, reason, true) else {
+        return Ok(());
+    };
+    let request = v1::GetInspectionRequest {
+        target: Some(Target::Inspection(inspection)),
+        consistency: v1::Consistency::Quorum.into(),
+        view: v1::InspectionView::Basic.into(),
+    };
+    let case = cluster.ask(&request).await?.inspection.unwrap_or_default();
+    match case.examination() {
+        v1::inspection::ExaminationResult::Found => {
+            Err(Failure::usage("--reason", why).next(format!("portcullis inspection examination {inspection}")))
+        }
+        _ => Ok(()),
+    }
+}
+
 pub(super) async fn adjudicate(
     cluster: &Cluster,
     output: &mut Output,
@@ -57,6 +80,7 @@ pub(super) async fn adjudicate(
         Ruling::Hold => (v1::Ruling::Hold, "held"),
         Ruling::Seize => (v1::Ruling::Seize, "seized"),
     };
+    check_reason(cluster, inspection, ruling, &asked.reason).await?;
     let request = v1::AdjudicateRequest {
         context: encode(&context),
         inspection,

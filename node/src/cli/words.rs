@@ -58,7 +58,10 @@ pub(super) fn standing(inspection: &v1::Inspection) -> String {
         ""
     };
     let hold = if inspection.on_hold { ", on hold" } else { "" };
-    format!("{}{hold}{mark}", stage(inspection.stage))
+    let unselected = matches!(inspection.stage(), v1::Stage::Announced | v1::Stage::Profiled);
+    let awaits = unselected && inspection.release_gate.iter().any(|entry| entry.kind == "manifest");
+    let manifest = if awaits { ", awaiting manifest" } else { "" };
+    format!("{}{manifest}{hold}{mark}", stage(inspection.stage))
 }
 
 /// Reads a stage as people write it.

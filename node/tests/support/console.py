@@ -72,6 +72,7 @@ def review(ana: Officer, container: str, case: str) -> None:
     ana.press(f"Take {container}")
     assert ana.page.url == ana.base + case
     ana.sees("#headline", "hold")
+    ana.sees("#gate [data-kind=hold]", "2 officers")
     expect(ana.page.locator(".film img").first).to_be_visible()
     expect(ana.page.get_by_role("radio", name="Release")).to_have_count(0)
     use_image_tools(ana)
@@ -83,6 +84,8 @@ def review(ana: Officer, container: str, case: str) -> None:
     expect(ana.page.locator("option", has_text="Prohibited goods found")).to_be_disabled()
     ana.sign("Refer for examination", "Intelligence or tip-off")
     ana.sees("#decide", "Awaiting examination")
+    link = ana.page.locator("#gate [data-kind=examination] a")
+    expect(link).to_have_attribute("href", case.replace("case", "examinations"))
 
 
 def examine(ana: Officer, unscripted: Officer, container: str) -> None:
@@ -114,11 +117,19 @@ def examine(ana: Officer, unscripted: Officer, container: str) -> None:
 def seize(ana: Officer, container: str, case: str) -> None:
     """Seizes the container and moves on; then finds the case again and prints it."""
     ana.visit(case)
+    ana.sees("#gate [data-kind=find]", "cocaine, 12.5 kg")
+    expect(ana.page.locator("option", has_text="False alarm")).to_have_count(0)
+    ana.check()
+    # A form that was opened before the find still has this reason.
+    stale = {"ruling": "1", "code": "Detector gave a false alarm", "reason": "tyres"}
+    send = "async ([to, form]) => (await fetch(to, {method: 'POST', body: new URLSearchParams(form)})).text()"
+    assert "contradicts the recorded find" in ana.page.evaluate(send, [f"{case}/decision", stale])
     ana.sign("Seize", "Prohibited goods found")
     ana.sees("#headline", "Seized")
     ana.press("Take next case")
     assert re.fullmatch(r"/case/\d+", ana.page.url.removeprefix(ana.base)) and not ana.page.url.endswith(case)
     ana.sees("#radiation", "Radiation")
+    ana.sees("#gate [data-kind=radiation]", "Radiation alarm")
     ana.check()
     with ana.page.expect_navigation():
         ana.page.locator("header.bar [name=q]").fill(container[:8])
@@ -128,6 +139,7 @@ def seize(ana: Officer, container: str, case: str) -> None:
         ana.page.locator(f"#results a[href='{case}']").first.click()
     ana.page.emulate_media(media="print")
     printed = ana.page.inner_text("body")
+    assert "Open before release" in printed, printed
     for part in ["Seized", "Prohibited goods found", "cocaine", f"Note {MARKUP}", ana.page.text_content(".who")]:
         assert part and part in printed, f"{part}: {printed}"
     assert "Check and sign" not in printed and ana.page.pdf().startswith(b"%PDF")
@@ -172,6 +184,7 @@ def look_around(ana: Officer, case: str) -> None:
     ana.visit(case)
     ana.press("Deutsch")
     ana.sees("#decide", "Ihre Entscheidung")
+    ana.sees("#gate", "Offen vor der Freigabe")
     ana.check()
     ana.press("English")
 

@@ -89,6 +89,15 @@ def holds(ana: Officer, ben: Officer) -> None:
 
 def watch_lists(ana: Officer, ben: Officer) -> None:
     hit = wait_for(ana, "/targeting/watchlists", "#hits li", "Sarwenko")
+    case = hit.locator("a.case-link").get_attribute("href")
+    assert case
+    wait_for(ana, case, "#decide .choose label", "Emergency release").click()
+    expect(ana.page.locator("#decide [name=ruling][value='1']")).to_have_count(0)
+    expect(ana.page.locator("#overrides")).to_be_visible()
+    ana.sees("#overrides", "watch-list hit")
+    ana.check()
+    with ana.page.expect_navigation():
+        ana.page.locator("#gate [data-kind=watchlist_hit] a").click()
     hit.get_by_text("Dismiss as a false positive").click()
     submit(ana, hit, "Request dismissal", reason="another registration number")
     submit(ana, ana.page.locator("#check"), "Check", name="Brelik Marine")
@@ -97,6 +106,8 @@ def watch_lists(ana: Officer, ben: Officer) -> None:
     ben.visit("/targeting/watchlists")
     submit(ben, ben.page.locator("#hits"), "Approve dismissal", reason="agreed")
     ben.sees("#hits", "No container in the port has an open hit")
+    ben.visit(case)
+    expect(ben.page.locator("#gate [data-kind=watchlist_hit], [value=emergency_release]")).to_have_count(0)
 
 
 def examination(ana: Officer, ben: Officer) -> None:

@@ -4,6 +4,8 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection::ExaminationResult;
 
 use crate::frame::Frame;
+use crate::gate;
+use crate::handover::{awaited, has_ruled};
 use crate::language::say;
 use crate::words::{capital, ruling};
 
@@ -11,6 +13,8 @@ use crate::words::{capital, ruling};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Action {
     Release,
+    /// Offered in place of a release while only an emergency can override what is open.
+    EmergencyRelease,
     /// The ruling alone, where an examination cannot be recorded: in older clusters, and in exercises.
     Hold,
     Seize,
@@ -25,16 +29,20 @@ pub(super) enum Action {
     AuthorizeRemoval,
 }
 
-use Action::{AuthorizeRemoval, Hold, HoldAndRefer, LiftHold, Refer, Release, ReverseSeizure, Scan, Seize, Waive};
+use Action::{
+    AuthorizeRemoval, EmergencyRelease, Hold, HoldAndRefer, LiftHold, Refer, Release, ReverseSeizure, Scan, Seize,
+    Waive,
+};
 
 impl Action {
     #[rustfmt::skip]
-    const ALL: [Self; 10] = [Release, Hold, Seize, Refer, HoldAndRefer, Scan, LiftHold, Waive, ReverseSeizure, AuthorizeRemoval];
+    const ALL: [Self; 11] = [Release, EmergencyRelease, Hold, Seize, Refer, HoldAndRefer, Scan, LiftHold, Waive, ReverseSeizure, AuthorizeRemoval];
 
     /// Its value in the form. A ruling has its number, and an approval its name in `PendingApproval.action`.
     pub(super) fn value(self) -> &'static str {
         match self {
             Release => "1",
+            EmergencyRelease => "emergency_release",
             Hold => "2",
             Seize => "3",
             Refer => "refer",
@@ -54,7 +62,7 @@ impl Action {
     /// The ruling that it records, if any.
     pub(super) fn ruling(self) -> Option<pb::Ruling> {
         match self {
-            Release => Some(pb::Ruling::Release),
+            Release | EmergencyRelease => Some(pb::Ruling::Release),
             Hold | HoldAndRefer => Some(pb::Ruling::Hold),
             Seize => Some(pb::Ruling::Seize),
             _ => None,
@@ -69,6 +77,7 @@ impl Action {
     pub(super) fn label(self) -> String {
         match self {
             Release => capital(&ruling(pb::Ruling::Release)),
+            EmergencyRelease => say!("action-emergency-release"),
             Hold => capital(&ruling(pb::Ruling::Hold)),
             Seize => capital(&ruling(pb::Ruling::Seize)),
             Refer | HoldAndRefer => say!("action-refer"),
@@ -84,6 +93,7 @@ impl Action {
     pub(super) fn consequence(self) -> String {
         match self {
             Release => say!("effect-release"),
+            EmergencyRelease => say!("effect-emergency-release"),
             Hold => say!("effect-hold"),
             Seize => say!("effect-seize"),
             Refer | HoldAndRefer => say!("effect-refer"),
@@ -110,32 +120,47 @@ pub(super) struct Reason {
     pub(super) code: &'static str,
     pub(super) shown: String,
     pub(super) fits: &'static [Action],
+    pub(super) claim: Claim,
+}
+
+/// What a standard reason says about the contents of a container.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Claim {
+    Harmless,
+    Suspect,
+    Neutral,
 }
 
 /// The reason that only a recorded examination without a find supports.
 const NOTHING_FOUND: &str = "Examination found nothing";
 
 pub(super) fn reasons() -> Vec<Reason> {
-    const CLEARS: &[Action] = &[Release, Waive];
+    use Claim::{Harmless, Neutral, Suspect};
+    const CLEARS: &[Action] = &[Release, EmergencyRelease, Waive];
     const STOPS: &[Action] = &[Hold, Refer, HoldAndRefer, Scan];
     #[rustfmt::skip]
-    let reasons: [(_, _, &'static [Action]); 12] = [
-        ("Explained by the declared goods", say!("reason-goods"), CLEARS),
-        ("Explained by papers or seal", say!("reason-papers"), &[Release, Waive, LiftHold, ReverseSeizure]),
-        ("Detector gave a false alarm", say!("reason-false-alarm"), CLEARS),
-        (NOTHING_FOUND, say!("reason-nothing-found"), &[Release, LiftHold]),
-        ("Suspicion not cleared", say!("reason-not-cleared"), STOPS),
-        ("Intelligence or tip-off", say!("reason-intelligence"), STOPS),
-        ("Prohibited goods found", say!("reason-found"), &[Seize]),
-        ("Undeclared or misdeclared goods", say!("reason-misdeclared"), &[Seize]),
-        ("Intelligence not confirmed", say!("reason-unconfirmed"), &[LiftHold, Waive]),
-        ("Seized in error", say!("reason-in-error"), &[ReverseSeizure]),
-        ("Court or customs order", say!("reason-order"), &[Seize, ReverseSeizure, AuthorizeRemoval]),
-        ("Other, see text", say!("reason-other"), &Action::ALL),
+    let reasons: [(_, _, &'static [Action], _); 12] = [
+        ("Explained by the declared goods", say!("reason-goods"), CLEARS, Harmless),
+        ("Explained by papers or seal", say!("reason-papers"), &[Release, EmergencyRelease, Waive, LiftHold, ReverseSeizure], Neutral),
+        ("Detector gave a false alarm", say!("reason-false-alarm"), CLEARS, Harmless),
+        (NOTHING_FOUND, say!("reason-nothing-found"), &[Release, EmergencyRelease, LiftHold], Harmless),
+        ("Suspicion not cleared", say!("reason-not-cleared"), STOPS, Suspect),
+        ("Intelligence or tip-off", say!("reason-intelligence"), STOPS, Suspect),
+        ("Prohibited goods found", say!("reason-found"), &[Seize], Suspect),
+        ("Undeclared or misdeclared goods", say!("reason-misdeclared"), &[Seize], Suspect),
+        ("Intelligence not confirmed", say!("reason-unconfirmed"), &[LiftHold, Waive], Neutral),
+        ("Seized in error", say!("reason-in-error"), &[ReverseSeizure], Neutral),
+        ("Court or customs order", say!("reason-order"), &[Seize, ReverseSeizure, AuthorizeRemoval], Neutral),
+        ("Other, see text", say!("reason-other"), &Action::ALL, Neutral),
     ];
     reasons
         .into_iter()
-        .map(|(code, shown, fits)| Reason { code, shown, fits })
+        .map(|(code, shown, fits, claim)| Reason {
+            code,
+            shown,
+            fits,
+            claim,
+        })
         .collect()
 }
 
@@ -143,6 +168,11 @@ pub(super) fn reasons() -> Vec<Reason> {
 pub(super) fn examination_due(selection: &pb::GetSelectionResponse) -> bool {
     let mut outstanding = selection.selection.iter().flat_map(pb::SelectionRecord::outstanding);
     outstanding.any(|one| one == pb::Channel::Examination)
+}
+
+/// Whether the last examination record has a find.
+pub(super) fn has_find(case: &pb::Inspection) -> bool {
+    case.examination() == ExaminationResult::Found
 }
 
 /// Whether the last ruling on a case is a seizure, also after its departure.
@@ -166,8 +196,14 @@ pub(super) fn offered(frame: &Frame, case: &pb::Inspection, selection: &pb::GetS
             && one.grounds.iter().all(|ground| ground.kind != "everything")
     });
     let seized_by_reader = case.adjudications.last().is_some_and(|one| frame.is_me(&one.by));
+    let open = |kind: &str| gate::has(case, kind);
+    let releasable =
+        matches!(stage, UnderReview | Held) && !(case.on_hold || due || open("hold") || open("examination"));
+    let emergency_only = open("watchlist_hit") || open("manifest");
+    // An emergency release must not discard another officer's ruling.
+    let undecided = awaited(case, frame.now()).is_none_or(|one| one.adjudications.is_empty() && has_ruled(frame, case));
     let actions = [
-        (Release, matches!(stage, UnderReview | Held) && !case.on_hold && !due),
+        (Release, releasable && !emergency_only),
         (Hold, can_hold && !controls),
         (HoldAndRefer, can_hold && controls),
         (
@@ -179,6 +215,7 @@ pub(super) fn offered(frame: &Frame, case: &pb::Inspection, selection: &pb::GetS
             controls && unscanned && (before_lane || can_hold || stage == Held),
         ),
         (Seize, stage == Held),
+        (EmergencyRelease, releasable && emergency_only && undecided),
         (LiftHold, case.on_hold && stage != Seized),
         (
             Waive,
@@ -201,6 +238,7 @@ pub(super) fn offered(frame: &Frame, case: &pb::Inspection, selection: &pb::GetS
 pub(super) fn reasons_for(case: &pb::Inspection, actions: &[Action]) -> Vec<Reason> {
     let mut reasons = reasons();
     reasons.retain(|one| one.code != NOTHING_FOUND || case.examination() == ExaminationResult::NothingFound);
+    reasons.retain(|one| one.claim != Claim::Harmless || !has_find(case));
     reasons.retain(|one| one.fits.iter().any(|action| actions.contains(action)));
     reasons
 }
@@ -259,6 +297,20 @@ mod tests {
         assert_eq!(offered(&ana, &case, &selection), [Release, HoldAndRefer, Scan]);
         ana.status.cluster_version = 2;
         assert_eq!(offered(&ana, &case, &selection), [Release, Hold]);
+    }
+
+    #[test]
+    fn a_hit_leaves_only_an_emergency_release_a_hold_none_and_a_find_is_no_false_alarm() {
+        let (ana, selection) = (Frame::of("person/ana", &[]), pb::GetSelectionResponse::default());
+        let held = |kinds: &[&str]| offered(&ana, &gate::gated(pb::Stage::Held, kinds), &selection);
+        assert_eq!(held(&["watchlist_hit"]), [Refer, Seize, EmergencyRelease]);
+        assert_eq!(held(&["manifest"]), [Refer, Seize, EmergencyRelease]);
+        assert_eq!(held(&["hold", "watchlist_hit"]), [Refer, Seize]);
+        assert_eq!(held(&["find"]), [Release, Refer, Seize]);
+        let mut found = at(pb::Stage::Held);
+        found.set_examination(ExaminationResult::Found);
+        let codes: Vec<_> = reasons_for(&found, &[Release]).iter().map(|one| one.code).collect();
+        assert_eq!(codes, ["Explained by papers or seal", "Other, see text"]);
     }
 
     #[test]

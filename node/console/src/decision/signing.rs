@@ -6,13 +6,14 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
-use super::actions::{Action, reasons};
-use super::reason;
+use super::actions::{Action, has_find, reasons};
+use super::{reason, reason_contradiction};
 use crate::asking::Asking;
 use crate::form::Fields;
 use crate::frame::{Frame, View, refused};
 use crate::handover::set_reservation;
 use crate::language::say;
+use crate::{case, gate};
 
 /// The API's limit for a reason, bytes.
 const REASON_MAX: usize = 512;
@@ -39,7 +40,7 @@ impl Decision {
         if reason.len() > REASON_MAX {
             return Err(say!("reason-is-too-long", count = reason.len() - REASON_MAX));
         }
-        let alone = !sent.get("alone").is_empty();
+        let alone = action == Action::EmergencyRelease || !sent.get("alone").is_empty();
         if alone && action.ruling().is_none() {
             return Err(say!("emergency-does-not-apply", decision = action.label()));
         }
@@ -65,8 +66,13 @@ pub(crate) async fn decide(
         Ok(decision) => decision,
         Err(why) => return refused(&Status::invalid_argument(why), &back),
     };
+    let overridden = match check(&asking, inspection, &decision).await {
+        Ok(overridden) => overridden,
+        Err(status) => return refused(&status, &back),
+    };
     if sent.get("signed").is_empty() {
-        return frame.page(View::Queue, &say!("sign"), "", &summary(&back, &decision, &sent));
+        let summary = summary(&back, &decision, overridden.as_deref(), &sent);
+        return frame.page(View::Queue, &say!("sign"), "", &summary);
     }
     // Each call needs a request id of its own, and the same one if the form is sent again.
     let context = |step: &str| frame.context(&format!("{}{step}", sent.get("request")), sent.get("officer"));
@@ -92,6 +98,26 @@ pub(crate) async fn decide(
         let _ = set_reservation(&asking, context("-back"), inspection, 0).await;
     }
     Redirect::to(&format!("{back}?signed={signed}")).into_response()
+}
+
+/// Refuses a reason that contradicts the ruling or the case. Returns what the decision overrides in an emergency.
+async fn check(asking: &Asking, inspection: u64, decision: &Decision) -> Result<Option<String>, Status> {
+    let Some(ruling) = decision.action.ruling() else {
+        return Ok(None);
+    };
+    let case = match ruling {
+        pb::Ruling::Release => {
+            case::load(asking, inspection, pb::InspectionView::Basic)
+                .await?
+                .inspection
+        }
+        _ => None,
+    };
+    let case = case.unwrap_or_default();
+    match reason_contradiction(ruling, &decision.reason, has_find(&case)) {
+        Some(why) => Err(Status::invalid_argument(why)),
+        None => Ok(gate::overridden(&case).filter(|_| decision.alone)),
+    }
 }
 
 /// Records the action's ruling, if it has one. True if that awaits another officer.
@@ -129,7 +155,7 @@ async fn control(
 ) -> Result<bool, Status> {
     let reason = decision.reason.clone();
     match decision.action {
-        Action::Release | Action::Hold | Action::Seize => Ok(false),
+        Action::Release | Action::EmergencyRelease | Action::Hold | Action::Seize => Ok(false),
         Action::Refer | Action::HoldAndRefer | Action::Scan => {
             let channel = match decision.action {
                 Action::Scan => pb::Channel::Scan,
@@ -194,7 +220,7 @@ async fn control(
     }
 }
 
-fn summary(back: &str, decision: &Decision, sent: &Fields) -> Markup {
+fn summary(back: &str, decision: &Decision, overridden: Option<&str>, sent: &Fields) -> Markup {
     html! {
         div.alone {
             h1 { (say!("sign-this")) }
@@ -203,6 +229,7 @@ fn summary(back: &str, decision: &Decision, sent: &Fields) -> Markup {
                 dt { (say!("reason")) } dd { (reason(&decision.reason)) }
             }
             p.gap { (decision.action.consequence()) }
+            @if let Some(overridden) = overridden { p.caution.gap { (overridden) } }
             p.s.m.gap { (say!("signing-means")) }
             form.gap method="post" {
                 @for (name, value) in &sent.0 { input type="hidden" name=(name) value=(value); }
@@ -226,7 +253,7 @@ mod tests {
     #[test]
     fn what_people_type_stays_text() {
         let sent = form("1", "Other, see text", "<script>alert(1)</script>");
-        let shown = summary("/case/1", &Decision::of(&sent).unwrap(), &sent).into_string();
+        let shown = summary("/case/1", &Decision::of(&sent).unwrap(), None, &sent).into_string();
         assert!(
             !shown.contains("<script>") && shown.contains("&lt;script&gt;"),
             "{shown}"
@@ -244,5 +271,10 @@ mod tests {
         let mut alone = form("waive", "", "x");
         alone.0.push(("alone".to_owned(), "1".to_owned()));
         assert!(error(&alone).contains("emergency"));
+        assert!(
+            Decision::of(&form("emergency_release", "", "fire on the quay"))
+                .unwrap()
+                .alone
+        );
     }
 }

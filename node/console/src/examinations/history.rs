@@ -15,6 +15,22 @@ pub(super) fn all(examination: &pb::GetExaminationResponse) -> Markup {
     html! { @for (at, record) in records.iter().enumerate().rev() { (one(record, is_replaced(at))) } }
 }
 
+/// The first finds of the last record, in a line.
+pub(super) fn finds(examination: &pb::GetExaminationResponse) -> String {
+    const SHOWN: usize = 3;
+    let result = examination.records.last().and_then(|record| record.result.as_ref());
+    let finds = result.map_or(&[][..], |result| &result.finds);
+    let short = |find: &pb::ExaminationFind| match find.quantity_thousandths {
+        Some(quantity) => format!("{}, {} {}", find.goods, decimal_text(quantity, 3), find.unit),
+        None => find.goods.clone(),
+    };
+    let mut parts: Vec<_> = finds.iter().take(SHOWN).map(short).collect();
+    if finds.len() > SHOWN {
+        parts.push(say!("release-gate-more-finds", count = finds.len() - SHOWN));
+    }
+    parts.join("; ")
+}
+
 fn one(record: &pb::ExaminationVersion, replaced: bool) -> Markup {
     let result = record.result.clone().unwrap_or_default();
     html! {

@@ -82,8 +82,8 @@ pub(crate) fn subject(alarm: &pb::Alarm) -> (&str, &str) {
 
 fn rank(alarm: &pb::Alarm) -> u8 {
     match subject(alarm).0 {
-        "exit" | "radiation" => 1,
-        "drift" => 3,
+        "exit" | "late" | "radiation" => 1,
+        "drift" | "storage" => 3,
         _ => 2,
     }
 }
@@ -129,6 +129,9 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         _ if alarm.returned_at_ms.is_some() => say!("remedy-recovered"),
         "radiation" => say!("remedy-radiation"),
         "exit" => say!("remedy-exit"),
+        "late" => say!("remedy-late"),
+        "manifest" => say!("remedy-manifest"),
+        "storage" => say!("remedy-storage"),
         "drift" => say!("remedy-drift"),
         "node" => say!("remedy-node"),
         "clock" => say!("remedy-clock"),
@@ -175,5 +178,9 @@ mod tests {
         assert!(trouble(&frame).into_string().contains("2 more"));
         assert_eq!(happened(&frame.alarms[2]), "Node 1 has recovered.");
         assert_eq!(happened(&alarm("disk:2", Some(5))), "Resolved: Cause.");
+        for (name, priority) in [("late:A1", 1), ("manifest:2026-01-31", 2), ("storage:2026-01-31", 3)] {
+            let alarm = alarm(name, None);
+            assert!(rank(&alarm) == priority && !remedy(&alarm).is_empty(), "{name}");
+        }
     }
 }

@@ -34,6 +34,7 @@ family-undeclared = Falschanmeldung
 # Sie folgen auf „Dieser Container“.
 stage-announced = ist angekündigt
 stage-profiled = ist noch nicht an der Reihe
+stage-awaiting-manifest = wartet auf sein Manifest
 stage-queued = wartet auf die Durchleuchtung
 stage-assigned = ist aufgerufen
 stage-in-pass = wird durchleuchtet
@@ -179,6 +180,7 @@ chart-examined = Container in der Beschau
 ## Kopfzeile des Falls
 
 status-announced = Angekündigt
+status-awaiting-manifest = Wartet auf das Manifest
 status-awaiting-scan = Wartet auf Durchleuchtung
 status-scanning = Wird durchleuchtet
 status-released = Freigegeben
@@ -253,6 +255,46 @@ likelihood = Wahrscheinlichkeit
 case-links = Zu diesem Fall
 proposal = Vorschlag
 due-to-leave = Abfahrt spätestens
+
+## Offen vor der Freigabe
+
+release-gate = Offen vor der Freigabe
+release-gate-closed-by = Zu erledigen durch:
+release-gate-hit = Treffer prüfen
+release-gate-more-finds = und { $count } mehr
+gate-seizure = Beschlagnahme
+gate-step-seizure = Der Container bleibt, solange nicht zwei Personen sie aufheben.
+gate-find = Fund bei der Beschau
+gate-step-find = Beschlagnahmen oder mit einer zweiten Person freigeben.
+gate-radiation = Strahlungsalarm
+gate-step-radiation = Die Strahlenschutzanweisung befolgen, bevor jemand den Container beschaut oder bewegt.
+gate-hold = Sperre
+gate-step-hold = Ihrem Grund nachgehen.
+gate-watchlist_hit = Listentreffer
+gate-step-watchlist_hit = Mit dem Listeneintrag vergleichen. Einen Fehltreffer verwerfen, sonst anhalten oder beschlagnahmen.
+gate-unreleased_exit = Ausfahrt ohne Freigabe
+gate-step-unreleased_exit = Klären, wo der Container ist und warum er ausfuhr, dann entscheiden.
+gate-contradiction = Widersprüchliche Unterlagen
+gate-step-contradiction = Die Anmeldungen vergleichen, dann entscheiden.
+gate-manifest = Fehlendes Manifest
+gate-step-manifest = Beförderer oder Anmelder müssen die Waren oder den Container als leer anmelden.
+gate-screening = Risikoprüfung
+gate-step-screening = Risikobewertung und Listenabgleich laufen.
+gate-scan = Durchleuchtung
+gate-step-scan = Der Container muss eine Spur durchfahren.
+gate-examination = Beschau
+gate-step-examination = Beschau durchführen und das Ergebnis erfassen.
+gate-document_check = Dokumentenprüfung
+gate-step-document_check = Unterlagen prüfen, dann entscheiden.
+gate-decision = Entscheidung
+gate-step-decision = Den Fall prüfen, dann entscheiden.
+gate-customs = Zollkontrolle
+gate-step-customs = Die Freigabe abwarten.
+gate-by-declarant = Anmelder
+gate-by-system = Automatisch
+gate-by-lane = Spur
+gate-by-officer = 1 Person
+gate-by-two_officers = 2 Personen
 
 ## Anmeldung
 
@@ -400,6 +442,7 @@ finding-MANIFEST_DIFFERS = Eine spätere Ankündigung nennt andere Waren.
 finding-GOODS_DIFFER = Jemand hat andere Waren angemeldet, als von dem Container bekannt sind.
 finding-PLAN_DIFFERS = Ein Stauplan oder eine Löschliste widerspricht dem Manifest.
 finding-GOODS_LATE = Waren wurden angemeldet, als der Container schon auf der Spur stand oder beurteilt war.
+finding-RELEASE_BLOCKED = Die Durchleuchtung war unauffällig, aber vor der Freigabe ist noch etwas offen.
 finding-TERMINAL_UNKNOWN = An dem genannten Terminal gibt es keine Spur, die ihn durchleuchten könnte.
 finding-XML_DECLARATION_MISSING = Dem Dokument fehlt die XML-Deklaration.
 finding-BYTE_ORDER_MARK = Das Dokument beginnt mit einer Bytereihenfolge-Marke.

@@ -34,6 +34,7 @@ family-undeclared = Undeclared goods
 # They follow "This container".
 stage-announced = is announced
 stage-profiled = is not due yet
+stage-awaiting-manifest = is awaiting its manifest
 stage-queued = is awaiting a scan
 stage-assigned = is called to a lane
 stage-in-pass = is being scanned
@@ -179,6 +180,7 @@ chart-examined = Containers examined
 ## Headline
 
 status-announced = Announced
+status-awaiting-manifest = Awaiting manifest
 status-awaiting-scan = Awaiting scan
 status-scanning = Being scanned
 status-released = Released
@@ -253,6 +255,46 @@ likelihood = Threat likelihood
 case-links = On this case
 proposal = Proposal
 due-to-leave = Due out
+
+## Release gate
+
+release-gate = Open before release
+release-gate-closed-by = Closed by:
+release-gate-hit = Review the hit
+release-gate-more-finds = and { $count } more
+gate-seizure = Seizure
+gate-step-seizure = It stays unless two officers reverse the seizure.
+gate-find = Examination find
+gate-step-find = Seize the container, or release it with a second officer.
+gate-radiation = Radiation alarm
+gate-step-radiation = Follow the safety instruction before anyone examines or moves the container.
+gate-hold = Hold
+gate-step-hold = Follow up its reason.
+gate-watchlist_hit = Watch-list hit
+gate-step-watchlist_hit = Compare it with the list entry, and dismiss a false positive. Hold or seize a true match.
+gate-unreleased_exit = Exit without a release
+gate-step-unreleased_exit = Find out where the container is and why it left, then decide.
+gate-contradiction = Contradicting documents
+gate-step-contradiction = Compare the declarations, then decide.
+gate-manifest = Missing manifest
+gate-step-manifest = The carrier or declarant must declare the goods, or that the container is empty.
+gate-screening = Screening
+gate-step-screening = Risk assessment and watch-list checks are under way.
+gate-scan = Scan
+gate-step-scan = The container must pass through a lane.
+gate-examination = Physical examination
+gate-step-examination = Examine the container and record the result.
+gate-document_check = Document check
+gate-step-document_check = Check the documents, then decide.
+gate-decision = Officer's decision
+gate-step-decision = Review the case, then decide.
+gate-customs = Customs control
+gate-step-customs = Wait for the release.
+gate-by-declarant = Declarant
+gate-by-system = Automatic
+gate-by-lane = Lane
+gate-by-officer = Officer
+gate-by-two_officers = 2 officers
 
 ## Declaration
 

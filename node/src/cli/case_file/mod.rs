@@ -1,5 +1,6 @@
 //! `portcullis inspection show`: everything about one inspection, and the sum behind its conclusion.
 
+mod gate;
 mod selection;
 mod why;
 
@@ -134,8 +135,12 @@ fn header(inspection: &v1::Inspection, trace: &str, layout: Layout) -> String {
         ("sent from", manifest.dispatch_country),
         ("seals", manifest.seals.join(", ")),
     ]);
+    let open = layout.section("Open before release", |layout| {
+        gate::text(&inspection.release_gate, layout)
+    });
+    let gap = if open.is_empty() { "" } else { "\n" };
     format!(
-        "{} (insp-{})\n{facts}\n",
+        "{} (insp-{})\n{open}{gap}{facts}\n",
         crate::failure::plain(&inspection.equipment_id),
         inspection.number
     )

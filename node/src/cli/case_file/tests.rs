@@ -270,3 +270,23 @@ fn a_case_without_conclusion_says_where_it_stands() {
     let text = text(&v1::GetInspectionResponse::default(), &[], Layout::terminal(80));
     assert!(text.contains("none yet"), "{text}");
 }
+
+#[test]
+fn the_release_gate_comes_first_and_is_wrapped() {
+    let mut answer = answer();
+    let inspection = answer.inspection.as_mut().unwrap();
+    inspection.set_stage(v1::Stage::Profiled);
+    inspection.release_gate = vec![v1::GateEntry {
+        kind: "manifest".to_owned(),
+        description: "No document declares the goods.".to_owned(),
+        closed_by: "declarant".to_owned(),
+        next_step: "Submit the manifest, or declare the container empty.".to_owned(),
+        emergency_overrides: true,
+    }];
+    let text = text(&answer, &[], Layout::terminal(80));
+    let open = text.split("\n\n").nth(1).unwrap();
+    assert!(open.starts_with("Open before release\n  - No document"), "{text}");
+    assert!(open.contains("declarant.") && open.contains("--alone"), "{text}");
+    assert!(open.lines().all(|line| line.len() <= 80), "{text}");
+    assert!(text.contains("profiled, awaiting manifest"), "{text}");
+}

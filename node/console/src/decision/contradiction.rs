@@ -1,0 +1,53 @@
+//! Standard reasons that contradict a ruling or a recorded find. The command line refuses the same ones.
+
+use portcullis_proto::v1 as pb;
+
+use super::actions::{Claim, reasons};
+use crate::language::say;
+
+/// Why `reason` cannot be logged with `ruling`, and what to do instead; `None` if it can.
+///
+/// Only a standard reason is judged: the whole text, or its part before a colon, in any letter case. `found` says whether the
+/// container has a recorded find.
+pub fn reason_contradiction(ruling: pb::Ruling, reason: &str, found: bool) -> Option<String> {
+    let given = reason.split(':').next().unwrap_or_default();
+    let given = given.trim().trim_end_matches('.');
+    let standard = reasons()
+        .into_iter()
+        .find(|one| one.code.eq_ignore_ascii_case(given) || one.shown.eq_ignore_ascii_case(given))?;
+    match (standard.claim, ruling == pb::Ruling::Release) {
+        (Claim::Suspect, true) => Some(say!("reason-contradicts-release", reason = standard.shown)),
+        (Claim::Harmless, false) => Some(say!("reason-contradicts-stop", reason = standard.shown)),
+        (Claim::Harmless, true) if found => Some(say!("reason-contradicts-find", reason = standard.shown)),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use pb::Ruling::{Hold, Release, Seize};
+
+    use super::*;
+
+    #[test]
+    fn a_standard_reason_must_agree_with_the_ruling_and_the_find_and_other_text_is_free() {
+        for (ruling, reason, found, refusal) in [
+            (Release, "prohibited goods found.", false, "why it may leave"),
+            (Release, "False alarm", true, "correct the examination record"),
+            (Release, "Detector gave a false alarm: tyres", true, "recorded find"),
+            (Seize, "Examination found nothing", false, "why it must stay"),
+        ] {
+            let why = reason_contradiction(ruling, reason, found).unwrap_or_default();
+            assert!(why.contains(refusal), "{reason}: {why}");
+        }
+        for (ruling, reason, found) in [
+            (Release, "False alarm", false),
+            (Release, "Explained by papers or seal: licence 7", true),
+            (Release, "no prohibited goods found", false),
+            (Release, "Court or customs order", true),
+            (Hold, "Prohibited goods found", true),
+        ] {
+            assert_eq!(reason_contradiction(ruling, reason, found), None, "{reason}");
+        }
+    }
+}

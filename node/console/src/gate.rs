@@ -1,0 +1,166 @@
+//! The release gate of a case: what is open before a release, who can close it, and where. The node chooses the entries.
+
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::headline::Status;
+
+use crate::frame::Frame;
+use crate::language::{of_code, say};
+use crate::selection::counts_as;
+use crate::verdict;
+use crate::words::{capital, in_sentence};
+
+/// Whether the gate has an entry of this kind.
+pub(crate) fn has(case: &pb::Inspection, kind: &str) -> bool {
+    case.release_gate.iter().any(|entry| entry.kind == kind)
+}
+
+/// Whether a find or a radiation alarm makes a release take two officers, whatever the policy says.
+pub(crate) fn needs_two(case: &pb::Inspection) -> bool {
+    has(case, "find") || has(case, "radiation")
+}
+
+/// A sentence that names the entries that an emergency release overrides, if there are any.
+pub(crate) fn overridden(case: &pb::Inspection) -> Option<String> {
+    let entries = case.release_gate.iter().filter(|entry| entry.emergency_overrides);
+    let names: Vec<_> = entries.map(|entry| in_sentence(&name(entry))).collect();
+    (!names.is_empty()).then(|| say!("emergency-overrides", entries = names.join(", ")))
+}
+
+fn name(entry: &pb::GateEntry) -> String {
+    of_code("gate", &entry.kind, "").unwrap_or_else(|| entry.description.trim_end_matches('.').to_owned())
+}
+
+/// The list under the headline. `finds` says what the examination found, if the reader may know.
+pub(crate) fn list(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy, finds: &str) -> Markup {
+    html! {
+        @if !case.release_gate.is_empty() {
+            section.notice.gate #gate aria-labelledby="gate-title" {
+                h2 #gate-title { (say!("release-gate")) }
+                ul {
+                    @for entry in &case.release_gate {
+                        @let unknown = of_code("gate", &entry.kind, "").is_none();
+                        li data-kind=(entry.kind) {
+                            p lang=[unknown.then_some("en")] {
+                                b { (name(entry)) @if entry.kind == "find" && !finds.is_empty() { ": " (finds) } "." }
+                                " " (step(case, entry))
+                                @if let Some((address, label)) = link(frame, case, &entry.kind) { " " a.noprint href=(address) { (label) } }
+                            }
+                            @if let Some(closer) = closer(case, policy, entry) {
+                                span.tag { span.vh { (say!("release-gate-closed-by")) " " } (closer) }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// The headline knows better which decision is due.
+fn step(case: &pb::Inspection, entry: &pb::GateEntry) -> String {
+    verdict::next_step(case)
+        .filter(|_| entry.kind == "decision")
+        .map(|step| capital(&step))
+        .or_else(|| of_code("gate-step", &entry.kind, ""))
+        .unwrap_or_else(|| entry.next_step.clone())
+}
+
+fn closer(case: &pb::Inspection, policy: &pb::Policy, entry: &pb::GateEntry) -> Option<String> {
+    let mut rules = policy.two_officers.iter();
+    let by_policy = rules.any(|one| one.ruling() == pb::Ruling::Release && counts_as(case, one.concluded()));
+    let closer = match entry.closed_by.as_str() {
+        "" => return None,
+        "officer" if entry.kind != "examination" && (by_policy || needs_two(case)) => "two_officers",
+        closer => closer,
+    };
+    Some(of_code("gate-by", closer, "").unwrap_or_else(|| capital(&closer.replace('_', " "))))
+}
+
+/// Where the entry is closed, if the reader may go there.
+fn link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(String, String)> {
+    let decides = frame.may("InspectionService/Adjudicate") && frame.decides_at(&case.terminal);
+    let examines = frame.may("ExaminationService/RecordExamination");
+    let unexamined = case.headline.as_ref().map(pb::Headline::status) == Some(Status::Examination);
+    let examination = || (format!("/examinations/{}", case.number), say!("step-open-examination"));
+    Some(match kind {
+        // The hits are paged by inspection, so this case comes first.
+        "watchlist_hit" if frame.may("WatchlistService/ListOpenHits") => (
+            format!("/targeting/watchlists?after={}#hits", case.number.saturating_sub(1)),
+            say!("release-gate-hit"),
+        ),
+        "examination" if examines => examination(),
+        "decision" if examines && unexamined => examination(),
+        "hold" if decides => ("#decide".to_owned(), say!("action-lift-hold")),
+        "seizure" if decides => ("#decide".to_owned(), say!("action-reverse")),
+        "find" | "radiation" | "unreleased_exit" | "contradiction" | "document_check" | "decision"
+            if decides && matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held) =>
+        {
+            ("#decide".to_owned(), say!("decide"))
+        }
+        _ => return None,
+    })
+}
+
+/// A case with entries of these kinds.
+#[cfg(test)]
+pub(crate) fn gated(stage: pb::Stage, kinds: &[&str]) -> pb::Inspection {
+    let entry = |kind: &&str| pb::GateEntry {
+        kind: (*kind).to_owned(),
+        description: format!("<{kind}> is open."),
+        closed_by: "officer".to_owned(),
+        next_step: "Close it.".to_owned(),
+        emergency_overrides: ["find", "radiation", "watchlist_hit", "manifest"].contains(kind),
+    };
+    pb::Inspection {
+        number: 7,
+        stage: stage.into(),
+        release_gate: kinds.iter().map(entry).collect(),
+        ..pb::Inspection::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::language::in_german;
+
+    #[test]
+    fn entries_are_translated_and_linked_and_an_unknown_kind_keeps_the_text_of_the_api() {
+        let case = gated(pb::Stage::Held, &["find", "watchlist_hit", "quota"]);
+        let shown = |methods: &[&str]| {
+            let frame = Frame::of("person/ana", methods);
+            in_german(|| list(&frame, &case, &pb::Policy::default(), "<b>cocaine")).into_string()
+        };
+        let linked = shown(&["WatchlistService/ListOpenHits"]);
+        for part in [
+            "Fund bei der Beschau: &lt;b&gt;cocaine.",
+            "/targeting/watchlists?after=6#hits",
+            "<p lang=\"en\"><b>&lt;quota&gt; is open.</b> Close it.",
+        ] {
+            assert!(linked.contains(part), "{part}: {linked}");
+        }
+        assert!(!shown(&[]).contains("href"));
+    }
+
+    #[test]
+    fn the_emergency_option_names_only_what_it_overrides() {
+        let case = gated(pb::Stage::Held, &["radiation", "watchlist_hit", "contradiction"]);
+        let plain = gated(pb::Stage::Held, &["decision"]);
+        assert!(needs_two(&case) && !needs_two(&plain) && overridden(&plain).is_none());
+        assert_eq!(
+            overridden(&case).unwrap(),
+            "An emergency release overrides: radiation alarm, watch-list hit."
+        );
+    }
+
+    #[test]
+    fn a_container_that_waits_for_its_manifest_says_so() {
+        let mut case = gated(pb::Stage::Profiled, &["manifest"]);
+        case.headline = Some(pb::Headline {
+            status: Status::Announced.into(),
+            ..pb::Headline::default()
+        });
+        assert_eq!(verdict::status(&case), "Awaiting manifest");
+    }
+}
