@@ -62,6 +62,7 @@ pub use schema::raft::RaftSection;
 pub use schema::shifts::ShiftsSection;
 pub use schema::telemetry::TelemetrySection;
 pub use schema::tls::TlsSection;
+pub use schema::visits::VisitsSection;
 pub use schema::webhooks::WebhooksSection;
 pub use schema::witnesses::WitnessSection;
 pub use shape::{lanes_to_toml, to_toml};

@@ -20,6 +20,7 @@ use crate::schema::raft::RaftSection;
 use crate::schema::shifts::ShiftsSection;
 use crate::schema::telemetry::TelemetrySection;
 use crate::schema::tls::TlsSection;
+use crate::schema::visits::VisitsSection;
 use crate::schema::webhooks::WebhooksSection;
 use crate::schema::witnesses::WitnessSection;
 
@@ -56,6 +57,8 @@ pub struct NodeConfig {
     pub costs: CostsSection,
     /// The port's shifts.
     pub shifts: ShiftsSection,
+    /// When a visit is overdue.
+    pub visits: VisitsSection,
     /// Where webhooks may deliver.
     pub webhooks: WebhooksSection,
     /// The servers of external algorithms.

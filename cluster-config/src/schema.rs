@@ -19,6 +19,7 @@ pub(crate) mod raft;
 pub(crate) mod shifts;
 pub(crate) mod telemetry;
 pub(crate) mod tls;
+pub(crate) mod visits;
 pub(crate) mod webhooks;
 pub(crate) mod witnesses;
 
@@ -43,6 +44,7 @@ pub(crate) static FILE: Table = Table {
         table("archive", &archive::ARCHIVE),
         table("costs", &costs::COSTS),
         table("shifts", &shifts::SHIFTS),
+        table("visits", &visits::VISITS),
         table("webhooks", &webhooks::WEBHOOKS),
         list("model_servers", &model_servers::MODEL_SERVERS, "no external algorithms"),
         list("partners", &partners::PARTNERS, "no partners"),

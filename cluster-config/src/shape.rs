@@ -21,6 +21,7 @@ use crate::schema::raft::RaftShape;
 use crate::schema::shifts::ShiftsSection;
 use crate::schema::telemetry::TelemetryShape;
 use crate::schema::tls::TlsShape;
+use crate::schema::visits::VisitsSection;
 use crate::schema::webhooks::WebhooksShape;
 use crate::schema::witnesses::WitnessShape;
 
@@ -55,6 +56,8 @@ pub(crate) struct Shape {
     pub(crate) partners: Vec<PartnerSection>,
     #[serde(skip_serializing_if = "ShiftsSection::is_default")]
     pub(crate) shifts: ShiftsSection,
+    #[serde(skip_serializing_if = "VisitsSection::is_default")]
+    pub(crate) visits: VisitsSection,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) lanes: Vec<LaneShape>,
 }
@@ -100,6 +103,7 @@ impl From<&NodeConfig> for Shape {
             witnesses,
             partners,
             shifts,
+            visits,
             lanes,
         } = config;
         Self {
@@ -124,6 +128,7 @@ impl From<&NodeConfig> for Shape {
             witnesses: witnesses.iter().map(WitnessShape::from).collect(),
             partners: partners.clone(),
             shifts: *shifts,
+            visits: *visits,
             archive: archive.as_ref().map_or_else(ArchiveShape::default, ArchiveShape::from),
             lanes: lanes.iter().map(LaneShape::from).collect(),
         }

@@ -103,6 +103,13 @@ impl LaneActor {
 
     fn claim(&mut self, ledger: &Ledger, case: &Inspection) {
         let Some(standing) = &self.standing else { return };
+        if ledger.awaits_manifest(case) {
+            let detail = format!(
+                "{} has no manifest; bring it once its goods are declared",
+                case.equipment
+            );
+            return self.turn_away(DeviceReason::NotProfiled, detail);
+        }
         // Selection follows the scoring of the manifest within moments.
         let stage = match ledger.awaits_selection(case) {
             true => Stage::Announced,

@@ -45,6 +45,7 @@ pub mod backup;
 #[allow(clippy::disallowed_methods, reason = "the clock of a real machine")]
 pub mod clock;
 pub mod closed;
+mod custody;
 mod fairness;
 pub mod heartbeat;
 pub mod inference;
@@ -59,6 +60,7 @@ pub mod login;
 pub mod looks;
 pub mod members;
 pub mod neighbours;
+mod overdue;
 pub mod peer;
 mod personal;
 #[allow(clippy::disallowed_methods, reason = "a real machine")]

@@ -6,6 +6,7 @@
 mod approvals;
 mod draws;
 mod exits;
+mod gate;
 mod homes;
 mod lanes;
 mod selections;
@@ -14,6 +15,7 @@ use std::collections::BTreeMap;
 
 use self::approvals::Approvals;
 use self::exits::Exits;
+use self::gate::Gate;
 use self::homes::Homes;
 use self::lanes::Lanes;
 use self::selections::Selections;
@@ -36,6 +38,8 @@ pub enum Promise {
     LeavesFree,
     /// P15: nobody alone takes a container out of a selection, redraws it or lifts its hold.
     SelectionStands,
+    /// P19: nothing is released while the release gate has an open entry.
+    ReleaseGate,
 }
 
 /// An entry that breaks a promise.
@@ -81,6 +85,7 @@ pub struct Audit {
     lanes: Lanes,
     homes: Homes,
     exits: Exits,
+    gate: Gate,
     selections: Selections,
     approvals: Approvals,
     breaches: Vec<Breach>,
@@ -146,6 +151,7 @@ impl Audit {
         }
         self.exits
             .follow(leaf, seen, &mut |what| found(Promise::LeavesFree, what));
+        self.gate.follow(leaf, &mut |what| found(Promise::ReleaseGate, what));
         let mut found = |what| found(Promise::SelectionStands, what);
         self.approvals.follow(leaf, seen, &mut found);
         self.selections.follow(leaf, seen, &mut found);

@@ -179,6 +179,7 @@ finding_codes! {
     240 SelectedForCheck "SELECTED_FOR_CHECK" "The container is selected for a document check.",
     241 SelectedForExamination "SELECTED_FOR_EXAMINATION" "The container is selected for a physical examination.",
     242 OnHold "ON_HOLD" "An officer has put the container on hold.",
+    243 ReleaseBlocked "RELEASE_BLOCKED" "The scan found nothing, but something else is open before the release.",
     // About external algorithms.
     250 SensorScored "SENSOR_SCORED" "The sensor reported a score.",
     253 AlgorithmScored "ALGORITHM_SCORED" "An external algorithm scored the readings.",
@@ -220,6 +221,7 @@ impl FindingCode {
             | Self::AlgorithmRegion
             | Self::AlgorithmFailed
             | Self::OnHold => Version::V3,
+            Self::ReleaseBlocked => Version::V4,
             _ => Version::V1,
         }
     }
@@ -446,6 +448,7 @@ mod tests {
             F::SelectedForCheck,
             F::SelectedForExamination,
             F::OnHold,
+            F::ReleaseBlocked,
             // These occur only under a policy with sensor kinds, which itself needs version 3.
             F::SensorScored,
             F::AlgorithmScored,

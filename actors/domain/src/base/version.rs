@@ -64,6 +64,7 @@ versions! {
     1 V1 "0.1.0" "The first release.",
     2 V2 "0.2.0" "Rules, kinds of commands and snapshots follow the version of the cluster.",
     3 V3 "0.3.0" "Policies have tagged sections, and all recorded evidence is weighed.",
+    4 V4 "0.4.0" "Every release passes one gate.",
 }
 
 rules! {
@@ -95,6 +96,8 @@ rules! {
     V3 PersonalDataIsErasable "Commands hold commitments to names, and the ledger keeps no name.",
     V3 DocumentsAreCombined "Plans, cargo manifests and declarations of one container count by their kind, and can be cancelled.",
     V3 WebhooksAreDelivered "Webhooks and their cursors are ledger state.",
+    V4 ReleasesAreGated "A container is released only if the release gate has no open entry, and is selected once its goods are declared.",
+    V4 ExitsAreScoped "An exit that another terminal reports raises an alarm, and leaves the inspection as it is.",
 }
 
 impl Version {

@@ -64,6 +64,12 @@ pub enum AlarmKey {
     Witness(WitnessName),
     /// A webhook is stalled or suspended.
     Webhook(WebhookName),
+    /// A watch-list hit or a contradicting document arrived after a container had left.
+    Late(EquipmentId),
+    /// A container's manifest is overdue.
+    Manifest(EquipmentId),
+    /// A container is past its storage deadline.
+    Storage(EquipmentId),
 }
 
 /// What happened in a rollout.
@@ -117,7 +123,8 @@ canonical!(enum AlarmKey {
     16 => Radiation(equipment),
     20 => Witness(name),
     18 => Webhook(name),
-    12 => List(name)
+    12 => List(name),
+    22 => Late(equipment), 23 => Manifest(equipment), 24 => Storage(equipment)
 });
 
 impl AlarmKey {
@@ -144,6 +151,9 @@ impl AlarmKey {
             Self::Radiation(_) => "radiation",
             Self::Witness(_) => "witness",
             Self::Webhook(_) => "webhook",
+            Self::Late(_) => "late",
+            Self::Manifest(_) => "manifest",
+            Self::Storage(_) => "storage",
         }
     }
 
@@ -156,6 +166,7 @@ impl AlarmKey {
             Self::Webhook(_) => Version::V3,
             Self::Witness(_) => Version::V3,
             Self::Fairness => Version::V3,
+            Self::Late(_) | Self::Manifest(_) | Self::Storage(_) => Version::V4,
             _ => Version::V2,
         }
     }
@@ -166,6 +177,7 @@ impl fmt::Display for AlarmKey {
         write!(f, "{}:", self.kind())?;
         match self {
             Self::Exit(equipment) | Self::Alone(equipment) | Self::Radiation(equipment) => write!(f, "{equipment}"),
+            Self::Late(equipment) | Self::Manifest(equipment) | Self::Storage(equipment) => write!(f, "{equipment}"),
             Self::Drift(chart) => write!(f, "{chart}"),
             Self::Node(node) | Self::Clock(node) | Self::Disk(node) | Self::Archive(node) | Self::Algorithm(node) => {
                 write!(f, "{}", node.0)
@@ -191,13 +203,17 @@ impl FromStr for AlarmKey {
         let invalid = || {
             let why = "expected exit:<container>, alone:<container>, drift:<chart>, node:<id>, clock:<id>, disk:<id>, archive:<id>, \
                        lane:<id>, lost:<count>, security:<kind>, list:<name>, algorithm:<id>, observe:<lane>, rollout:canary, \
-                       rollout:checkpoints, witness:<name>, partner:<name>, webhook:<name>, radiation:<container>, fairness:disparity or draw:changed";
+                       rollout:checkpoints, witness:<name>, partner:<name>, webhook:<name>, radiation:<container>, \
+                       late:<container>, manifest:<container>, storage:<container>, fairness:disparity or draw:changed";
             InvalidId::new("alarm", text, why)
         };
         match text.split_once(':') {
             Some(("exit", equipment)) => EquipmentId::new(equipment).map(Self::Exit),
             Some(("alone", equipment)) => EquipmentId::new(equipment).map(Self::Alone),
             Some(("radiation", equipment)) => EquipmentId::new(equipment).map(Self::Radiation),
+            Some(("late", equipment)) => EquipmentId::new(equipment).map(Self::Late),
+            Some(("manifest", equipment)) => EquipmentId::new(equipment).map(Self::Manifest),
+            Some(("storage", equipment)) => EquipmentId::new(equipment).map(Self::Storage),
             Some(("drift", chart)) => chart.parse().map(Self::Drift),
             Some(("node", node)) => node.parse().map(Self::Node),
             Some(("clock", node)) => node.parse().map(Self::Clock),
@@ -350,6 +366,7 @@ impl Alarms {
                     AlarmKey::Exit(_)
                         | AlarmKey::Alone(_)
                         | AlarmKey::Radiation(_)
+                        | AlarmKey::Late(_)
                         | AlarmKey::Security(_)
                         | AlarmKey::Draw
                         | AlarmKey::Rollout(_)
@@ -462,6 +479,9 @@ mod tests {
             "lost:12",
             "archive:2",
             "security:bulk-read",
+            "late:MSKU1234565",
+            "manifest:MSKU1234565",
+            "storage:MSKU1234565",
         ] {
             assert_eq!(name.parse::<AlarmKey>().unwrap().to_string(), name);
         }

@@ -3,10 +3,10 @@
 
 use super::decisive::Cause;
 use super::{Explanation, words};
-use crate::finding::FindingCode;
 use crate::fusion::Reason;
 use crate::inspection::{Inspection, Ruling, Stage};
 use crate::policy::Tier;
+use crate::screening::gate::is_contradiction;
 use crate::selection::{Channel, Ground};
 
 /// The status of a case and the reason for it.
@@ -176,7 +176,6 @@ fn control(case: &Inspection, reader: Reader, flagged: bool) -> Option<Control> 
             (is(Channel::Examination), is(Channel::DocumentCheck), None)
         }
     };
-    let disputed = [FindingCode::GoodsDiffer, FindingCode::GoodsLate];
     Some(match found {
         _ if pending && targeting.hold.is_some() => Control::Hold,
         _ if pending && examination => Control::Examination,
@@ -184,7 +183,7 @@ fn control(case: &Inspection, reader: Reader, flagged: bool) -> Option<Control> 
         _ if pending && check => Control::DocumentCheck,
         Some(false) => Control::NothingFound,
         None if case.stage == Stage::Held && last_ruling(case) == Some(Ruling::Hold) => Control::Referred,
-        None if waits && case.findings.iter().any(|one| disputed.contains(&one.code)) => Control::GoodsChanged,
+        None if waits && case.findings.iter().any(is_contradiction) => Control::GoodsChanged,
         None if waits && !flagged => Control::Ended,
         None if cleared && case.conclusion.is_none() && case.adjudications.is_empty() => Control::NotScanned,
         None => return None,

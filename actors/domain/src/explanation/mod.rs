@@ -277,6 +277,7 @@ fn would_take_away(policy: &Policy, verdict: &Verdict, reason: &Reason, sums: &[
                 "an examination record, or a waiver by two officers, allows a release".to_owned()
             }
             FindingCode::OnHold => "two officers have to lift the hold before a release".to_owned(),
+            FindingCode::ReleaseBlocked => "closing the open entries of the release gate allows a release".to_owned(),
             _ => format!("the finding {code} leads to this tier by itself"),
         },
         Reason::PassesExhausted { .. } => "a complete pass would clear this reason".to_owned(),

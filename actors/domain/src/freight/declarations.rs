@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use crate::freight::document::DocumentKind;
 use crate::freight::manifest::packed::PackedManifest;
-use crate::freight::manifest::{Manifest, PARTIES_MAX, SEALS_MAX};
+use crate::freight::manifest::{GoodsItem, Manifest, PARTIES_MAX, SEALS_MAX};
 
 /// A plan's mass may differ from a manifest's by a tenth and this much, grams: senders disagree on whether it includes the tare.
 const TARE_G: u64 = 5_000_000;
@@ -148,6 +148,38 @@ pub(crate) fn says_nothing(manifest: &Manifest) -> bool {
     manifest.goods.is_empty() && manifest.gross_mass_g.is_none() && !manifest.empty
 }
 
+/// Whether a manifest or declaration names goods. A plan's remarks about the cargo do not count.
+pub(crate) fn declares_goods(manifest: &Manifest) -> bool {
+    let named = |item: &GoodsItem| !item.commodity_code.is_empty() || !item.description.trim_ascii().is_empty();
+    DocumentKind::of(manifest) != DocumentKind::Plan && manifest.goods.iter().any(named)
+}
+
+/// How a new version of a document changes the goods that it declared, in words. None if it repeats them or says less.
+pub(crate) fn change_of_goods(new: &Manifest, old: &Manifest) -> Option<String> {
+    if DocumentKind::of(old) == DocumentKind::Plan || !(declares_goods(old) || old.empty) {
+        return None;
+    }
+    if new.empty && !old.empty {
+        return Some("an empty container instead of goods".to_owned());
+    }
+    // A code says what the goods are only if there is one to compare it with.
+    let coded = old.goods.iter().any(|item| !item.commodity_code.is_empty());
+    let known: BTreeSet<String> = old.goods.iter().flat_map(words).collect();
+    let mut by_words = new.goods.iter().filter(|item| !coded || item.commodity_code.is_empty());
+    contradiction(new, old).or_else(|| {
+        let other = by_words.find(|item| !known.is_empty() && words(item).any(|word| !known.contains(&word)))?;
+        Some(format!("{:?}, which it did not before", other.description.as_str()))
+    })
+}
+
+fn words(item: &GoodsItem) -> impl Iterator<Item = String> {
+    // Only ASCII is folded: Unicode tables differ between the compilers that build the replicas.
+    let words = item
+        .description
+        .split(|c: char| c.is_ascii() && !c.is_ascii_alphanumeric());
+    words.filter(|word| !word.is_empty()).map(str::to_ascii_lowercase)
+}
+
 /// What a later declaration says about the goods that is not what was known, in words. None if it says the same, or less: goods
 /// without a code may be any.
 pub(crate) fn contradiction(later: &Manifest, known: &Manifest) -> Option<String> {
@@ -213,7 +245,6 @@ fn difference(later: &Manifest, known: &Manifest, by_code: bool) -> Option<Strin
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::freight::manifest::GoodsItem;
 
     fn manifest(items: &[(&str, u64)]) -> Manifest {
         Manifest {

@@ -35,7 +35,8 @@ impl DocumentKind {
 
     /// The kind that a format has, whatever the manifest says.
     pub fn of_format(format: &str) -> Self {
-        if format.starts_with("edifact/baplie/") || format.starts_with("edifact/coprar/") {
+        let plans = ["edifact/baplie/", "edifact/coprar/", "edifact/coarri/"];
+        if plans.iter().any(|plan| format.starts_with(plan)) {
             Self::Plan
         } else if format.starts_with("edifact/cuscar/") {
             Self::CargoManifest
@@ -83,6 +84,11 @@ impl<'a> MessageReference<'a> {
     /// The document numbers in it.
     pub fn numbers(self) -> impl Iterator<Item = &'a str> {
         self.numbers.split('>')
+    }
+
+    /// The tag of its voyage, if the message stated one.
+    pub(crate) fn voyage(self) -> Option<&'a str> {
+        self.voyage
     }
 
     /// Whether both name one document. A voyage counts only if both state one.

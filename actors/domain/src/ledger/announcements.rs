@@ -10,13 +10,16 @@ use super::{Decision, Ledger};
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, PassNo, SourceId, TerminalId};
 use crate::base::version::Rule;
-use crate::freight::declarations::{change_of_load, contradiction, is_relabelled, revised, says_nothing, together};
+use crate::freight::declarations::{
+    change_of_goods, change_of_load, contradiction, is_relabelled, revised, says_nothing, together,
+};
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, FINDINGS_MAX, Party};
 use crate::log::event::{Amendment, Event};
 use crate::log::outcome::{AnnouncedField, Answer, Outcome, Refusal, RefusalReason};
+use crate::screening::gate::is_contradiction;
 use crate::screening::inspection::{Inspection, Stage};
 
 /// The most declarations that one container may have, and how often its manifest is weighed anew.
@@ -133,7 +136,9 @@ impl Ledger {
                 format!("{source} declares other contents than {} did", open.source),
             ));
         }
-        let contradiction = contradiction(&announcement.manifest, &open.manifest).filter(|_| differs);
+        let contradiction = contradiction(manifest, &open.manifest)
+            .or_else(|| self.changed_goods(manifest, &open.manifest))
+            .filter(|_| differs);
         findings.extend(contradiction.as_ref().map(|what| {
             let detail = format!("{source} declares {what}");
             Finding::new(FindingCode::GoodsDiffer, "announcement.manifest", detail)
@@ -143,7 +148,7 @@ impl Ledger {
             .filter(|one| !open.findings.contains(one))
             .cloned()
             .collect();
-        let disputed = open.stage == Stage::Released && learned.iter().any(|one| one.code == FindingCode::GoodsDiffer);
+        let disputed = self.is_revocable(open) && learned.iter().any(|one| one.code == FindingCode::GoodsDiffer);
         learned.truncate(OWN_FINDINGS_MAX.saturating_sub(open.findings.len()));
         let answer = Answer::Announced {
             inspection: open.no,
@@ -294,12 +299,20 @@ impl Ledger {
                     "manifest",
                     format!("{what} came when the container was {}", case.stage),
                 ));
+            } else if let Some((new, old)) = declaration.as_ref().zip(replaced(case, replaces))
+                && let Some(what) = self.changed_goods(new, old)
+            {
+                let detail = format!("an amendment declares {what}");
+                findings.push(Finding::new(FindingCode::GoodsDiffer, "manifest", detail));
             }
         }
-        let late = findings.iter().any(|one| one.code == FindingCode::GoodsLate);
+        let late = findings.iter().any(|one| match self.holds(Rule::ReleasesAreGated) {
+            true => is_contradiction(one),
+            false => one.code == FindingCode::GoodsLate,
+        });
         let relabelled = is_relabelled(case.each_declaration(), declaration.as_ref(), replaces);
         let weighed_again = redeclared && !relabelled && is_changeable(case);
-        let reopened = case.stage == Stage::Released && (late || weighed_again);
+        let reopened = self.is_revocable(case) && (late || weighed_again);
         let after = match reopened {
             _ if weighed_again => Stage::Announced,
             true => Stage::UnderReview,
@@ -331,6 +344,12 @@ impl Ledger {
             },
             answer,
         )
+    }
+
+    /// Under a selective policy the declared goods decide whether anybody looks, so changing them is a contradiction.
+    fn changed_goods(&self, new: &PackedManifest, old: &PackedManifest) -> Option<String> {
+        let selective = self.policy().is_some_and(|(_, policy)| policy.selection.is_some());
+        (selective && self.holds(Rule::ReleasesAreGated)).then(|| change_of_goods(new, old))?
     }
 
     pub(super) fn withdraw(&self, equipment: EquipmentId, reason: String) -> Result<Decision, Refusal> {
@@ -404,8 +423,12 @@ pub(super) struct Change {
 }
 
 /// Whether its announcement can still be changed or withdrawn: only selection has dealt with it.
-fn is_changeable(case: &Inspection) -> bool {
+pub(super) fn is_changeable(case: &Inspection) -> bool {
     case.is_waiting() || case.is_on_documents()
+}
+
+fn replaced(case: &Inspection, at: Option<u32>) -> Option<&PackedManifest> {
+    case.each_declaration().get(usize::try_from(at?).ok()?)
 }
 
 /// An exercise and a real container never become one.

@@ -150,6 +150,13 @@ impl Ledger {
         }
     }
 
+    /// An emergency ruling clears no alarm: another person has to acknowledge it.
+    pub(super) fn keep_radiation_alarm(&mut self, no: InspectionNo, by: &Actor) {
+        if let (Some(case), Actor::External { principal, .. }) = (self.cases.get(no), by) {
+            self.involve(AlarmKey::Radiation(case.equipment.clone()), &[principal]);
+        }
+    }
+
     /// Releasing or seizing the container resolves its alarm.
     pub(super) fn settle_radiation_alarm(&mut self, no: InspectionNo) {
         if let Some(case) = self
@@ -157,7 +164,10 @@ impl Ledger {
             .get(no)
             .filter(|case| matches!(case.stage, Stage::Released | Stage::Seized))
         {
-            self.alarms.forget(&AlarmKey::Radiation(case.equipment.clone()));
+            let key = AlarmKey::Radiation(case.equipment.clone());
+            if !self.is_guarded(&key) {
+                self.alarms.forget(&key);
+            }
         }
     }
 }

@@ -2,11 +2,14 @@
 //!
 //! Every change goes through the rules for amendments and withdrawals, so holds, draws and controls survive it (P15).
 
-use super::announcements::{Change, announced_by_another, check_exercise, may_be_same, reference, unchanged};
+use super::announcements::{
+    Change, announced_by_another, check_exercise, is_changeable, may_be_same, reference, unchanged,
+};
 use super::answers::Fingerprint;
 use super::{Decision, Ledger};
 use crate::base::finding::{Finding, FindingCode};
-use crate::base::id::{RequestId, SourceId, Timestamp};
+use crate::base::id::{Principal, RequestId, SourceId, Timestamp};
+use crate::base::version::Rule;
 use crate::freight::declarations::{plan_differences, says_nothing, together};
 use crate::freight::document::{DocumentKind, MessageReference};
 use crate::freight::equipment::EquipmentId;
@@ -15,6 +18,7 @@ use crate::freight::manifest::{Announcement, FINDINGS_MAX};
 use crate::log::command::{DocumentCommand, Revision};
 use crate::log::event::{Amendment, Event};
 use crate::log::outcome::{Answer, Outcome, Refusal};
+use crate::screening::gate::is_contradiction;
 use crate::screening::inspection::{Inspection, Stage};
 
 /// Where a manifest goes among the declarations of an open inspection.
@@ -32,7 +36,12 @@ impl Ledger {
         self.answer_again(Fingerprint::of_document(request), request)
     }
 
-    pub(super) fn decide_document(&self, source: &SourceId, command: DocumentCommand) -> Result<Decision, Refusal> {
+    pub(super) fn decide_document(
+        &self,
+        source: &SourceId,
+        by: &Principal,
+        command: DocumentCommand,
+    ) -> Result<Decision, Refusal> {
         match command {
             DocumentCommand::Begin { .. } | DocumentCommand::End => Decision::nothing_new(Answer::Done),
             DocumentCommand::Declare { announcement, revision } => {
@@ -44,7 +53,7 @@ impl Ledger {
                 gate,
                 empty,
                 latest,
-            } => self.gate_out(equipment, gate, empty, latest),
+            } => self.gate_out(by, equipment, gate, empty, latest),
             DocumentCommand::Store(document) => Decision::event(Event::DocumentStored(document)),
         }
     }
@@ -81,7 +90,7 @@ impl Ledger {
         open: &Inspection,
         source: &SourceId,
         announcement: Announcement,
-        placing: Placing,
+        mut placing: Placing,
     ) -> Result<Decision, Refusal> {
         let unchanged = unchanged(open, &announcement, false);
         let manifest = announcement.manifest.sealed();
@@ -92,8 +101,23 @@ impl Ledger {
             _ if has_manifest(open) => None,
             _ => plan_differences(&open.manifest, &manifest),
         };
-        let findings =
+        let mut findings =
             Vec::from_iter(findings.map(|detail| Finding::new(FindingCode::PlanDiffers, "manifest", detail)));
+        if self.holds(Rule::ReleasesAreGated) && is_of_another_voyage(open, &manifest) {
+            match rolled(open, &manifest) {
+                // It takes the old manifest's place, so that cancelling that one withdraws nothing.
+                at @ Some(_) => placing = Placing::At(at),
+                // The container may have left unreported and come back, and must not inherit a release.
+                None => findings.push(Finding::new(
+                    FindingCode::GoodsDiffer,
+                    "manifest",
+                    format!(
+                        "manifest {} is of another voyage, and no loading or gate-out has ended the earlier visit",
+                        reference(&manifest).unwrap_or_default()
+                    ),
+                )),
+            }
+        }
         match placing {
             Placing::At(at) if at.is_none_or(|at| !is_copy(&known[at], &manifest)) => {
                 let change = Change {
@@ -108,22 +132,35 @@ impl Ledger {
             _ => {
                 // A second sender is recorded, so that it is told of holds and releases.
                 let findings = [findings, Vec::from_iter(announced_by_another(open, source))].concat();
+                let mut new = findings.iter().filter(|one| !open.findings.contains(one));
+                let contradicts = self.holds(Rule::ReleasesAreGated) && new.clone().any(is_contradiction);
+                let revokes = contradicts && self.is_revocable(open);
+                // The limit must not drop the contradiction that closes the gate.
+                let has_room = open.findings.len() < FINDINGS_MAX
+                    || revokes
+                    || (contradicts && !open.findings.iter().any(is_contradiction));
                 let answer = Answer::Announced {
                     inspection: open.no,
                     known: true,
-                    stage: open.stage,
+                    stage: if revokes { Stage::UnderReview } else { open.stage },
                     findings: findings.clone(),
                     unchanged,
                 };
-                let is_new = findings.iter().any(|one| !open.findings.contains(one));
-                if !is_new || open.findings.len() >= FINDINGS_MAX {
+                if new.next().is_none() || !has_room {
                     return Decision::nothing_new(answer);
                 }
                 let (inspection, equipment) = (open.no, open.equipment.clone());
-                let event = Event::AnnouncedAgain {
-                    inspection,
-                    equipment,
-                    findings,
+                let event = match revokes {
+                    true => Event::Disputed {
+                        inspection,
+                        equipment,
+                        findings,
+                    },
+                    false => Event::AnnouncedAgain {
+                        inspection,
+                        equipment,
+                        findings,
+                    },
                 };
                 Decision::answered(event, answer)
             }
@@ -165,6 +202,7 @@ impl Ledger {
 
     fn gate_out(
         &self,
+        by: &Principal,
         equipment: EquipmentId,
         gate: String,
         empty: bool,
@@ -179,7 +217,7 @@ impl Ledger {
         if open.is_none() && empty && self.hold_on(&equipment).is_none() && !self.was_withdrawn(&equipment) {
             return Decision::nothing_new(Answer::Done);
         }
-        self.record_exit(equipment, gate)
+        self.record_exit(by, equipment, gate)
     }
 }
 
@@ -216,6 +254,24 @@ pub(super) fn placing(open: &Inspection, manifest: &PackedManifest) -> Option<Pl
         Some(at) if known[at].parties == manifest.clone().sealed().parties => Placing::Ignored,
         same => Placing::At(same),
     })
+}
+
+/// Whether a cargo manifest states a voyage, and the container's other cargo manifests state only other voyages.
+fn is_of_another_voyage(open: &Inspection, manifest: &PackedManifest) -> bool {
+    fn voyage(manifest: &PackedManifest) -> Option<&str> {
+        let reference = reference(manifest).filter(|_| DocumentKind::of(manifest) == DocumentKind::CargoManifest);
+        MessageReference::read(reference?)?.voyage()
+    }
+    let known = Vec::from_iter(open.each_declaration().iter().filter_map(voyage));
+    voyage(manifest).is_some_and(|new| !known.is_empty() && !known.contains(&new))
+}
+
+/// The position of the cargo manifest with the same cargo, if nobody has seen the container in the port yet.
+fn rolled(open: &Inspection, manifest: &PackedManifest) -> Option<usize> {
+    let unseen = is_changeable(open) && open.passes.0 == 0 && open.adjudications.is_empty();
+    let is_same =
+        |known: &PackedManifest| DocumentKind::of(known) == DocumentKind::CargoManifest && known.same_cargo(manifest);
+    open.each_declaration().iter().position(is_same).filter(|_| unseen)
 }
 
 fn has_manifest(case: &Inspection) -> bool {

@@ -16,6 +16,7 @@ mod visit;
 
 use super::Ledger;
 use crate::base::id::{EntryNo, InspectionNo};
+use crate::base::version::Rule;
 use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, Leaf, events_in};
 use crate::screening::drift::DriftAlarm;
@@ -62,9 +63,13 @@ impl Ledger {
             Event::Concluded { .. } | Event::Observed { .. } | Event::EvidenceAfterConclusion { .. }
         );
         let ruled = matches!(event, Event::Adjudicated { .. } | Event::Ruled { .. });
+        let emergency = matches!(event, Event::Ruled { first: None, .. }) && self.holds(Rule::ReleasesAreGated);
+        self.note_late(spot, no, &event);
         self.cases.change(no, |case| case.follow(spot, by, event));
         if measured {
             self.raise_radiation_alarm(spot, no);
+        } else if emergency {
+            self.keep_radiation_alarm(no, by);
         } else if ruled {
             self.settle_radiation_alarm(no);
         }

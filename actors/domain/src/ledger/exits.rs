@@ -5,9 +5,9 @@ use std::sync::Arc;
 use imbl::{OrdMap, Vector};
 
 use super::validation::check_reason;
-use super::{ANSWERS_KEPT_MS, Decision, Ledger};
+use super::{ANSWERS_KEPT_MS, Decision, Ledger, Scope};
+use crate::auth::access::{Name, Role};
 use crate::base::codec::canonical;
-use crate::base::finding::FindingCode;
 use crate::base::id::{InspectionNo, Principal, Timestamp};
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
@@ -155,8 +155,39 @@ impl Ledger {
         })
     }
 
+    /// Whether a caller reports exits for some terminals only, and not for this container's.
+    fn is_of_other_terminal(&self, by: &Principal, case: &Inspection) -> bool {
+        const GATES: &[Role] = &[Role::System, Role::Operator];
+        let own = Scope::Terminal(case.terminal.clone());
+        let is_limited = |name: Name| {
+            self.grant_for(&name, GATES, None).is_some() && self.grant_for(&name, GATES, Some(&own)).is_none()
+        };
+        self.holds(Rule::ExitsAreScoped) && by.as_str().parse().is_ok_and(is_limited)
+    }
+
+    /// The inspection stays as it is, and the caller learns no more than about a container that was never announced.
+    fn record_foreign_exit(&self, by: &Principal, case: &Inspection, gate: &str) -> Result<Decision, Refusal> {
+        let (equipment, no, terminal) = (&case.equipment, case.no, &case.terminal);
+        let alarm = AlarmKey::Exit(equipment.clone());
+        let answer = Answer::Exit {
+            inspection: None,
+            free: false,
+        };
+        if self.alarms.stands(&alarm) {
+            return Decision::nothing_new(answer);
+        }
+        let through = if gate.is_empty() { "" } else { "; gate " };
+        let detail = format!("{by} reported the exit of {equipment} ({no}), which is at {terminal}{through}{gate}");
+        Decision::answered(Event::AlarmRaised { alarm, detail }, answer)
+    }
+
     /// What a gate saw is recorded, whatever it was.
-    pub(super) fn record_exit(&self, equipment: EquipmentId, gate: String) -> Result<Decision, Refusal> {
+    pub(super) fn record_exit(
+        &self,
+        by: &Principal,
+        equipment: EquipmentId,
+        gate: String,
+    ) -> Result<Decision, Refusal> {
         if gate.len() > TEXT_MAX {
             return Err(Refusal::new(
                 RefusalReason::InvalidArgument,
@@ -166,6 +197,9 @@ impl Ledger {
         }
         // A container that is seen is none of an exercise.
         let case = self.open_inspection(&equipment).filter(|case| !case.is_simulated());
+        if let Some(case) = case.filter(|case| self.is_of_other_terminal(by, case)) {
+            return self.record_foreign_exit(by, case, &gate);
+        }
         let inspection = case.map(|case| case.no);
         match (case, self.departures.within(&equipment, SEEN_AGAIN_MS, self.now)) {
             (Some(case), _) if is_free(case) && !self.awaits_removal_order(case) => Decision::answered(
@@ -185,9 +219,10 @@ impl Ledger {
                     free: false,
                 };
                 // Every camera and every guard reports it: once is enough, until somebody has seen to it.
-                let noted =
-                    |case: &Arc<Inspection>| case.findings.iter().any(|one| one.code == FindingCode::LeftUnreleased);
-                let told = self.alarms.stands(&AlarmKey::Exit(equipment.clone()));
+                let noted = |case: &Arc<Inspection>| case.left_unreleased();
+                // The alarm may be about another visit or another terminal's report, and the release gate reads the finding.
+                let unnoted = self.holds(Rule::ReleasesAreGated) && case.is_some_and(|case| !noted(case));
+                let told = !unnoted && self.alarms.stands(&AlarmKey::Exit(equipment.clone()));
                 if told || self.alarms.is_full() && case.is_some_and(noted) {
                     return Decision::nothing_new(answer);
                 }

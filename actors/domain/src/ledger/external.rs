@@ -54,7 +54,7 @@ impl Ledger {
             }
             ExternalBody::Reserve { inspection, lasts_ms } => self.reserve(principal, inspection, lasts_ms),
             ExternalBody::ReportDeparture { equipment } => self.depart(equipment),
-            ExternalBody::RecordExit { equipment, gate } => self.record_exit(equipment, gate),
+            ExternalBody::RecordExit { equipment, gate } => self.record_exit(principal, equipment, gate),
             ExternalBody::Amend {
                 equipment,
                 amendment,
@@ -148,7 +148,7 @@ impl Ledger {
             ExternalBody::MarkDrill { mark } => self.mark_drill(mark),
             ExternalBody::Targeting(command) => self.decide_targeting(principal, command),
             ExternalBody::Rollout(command) => self.decide_rollout(principal, command),
-            ExternalBody::Document(command) => self.decide_document(source, command),
+            ExternalBody::Document(command) => self.decide_document(source, principal, command),
             ExternalBody::Webhook { name, command } => self.decide_webhook(name, command),
         }
     }

@@ -146,6 +146,11 @@ impl Ledger {
         }
     }
 
+    /// Whether somebody may not answer this alarm, so that only an acknowledgement ends it.
+    pub(super) fn is_guarded(&self, alarm: &AlarmKey) -> bool {
+        self.origins.involved.contains_key(alarm)
+    }
+
     pub(super) fn forget_involved(&mut self, alarm: &AlarmKey) {
         if self.alarms.get(alarm).is_none() {
             self.origins.involved.remove(alarm);

@@ -25,6 +25,7 @@ mod evolve;
 mod exits;
 mod external;
 mod four_eyes;
+mod gate;
 mod leaves;
 mod log_keys;
 mod policies;

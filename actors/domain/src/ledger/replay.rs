@@ -12,7 +12,6 @@ use super::{Decision, Ledger};
 use crate::base::id::{Digest, EntryNo, InspectionNo};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::log::event::{Actor, Event, Leaf};
-use crate::screening::inspection::Stage;
 use crate::screening::ruling::{Awaited, FirstRuling, WAITS_MS};
 use crate::screening::selection::{Draw, Selection};
 use crate::sensing::model::Model;
@@ -164,9 +163,10 @@ impl Ledger {
     }
 
     fn check_reopened(&self, no: InspectionNo) -> Result<(), String> {
-        match self.known_inspection(no).map_err(refused)?.stage {
-            Stage::Released => Ok(()),
-            stage => Err(format!("it revokes a release, but the container is {stage}")),
+        let case = self.known_inspection(no).map_err(refused)?;
+        match self.is_revocable(case) {
+            true => Ok(()),
+            false => Err(format!("it revokes a release, but the container is {}", case.stage)),
         }
     }
 

@@ -29,7 +29,7 @@ impl Ledger {
         check_reason(&asked.reason)?;
         self.may_be_ruled(inspection, asked.ruling)?;
         if asked.ruling == Ruling::Release {
-            super::targeting::check_releasable(inspection)?;
+            self.check_release(inspection, asked.alone)?;
         }
         if asked.seen.0 != 0 && asked.seen != inspection.facts() {
             let why = format!("{no} has changed since you looked at it; look again, and decide then");
@@ -39,9 +39,13 @@ impl Ledger {
             return Err(is_reserved(no, &reserved.by));
         }
         let Asked { ruling, reason, .. } = asked;
+        let guarded = ruling == Ruling::Release && !self.overridable(inspection).is_empty();
+        if guarded && asked.alone {
+            return self.override_gate(by, inspection, reason);
+        }
         let equipment = inspection.equipment.clone();
         let awaited = inspection.awaited(self.now);
-        let takes_two = self.takes_two(inspection, ruling);
+        let takes_two = guarded || self.takes_two(inspection, ruling);
         // Whoever decided first can still think better of it, and decide alone in an emergency.
         let replaces =
             matches!(awaited, Some(Awaited::Second { by: first, .. }) if first == by) && (asked.alone || !takes_two);

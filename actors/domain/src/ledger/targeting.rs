@@ -16,10 +16,9 @@ use super::validation::refuse;
 use super::{Decision, Ledger};
 use crate::base::codec::canonical;
 use crate::base::id::{EntryNo, InspectionNo, ListName, Principal, RuleNo, Timestamp};
-use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::refusal::Refusal;
 use crate::freight::equipment::EquipmentId;
 use crate::log::command::{Summary, TargetingCommand};
-use crate::screening::inspection::Inspection;
 use crate::screening::privacy::PrivacyRetention;
 use crate::screening::selection::{Budget, Day, Hold, Selection, SelectionPolicy};
 use crate::screening::targeting::{Action, DrawKey, Request, RuleRecord, WatchList};
@@ -171,17 +170,4 @@ impl Ledger {
             None => self.known_inspection(no).map(Summary::of),
         }
     }
-}
-
-/// Refuses an officer's release while a hold or an examination is outstanding (P15).
-pub(super) fn check_releasable(case: &Inspection) -> Result<(), Refusal> {
-    let why = if case.targeting.is_on_hold() {
-        "is on hold; two officers have to lift the hold first (`hold lift`)"
-    } else if case.targeting.examination_due {
-        "is selected for an examination; record it (`inspection examine`), or have two officers waive it (`selection waive`)"
-    } else {
-        return Ok(());
-    };
-    let why = format!("{} ({}) {why}", case.equipment, case.no);
-    Err(Refusal::new(RefusalReason::ControlOutstanding, "ruling", why))
 }

@@ -57,10 +57,7 @@ impl Ledger {
 
     /// The rule by which passes are judged under the active cluster version.
     pub fn fusion_rule(&self) -> FusionRule {
-        match self.holds(Rule::AllEvidenceIsWeighed) {
-            true => FusionRule::AllEvidence,
-            false => FusionRule::UpToFirstStop,
-        }
+        FusionRule::of_version(self.version)
     }
 
     /// Since when the active cluster version is active, and through whom. None for version 1.

@@ -2,3 +2,4 @@
 
 pub mod condition;
 pub mod keeping;
+pub mod overdue;

@@ -236,7 +236,8 @@ impl Inspection {
         adrift: &[ChartKey],
     ) -> Verdict {
         let evidence = self.evidence_at(evidence);
-        self.with_outstanding(rule.judge(&self.policy_for(policy), &self.as_case(&evidence, now, adrift)))
+        let verdict = rule.judge(&self.policy_for(policy), &self.as_case(&evidence, now, adrift));
+        self.through_gate(rule, self.with_outstanding(verdict))
     }
 
     /// What a lane has to measure for its next pass: what the policy requires, or what looks again. In order, each once.

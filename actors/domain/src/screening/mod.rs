@@ -6,6 +6,7 @@ pub(crate) mod chart_key;
 pub mod drift;
 pub mod examination;
 pub mod fusion;
+pub mod gate;
 pub mod inspection;
 pub mod policy;
 pub mod privacy;

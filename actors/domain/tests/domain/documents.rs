@@ -37,7 +37,7 @@ fn of_document(format: &str, number: &str, manifest: Manifest) -> Manifest {
     }
 }
 
-fn plan(number: &str, tonnes: u64) -> Manifest {
+pub(crate) fn plan(number: &str, tonnes: u64) -> Manifest {
     let manifest = Manifest {
         gross_mass_g: Some(tonnes * 1_000_000),
         size_type: "45G1".into(),
@@ -46,7 +46,7 @@ fn plan(number: &str, tonnes: u64) -> Manifest {
     of_document("edifact/baplie/d95b", number, manifest)
 }
 
-fn goods(format: &str, number: &str, code: &str, tonnes: u64, country: &str) -> Manifest {
+pub(crate) fn goods(format: &str, number: &str, code: &str, tonnes: u64, country: &str) -> Manifest {
     let item = GoodsItem {
         commodity_code: code.into(),
         gross_mass_g: Some(tonnes * 1_000_000),
@@ -60,11 +60,11 @@ fn goods(format: &str, number: &str, code: &str, tonnes: u64, country: &str) -> 
     of_document(format, number, manifest)
 }
 
-fn cuscar(number: &str, code: &str, tonnes: u64) -> Manifest {
+pub(crate) fn cuscar(number: &str, code: &str, tonnes: u64) -> Manifest {
     goods("edifact/cuscar/d95b", number, code, tonnes, "BR")
 }
 
-fn announcement(manifest: Manifest) -> Announcement {
+pub(crate) fn announcement(manifest: Manifest) -> Announcement {
     Announcement {
         equipment: id(BOX),
         terminal: "north".parse().unwrap(),
@@ -80,17 +80,17 @@ fn send(port: &mut Port, command: D) -> Done {
     port.external("tos", ExternalBody::Document(command))
 }
 
-fn declare(port: &mut Port, manifest: Manifest, revision: Revision) -> Done {
+pub(crate) fn declare(port: &mut Port, manifest: Manifest, revision: Revision) -> Done {
     let announcement = announcement(manifest);
     send(port, D::Declare { announcement, revision })
 }
 
-fn cancel(port: &mut Port, number: &str) -> Done {
+pub(crate) fn cancel(port: &mut Port, number: &str) -> Done {
     let (equipment, reference) = (id(BOX), reference(number).into());
     send(port, D::Cancel { equipment, reference })
 }
 
-fn gate_out(port: &mut Port, empty: bool) -> Done {
+pub(crate) fn gate_out(port: &mut Port, empty: bool) -> Done {
     let (equipment, gate) = (id(BOX), "north".to_owned());
     send(
         port,

@@ -7,6 +7,7 @@ mod drift;
 mod equipment;
 mod first_release;
 mod fusion;
+mod gate;
 mod golden;
 mod golden_events;
 mod growth;

@@ -377,7 +377,9 @@ proptest! {
                     adrift: &auditor.charts().adrift(),
                     findings: &case.findings,
                 });
-                prop_assert_eq!(&derived, verdict);
+                prop_assert_eq!(&derived, &verdict.without_outstanding());
+                let left = case.findings.iter().any(|one| one.code.as_str() == "LEFT_UNRELEASED");
+                prop_assert_eq!(derived != *verdict, left && derived.tier == Tier::Release, "the release gate");
                 if verdict.tier == Tier::Release {
                     for chart in auditor.charts().adrift() {
                         let rests = case.evidence_at(evidence).iter().any(|one| {

@@ -27,7 +27,7 @@ use crate::golden::{compare, damage};
 
 const BOX: &str = "MSKU1234565";
 
-fn hit() -> Inputs {
+pub(crate) fn hit() -> Inputs {
     let hit = ListHit {
         list: "un".parse().unwrap(),
         version: Digest([3; 32]),

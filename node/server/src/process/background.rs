@@ -11,7 +11,7 @@ use super::serving::report_health;
 use super::startup::{Peers, Startup};
 use crate::access::grant_first_administrator;
 use crate::tasks::{Tasks, supervise};
-use crate::{alarms, members, retention};
+use crate::{alarms, members, overdue, retention};
 
 /// Starts the tasks and returns the node's readiness. The order matters: see `Process::start`.
 pub(super) fn start(
@@ -131,6 +131,14 @@ fn start_maintenance(startup: &Startup, peers: &Peers) {
         stop,
         [consensus, heartbeats],
         alarms::watch(consensus, heartbeats, stop)
+    );
+    let (port_time, deadlines) = (&startup.port_time, config.visits.deadlines());
+    supervise!(
+        tasks,
+        "overdue-visits",
+        stop,
+        [consensus, port_time],
+        overdue::watch(consensus, port_time, deadlines, stop)
     );
     supervise!(
         tasks,

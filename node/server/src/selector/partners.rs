@@ -166,8 +166,7 @@ async fn identifiers(personal: &PersonalData, case: &Inspection) -> (Vec<(Field,
                 let value = String::from_utf8_lossy(&name).into_owned();
                 values.extend(may_be_identifier(&value).then_some((Field::Party(party.role), value)));
             }
-            Lookup::Erased => {}
-            Lookup::Missing => complete = false,
+            Lookup::Erased | Lookup::Missing => complete = false,
         }
     }
     values.retain(|(_, value)| !normalize_identifier(value).is_empty());

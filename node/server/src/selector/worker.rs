@@ -161,7 +161,7 @@ impl Worker<'_> {
     }
 
     fn consider(&mut self, ledger: &Ledger, case: &Inspection) {
-        if matches!(case.stage, Stage::Announced | Stage::Seized) {
+        if matches!(case.stage, Stage::Announced | Stage::Seized) || ledger.awaits_manifest(case) {
             return;
         }
         if ledger.awaits_selection(case) {
@@ -254,7 +254,8 @@ impl Worker<'_> {
         let (mut inputs, awaiting) = (job.gathered.inputs.clone(), ledger.awaits_selection(case));
         if inputs.unscreened || job.gathered.lacks_history {
             let since = *self.failing.entry(no).or_insert(job.started);
-            let overdue = since.elapsed() >= if awaiting { AWAITING_GRACE } else { RECHECK_GRACE };
+            let overdue =
+                job.gathered.erased || since.elapsed() >= if awaiting { AWAITING_GRACE } else { RECHECK_GRACE };
             let pause = if overdue && !awaiting { OVERDUE_RETRY } else { 4 * TICK };
             self.queue.retry(no, Instant::now() + pause);
             if awaiting && !overdue {

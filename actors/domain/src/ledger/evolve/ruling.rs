@@ -1,8 +1,12 @@
 //! Applies events about officers' rulings.
 
+use crate::base::id::InspectionNo;
+use crate::cluster::alarm::AlarmKey;
 use crate::ledger::Ledger;
 use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, events_outside};
+use crate::screening::gate::Blocker;
+use crate::screening::inspection::Ruling;
 
 impl Ledger {
     pub(super) fn evolve_ruling(&mut self, spot: Spot, actor: Actor, event: Event) {
@@ -30,7 +34,15 @@ impl Ledger {
             } => {
                 match (first, &actor) {
                     (None, Actor::External { principal, .. }) => {
-                        let what = format!("{principal} decided alone: {}, because {reason}", ruling.as_str());
+                        let overridden = self.overridden(inspection, ruling);
+                        let what = format!(
+                            "{principal} decided alone: {}{overridden}, because {reason}",
+                            ruling.as_str()
+                        );
+                        if !overridden.is_empty() {
+                            // An earlier alarm about this container would keep its own text.
+                            self.alarms.forget(&AlarmKey::Alone(equipment.clone()));
+                        }
                         self.raise_alone(spot, equipment, &[principal], what);
                     }
                     (Some(first), Actor::External { principal, .. }) => {
@@ -45,6 +57,16 @@ impl Ledger {
                 self.follow(spot, inspection, &actor, event);
             }
             events_outside!(Ruling) => {}
+        }
+    }
+
+    /// The clause that names the gate entries which an emergency ruling overrides; empty if there are none.
+    fn overridden(&self, no: InspectionNo, ruling: Ruling) -> String {
+        let released = self.cases.get(no).filter(|_| ruling == Ruling::Release);
+        let entries = released.into_iter().flat_map(|case| self.overridable(case));
+        match Vec::from_iter(entries.map(Blocker::as_str)).as_slice() {
+            [] => String::new(),
+            names => format!(", overriding {}", names.join(", ")),
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::base::id::LaneId;
 use crate::base::refusal::Refusal;
+use crate::base::version::Rule;
 use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
@@ -14,11 +15,12 @@ impl Ledger {
         self.rollout.observing.contains_key(&lane)
     }
 
-    /// Whether the conclusion about a container is only a proposal. A hold, an outstanding control or a rescan is binding on
+    /// Whether the conclusion about a container is only a proposal. A hold, an open gate entry or a rescan is binding on
     /// any lane: otherwise a driver could escape it by choosing the lane (P15).
     pub(in crate::ledger) fn only_observes(&self, case: &Inspection) -> bool {
         let targeting = &case.targeting;
         let binding = targeting.hold.is_some() || targeting.review_due || targeting.examination_due;
+        let binding = binding || (self.holds(Rule::ReleasesAreGated) && case.needs_officer());
         if self.rollout.observing.is_empty() || binding || case.second_look.is_some() {
             return false;
         }

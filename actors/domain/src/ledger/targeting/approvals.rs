@@ -141,6 +141,9 @@ impl Ledger {
     /// None if it stays as it is: after a lane pass or a ruling, an officer still has to release the container.
     fn stage_when_waived(&self, case: &Inspection) -> Result<Option<Stage>, Refusal> {
         let wrong_stage = |why: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{} {why}", case.no));
+        if self.awaits_manifest(case) {
+            return wrong_stage("waits for its manifest, which cannot be waived");
+        }
         if case.stage == Stage::Announced || self.awaits_selection(case) {
             return wrong_stage("is not selected yet; retry in a moment");
         }

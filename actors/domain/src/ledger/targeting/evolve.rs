@@ -173,7 +173,7 @@ impl Ledger {
         // Neither a waiver nor a dispute ends with the announcement.
         let controls = &mut Arc::make_mut(&mut selection).controls;
         controls.add(&case.targeting.suspended);
-        controls.review |= super::select::is_disputed(case);
+        controls.review |= self.needs_review(case);
         let targets = &mut self.targets;
         let carried = Carried {
             inspection: no,

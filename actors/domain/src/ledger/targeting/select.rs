@@ -82,13 +82,15 @@ impl Ledger {
     pub fn draw_input(&self, case: &Inspection) -> Option<Vec<u8>> {
         let selective = self.policy().is_some_and(|(_, policy)| policy.selection.is_some());
         let drawn = self.carried(case).is_some_and(|one| one.selection.draw.is_some());
-        (selective && !drawn && case.targeting.selection.is_none() && self.awaits_selection(case))
+        let due = self.awaits_selection(case) && !self.awaits_manifest(case);
+        (selective && !drawn && case.targeting.selection.is_none() && due)
             .then(|| draw::input(&case.equipment, case.no))
     }
 
     /// Whether a `Select` command with these inputs would change anything.
     pub fn would_select(&self, case: &Inspection, inputs: &Inputs) -> bool {
-        self.awaits_selection(case) || matches!(self.selection_for(case, inputs), Ok(Some(_)))
+        (self.awaits_selection(case) && !self.awaits_manifest(case))
+            || matches!(self.selection_for(case, inputs), Ok(Some(_)))
     }
 
     /// The [`Event::Selected`] that these inputs lead to; none if they change nothing.
@@ -106,7 +108,7 @@ impl Ledger {
         inputs: &Inputs,
         proved: Option<&Draw>,
     ) -> Result<Option<Event>, Refusal> {
-        if matches!(case.stage, Stage::Announced | Stage::Seized) {
+        if matches!(case.stage, Stage::Announced | Stage::Seized) || self.awaits_manifest(case) {
             return Ok(None);
         }
         let (digest, policy) = self.policy_in_force()?;
@@ -148,6 +150,8 @@ impl Ledger {
                 "channel",
                 "refer for a scan or an examination",
             );
+        } else if self.awaits_manifest(case) {
+            return wrong_stage("waits for its manifest; to scan and examine it now, put it on hold (`hold place`)");
         } else if case.stage == Stage::Announced || self.awaits_selection(case) {
             return wrong_stage("is not selected yet; retry in a moment, or put it on hold (`hold place`)");
         } else if case.stage == Stage::Seized {
@@ -425,18 +429,21 @@ impl Ledger {
             }
         } else if held {
             Stage::Held
-        } else if review || is_disputed(case) {
+        } else if review || self.needs_review(case) {
             Stage::UnderReview
         } else {
             Stage::Released
         }
     }
-}
 
-/// Whether declarations about a container contradict each other.
-pub(super) fn is_disputed(case: &Inspection) -> bool {
-    let mut codes = case.findings.iter().map(|finding| finding.code);
-    codes.any(|code| matches!(code, FindingCode::GoodsDiffer | FindingCode::GoodsLate))
+    /// Whether the release gate keeps a container from a release on documents. Version 3 knew only contradicting declarations.
+    pub(super) fn needs_review(&self, case: &Inspection) -> bool {
+        let mut codes = case.findings.iter().map(|finding| finding.code);
+        match self.holds(Rule::ReleasesAreGated) {
+            true => case.needs_officer(),
+            false => codes.any(|code| matches!(code, FindingCode::GoodsDiffer | FindingCode::GoodsLate)),
+        }
+    }
 }
 
 /// Whether the conclusion of a container rests on every sensor that a scan with these controls needs.

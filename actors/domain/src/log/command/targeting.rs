@@ -212,15 +212,10 @@ impl Summary {
         let (targeting, disposition) = (&case.targeting, Disposition::of(case));
         let count = |len: usize| u32::try_from(len).unwrap_or(u32::MAX);
         let counted = targeting.selection.iter().filter(|_| !case.is_simulated());
-        let hits = targeting
-            .selection
-            .iter()
-            .flat_map(|one| one.hits())
-            .map(|hit| hit.record);
         Self {
             equipment: case.equipment.clone(),
             rules: counted.flat_map(|one| one.rules()).collect(),
-            hits: hits.filter(|hit| !targeting.dismissed.contains(hit)).collect(),
+            hits: case.open_hits().map(|hit| hit.record).collect(),
             found: targeting.found(),
             records: count(targeting.examinations.len()),
             photos: count(targeting.photos.len()),

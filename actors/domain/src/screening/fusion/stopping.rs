@@ -3,6 +3,7 @@
 use super::sweep::Sweep;
 use super::{Case, Verdict, is_enough, looked_again, required_of, verdict_at};
 use crate::base::id::SampleNo;
+use crate::base::version::Rule;
 use crate::screening::policy::{Policy, Stopping};
 use crate::sensing::evidence::{Evidence, Weights};
 
@@ -14,6 +15,8 @@ pub enum FusionRule {
     /// From cluster version 3: a pass stops only when radiation and imaging are complete and every family is settled.
     /// Everything recorded is weighed, including samples that arrived after the stop.
     AllEvidence,
+    /// From cluster version 4: as [`Self::AllEvidence`], and an inspection is released only through the release gate.
+    Gated,
 }
 
 /// Judges a finished pass under [`FusionRule::UpToFirstStop`], the rule of cluster versions 1 and 2.
@@ -27,6 +30,18 @@ pub fn first_stop(policy: &Policy, case: &Case<'_>, through: SampleNo) -> Option
 }
 
 impl FusionRule {
+    /// The rule of a cluster version.
+    pub fn of_version(version: u32) -> Self {
+        let holds = |rule: Rule| version >= rule.since().number();
+        if holds(Rule::ReleasesAreGated) {
+            Self::Gated
+        } else if holds(Rule::AllEvidenceIsWeighed) {
+            Self::AllEvidence
+        } else {
+            Self::UpToFirstStop
+        }
+    }
+
     /// Judges a finished pass.
     pub fn judge(self, policy: &Policy, case: &Case<'_>) -> Verdict {
         let end = self.end(case.evidence.iter().copied());
@@ -44,7 +59,7 @@ impl FusionRule {
                 let stop = self.first_stop(policy, case, through);
                 verdict_at(policy, case, stop.unwrap_or(end), stop.is_some())
             }
-            Self::AllEvidence => {
+            Self::AllEvidence | Self::Gated => {
                 let stopped = end > self.earliest(policy, case) && {
                     let mut sweep = Sweep::new(policy, case.evidence);
                     sweep.go_to(end);
@@ -93,7 +108,7 @@ impl FusionRule {
             let step = one.total().map(|step| step.sample);
             match self {
                 Self::UpToFirstStop => step,
-                Self::AllEvidence => step.max(one.findings.iter().map(|noted| noted.sample).max()),
+                Self::AllEvidence | Self::Gated => step.max(one.findings.iter().map(|noted| noted.sample).max()),
             }
         });
         ends.max().unwrap_or(SampleNo(0))
@@ -109,7 +124,7 @@ impl FusionRule {
             .filter(|one| one.modality.scans_the_length());
         match self {
             Self::UpToFirstStop => least,
-            Self::AllEvidence => least.max(self.end(scanning)),
+            Self::AllEvidence | Self::Gated => least.max(self.end(scanning)),
         }
     }
 

@@ -194,13 +194,13 @@ impl Verdict {
     /// The verdict of the evidence alone, without holds and outstanding controls.
     #[must_use]
     pub fn without_outstanding(&self) -> Self {
-        use FindingCode::{OnHold, SelectedForCheck, SelectedForExamination};
+        use FindingCode::{OnHold, ReleaseBlocked, SelectedForCheck, SelectedForExamination};
         let mut verdict = self.clone();
         verdict.reasons.retain(|reason| {
             !matches!(
                 reason,
                 Reason::Found {
-                    code: OnHold | SelectedForCheck | SelectedForExamination,
+                    code: OnHold | ReleaseBlocked | SelectedForCheck | SelectedForExamination,
                     ..
                 }
             )

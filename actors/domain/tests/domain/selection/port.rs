@@ -65,7 +65,12 @@ fn manifest(country: &str) -> Manifest {
 }
 
 impl Port {
+    /// At cluster version 3, whose rules and bytes must not change.
     pub(crate) fn new(selection: Option<SelectionPolicy>) -> Self {
+        Self::at(Version::V3, selection)
+    }
+
+    pub(crate) fn at(version: Version, selection: Option<SelectionPolicy>) -> Self {
         let mut port = Self {
             ledger: Ledger::new(),
             commands: Vec::new(),
@@ -82,11 +87,10 @@ impl Port {
             boot,
             expect: None,
             capacity: 1,
-            version: 3,
+            version: version.number(),
         })
         .unwrap();
-        port.external("admin", ExternalBody::FinishUpgrade { version: Version::V3 })
-            .unwrap();
+        port.external("admin", ExternalBody::FinishUpgrade { version }).unwrap();
         for (lane, sensors) in [
             (PASSIVE, &[Modality::Radiation][..]),
             (SCANNING, &[Modality::Radiation, Modality::Radiography]),

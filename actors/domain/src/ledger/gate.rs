@@ -1,0 +1,127 @@
+//! Enforces the release gate (P19) on rulings, and raises the alarms about what passed it or came too late.
+
+use super::{Decision, Ledger};
+use crate::base::id::{InspectionNo, Principal};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
+use crate::cluster::alarm::AlarmKey;
+use crate::log::course::Spot;
+use crate::log::event::Event;
+use crate::screening::gate::{Blocker, OnRelease, Pending, is_contradiction};
+use crate::screening::inspection::{Inspection, Ruling, Stage};
+use crate::screening::ruling::Awaited;
+
+impl Ledger {
+    /// What is still open before a container may leave, most important first. Before cluster version 4, only the entries
+    /// that those versions enforce.
+    pub fn release_gate(&self, case: &Inspection) -> Vec<Blocker> {
+        let pending = match self.awaits_selection(case) {
+            true if self.awaits_manifest(case) => Pending::Manifest,
+            true => Pending::Selection,
+            false => Pending::Nothing,
+        };
+        let mut open = case.blockers(pending);
+        if !self.holds(Rule::ReleasesAreGated) && !open.is_empty() {
+            open.retain(|one| !one.emergency_overrides());
+            open.extend(open.is_empty().then_some(Blocker::Decision));
+        }
+        open
+    }
+
+    /// Whether a container's selection waits for its goods to be declared, so that it is ranked by them. A hold does not wait.
+    pub fn awaits_manifest(&self, case: &Inspection) -> bool {
+        self.holds(Rule::ReleasesAreGated)
+            && self.awaits_selection(case)
+            && self.policy().is_some_and(|(_, policy)| policy.selection.is_some())
+            && self.hold_on(&case.equipment).is_none()
+            && case.lacks_goods()
+    }
+
+    /// Refuses an officer's release while an entry is open that has to be closed first.
+    pub(super) fn check_release(&self, case: &Inspection, emergency: bool) -> Result<(), Refusal> {
+        let refusing = self
+            .release_gate(case)
+            .into_iter()
+            .filter(|one| match one.on_release() {
+                OnRelease::Closes | OnRelease::TakesTwo => false,
+                OnRelease::EmergencyOnly => !emergency,
+                OnRelease::Refused => true,
+            });
+        let refusing: Vec<Blocker> = refusing.collect();
+        let why = match refusing.first() {
+            None => return Ok(()),
+            Some(_) if self.holds(Rule::ReleasesAreGated) => {
+                let each = refusing.iter().map(|one| [one.description(), one.next_step()]);
+                format!("cannot be released. {}", Vec::from_iter(each.flatten()).join(" "))
+            }
+            // Snapshots hold these responses, so replicas of earlier versions have to word them alike.
+            Some(Blocker::Hold) => "is on hold; two officers have to lift the hold first (`hold lift`)".to_owned(),
+            Some(_) => {
+                "is selected for an examination; record it (`inspection examine`), or have two officers waive it \
+                        (`selection waive`)"
+                    .to_owned()
+            }
+        };
+        let why = format!("{} ({}) {why}", case.equipment, case.no);
+        Err(Refusal::new(RefusalReason::ControlOutstanding, "ruling", why))
+    }
+
+    /// The entries that only two officers, or one in an emergency, can release a container past.
+    pub(super) fn overridable(&self, case: &Inspection) -> Vec<Blocker> {
+        let mut open = self.release_gate(case);
+        open.retain(|one| one.emergency_overrides());
+        open
+    }
+
+    /// An emergency release that overrides entries. It must not discard what another officer has decided.
+    pub(super) fn override_gate(&self, by: &Principal, case: &Inspection, reason: String) -> Result<Decision, Refusal> {
+        let own = |awaited: &Awaited| matches!(awaited, Awaited::Second { by: first, .. } if first == by);
+        if case.awaited(self.now).is_some_and(|awaited| !own(awaited)) {
+            let why = format!(
+                "another officer has ruled on {} and awaits a colleague; decide without the emergency option",
+                case.no
+            );
+            return Err(Refusal::new(RefusalReason::ControlOutstanding, "alone", why));
+        }
+        Decision::event(Event::Ruled {
+            inspection: case.no,
+            equipment: case.equipment.clone(),
+            ruling: Ruling::Release,
+            reason,
+            first: None,
+        })
+    }
+
+    /// Whether a new contradiction takes a container's clearance away.
+    pub(super) fn is_revocable(&self, case: &Inspection) -> bool {
+        case.stage == Stage::Released || (case.stage == Stage::Observed && self.holds(Rule::ReleasesAreGated))
+    }
+
+    /// Raises an alarm if an event, which is not applied yet, brings a hit or a contradiction about a container that has left.
+    /// A document that follows a departure opens another inspection.
+    pub(super) fn note_late(&mut self, spot: Spot, no: InspectionNo, event: &Event) {
+        let Some(case) = self.cases.get(no).filter(|_| self.holds(Rule::ReleasesAreGated)) else {
+            return;
+        };
+        let what = match event {
+            Event::Selected { selection, .. } => {
+                let known = case.targeting.selection.as_ref().map_or(0, |one| one.hits().count());
+                (selection.hits().count() > known).then_some("a watch-list hit")
+            }
+            Event::AnnouncedAgain { findings, .. }
+            | Event::Disputed { findings, .. }
+            | Event::Amended { findings, .. } => findings
+                .iter()
+                .any(is_contradiction)
+                .then_some("a contradicting document"),
+            _ => None,
+        };
+        let has_left =
+            || case.left_unreleased() || (case.passes.0 == 0 && self.recent_departure(&case.equipment).is_some());
+        if let Some(what) = what.filter(|_| !case.is_simulated() && has_left()) {
+            let detail = format!("{what} arrived after {} had left; see {no}", case.equipment);
+            let key = AlarmKey::Late(case.equipment.clone());
+            self.alarms.raise(key, spot.entry, spot.at, detail);
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! Visits that have lasted too long: their manifest has not come, or their storage deadline has passed.
+
+use std::collections::BTreeMap;
+
+use crate::base::id::{InspectionNo, Timestamp};
+use crate::base::version::Rule;
+use crate::cluster::alarm::{ALARMS_MAX, AlarmKey};
+use crate::freight::equipment::EquipmentId;
+use crate::ledger::Ledger;
+use crate::log::command::ClusterCommand;
+use crate::screening::inspection::{Inspection, Stage};
+
+/// The most unacknowledged alarms of one kind: a vessel without a manifest must not bury the others. Further ones follow as these are
+/// acknowledged or cleared.
+const UNACKNOWLEDGED_MAX: usize = 20;
+/// The most alarms of one kind, which leaves room for those about exits.
+const STANDING_MAX: usize = ALARMS_MAX / 4;
+
+/// How long a visit may last, in milliseconds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Deadlines {
+    /// From a container's ready time until its goods are declared.
+    pub manifest_ms: u64,
+    /// From its announcement until it leaves.
+    pub storage_ms: u64,
+}
+
+/// The commands that raise and clear the alarms about overdue visits at `now`.
+pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> Vec<ClusterCommand> {
+    let causes = causes(ledger, deadlines, now);
+    let over = ledger.alarms().iter().filter(|(key, alarm)| {
+        let ours = matches!(key, AlarmKey::Manifest(_) | AlarmKey::Storage(_));
+        ours && alarm.returned_at.is_none() && !causes.contains_key(key)
+    });
+    let mut commands = Vec::from_iter(over.map(|(alarm, _)| ClusterCommand::ClearAlarm { alarm: alarm.clone() }));
+    let new = causes.into_iter().filter(|(key, _)| !ledger.alarms().stands(key));
+    commands.extend(new.map(|(alarm, detail)| ClusterCommand::RaiseAlarm { alarm, detail }));
+    commands
+}
+
+fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<AlarmKey, String> {
+    let mut causes = BTreeMap::new();
+    if !ledger.holds(Rule::ReleasesAreGated) {
+        return causes;
+    }
+    let (mut undeclared, mut stored) = (Vec::new(), Vec::new());
+    for case in ledger.inspections_from(InspectionNo(0)) {
+        let ready_at = case.ready_at.max(case.announced_at);
+        if now.millis_since(ready_at) > deadlines.manifest_ms && ledger.awaits_manifest(case) {
+            undeclared.push(&**case);
+        }
+        let is_stored = || case.stage != Stage::Seized && !case.is_simulated();
+        if now.millis_since(case.announced_at) > deadlines.storage_ms && is_stored() {
+            stored.push(&**case);
+        }
+    }
+    causes.extend(alarms(ledger, &undeclared, AlarmKey::Manifest, "has no manifest"));
+    causes.extend(alarms(
+        ledger,
+        &stored,
+        AlarmKey::Storage,
+        "is past its storage deadline",
+    ));
+    causes
+}
+
+fn alarms(
+    ledger: &Ledger,
+    overdue: &[&Inspection],
+    key: fn(EquipmentId) -> AlarmKey,
+    what: &str,
+) -> Vec<(AlarmKey, String)> {
+    let alarm = |case: &Inspection| {
+        let alarm = ledger.alarms().get(&key(case.equipment.clone()));
+        alarm.filter(|alarm| alarm.returned_at.is_none())
+    };
+    let (standing, new): (Vec<&Inspection>, Vec<&Inspection>) = overdue.iter().partition(|case| alarm(case).is_some());
+    let open = standing.iter().filter_map(|case| alarm(case));
+    let open = open.filter(|alarm| alarm.acknowledged.is_none()).count();
+    let room = UNACKNOWLEDGED_MAX
+        .saturating_sub(open)
+        .min(STANDING_MAX.saturating_sub(standing.len()));
+    let cases = standing.into_iter().chain(new.into_iter().take(room));
+    let cause = |case: &Inspection| {
+        let (equipment, no, terminal, all) = (&case.equipment, case.no, &case.terminal, overdue.len());
+        let detail = format!("{equipment} ({no}) at {terminal} {what}; containers overdue for this reason: {all}");
+        (key(equipment.clone()), detail)
+    };
+    cases.map(cause).collect()
+}

@@ -1,0 +1,235 @@
+//! The release gate: what is still open before a container may leave, and who can close it (P19).
+//!
+//! A new kind of control adds a [`Blocker`] and its condition in `Inspection::is_blocked_by`.
+
+use crate::base::finding::{Finding, FindingCode};
+use crate::freight::declarations::declares_goods;
+use crate::screening::fusion::{FusionRule, Reason, Verdict};
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::Tier;
+use crate::screening::selection::ListHit;
+
+/// Who can close an entry of the gate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Closer {
+    /// The carrier or declarant, by sending a document.
+    Declarant,
+    /// The cluster, without anybody's help.
+    System,
+    /// A lane.
+    Lane,
+    /// One officer, unless the policy's four-eyes rules ask for two.
+    Officer,
+    /// Two officers.
+    TwoOfficers,
+}
+
+impl Closer {
+    /// The word in the API.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Declarant => "declarant",
+            Self::System => "system",
+            Self::Lane => "lane",
+            Self::Officer => "officer",
+            Self::TwoOfficers => "two_officers",
+        }
+    }
+}
+
+/// What an officer's release does with an entry.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OnRelease {
+    /// It closes the entry.
+    Closes,
+    /// It closes the entry if a second officer agrees, or in an emergency.
+    TakesTwo,
+    /// It is refused, except in an emergency.
+    EmergencyOnly,
+    /// It is refused.
+    Refused,
+}
+
+macro_rules! blockers {
+    ($($variant:ident $name:literal $closer:ident $on_release:ident $description:literal $next_step:literal;)*) => {
+        /// An open entry of the release gate. The most important comes first.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Blocker {
+            $(#[doc = $description] $variant,)*
+        }
+
+        impl Blocker {
+            /// Every kind, in order.
+            pub const ALL: &'static [Self] = &[$(Self::$variant),*];
+
+            /// The word in the API and in alarms.
+            pub fn as_str(self) -> &'static str {
+                match self { $(Self::$variant => $name,)* }
+            }
+
+            /// What is open, in one sentence.
+            pub fn description(self) -> &'static str {
+                match self { $(Self::$variant => $description,)* }
+            }
+
+            /// How it is closed, in one sentence.
+            pub fn next_step(self) -> &'static str {
+                match self { $(Self::$variant => $next_step,)* }
+            }
+
+            /// Who can close it.
+            pub fn closed_by(self) -> Closer {
+                match self { $(Self::$variant => Closer::$closer,)* }
+            }
+
+            pub(crate) fn on_release(self) -> OnRelease {
+                match self { $(Self::$variant => OnRelease::$on_release,)* }
+            }
+        }
+    };
+}
+
+blockers! {
+    Seizure "seizure" TwoOfficers Refused
+        "The container is seized."
+        "Another officer authorizes its removal, or two officers reverse the seizure.";
+    Find "find" TwoOfficers TakesTwo
+        "The examination made a find."
+        "Seize the container, or have two officers release it.";
+    Radiation "radiation" TwoOfficers TakesTwo
+        "The radiation portal raised an alarm."
+        "Seize the container, or have two officers release it.";
+    Hold "hold" TwoOfficers Refused
+        "The container is on hold."
+        "Two officers have to lift the hold (`hold lift`).";
+    WatchlistHit "watchlist_hit" TwoOfficers EmergencyOnly
+        "A watch-list hit is open."
+        "Two officers have to dismiss it (`watchlist dismiss`); if it is a true match, hold or seize the container.";
+    UnreleasedExit "unreleased_exit" Officer Closes
+        "The container was reported leaving without a release."
+        "Find out where it is, then decide.";
+    Contradiction "contradiction" Officer Closes
+        "Its documents contradict each other."
+        "Compare the documents, then decide.";
+    Manifest "manifest" Declarant EmergencyOnly
+        "Its goods are not declared."
+        "The carrier or declarant has to send a manifest or declaration.";
+    Screening "screening" System Refused
+        "Its documents are not screened yet."
+        "Wait a moment.";
+    Scan "scan" Lane Refused
+        "It has not passed its lane."
+        "The terminal has to bring it to a lane.";
+    Examination "examination" Officer Refused
+        "It is selected for an examination."
+        "Record it (`inspection examine`), or have two officers waive it (`selection waive`).";
+    DocumentCheck "document_check" Officer Closes
+        "It is selected for a document check."
+        "Check the documents, then decide.";
+    Decision "decision" Officer Closes
+        "It waits for an officer's decision."
+        "Review the case, then decide.";
+}
+
+impl Blocker {
+    /// Whether one officer can override it in an emergency, which raises an alarm that names it.
+    pub fn emergency_overrides(self) -> bool {
+        matches!(self.on_release(), OnRelease::TakesTwo | OnRelease::EmergencyOnly)
+    }
+
+    /// Whether it is a step that selections and conclusions route a container through. The others outlast those steps and a waiver.
+    fn is_step(self) -> bool {
+        use Blocker::{Decision, DocumentCheck, Examination, Hold, Scan, Screening};
+        matches!(self, Screening | Scan | Examination | DocumentCheck | Hold | Decision)
+    }
+}
+
+/// What the ledger is about to do with a container, which the inspection alone does not tell.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Pending {
+    /// Nothing.
+    Nothing,
+    /// It selects it next.
+    Selection,
+    /// It selects it once its goods are declared.
+    Manifest,
+}
+
+/// Whether a finding says that documents contradict each other.
+pub(crate) fn is_contradiction(finding: &Finding) -> bool {
+    matches!(
+        finding.code,
+        FindingCode::GoodsDiffer | FindingCode::GoodsLate | FindingCode::PlanDiffers
+    )
+}
+
+impl Inspection {
+    /// The open entries. A release closes them all; whatever opens one later also revokes the release.
+    pub(crate) fn blockers(&self, pending: Pending) -> Vec<Blocker> {
+        match self.stage {
+            Stage::Released | Stage::Observed | Stage::Departed | Stage::Withdrawn => Vec::new(),
+            Stage::Seized => vec![Blocker::Seizure],
+            _ => {
+                let all = Blocker::ALL.iter().copied();
+                let open: Vec<Blocker> = all.filter(|one| self.is_blocked_by(*one, pending)).collect();
+                if open.is_empty() { vec![Blocker::Decision] } else { open }
+            }
+        }
+    }
+
+    /// Whether an entry would stay open after all its steps, so that no selection, waiver or conclusion may release it.
+    pub(crate) fn needs_officer(&self) -> bool {
+        let mut lasting = Blocker::ALL.iter().filter(|one| !one.is_step());
+        lasting.any(|one| self.is_blocked_by(*one, Pending::Nothing))
+    }
+
+    /// Turns a verdict for release into one for review if an entry is open. A conclusion re-derives with the gate as it was then.
+    pub(crate) fn through_gate(&self, rule: FusionRule, mut verdict: Verdict) -> Verdict {
+        let (code, tier) = (FindingCode::ReleaseBlocked, Tier::Review);
+        let reason = Reason::Found { code, tier };
+        let blocked = || match &self.conclusion {
+            Some(conclusion) => conclusion.verdict.reasons.contains(&reason),
+            None => rule == FusionRule::Gated && self.needs_officer(),
+        };
+        if verdict.tier == Tier::Release && blocked() {
+            (verdict.tier, verdict.reasons) = (tier, vec![reason]);
+        }
+        verdict
+    }
+
+    fn is_blocked_by(&self, blocker: Blocker, pending: Pending) -> bool {
+        let targeting = &self.targeting;
+        let drawn = targeting.selection.as_ref().is_some_and(|one| one.draw.is_some());
+        let unscreened = self.stage == Stage::Announced || pending != Pending::Nothing;
+        match blocker {
+            Blocker::Find => targeting.found() == Some(true),
+            Blocker::Radiation => !self.is_simulated() && self.radiation_alarm().is_some(),
+            Blocker::Hold => targeting.is_on_hold(),
+            Blocker::WatchlistHit => self.open_hits().next().is_some(),
+            Blocker::UnreleasedExit => self.left_unreleased(),
+            Blocker::Contradiction => self.findings.iter().any(is_contradiction),
+            Blocker::Manifest => (drawn || pending == Pending::Manifest) && self.lacks_goods(),
+            Blocker::Screening => unscreened && pending != Pending::Manifest,
+            Blocker::Scan => !unscreened && (self.is_waiting() || self.stage.lane().is_some()),
+            Blocker::Examination => targeting.examination_due,
+            Blocker::DocumentCheck => targeting.review_due,
+            // These follow from the stage.
+            Blocker::Seizure | Blocker::Decision => false,
+        }
+    }
+
+    /// The watch-list hits that are not dismissed.
+    pub(crate) fn open_hits(&self) -> impl Iterator<Item = &ListHit> {
+        let hits = self.targeting.selection.iter().flat_map(|one| one.hits());
+        hits.filter(|hit| !self.targeting.dismissed.contains(&hit.record))
+    }
+
+    /// Whether it may be laden, and no manifest or declaration names its goods. An exercise has no carrier who could send one.
+    pub(crate) fn lacks_goods(&self) -> bool {
+        !self.manifest.empty && !self.is_simulated() && !self.each_declaration().iter().any(|one| declares_goods(one))
+    }
+
+    pub(crate) fn left_unreleased(&self) -> bool {
+        self.findings.iter().any(|one| one.code == FindingCode::LeftUnreleased)
+    }
+}

@@ -1,0 +1,526 @@
+//! The release gate (P19): no path releases a container past an open entry, in whichever order its documents arrive.
+
+use portcullis_domain::access::{Grant, Role};
+use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::audit::{Audit, Promise};
+use portcullis_domain::command::{ClusterCommand, ExternalBody, Revision, RolloutCommand};
+use portcullis_domain::document::MessageReference;
+use portcullis_domain::event::Event;
+use portcullis_domain::evidence::{Evidence, Modality, Noted};
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::gate::Blocker;
+use portcullis_domain::id::{CommandNo, Digest, SampleNo};
+use portcullis_domain::inspection::{Ruling, Stage};
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::outcome::{Answer, RefusalReason};
+use portcullis_domain::overdue::{Deadlines, alarm_changes};
+use portcullis_domain::selection::{Channel, SelectionPolicy};
+use portcullis_domain::targeting::Action;
+use portcullis_domain::version::Version;
+use proptest::prelude::*;
+
+use crate::documents::{cancel, cuscar, declare, gate_out, goods, plan};
+use crate::selection::hit;
+use crate::selection::port::{Done, PASSIVE, Port, SCANNING, id};
+
+const BOX: &str = "MSKU1234565";
+const COFFEE: &str = "090111";
+const RIFLES: &str = "930330";
+
+/// Selects nothing by risk or at random.
+fn selective() -> Port {
+    Port::at(Version::V4, Some(SelectionPolicy::with_budget(0)))
+}
+
+/// The same with a radiation portal that every container passes.
+fn with_portal() -> Port {
+    let section = SelectionPolicy {
+        passive: vec![Modality::Radiation],
+        ..SelectionPolicy::with_budget(0)
+    };
+    Port::at(Version::V4, Some(section))
+}
+
+fn send(port: &mut Port, manifest: Manifest) -> Stage {
+    declare(port, manifest, Revision::Replacement).unwrap();
+    port.settle(BOX)
+}
+
+fn coffee() -> Manifest {
+    cuscar("M1", COFFEE, 12)
+}
+
+fn described(text: &str) -> Manifest {
+    let mut manifest = cuscar("M1", "", 12);
+    manifest.goods[0].description = text.into();
+    manifest
+}
+
+fn gate(port: &Port) -> Vec<Blocker> {
+    port.ledger.release_gate(&port.case(BOX))
+}
+
+fn release(port: &mut Port, by: &str, alone: bool) -> Done {
+    let decide = ExternalBody::Decide {
+        inspection: port.case(BOX).no,
+        ruling: Ruling::Release,
+        reason: "checked".to_owned(),
+        facts: CommandNo(0),
+        alone,
+        salt: [7; 16],
+    };
+    port.external(by, decide)
+}
+
+fn waive(port: &mut Port) {
+    let inspection = port.case(BOX).no;
+    port.approve_twice(&Action::Waive { inspection }).unwrap();
+}
+
+fn acknowledge(port: &mut Port, by: &str, alarm: AlarmKey) -> Done {
+    let reason = "seen".to_owned();
+    port.external(by, ExternalBody::AcknowledgeAlarm { alarm, reason })
+}
+
+fn alarm(port: &Port, key: &AlarmKey) -> Option<String> {
+    port.ledger.alarms().get(key).map(|alarm| alarm.detail.clone())
+}
+
+fn exit(port: &mut Port, by: &str) -> Done {
+    let (equipment, gate) = (id(BOX), "north".to_owned());
+    port.external(by, ExternalBody::RecordExit { equipment, gate })
+}
+
+#[test]
+fn a_laden_container_is_selected_and_ranked_only_once_its_goods_are_declared() {
+    let mut port = selective();
+    assert_eq!(send(&mut port, plan("P1", 12)), Stage::Profiled);
+    assert_eq!(gate(&port), [Blocker::Manifest]);
+    assert_eq!(port.ledger.selection_days()[0].containers, 0, "the budget is untouched");
+    assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
+    assert_eq!(port.pass(BOX, SCANNING), Err(RefusalReason::WrongStage));
+    assert_eq!(send(&mut port, coffee()), Stage::Released);
+    assert_eq!((gate(&port), port.ledger.selection_days()[0].containers), (vec![], 1));
+    // Without its manifest, the plan is all that is left.
+    cancel(&mut port, "M1").unwrap();
+    assert_eq!(
+        (port.settle(BOX), gate(&port)),
+        (Stage::Profiled, vec![Blocker::Manifest])
+    );
+    port.check();
+}
+
+#[test]
+fn an_empty_container_needs_no_manifest_and_neither_does_a_port_that_scans_everything() {
+    let mut port = selective();
+    let empty = Manifest {
+        empty: true,
+        ..plan("P1", 0)
+    };
+    assert_eq!(send(&mut port, empty), Stage::Released);
+
+    let mut port = Port::at(Version::V4, None);
+    assert_eq!(send(&mut port, plan("P1", 12)), Stage::Queued);
+    assert_eq!(gate(&port), [Blocker::Scan]);
+    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
+    port.check();
+}
+
+#[test]
+fn a_hold_gets_an_undeclared_container_scanned_and_neither_the_scan_nor_an_officer_releases_it() {
+    let mut port = selective();
+    send(&mut port, plan("P1", 12));
+    assert_eq!(port.refer(BOX, Channel::Scan), Err(RefusalReason::WrongStage));
+    port.hold(BOX).unwrap();
+    assert_eq!(port.settle(BOX), Stage::Queued);
+    port.approve_twice(&Action::LiftHold { equipment: id(BOX) }).unwrap();
+    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::UnderReview));
+    assert_eq!(gate(&port), [Blocker::Manifest]);
+    assert_eq!(release(&mut port, "ana", false), Err(RefusalReason::ControlOutstanding));
+    port.check();
+    send(&mut port, coffee());
+    assert_eq!(release(&mut port, "ana", false), Ok(Answer::Done));
+    assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
+}
+
+#[test]
+fn a_hit_outlasts_a_waiver_a_clean_scan_and_an_officers_release_until_it_is_dismissed() {
+    for mut port in [selective(), with_portal()] {
+        send(&mut port, coffee());
+        port.select(BOX, hit());
+        waive(&mut port);
+        if port.stage(BOX) == Stage::Queued {
+            port.pass(BOX, PASSIVE).unwrap();
+        }
+        assert_eq!(
+            (port.stage(BOX), gate(&port)),
+            (Stage::UnderReview, vec![Blocker::WatchlistHit])
+        );
+        assert_eq!(release(&mut port, "ana", false), Err(RefusalReason::ControlOutstanding));
+        let (inspection, hit) = (port.case(BOX).no, hit().hits[0].record);
+        port.approve_twice(&Action::DismissHit { inspection, hit }).unwrap();
+        assert_eq!(gate(&port), [Blocker::Decision]);
+        release(&mut port, "ana", false).unwrap();
+        assert_eq!(port.stage(BOX), Stage::Released);
+        port.check();
+    }
+}
+
+#[test]
+fn an_observe_only_lane_lets_no_container_go_past_an_open_entry() {
+    let mut port = with_portal();
+    let observe = RolloutCommand::SetLaneMode {
+        lane: PASSIVE,
+        observe_only: true,
+        reason: "trial".to_owned(),
+    };
+    port.external("admin", ExternalBody::Rollout(observe)).unwrap();
+    send(&mut port, plan("P1", 30));
+    send(&mut port, coffee());
+    assert_eq!(port.pass(BOX, PASSIVE), Ok(Stage::UnderReview));
+    assert_eq!(gate(&port), [Blocker::Contradiction]);
+    port.check();
+}
+
+fn unexplained_gamma(evidence: &mut Evidence) {
+    if evidence.modality == Modality::Radiation {
+        evidence.findings.push(Noted {
+            sample: SampleNo(1),
+            finding: Finding::new(FindingCode::GammaUnexplained, "gamma", ""),
+        });
+    }
+}
+
+#[test]
+fn an_emergency_release_names_what_it_overrides_and_leaves_the_radiation_alarm_to_another_person() {
+    let mut port = with_portal();
+    send(&mut port, coffee());
+    port.select(BOX, hit());
+    assert_eq!(port.pass_with(BOX, PASSIVE, unexplained_gamma), Ok(Stage::UnderReview));
+    port.hold(BOX).unwrap();
+    assert_eq!(release(&mut port, "ana", true), Err(RefusalReason::ControlOutstanding));
+    port.approve_twice(&Action::LiftHold { equipment: id(BOX) }).unwrap();
+    release(&mut port, "ana", true).unwrap();
+    assert_eq!(port.stage(BOX), Stage::Released);
+    let detail = alarm(&port, &AlarmKey::Alone(id(BOX))).unwrap();
+    assert!(detail.contains("overriding radiation, watchlist_hit"), "{detail}");
+
+    let radiation = || AlarmKey::Radiation(id(BOX));
+    assert_eq!(
+        acknowledge(&mut port, "ana", radiation()),
+        Err(RefusalReason::OwnRuling)
+    );
+    port.rule(BOX, Ruling::Hold).unwrap();
+    port.rule(BOX, Ruling::Seize).unwrap();
+    assert!(alarm(&port, &radiation()).is_some(), "nor does a later ruling clear it");
+    acknowledge(&mut port, "ben", radiation()).unwrap();
+    assert_eq!(alarm(&port, &radiation()), None);
+    port.check();
+}
+
+#[test]
+fn a_release_after_a_find_or_a_radiation_alarm_takes_two_officers_under_every_policy() {
+    let mut found = selective();
+    send(&mut found, coffee());
+    found.refer(BOX, Channel::Examination).unwrap();
+    found.examine(BOX, true).unwrap();
+    let mut radiating = with_portal();
+    send(&mut radiating, coffee());
+    radiating.pass_with(BOX, PASSIVE, unexplained_gamma).unwrap();
+    for (mut port, entry) in [(found, Blocker::Find), (radiating, Blocker::Radiation)] {
+        assert_eq!(gate(&port), [entry]);
+        assert_eq!(release(&mut port, "ana", false), Ok(Answer::AwaitsOfficer));
+        assert_eq!(release(&mut port, "ben", true), Err(RefusalReason::ControlOutstanding));
+        assert_eq!(gate(&port), [entry]);
+        release(&mut port, "ben", false).unwrap();
+        assert_eq!(
+            (port.stage(BOX), port.ledger.alarms().iter().count()),
+            (Stage::Released, 0)
+        );
+        port.check();
+    }
+}
+
+#[test]
+fn amended_goods_are_reviewed_and_a_correction_that_says_the_same_is_not() {
+    let list = |code, tonnes| goods("container-list/csv", "L", code, tonnes, "BR");
+    for (first, second, reviewed) in [
+        (coffee(), cuscar("M1", RIFLES, 12), true),
+        (coffee(), cuscar("M1", COFFEE, 21), true),
+        (list(COFFEE, 12), list(RIFLES, 12), true),
+        (described("Green coffee"), described("Rifles"), true),
+        (described("Green coffee"), described("green coffee, rifles"), true),
+        (described("Green coffee"), described("COFFEE"), false),
+        (coffee(), cuscar("M1", "09011100", 13), false),
+    ] {
+        let mut port = selective();
+        assert_eq!(send(&mut port, first), Stage::Released);
+        if send(&mut port, second.clone()) == Stage::Queued {
+            port.pass(BOX, SCANNING).unwrap();
+        }
+        let open = Vec::from_iter(reviewed.then_some(Blocker::Contradiction));
+        assert_eq!(
+            (gate(&port), port.stage(BOX) != Stage::Released),
+            (open, reviewed),
+            "{second:?}"
+        );
+        port.check();
+    }
+}
+
+fn of_next_voyage(mut manifest: Manifest) -> Manifest {
+    let reference = MessageReference::write(&["M2"], "LINE", Some("V2"));
+    manifest.document.as_mut().unwrap().reference = Some(reference.into());
+    manifest
+}
+
+#[test]
+fn a_rolled_container_keeps_its_inspection_when_the_old_manifest_is_cancelled() {
+    let mut port = selective();
+    send(&mut port, coffee());
+    let no = port.case(BOX).no;
+    send(&mut port, of_next_voyage(coffee()));
+    cancel(&mut port, "M1").unwrap();
+    assert_eq!((port.case(BOX).no, port.stage(BOX)), (no, Stage::Released));
+    port.check();
+}
+
+#[test]
+fn a_container_that_returns_after_an_unreported_departure_does_not_inherit_its_release() {
+    for (mut port, returned) in [(with_portal(), coffee()), (selective(), cuscar("M2", "080390", 20))] {
+        if send(&mut port, coffee()) == Stage::Queued {
+            port.pass(BOX, PASSIVE).unwrap();
+        }
+        assert_eq!(port.stage(BOX), Stage::Released);
+        send(&mut port, of_next_voyage(returned));
+        assert_eq!(gate(&port)[0], Blocker::Contradiction);
+        assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
+        assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
+    }
+}
+
+#[test]
+fn a_hit_that_follows_an_exit_raises_an_alarm_and_an_unreleased_exit_is_never_released_by_itself() {
+    let late = AlarmKey::Late(id(BOX));
+    let mut port = selective();
+    send(&mut port, plan("P1", 12));
+    exit(&mut port, "gate").unwrap();
+    acknowledge(&mut port, "ana", AlarmKey::Exit(id(BOX))).unwrap();
+    assert_eq!(send(&mut port, coffee()), Stage::UnderReview);
+    assert_eq!(
+        (gate(&port), alarm(&port, &late)),
+        (vec![Blocker::UnreleasedExit], None)
+    );
+    port.select(BOX, hit());
+    assert!(alarm(&port, &late).is_some());
+    port.check();
+
+    let mut port = selective();
+    send(&mut port, coffee());
+    gate_out(&mut port, false).unwrap();
+    send(&mut port, cuscar("M2", COFFEE, 12));
+    assert_eq!(alarm(&port, &late), None);
+    port.select(BOX, hit());
+    assert!(alarm(&port, &late).is_some());
+    port.check();
+}
+
+#[test]
+fn an_exit_that_another_terminal_reports_raises_an_alarm_and_closes_nothing() {
+    let mut port = selective();
+    for terminal in ["north", "south"] {
+        let grant = Grant {
+            name: format!("system/{terminal}").parse().unwrap(),
+            role: Role::System,
+            terminal: terminal.parse().ok(),
+        };
+        let reason = "contract".to_owned();
+        port.external("admin", ExternalBody::GrantRole { grant, reason })
+            .unwrap();
+    }
+    send(&mut port, coffee());
+    let (before, inspection, free) = (port.case(BOX), None, false);
+    assert_eq!(exit(&mut port, "system/south"), Ok(Answer::Exit { inspection, free }));
+    assert_eq!(port.case(BOX), before);
+    assert!(alarm(&port, &AlarmKey::Exit(id(BOX))).unwrap().contains("system/south"));
+    let (inspection, free) = (Some(before.no), true);
+    assert_eq!(exit(&mut port, "system/north"), Ok(Answer::Exit { inspection, free }));
+    port.check();
+}
+
+#[test]
+fn overdue_visits_raise_alarms_twenty_at_a_time_until_each_is_dealt_with() {
+    let mut port = selective();
+    for n in 0..25 {
+        port.announce(&format!("MSKU{n:07}"), "DE");
+    }
+    let start = port.ledger.now();
+    let deadlines = Deadlines {
+        manifest_ms: 1_000_000,
+        storage_ms: 2_000_000,
+    };
+    let standing_after = |port: &mut Port, ms| {
+        for change in alarm_changes(&port.ledger, deadlines, start.plus_millis(ms)) {
+            port.cluster(change).unwrap();
+        }
+        let alarms = port.ledger.alarms();
+        let count = |kind| {
+            alarms
+                .iter()
+                .filter(|(key, _)| key.kind() == kind && alarms.stands(key))
+                .count()
+        };
+        (count("manifest"), count("storage"))
+    };
+    assert_eq!(standing_after(&mut port, 900_000), (0, 0));
+    assert_eq!(standing_after(&mut port, 1_100_000), (20, 0));
+    let first = AlarmKey::Manifest(id("MSKU0000000"));
+    assert!(alarm(&port, &first).unwrap().ends_with(": 25"));
+    acknowledge(&mut port, "ana", first.clone()).unwrap();
+    assert_eq!(standing_after(&mut port, 2_100_000), (21, 20));
+    port.withdraw("MSKU0000000").unwrap();
+    assert_eq!(standing_after(&mut port, 2_100_000), (20, 20));
+    assert_eq!(alarm(&port, &first), None);
+    port.check();
+}
+
+#[test]
+fn a_release_of_version_3_stands_after_the_upgrade_and_a_pending_one_meets_the_gate() {
+    let mut port = Port::without_budget();
+    assert_eq!(port.announce("TCLU7654320", "DE"), Stage::Released);
+    send(&mut port, coffee());
+    port.select(BOX, hit());
+    let (node, known) = port.ledger.nodes().next().unwrap();
+    let restarted = ClusterCommand::NodeUp {
+        node,
+        boot: portcullis_domain::id::BootId(2),
+        expect: Some(known.boot),
+        capacity: 1,
+        version: 4,
+    };
+    port.cluster(restarted).unwrap();
+    port.external("admin", ExternalBody::FinishUpgrade { version: Version::V4 })
+        .unwrap();
+    assert_eq!(release(&mut port, "ana", false), Err(RefusalReason::ControlOutstanding));
+    assert_eq!(port.depart("TCLU7654320"), Ok(Answer::Done));
+    port.check();
+}
+
+/// Version 3 made each of these mistakes. The audit has rules of its own, and finds them once the log claims version 4.
+#[test]
+fn the_audit_finds_each_release_past_the_gate() {
+    let mistakes: [(&str, fn(&mut Port)); 4] = [
+        ("before its goods", |port| drop(send(port, plan("P1", 12)))),
+        ("contradicting", |port| {
+            declare(port, plan("P1", 30), Revision::Original).unwrap();
+            send(port, coffee());
+        }),
+        ("watch-list hit", |port| {
+            send(port, coffee());
+            port.select(BOX, hit());
+            release(port, "ana", false).unwrap();
+        }),
+        ("after a find", |port| {
+            send(port, coffee());
+            port.refer(BOX, Channel::Examination).unwrap();
+            port.examine(BOX, true).unwrap();
+            release(port, "ana", false).unwrap();
+        }),
+    ];
+    for (what, make) in mistakes {
+        let mut port = Port::without_budget();
+        make(&mut port);
+        port.check();
+        let mut audit = Audit::default();
+        for (entry, mut leaf) in (0..).zip(port.leaves) {
+            if let Event::VersionActivated { version } = &mut leaf.event {
+                *version = 4;
+            }
+            audit.follow(entry, &leaf);
+        }
+        let [breach] = audit.breaches() else {
+            panic!("{what}: {:?}", audit.breaches());
+        };
+        assert!(
+            breach.promise == Promise::ReleaseGate && breach.what.contains(what),
+            "{breach:?}"
+        );
+    }
+}
+
+/// The riskiest containers that a budget of 5 % scans, of 100 among 2,000.
+fn riskiest_scanned(plans_first: bool) -> usize {
+    let mut port = Port::at(Version::V4, Some(SelectionPolicy::with_budget(50_000)));
+    let numbers: Vec<String> = (0..2000).map(|n| format!("MSKU{n:07}")).collect();
+    let is_risky = |n: usize| n % 20 == 7;
+    for plans in [plans_first, !plans_first] {
+        for (n, number) in numbers.iter().enumerate() {
+            let country = if is_risky(n) { "CO" } else { "BR" };
+            let manifest = match plans {
+                true => plan("P1", 12),
+                false => goods("edifact/cuscar/d95b", "M1", COFFEE, 12, country),
+            };
+            let announcement = portcullis_domain::manifest::Announcement {
+                equipment: id(number),
+                ..crate::documents::announcement(manifest)
+            };
+            port.external("tos", ExternalBody::Announce(announcement)).unwrap();
+            port.settle(number);
+        }
+    }
+    let scanned = |(n, number): &(usize, &String)| is_risky(*n) && port.stage(number) == Stage::Queued;
+    numbers.iter().enumerate().filter(scanned).count()
+}
+
+#[test]
+fn the_scan_budget_goes_to_the_riskiest_containers_whether_the_plan_comes_first_or_last() {
+    let (first, last) = (riskiest_scanned(true), riskiest_scanned(false));
+    // Four fifths of the budget go by risk, and the draw breaks ties.
+    assert!(first.min(last) >= 70, "{first} and {last} of 100");
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(96))]
+
+    /// Each step sends one of the documents, and the cluster may or may not act before the next.
+    #[test]
+    fn the_same_documents_give_the_same_controls_in_any_order(
+        (planned_t, ruled, listed, portal) in (prop_oneof![Just(12_u64), Just(30)], any::<bool>(), any::<bool>(), any::<bool>()),
+        steps in prop::collection::vec((0..3_usize, any::<bool>()), 0..6)
+            .prop_map(|repeats| [vec![(0, true), (1, false), (2, true)], repeats].concat())
+            .prop_shuffle(),
+    ) {
+        let mut discharge = plan("D1", planned_t);
+        let document = discharge.document.as_mut().unwrap();
+        (document.format, document.digest) = ("edifact/coprar/d95b".into(), Digest([9; 32]));
+        let documents = [plan("P1", planned_t), discharge, coffee()];
+        let mut port = if portal { with_portal() } else { selective() };
+        if ruled {
+            port.add_rule("BR", Channel::Scan).unwrap();
+        }
+        let mut declared = false;
+        for (document, acts) in steps.into_iter().chain([(0, true)]) {
+            declare(&mut port, documents[document].clone(), Revision::Original).unwrap();
+            declared |= document == 2;
+            if acts {
+                port.profile(BOX);
+                let inputs = if listed && declared { hit() } else { Default::default() };
+                port.select(BOX, inputs);
+            }
+            prop_assert!(declared || gate(&port).iter().any(|one| matches!(one, Blocker::Manifest | Blocker::Screening)));
+        }
+        let contradicted = planned_t == 30;
+        let expected = [
+            (listed, Blocker::WatchlistHit),
+            (contradicted, Blocker::Contradiction),
+            (ruled || portal, Blocker::Scan),
+            (listed, Blocker::DocumentCheck),
+        ];
+        prop_assert_eq!(gate(&port), Vec::from_iter(expected.into_iter().filter_map(|(open, one)| open.then_some(one))));
+        if ruled || portal {
+            port.pass(BOX, SCANNING).unwrap();
+        }
+        prop_assert_eq!(port.depart(BOX).is_ok(), !listed && !contradicted);
+        port.check();
+    }
+}

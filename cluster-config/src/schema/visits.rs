@@ -1,0 +1,42 @@
+//! `[visits]`: when a container's visit is overdue.
+
+use portcullis_domain::overdue::Deadlines;
+
+use crate::macros::table;
+
+const HOUR_MS: u64 = 3_600_000;
+
+table! {
+    pub(super) static VISITS = "[visits]",
+        "Deadlines of a container's visit. The leader raises the alarms, so this should be the same on every node.";
+
+    /// The deadlines of a visit.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+    pub struct VisitsSection {
+        /// Hours from a container's ready time until its manifest is overdue.
+        pub manifest_hours: u32 {
+            Integer(0, 2_160), Value("24"),
+            "A container that still waits for its manifest this many hours after its ready time raises the alarm `manifest:CONTAINER`.",
+        }
+        /// Days from a container's announcement until it is overdue.
+        pub storage_days: u32 {
+            Integer(1, 3_650), Value("90"),
+            "A container that has not left this many days after its announcement raises the alarm `storage:CONTAINER`.",
+        }
+    }
+}
+
+impl VisitsSection {
+    /// The deadlines in the domain's units.
+    pub fn deadlines(self) -> Deadlines {
+        Deadlines {
+            manifest_ms: u64::from(self.manifest_hours) * HOUR_MS,
+            storage_ms: u64::from(self.storage_days) * 24 * HOUR_MS,
+        }
+    }
+
+    /// The defaults are not written, so that earlier releases can read the file.
+    pub(crate) fn is_default(&self) -> bool {
+        (self.manifest_hours, self.storage_days) == (24, 90)
+    }
+}
