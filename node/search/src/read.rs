@@ -1,6 +1,8 @@
 //! Queries. Rows are handed to a visitor one by one, so memory does not grow with the size of a page.
 
-use portcullis_domain::id::{InspectionNo, Timestamp};
+use std::collections::BTreeSet;
+
+use portcullis_domain::id::{InspectionNo, TerminalId, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::search::Query;
 use rusqlite::{Connection, Params};
@@ -31,6 +33,22 @@ impl Reader<'_> {
     /// When the database cannot be read.
     pub fn search(&self, query: &Query, visit: impl FnMut(Inspection) -> bool) -> Result<Option<InspectionNo>, Error> {
         self.matching(terms::expression(query), query, visit)
+    }
+
+    /// Like [`Self::search`], among the inspections of these terminals.
+    ///
+    /// # Errors
+    /// When the database cannot be read.
+    pub fn search_at(
+        &self,
+        terminals: &BTreeSet<TerminalId>,
+        query: &Query,
+        visit: impl FnMut(Inspection) -> bool,
+    ) -> Result<Option<InspectionNo>, Error> {
+        match terms::at_terminals(query, terminals) {
+            Some(expression) => self.matching(Some(expression), query, visit),
+            None => Ok(None),
+        }
     }
 
     /// Like [`Self::search`], among the inspections that have an examination record.

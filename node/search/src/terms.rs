@@ -1,6 +1,9 @@
 //! Inspections and queries as full-text terms. Every condition but the date is a term, so that FTS5 answers any combination by
 //! intersecting posting lists, newest first.
 
+use std::collections::BTreeSet;
+
+use portcullis_domain::id::TerminalId;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::search::{Disposition, Query};
 
@@ -12,7 +15,7 @@ const PREFIX_MIN: usize = 3;
 pub(crate) struct Terms {
     /// The goods descriptions.
     pub(crate) goods: String,
-    /// The container number as trigrams, and one tagged term for each code, origin, tier and disposition, and for an examination.
+    /// The container number as trigrams, and one tagged term for each code, origin, tier, disposition, terminal and examination.
     pub(crate) codes: String,
 }
 
@@ -25,6 +28,7 @@ impl Terms {
         codes.extend(case.conclusion.iter().map(|one| term(TIER, one.verdict.tier.as_str())));
         codes.push(term(DISPOSITION, Disposition::of(case).as_str()));
         codes.extend(case.targeting.found().map(|_| EXAMINED.to_owned()));
+        codes.push(terminal_term(&case.terminal));
         let goods: Vec<String> = items().map(|item| segmented(&item.description)).collect();
         Self {
             goods: goods.join(" "),
@@ -40,6 +44,19 @@ const ORIGIN: &str = "0o";
 const TIER: &str = "0t";
 const DISPOSITION: &str = "0d";
 const EXAMINED: &str = "0e";
+const TERMINAL: &str = "0m";
+
+/// With the name as digits, because the tokenizer would merge `T-1`, `T1` and `t1`.
+fn terminal_term(terminal: &TerminalId) -> String {
+    let digits = terminal.as_str().bytes().map(|byte| format!("{byte:03}"));
+    std::iter::once(TERMINAL.to_owned()).chain(digits).collect()
+}
+
+/// Like [`expression`], for the inspections of these terminals; `None` if there are no terminals.
+pub(crate) fn at_terminals(query: &Query, terminals: &BTreeSet<TerminalId>) -> Option<String> {
+    let own = any(terminals.iter().map(terminal_term), "")?;
+    Some(Vec::from_iter(std::iter::once(own).chain(expression(query))).join(" AND "))
+}
 
 /// Like [`expression`], for inspections with an examination record.
 pub(crate) fn examined(query: &Query) -> String {

@@ -27,7 +27,7 @@ Example:
         name: String,
         /// The receiver's endpoint.
         url: String,
-        /// The name whose roles decide what is delivered, such as system/tos-1. Required in a cluster with TLS.
+        /// The name whose roles and terminals decide what is delivered, such as system/tos-1. Required in a cluster with TLS.
         #[arg(long, value_name = "NAME")]
         subscriber: Option<String>,
         /// Only events of this kind; clearance_changed means all holds and releases. Repeatable.

@@ -10,6 +10,7 @@ use crate::support::eventually;
 
 const OFFICER: &str = "person-ben";
 const TERMINAL: &str = "system-tos-1";
+const OBSERVER: &str = "person-olga";
 const CONTAINER: &str = "MSKU1234565";
 /// The only party of the sample declaration.
 const DECLARANT: &str = "XX000000001";
@@ -98,13 +99,16 @@ async fn activate_document_checks(port: &Port) {
         .good();
     let show = ["policy", "show", &digest];
     assert!(port.by(OFFICER, &show).await.stdout.contains("987654"));
-    let public = port.by(TERMINAL, &show).await.good();
+    refused(&port.by(TERMINAL, &show).await, "NOT_PERMITTED");
+    port.issue(&port.path("pki"), "person", "olga").await;
+    port.grant("person/olga", "observer", &[]).await;
+    let public = port.by(OBSERVER, &show).await.good();
     assert_eq!(
         (&public["digest"], &public["selection_redacted"]),
         (&json!(digest), &json!(true))
     );
     assert!(!public.to_string().contains("987654"), "{public}");
-    refused(&port.by(TERMINAL, &["policy", "export", &digest]).await, "customs role");
+    refused(&port.by(OBSERVER, &["policy", "export", &digest]).await, "customs role");
 }
 
 async fn decide_in_the_console(port: &Port, number: &Value) {

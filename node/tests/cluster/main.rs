@@ -28,6 +28,7 @@ mod exercises;
 mod external_algorithms;
 mod founding;
 mod http_api;
+mod isolation;
 mod lake;
 mod login;
 mod manifest_models;

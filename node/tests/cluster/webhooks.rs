@@ -1,6 +1,6 @@
 //! Webhooks through failures of the leader and of the receiver, judged by the Python libraries in `docs/webhook_receiver.py`.
 
-mod scripted;
+pub(crate) mod scripted;
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -122,7 +122,15 @@ async fn release(port: &Port, container: &str) {
     write(
         port,
         TERMINAL,
-        &["announce", "--equipment", container, "--terminal", "T1"],
+        &[
+            "announce",
+            "--equipment",
+            container,
+            "--goods",
+            "tea",
+            "--terminal",
+            "T1",
+        ],
     )
     .await;
     eventually("the container is released", async || {

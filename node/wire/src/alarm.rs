@@ -47,7 +47,8 @@ pub fn encode_alarms(ledger: &Ledger, with_shelved: bool, audience: Audience) ->
         .collect()
 }
 
-fn encode_alarm(key: &AlarmKey, alarm: &Alarm, now: Timestamp, audience: Audience) -> pb::Alarm {
+/// Writes one alarm as it is `now`.
+pub fn encode_alarm(key: &AlarmKey, alarm: &Alarm, now: Timestamp, audience: Audience) -> pb::Alarm {
     let withheld = audience != Audience::Customs && is_confidential_alarm(key);
     let text = |text: &str| if withheld { WITHHELD_TEXT } else { text }.to_owned();
     let response = |said: &Response| pb::AlarmResponse {

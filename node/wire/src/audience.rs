@@ -172,7 +172,12 @@ impl Audience {
 pub(crate) fn is_confidential_alarm(alarm: &AlarmKey) -> bool {
     matches!(
         alarm,
-        AlarmKey::List(_) | AlarmKey::Partner(_) | AlarmKey::Draw | AlarmKey::Fairness | AlarmKey::Rollout(_)
+        AlarmKey::List(_)
+            | AlarmKey::Partner(_)
+            | AlarmKey::Draw
+            | AlarmKey::Fairness
+            | AlarmKey::Rollout(_)
+            | AlarmKey::Late(_)
     )
 }
 

@@ -27,6 +27,7 @@ use crate::vocabulary::{
 };
 
 pub use headline::encode_headline;
+pub(crate) use headline::encode_status_headline;
 
 /// How much of an inspection is wanted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

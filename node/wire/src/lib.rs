@@ -32,6 +32,7 @@ pub mod login;
 pub mod model;
 pub mod photo;
 pub mod policy;
+pub mod reader;
 pub mod reading;
 pub mod report;
 pub mod report_request;

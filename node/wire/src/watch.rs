@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use portcullis_domain::equipment::{EQUIPMENT_ID_MAX, EquipmentId};
-use portcullis_domain::event::Event;
+use portcullis_domain::event::{Event, Subjects};
 use portcullis_domain::id::{ClusterId, EntryNo, InspectionNo, LaneId, TerminalId, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_proto::{EVENT_KINDS, v1 as pb};
@@ -78,8 +78,36 @@ impl WatchFilter {
         equipment_of: impl Fn(InspectionNo) -> Option<EquipmentId>,
     ) -> bool {
         let Outline { kind, subjects } = Outline::of(event, audience);
-        let clears = || event.clearance().is_some() && self.kinds.contains(CLEARANCE_CHANGED);
-        let kind = self.kinds.is_empty() || self.kinds.contains(kind) || clears();
+        self.matches_outline(kind, &subjects, event.clearance().is_some(), equipment_of)
+    }
+
+    /// Like [`Self::matches`], for an event that is already redacted.
+    pub fn matches_encoded(
+        &self,
+        event: &pb::Event,
+        equipment_of: impl Fn(InspectionNo) -> Option<EquipmentId>,
+    ) -> bool {
+        let subjects = Subjects {
+            inspections: event.inspections.iter().copied().map(InspectionNo).collect(),
+            equipment: EquipmentId::new(&event.equipment_id).ok(),
+            lane: event.lane.map(LaneId),
+        };
+        self.matches_outline(&event.kind, &subjects, event.may_leave.is_some(), equipment_of)
+    }
+
+    /// Whether it passes every hold and release of the containers that it asks for.
+    pub fn follows_clearance(&self) -> bool {
+        self.kinds.is_empty() || self.kinds.contains(CLEARANCE_CHANGED)
+    }
+
+    fn matches_outline(
+        &self,
+        kind: &str,
+        subjects: &Subjects,
+        sets_clearance: bool,
+        equipment_of: impl Fn(InspectionNo) -> Option<EquipmentId>,
+    ) -> bool {
+        let kind = self.kinds.is_empty() || self.kinds.contains(kind) || (sets_clearance && self.follows_clearance());
         let lane = self.lanes.is_empty() || subjects.lane.is_some_and(|lane| self.lanes.contains(&lane));
         let inspection = self.inspections.is_empty()
             || subjects
@@ -91,7 +119,8 @@ impl WatchFilter {
             && (self.equipment.is_empty()
                 || subjects
                     .equipment
-                    .is_some_and(|equipment| self.equipment.contains(&equipment))
+                    .as_ref()
+                    .is_some_and(|equipment| self.equipment.contains(equipment))
                 || subjects
                     .inspections
                     .iter()

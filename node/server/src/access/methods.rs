@@ -21,13 +21,24 @@ pub enum Who {
     Roles(&'static [Role]),
 }
 
-/// Who reads containers, lanes, alarms and policies.
+/// Who reads containers, lanes and alarms.
 const READERS: &[Role] = &[
     Viewer,
     Officer,
     SeniorOfficer,
     Operator,
     System,
+    Auditor,
+    Analyst,
+    Administrator,
+    Observer,
+];
+/// Who reads policies, models and what is derived from scores.
+const POLICY_READERS: &[Role] = &[
+    Viewer,
+    Officer,
+    SeniorOfficer,
+    Operator,
     Auditor,
     Analyst,
     Administrator,
@@ -133,7 +144,7 @@ pub const METHODS: &[(&str, Who)] = &[
     ("InspectionService/GetOwnFigures", Who::Roles(JUDGES)),
     ("InspectionService/ListCases", Who::Roles(READERS)),
     ("InspectionService/ListInspections", Who::Roles(READERS)),
-    ("InspectionService/ListSimilarCases", Who::Roles(READERS)),
+    ("InspectionService/ListSimilarCases", Who::Roles(POLICY_READERS)),
     ("InspectionService/RecordExit", Who::Roles(GATES)),
     ("InspectionService/ReportDeparture", Who::Roles(GATES)),
     ("InspectionService/ReserveInspection", Who::Roles(JUDGES)),
@@ -165,11 +176,11 @@ pub const METHODS: &[(&str, Who)] = &[
     ("LoginService/ListSessions", Who::Everybody),
     ("PolicyService/ActivatePolicy", Who::Roles(&[Analyst, Administrator])),
     ("PolicyService/AddModel", Who::Roles(&[Analyst, Administrator])),
-    ("PolicyService/GetModel", Who::Roles(READERS)),
-    ("PolicyService/GetPolicy", Who::Roles(READERS)),
-    ("PolicyService/ListCharts", Who::Roles(READERS)),
-    ("PolicyService/ListModels", Who::Roles(READERS)),
-    ("PolicyService/ListPolicies", Who::Roles(READERS)),
+    ("PolicyService/GetModel", Who::Roles(POLICY_READERS)),
+    ("PolicyService/GetPolicy", Who::Roles(POLICY_READERS)),
+    ("PolicyService/ListCharts", Who::Roles(POLICY_READERS)),
+    ("PolicyService/ListModels", Who::Roles(POLICY_READERS)),
+    ("PolicyService/ListPolicies", Who::Roles(POLICY_READERS)),
     ("PolicyService/ResetChart", Who::Roles(&[Analyst, Operator])),
     ("PolicyService/TryPolicy", Who::Roles(&[Analyst, Administrator])),
     ("PrivacyService/ErasePersonalData", Who::Roles(&[PrivacyOfficer])),
@@ -302,6 +313,16 @@ pub fn is_about_health(path: &str) -> bool {
                 | "DrillService/EndFaults"
                 | "DrillService/GetDrill"
                 | "DrillService/SetFault"
+        )
+    )
+}
+
+/// Whether a method reports on containers of all terminals, and so is not for a reader that is limited to some.
+pub(super) fn reads_whole_port(path: &str) -> bool {
+    matches!(
+        path.strip_prefix("/portcullis.v1."),
+        Some(
+            "ClusterService/GetDiagnostics" | "InspectionService/ListSimilarCases" | "ReadingService/ListLostReadings"
         )
     )
 }

@@ -27,10 +27,13 @@ use std::time::Duration;
 
 use portcullis_consensus::Consensus;
 use portcullis_domain::access::{Name, NameKind, Role};
-use portcullis_domain::command::ExternalCommand;
+use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::id::{DeviceId, Digest, LABEL_MAX, LaneId, NodeId, Principal};
 use portcullis_domain::ledger::{Ledger, Scope};
+use portcullis_domain::outcome::{Refusal, RefusalReason};
 use portcullis_domain::version::Rule;
+use portcullis_wire::audience::Audience;
+use portcullis_wire::reader::Reader;
 use portcullis_wire::status;
 use tokio::sync::watch;
 use tonic::{Code, Status};
@@ -294,8 +297,54 @@ impl Access {
             return Ok(());
         };
         self.consensus
-            .peek(|ledger| self.decide(ledger, name, who))
-            .map_err(|why| denied(&why))
+            .peek(|ledger| {
+                self.decide(ledger, name, who)?;
+                match methods::reads_whole_port(path) && self.reader_named(ledger, name).terminals().is_some() {
+                    true => Err(format!(
+                        "this call reads all terminals, and the roles of {name} are limited to some; grant one without --terminal"
+                    )),
+                    false => Ok(()),
+                }
+            })
+            .map_err(|why: String| denied(&why))
+    }
+
+    /// What a caller may read. Nodes read what auditors read, unless they pass on somebody's call.
+    pub(crate) fn reader(&self, caller: &Caller) -> Reader {
+        match (&caller.proof, caller.proved()) {
+            (_, Some(name)) => self.consensus.peek(|ledger| self.reader_named(ledger, name)),
+            (Proof::Claimed, _) => Audience::Customs.into(),
+            (Proof::Proved(_), _) if caller.passed_on => Audience::Logistics.into(),
+            (Proof::Proved(_), _) => Audience::Customs.into(),
+            (Proof::Nobody, _) => Reader::with_grants([]),
+        }
+    }
+
+    fn reader_named(&self, ledger: &Ledger, name: &Name) -> Reader {
+        match self.is_first(ledger, name) {
+            true => Audience::Customs.into(),
+            false => reader_by_grants(ledger, name),
+        }
+    }
+
+    /// The refusal that the ledger would give if the container of another terminal were not in the port.
+    fn as_unknown(&self, ledger: &Ledger, name: &Name, body: &ExternalBody) -> Option<Refusal> {
+        let (equipment, why) = match body {
+            ExternalBody::Amend { equipment, .. } | ExternalBody::Withdraw { equipment, .. } => {
+                (equipment, "is not announced")
+            }
+            ExternalBody::ReportDeparture { equipment } => (equipment, "is not in the port"),
+            _ => return None,
+        };
+        let case = ledger.open_inspection(equipment)?;
+        let foreign = !self.reader_named(ledger, name).covers(&case.terminal);
+        foreign.then(|| {
+            Refusal::new(
+                RefusalReason::UnknownContainer,
+                "equipment_id",
+                format!("{equipment} {why}"),
+            )
+        })
     }
 
     /// Whether somebody may, and else why not.
@@ -415,7 +464,10 @@ impl Access {
                 &why,
             );
             self.say(&name.to_string(), "a command", &why);
-            denied(&why)
+            let unknown = self
+                .consensus
+                .peek(|ledger| self.as_unknown(ledger, name, &command.body));
+            unknown.map_or_else(|| denied(&why), |refusal| status::refused(&refusal))
         })
     }
 
@@ -434,6 +486,12 @@ fn marked(principal: Principal) -> Principal {
     let mut marked = format!("claimed/{principal}");
     marked.truncate(LABEL_MAX);
     Principal::new(marked).unwrap_or(principal)
+}
+
+/// What a name may read by its grants.
+pub(crate) fn reader_by_grants(ledger: &Ledger, name: &Name) -> Reader {
+    let grants = ledger.grants().map(|(grant, _)| grant);
+    Reader::with_grants(grants.filter(|grant| grant.name == *name))
 }
 
 /// Why somebody may not do what these roles may.

@@ -66,7 +66,7 @@ pub(super) struct Startup {
     /// Ends open streams; cancelled before `stop`.
     pub(super) streams: CancellationToken,
     monitor: Monitor,
-    port_time: PortTime,
+    pub(super) port_time: PortTime,
     stamps: Stamps,
 }
 

@@ -1,12 +1,31 @@
 //! Alarms: what is abnormal and wants somebody's answer.
 
+use portcullis_domain::alarm::{Alarm, AlarmKey};
+use portcullis_domain::event::{Event, Leaf};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::alarm_service_server::AlarmService;
-use portcullis_wire::alarm::{decode_acknowledge_alarm, decode_shelve_alarm, encode_alarms};
+use portcullis_wire::alarm::{decode_acknowledge_alarm, decode_shelve_alarm, encode_alarm};
+use portcullis_wire::audience::WITHHELD;
+use portcullis_wire::reader::{Reader, container_of};
 use portcullis_wire::write::encode_applied;
 use tonic::{Request, Response, Status};
 
-use super::{Asked, Gateway, Viewed};
+use super::{Asked, Core, Gateway, Viewed};
+
+impl Core {
+    /// Whether an alarm is about no container, or about one that was at a terminal of the reader when it was raised.
+    async fn concerns(&self, reader: &Reader, key: &AlarmKey, alarm: &Alarm) -> Result<bool, Status> {
+        let event = Event::AlarmCleared { alarm: key.clone() };
+        if reader.terminals().is_none() || container_of(&event).is_none() {
+            return Ok(true);
+        }
+        let Some(raised) = self.leaf(alarm.entry.0).await? else {
+            return Ok(false);
+        };
+        let shown = self.event_for(reader, alarm.entry.0, &Leaf { event, ..raised }).await?;
+        Ok(shown.kind != WITHHELD)
+    }
+}
 
 #[tonic::async_trait]
 impl AlarmService for Gateway {
@@ -17,8 +36,17 @@ impl AlarmService for Gateway {
         let asked = Asked::of(&self.core, &request);
         let request = request.into_inner();
         let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
+        let (reader, now) = (self.core.reader(&asked.caller), view.ledger.now());
+        let wanted = |(_, alarm): &(&AlarmKey, &Alarm)| request.with_shelved || !alarm.is_shelved(now);
+        let wanted = Vec::from_iter(view.ledger.alarms().iter().filter(wanted));
+        let mut alarms = Vec::new();
+        for (key, alarm) in wanted {
+            if self.core.concerns(&reader, key, alarm).await? {
+                alarms.extend(reader.redact_alarm(key, encode_alarm(key, alarm, now, reader.audience())));
+            }
+        }
         Ok(Response::new(pb::ListAlarmsResponse {
-            alarms: encode_alarms(&view.ledger, request.with_shelved, self.core.audience(&asked.caller)),
+            alarms,
             read_point: Some(read_point),
         }))
     }

@@ -29,7 +29,7 @@ impl Core {
     ) -> Result<pb::ListCasesResponse, Status> {
         let Viewed { view, read_point } = self.view(request.consistency, asked).await?;
         let now = self.now(&view.ledger);
-        let audience = self.audience(&asked.caller);
+        let reader = self.reader(&asked.caller);
         let limit = match request.limit {
             0 => USUAL,
             limit => limit.min(MOST),
@@ -40,6 +40,7 @@ impl Core {
             let mut waiting: Vec<_> = all
                 .filter(|case| matches!(case.stage, Stage::UnderReview | Stage::Held))
                 .filter(|case| request.terminal.is_empty() || case.terminal.as_str() == request.terminal)
+                .filter(|case| reader.covers(&case.terminal))
                 .map(|case| (case.decide_by(), case))
                 .collect();
             // Radiation alarms come first, and cases without a deadline last.
@@ -62,9 +63,9 @@ impl Core {
                 .into_iter()
                 .filter(|one| one.count > 0 || one.tier() != pb::Tier::Unspecified);
             waiting.truncate(limit as usize);
-            let cases = waiting
-                .iter()
-                .map(|(by, case)| encode_waiting_case(ledger, now, *by, case, audience));
+            let cases = waiting.iter().map(|(by, case)| {
+                reader.redact_case(case, encode_waiting_case(ledger, now, *by, case, reader.audience()))
+            });
             pb::ListCasesResponse {
                 cases: cases.collect(),
                 counts: counts.collect(),

@@ -4,6 +4,7 @@ use portcullis_consensus::View;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
+use portcullis_wire::reader::Reader;
 use portcullis_wire::watch::ListQuery;
 use tonic::Status;
 
@@ -31,18 +32,28 @@ impl Core {
         closed.map_err(|error| unreadable(&error))
     }
 
-    /// The last visit of a container that is not in the port in a view.
+    /// The last closed visit of a container at the terminals of a reader. Visits elsewhere make no difference to the result.
     pub(super) async fn last_visit(
         &self,
         view: &View,
         equipment: &EquipmentId,
+        reader: &Reader,
     ) -> Result<Option<(Inspection, Course)>, Status> {
-        let consensus = &self.consensus;
-        let last = consensus.last_inspection_of_container(equipment, view.ledger.number().0);
-        match last.await.map_err(|error| failed_read(&error))? {
-            Some(no) => self.closed(view, InspectionNo(no)).await,
-            None => Ok(None),
+        let mut until = view.ledger.number().0;
+        for _ in 0..REBUILT_MAX {
+            let last = self.consensus.last_inspection_of_container(equipment, until);
+            let Some(no) = last.await.map_err(|error| failed_read(&error))?.map(InspectionNo) else {
+                break;
+            };
+            if view.ledger.inspection(no).is_none() {
+                let visit = self.closed(view, no).await?;
+                if visit.as_ref().is_some_and(|(case, _)| reader.covers(&case.terminal)) {
+                    return Ok(visit);
+                }
+            }
+            until = no.0.saturating_sub(1);
         }
+        Ok(None)
     }
 
     /// One page of the closed inspections that a list asks for, ascending, and the last number that was looked at when
@@ -51,6 +62,7 @@ impl Core {
         &self,
         view: &View,
         query: &ListQuery,
+        reader: &Reader,
     ) -> Result<(Vec<Inspection>, Option<InspectionNo>), Status> {
         let mut found = Vec::new();
         let mut rebuilt = 0;
@@ -75,7 +87,7 @@ impl Core {
                     return Ok((found, None));
                 };
                 rebuilt += 1;
-                if query.matches(&inspection) {
+                if query.matches(&inspection) && reader.covers(&inspection.terminal) {
                     found.push(inspection);
                 }
                 if found.len() == query.page_size || rebuilt == REBUILT_MAX {
@@ -86,7 +98,7 @@ impl Core {
     }
 }
 
-fn unreadable(error: &CourseError) -> Status {
+pub(super) fn unreadable(error: &CourseError) -> Status {
     match error {
         CourseError::Read(error) => failed_read(error),
         CourseError::Damaged(_) => portcullis_wire::status::internal(&error.to_string()),

@@ -6,12 +6,14 @@ use std::sync::Arc;
 use futures::future::ready;
 use futures::{FutureExt as _, Stream, StreamExt as _, stream};
 use portcullis_actors::block_in_place;
-use portcullis_domain::id::{InspectionNo, Principal};
+use portcullis_domain::id::{InspectionNo, Principal, Timestamp};
 use portcullis_domain::inspection::Inspection;
+use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection_service_server::InspectionService;
 use portcullis_wire::inspection::{InspectionView, decode_view, encode_with_policy};
+use portcullis_wire::reader::Reader;
 use prost::Message;
 use tonic::{Request, Response, Status};
 
@@ -41,7 +43,7 @@ impl InspectionService for Gateway {
         request: Request<pb::GetInspectionRequest>,
     ) -> Result<Response<pb::GetInspectionResponse>, Status> {
         let asked = Asked::of(&self.core, &request);
-        let audience = self.core.audience(&asked.caller);
+        let reader = self.core.reader(&asked.caller);
         let request = request.into_inner();
         let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
         let ledger = &view.ledger;
@@ -52,14 +54,22 @@ impl InspectionService for Gateway {
                     Some(open) => Some(Found::Open(Arc::clone(open))),
                     None => self.core.closed(&view, no).await?.map(Found::closed),
                 };
-                found.ok_or_else(|| unknown(no))?
+                let own = found.filter(|(Found::Open(case) | Found::Closed(case, _))| reader.covers(&case.terminal));
+                own.ok_or_else(|| unknown(no))?
             }
             Some(pb::get_inspection_request::Target::EquipmentId(text)) => {
                 let equipment = portcullis_wire::announcement::decode_equipment("equipment_id", &text)
                     .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-                let found = match ledger.open_inspection(&equipment) {
+                let found = match ledger
+                    .open_inspection(&equipment)
+                    .filter(|case| reader.covers(&case.terminal))
+                {
                     Some(open) => Some(Found::Open(Arc::clone(open))),
-                    None => self.core.last_visit(&view, &equipment).await?.map(Found::closed),
+                    None => self
+                        .core
+                        .last_visit(&view, &equipment, &reader)
+                        .await?
+                        .map(Found::closed),
                 };
                 found.ok_or_else(|| {
                     let detail = format!("no container {equipment} was ever announced");
@@ -88,15 +98,9 @@ impl InspectionService for Gateway {
             (Found::Closed(inspection, course), InspectionView::Full) => (inspection, course),
             (Found::Closed(inspection, _), InspectionView::Basic) => (inspection, Course::new()),
         };
-        let (timeline, timeline_truncated) = super::log::timeline(&course, audience)?;
+        let (timeline, timeline_truncated) = super::log::timeline(&course, inspection.no, &reader)?;
         Ok(Response::new(pb::GetInspectionResponse {
-            inspection: Some(encode_with_policy(
-                ledger,
-                self.core.now(ledger),
-                &inspection,
-                detail,
-                audience,
-            )),
+            inspection: Some(encode_for(&reader, ledger, self.core.now(ledger), &inspection, detail)),
             read_point: Some(read_point),
             timeline,
             timeline_truncated,
@@ -109,7 +113,7 @@ impl InspectionService for Gateway {
         request: Request<pb::ListInspectionsRequest>,
     ) -> Result<Response<pb::ListInspectionsResponse>, Status> {
         let asked = Asked::of(&self.core, &request);
-        let audience = self.core.audience(&asked.caller);
+        let reader = self.core.reader(&asked.caller);
         let request = request.into_inner();
         let consistency = request.consistency;
         let query = portcullis_wire::watch::decode_list(request, self.core.cluster)
@@ -118,10 +122,10 @@ impl InspectionService for Gateway {
         let ledger = &view.ledger;
         let now = self.core.now(ledger);
         let (mut inspections, more_after): (Vec<pb::Inspection>, _) = if query.closed {
-            let (found, more_after) = self.core.closed_page(&view, &query).await?;
+            let (found, more_after) = self.core.closed_page(&view, &query, &reader).await?;
             let found = found
                 .iter()
-                .map(|inspection| encode_with_policy(ledger, now, inspection, query.view, audience));
+                .map(|inspection| encode_for(&reader, ledger, now, inspection, query.view));
             (found.collect(), more_after)
         } else {
             let first = InspectionNo(query.after.map_or(0, |after| after.0.saturating_add(1)));
@@ -129,7 +133,7 @@ impl InspectionService for Gateway {
             block_in_place(|| {
                 let mut found: Vec<_> = ledger
                     .inspections_from(first)
-                    .filter(|inspection| query.matches(inspection))
+                    .filter(|inspection| query.matches(inspection) && reader.covers(&inspection.terminal))
                     .take(query.page_size + 1)
                     .collect();
                 let more = found.len() > query.page_size;
@@ -137,7 +141,7 @@ impl InspectionService for Gateway {
                 let more_after = found.last().filter(|_| more).map(|last| last.no);
                 let found = found
                     .into_iter()
-                    .map(|inspection| encode_with_policy(ledger, now, inspection, query.view, audience));
+                    .map(|inspection| encode_for(&reader, ledger, now, inspection, query.view));
                 (found.collect(), more_after)
             })
         };
@@ -309,6 +313,16 @@ impl InspectionService for Gateway {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
     }
+}
+
+fn encode_for(
+    reader: &Reader,
+    ledger: &Ledger,
+    now: Timestamp,
+    case: &Inspection,
+    view: InspectionView,
+) -> pb::Inspection {
+    reader.redact_inspection(case, encode_with_policy(ledger, now, case, view, reader.audience()))
 }
 
 pub(super) fn unknown(no: InspectionNo) -> Status {

@@ -100,6 +100,14 @@ impl LaneService for Gateway {
         let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
         let ledger = &view.ledger;
         let now = self.core.now(ledger);
+        let reader = self.core.reader(&asked.caller);
+        let of_terminal = |terminal: &TerminalId| {
+            reader.covers(terminal) && (request.terminal.is_empty() || terminal.as_str() == request.terminal)
+        };
+        let is_own = |no: &u64| {
+            let case = ledger.inspection(InspectionNo(*no));
+            case.is_none_or(|case| reader.covers(&case.terminal))
+        };
         // How many, and since when the first one of them.
         let waiting = block_in_place(|| {
             let mut waiting: BTreeMap<&TerminalId, (u32, Timestamp)> = BTreeMap::new();
@@ -112,11 +120,13 @@ impl LaneService for Gateway {
         });
         let mut lanes: Vec<_> = ledger
             .lanes()
-            .filter(|(_, lane)| request.terminal.is_empty() || lane.spec.terminal.as_str() == request.terminal)
+            .filter(|(_, lane)| of_terminal(&lane.spec.terminal))
             .map(|(id, lane)| {
                 let queued = waiting.get(&lane.spec.terminal).map_or(0, |(count, _)| *count);
                 let placement = ledger.placement(&ActorKey::Lane(id));
                 let mut shown = portcullis_wire::lane::encode_lane(lane, placement, queued, ledger.charts());
+                shown.next_inspection = shown.next_inspection.filter(is_own);
+                shown.current_inspection = shown.current_inspection.filter(is_own);
                 shown.scanned = self.last_hour.scanned(id, now);
                 shown.observe_only = ledger.is_observe_only(id);
                 shown
@@ -150,7 +160,6 @@ impl LaneService for Gateway {
                 lane.reason_by = principal.to_string();
             }
         }
-        let of_terminal = |terminal: &TerminalId| request.terminal.is_empty() || terminal.as_str() == request.terminal;
         let first = waiting.iter().filter(|(terminal, _)| of_terminal(terminal));
         let first = first.map(|(_, (_, since))| *since).min();
         let shown: Vec<_> = lanes.iter().filter_map(|lane| lane.definition.as_ref()).collect();

@@ -2,19 +2,21 @@
 
 use portcullis_domain::codec;
 use portcullis_domain::event::Leaf;
-use portcullis_domain::id::{Digest, EntryNo};
+use portcullis_domain::id::{Digest, EntryNo, InspectionNo};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::log_service_server::LogService;
-use portcullis_wire::audience::{Audience, Disclosure};
-use portcullis_wire::event::{encode_entry, encode_event_for};
+use portcullis_wire::audience::WITHHELD;
+use portcullis_wire::event::encode_entry;
 use portcullis_wire::log_key::decode_rotate_log_key;
+use portcullis_wire::reader::{Custody, Reader};
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Code, Request, Response, Status};
 
 use super::{Asked, Core, Gateway, Viewed};
-use crate::access::{Caller, Proof};
+use crate::access::Caller;
 use crate::closed::Course;
+use crate::custody::CustodyTracker;
 
 /// The most events that the timeline of one answer has.
 const TIMELINE_MAX: usize = 500;
@@ -37,7 +39,7 @@ impl LogService for Gateway {
     }
 
     async fn get_entry(&self, request: Request<pb::GetEntryRequest>) -> Result<Response<pb::GetEntryResponse>, Status> {
-        let audience = self.core.audience(&Caller::of(&request));
+        let reader = self.core.reader(&Caller::of(&request));
         let entry = request.into_inner().entry;
         let size = self.core.consensus.view().log_size;
         if entry >= size {
@@ -55,11 +57,17 @@ impl LogService for Gateway {
             )));
         };
         let leaf = leaf_of(entry, &bytes)?;
-        Ok(Response::new(encode_entry(audience, EntryNo(entry), &bytes, &leaf)))
+        let event = self.core.event_for(&reader, entry, &leaf).await?;
+        let mut shown = encode_entry(reader.audience(), EntryNo(entry), &bytes, &leaf);
+        if event.redacted() {
+            shown.leaf.clear();
+        }
+        shown.event = Some(event);
+        Ok(Response::new(shown))
     }
 
     async fn get_proof(&self, request: Request<pb::GetProofRequest>) -> Result<Response<pb::GetProofResponse>, Status> {
-        let audience = self.core.audience(&Caller::of(&request));
+        let reader = self.core.reader(&Caller::of(&request));
         let asked = Asked::of(&self.core, &request);
         let pb::GetProofRequest { entry, size } = request.into_inner();
         let proof = match size {
@@ -78,9 +86,8 @@ impl LogService for Gateway {
             let size = self.core.consensus.view().log_size;
             return Err(status::beyond_head(entry, size));
         };
-        if audience != Audience::Customs
-            && audience.disclosure(&leaf_of(entry, &proof.leaf)?.event) != Disclosure::Whole
-        {
+        let leaf = leaf_of(entry, &proof.leaf)?;
+        if self.core.event_for(&reader, entry, &leaf).await?.redacted() {
             let why = format!(
                 "entry {entry} is confidential, and its proof contains it; this needs a customs role, such as auditor"
             );
@@ -214,13 +221,16 @@ impl Core {
         }
     }
 
-    /// How much of targeting a caller may know. Nodes read what auditors read, unless they pass on somebody's call.
-    pub(super) fn audience(&self, caller: &Caller) -> Audience {
-        let node = matches!(&caller.proof, Proof::Proved(name) if name.node().is_some()) && !caller.passed_on;
-        match node || self.access.has_role(caller, Audience::CUSTOMS_ROLES) {
-            true => Audience::Customs,
-            false => Audience::Logistics,
-        }
+    /// What a caller may read.
+    pub(super) fn reader(&self, caller: &Caller) -> Reader {
+        self.access.reader(caller)
+    }
+
+    /// As much of one entry as a reader may know.
+    pub(super) async fn event_for(&self, reader: &Reader, entry: u64, leaf: &Leaf) -> Result<pb::Event, Status> {
+        let mut tracker = CustodyTracker::new(&self.consensus);
+        let event = tracker.encode(reader, EntryNo(entry), leaf).await;
+        event.map_err(|error| super::closed::unreadable(&error))
     }
 
     /// When an entry was written, on the port's clock.
@@ -236,18 +246,19 @@ fn leaf_of(entry: u64, bytes: &[u8]) -> Result<Leaf, Status> {
     codec::from_bytes(bytes).map_err(|error| status::internal(&format!("entry {entry} cannot be read: {error}")))
 }
 
-/// The events of an inspection that an audience may know of, and whether there are more than fit into a response.
-pub(super) fn timeline(course: &Course, audience: Audience) -> Result<(Vec<pb::Event>, bool), Status> {
+/// The events of one of its inspections that a reader may know of, and whether there are more than fit into a response.
+pub(super) fn timeline(course: &Course, no: InspectionNo, reader: &Reader) -> Result<(Vec<pb::Event>, bool), Status> {
     let mut events = Vec::new();
     for (entry, bytes) in course {
         let leaf = leaf_of(*entry, bytes)?;
-        if audience.disclosure(&leaf.event) == Disclosure::Withheld {
+        let event = reader.encode_event(EntryNo(*entry), &leaf, &[(no, Custody::Own)]);
+        if event.kind == WITHHELD {
             continue;
         }
         if events.len() == TIMELINE_MAX {
             return Ok((events, true));
         }
-        events.push(encode_event_for(audience, EntryNo(*entry), &leaf));
+        events.push(event);
     }
     Ok((events, false))
 }

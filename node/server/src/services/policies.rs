@@ -68,7 +68,7 @@ impl PolicyService for Gateway {
             super::absent(RefusalReason::UnknownPolicy, "sha256", detail)
         })?;
         Ok(Response::new(pb::GetPolicyResponse {
-            policy: Some(encode_policy_for(self.core.audience(&asked.caller), policy)),
+            policy: Some(encode_policy_for(self.core.reader(&asked.caller).audience(), policy)),
             record: Some(encode_policy_record(ledger, &digest, policy)),
             read_point: Some(read_point),
         }))

@@ -6,11 +6,12 @@ use std::time::Duration;
 use portcullis_config::NodeConfig;
 use portcullis_consensus::{Connector, Consensus, Consistency, ProposeError, ReadError, Reason, View};
 use portcullis_domain::command::{CommandBody, ExternalCommand};
-use portcullis_domain::id::ClusterId;
-use portcullis_domain::outcome::{Applied, Outcome, Refusal, RefusalReason};
+use portcullis_domain::id::{ClusterId, EntryNo};
+use portcullis_domain::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
 use portcullis_domain::version::Rule;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::context::{Context, decode_context, encode_context};
+use portcullis_wire::reader::Custody;
 use tokio_util::sync::CancellationToken;
 use tonic::metadata::MetadataMap;
 use tonic::{Request, Status};
@@ -18,6 +19,7 @@ use tonic::{Request, Status};
 use crate::access::{Access, Caller};
 use crate::actor_ports::unstamped;
 use crate::clock::PortTime;
+use crate::custody::whereabouts_before;
 use crate::heartbeat::Heartbeats;
 use crate::personal::PersonalData;
 use crate::telemetry::collector::Collector;
@@ -58,9 +60,28 @@ impl Core {
         {
             sealed.decided();
         }
-        let applied = applied?;
+        let mut applied = applied?;
+        self.conceal_foreign_exit(&asked.caller, &mut applied).await;
         self.trace_announcement(&asked.traceparent, since, &applied);
         Ok(applied)
+    }
+
+    /// Takes the inspection out of the response to an exit report, unless it is known to be at a terminal of the caller.
+    pub(super) async fn conceal_foreign_exit(&self, caller: &Caller, applied: &mut Applied) {
+        let recorded = applied.entry.is_some();
+        let Answer::Exit { inspection, free } = &mut applied.answer else {
+            return;
+        };
+        // Only its own terminal can close an inspection.
+        let Some(no) = inspection.filter(|_| !(*free && recorded)) else {
+            return;
+        };
+        let (reader, end) = (self.access.reader(caller), EntryNo(u64::MAX));
+        if reader.terminals().is_some() {
+            let found = Box::pin(whereabouts_before(&self.consensus, no, end)).await;
+            let own = found.is_ok_and(|found| found.custody(&reader, end) == Custody::Own);
+            *inspection = own.then_some(no);
+        }
     }
 
     /// What hides a ruling until another officer has decided, too; none where one officer is always enough.

@@ -47,13 +47,20 @@ impl Queries {
         let search = decode_search(request, cluster).map_err(|unusable| status::unusable("page_token", &unusable))?;
         let Viewed { view, read_point } = self.core.view(consistency, asked).await?;
         let now = self.core.now(&view.ledger);
+        let caller = self.core.reader(&asked.caller);
         let page = self.index.read(view.log_size, move |reader| {
             let (mut results, mut numbers) = (Vec::new(), Vec::new());
-            let mut last = reader.search(&search.query, |case| {
-                results.push(encode_search_result(&case, &search.query, now));
+            let visit = |case: Inspection| {
+                let mut result = encode_search_result(&case, &search.query, now);
+                result.inspection = result.inspection.map(|all| caller.redact_inspection(&case, all));
+                results.push(result);
                 numbers.push(case.no);
                 results.len() < search.page_size
-            })?;
+            };
+            let mut last = match caller.terminals() {
+                Some(terminals) => reader.search_at(terminals, &search.query, visit)?,
+                None => reader.search(&search.query, visit)?,
+            };
             let fit = fitting(&results);
             if fit < results.len() {
                 results.truncate(fit);

@@ -180,12 +180,17 @@ impl Core {
         }
         drop(turn.own);
         let left = asked.within.saturating_sub(started.elapsed());
-        let outcomes = self.consensus.propose_within(commands, left).await;
+        let mut outcomes = self.consensus.propose_within(commands, left).await;
         if !outcomes
             .iter()
             .any(|outcome| matches!(outcome, Err(ProposeError::Unknown { .. })))
         {
             sealed.decided();
+        }
+        for outcome in &mut outcomes {
+            if let Ok(Outcome::Applied(applied)) = outcome {
+                self.conceal_foreign_exit(&asked.caller, applied).await;
+            }
         }
         let (mut outcomes, mut refusals) = (outcomes.into_iter(), refusals.into_iter());
         for (batch, kinds, permit) in group {

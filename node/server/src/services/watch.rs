@@ -11,14 +11,16 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_proto::v1 as pb;
+use portcullis_wire::token::{Conditions, encode_resume_token};
 use portcullis_wire::watch::{WatchFilter, WatchFrom};
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_stream::wrappers::IntervalStream;
 use tonic::Status;
 
 use super::Core;
 use super::forward::forward;
 use crate::access::Caller;
+use crate::custody::CustodyTracker;
 
 /// A watcher hears at least this often: it then knows that it misses nothing and where to resume.
 const BOOKMARK_EVERY: Duration = Duration::from_secs(1);
@@ -60,59 +62,27 @@ impl Watchers {
             WatchFrom::Now => size,
         };
 
-        let conditions = filter.conditions();
-        let mut visits = self.visits(&view, &filter, from).await?;
-        let core = Arc::clone(&self.core);
+        let watcher = Watcher {
+            core: Arc::clone(&self.core),
+            caller,
+            conditions: filter.conditions(),
+            visits: self.visits(&view, &filter, from).await?,
+            filter,
+            custody: CustodyTracker::new(&self.core.consensus),
+            next: start,
+            _permit: permit,
+        };
         let leaves = self.core.consensus.follow(start).map(Item::Leaf);
         let ticks = IntervalStream::new(tokio::time::interval(BOOKMARK_EVERY)).map(|_| Item::Tick);
-        let mut next = start;
         let stop = self.core.stop.clone();
         let items = stream::select(leaves, ticks).take_until(async move { stop.cancelled().await });
-        let events = items.filter_map(move |item| {
-            // The permit lives as long as the stream.
-            let _held = &permit;
-            let answer = match item {
-                Item::Leaf(Ok((entry, bytes))) => {
-                    next = entry + 1;
-                    match codec::from_bytes::<Leaf>(&bytes) {
-                        Ok(leaf) => {
-                            if let Event::Announced {
-                                inspection,
-                                announcement,
-                                ..
-                            } = &leaf.event
-                                && filter.containers().any(|wanted| *wanted == announcement.equipment)
-                            {
-                                visits.insert(*inspection, announcement.equipment.clone());
-                            }
-                            // For each event, so that a revoked role ends at once.
-                            let audience = core.audience(&caller);
-                            let wanted = filter.matches(&leaf.event, audience, |no| visits.get(&no).cloned());
-                            wanted.then(|| {
-                                let event = portcullis_wire::event::encode_event_for(audience, EntryNo(entry), &leaf);
-                                Ok(pb::watch_response::Item::Event(event))
-                            })
-                        }
-                        Err(error) => Some(Err(portcullis_wire::status::internal(&format!(
-                            "entry {entry}: {error}"
-                        )))),
-                    }
+        let events = stream::unfold((items.boxed(), watcher), |(mut items, mut watcher)| async move {
+            loop {
+                let item = items.next().await?;
+                if let Some(response) = watcher.respond(item).await.transpose() {
+                    return Some((response, (items, watcher)));
                 }
-                Item::Leaf(Err(error)) => Some(Err(super::failed_read(&error))),
-                Item::Tick => Some(Ok(pb::watch_response::Item::Bookmark(pb::Bookmark {
-                    // What this stream has looked at, which is what the watcher may rely on.
-                    log_size: next,
-                    port_time_ms: core.port_time.now().0,
-                }))),
-            };
-            let token = portcullis_wire::token::encode_resume_token(cluster, EntryNo(next), conditions);
-            let answer = answer.map(|answer| {
-                answer.map(|item| pb::WatchResponse {
-                    resume_token: token,
-                    item: Some(item),
-                })
-            });
-            std::future::ready(answer)
+            }
         });
         Ok(forward(events, WAITING, self.core.config.limits.stream_idle))
     }
@@ -148,6 +118,70 @@ impl Watchers {
             }
         }
         Ok(visits)
+    }
+}
+
+/// The state of one stream.
+struct Watcher {
+    core: Arc<Core>,
+    caller: Caller,
+    filter: WatchFilter,
+    conditions: Conditions,
+    visits: BTreeMap<InspectionNo, EquipmentId>,
+    custody: CustodyTracker,
+    /// The first entry that it has not looked at.
+    next: u64,
+    _permit: OwnedSemaphorePermit,
+}
+
+impl Watcher {
+    /// None for an event that is not wanted.
+    async fn respond(&mut self, item: Item) -> Result<Option<pb::WatchResponse>, Status> {
+        let item = match item {
+            Item::Leaf(read) => {
+                let (entry, bytes) = read.map_err(|error| super::failed_read(&error))?;
+                let leaf = codec::from_bytes::<Leaf>(&bytes)
+                    .map_err(|error| portcullis_wire::status::internal(&format!("entry {entry}: {error}")))?;
+                let event = self.wanted(EntryNo(entry), &leaf).await?;
+                self.next = entry + 1;
+                event.map(pb::watch_response::Item::Event)
+            }
+            Item::Tick => Some(pb::watch_response::Item::Bookmark(pb::Bookmark {
+                // What this stream has looked at, which is what the watcher may rely on.
+                log_size: self.next,
+                port_time_ms: self.core.port_time.now().0,
+            })),
+        };
+        Ok(item.map(|item| pb::WatchResponse {
+            resume_token: encode_resume_token(self.core.cluster, EntryNo(self.next), self.conditions),
+            item: Some(item),
+        }))
+    }
+
+    async fn wanted(&mut self, entry: EntryNo, leaf: &Leaf) -> Result<Option<pb::Event>, Status> {
+        if let Event::Announced {
+            inspection,
+            announcement,
+            ..
+        } = &leaf.event
+            && self.filter.containers().any(|wanted| *wanted == announcement.equipment)
+        {
+            self.visits.insert(*inspection, announcement.equipment.clone());
+        }
+        self.custody.advance(entry, &leaf.event);
+        // For each event, so that a revoked role ends at once.
+        let reader = self.core.reader(&self.caller);
+        let visits = &self.visits;
+        let container = |no: InspectionNo| visits.get(&no).cloned();
+        // Spares the encoding of most unwanted events. An amendment can gain a clearance, by moving the container.
+        let may_match = matches!(leaf.event, Event::Amended { .. })
+            || self.filter.matches(&leaf.event, reader.audience(), container);
+        if !may_match {
+            return Ok(None);
+        }
+        let event = self.custody.encode(&reader, entry, leaf).await;
+        let event = event.map_err(|error| super::closed::unreadable(&error))?;
+        Ok(self.filter.matches_encoded(&event, container).then_some(event))
     }
 }
 

@@ -101,8 +101,8 @@ impl WebhookService for Gateway {
             .map_err(refused)?
             .into();
         let view = self.core.view(QUORUM, &asked).await.map_err(no_quorum)?.view;
-        let audience = self.webhooks.audience(&view.ledger, target.subscriber.as_ref());
-        audience.map_err(|why| invalid(InvalidField::new("target.subscriber", why)))?;
+        let reader = self.webhooks.reader(&view.ledger, target.subscriber.as_ref());
+        reader.map_err(|why| invalid(InvalidField::new("target.subscriber", why)))?;
         let command = WebhookCommand::Add {
             target,
             secret: record.id(),

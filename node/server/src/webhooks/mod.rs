@@ -18,12 +18,14 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::webhook::Webhook;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::audience::Audience;
+use portcullis_wire::reader::Reader;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use self::message::Message;
 use self::sender::Sender;
 use crate::access::methods::{self, Who};
+use crate::access::reader_by_grants;
 use crate::clock::PortTime;
 use crate::personal::PersonalData;
 use crate::tasks::{Tasks, supervise, while_leader};
@@ -105,12 +107,12 @@ impl Webhooks {
     }
 
     /// How much a subscriber may know, exactly as if it called `Watch`; or why it may know nothing.
-    pub(crate) fn audience(&self, ledger: &Ledger, subscriber: Option<&Name>) -> Result<Audience, String> {
+    pub(crate) fn reader(&self, ledger: &Ledger, subscriber: Option<&Name>) -> Result<Reader, String> {
         let Some(name) = subscriber else {
             let why =
                 "a cluster with TLS needs a subscriber, whose roles decide what is delivered, such as system/tos-1";
             return (!self.0.authenticates)
-                .then_some(Audience::Logistics)
+                .then(|| Audience::Logistics.into())
                 .ok_or_else(|| why.to_owned());
         };
         let readers = match methods::who("/portcullis.v1.InspectionService/Watch") {
@@ -122,9 +124,10 @@ impl Webhooks {
                 "{name} has no role that may follow events; grant one, such as `system`, with `portcullis access grant`"
             ));
         }
-        Ok(match ledger.grant_for(name, Audience::CUSTOMS_ROLES, None) {
-            Some(_) => Audience::Customs,
-            None => Audience::Logistics,
+        let reader = reader_by_grants(ledger, name);
+        Ok(match self.0.authenticates {
+            true => reader,
+            false => reader.audience().into(),
         })
     }
 
@@ -142,7 +145,7 @@ impl Webhooks {
         let sent = Sender::new(self.clone()).send(webhook, &message, timeout).await;
         let (http_status, problem) = match sent {
             Ok(status) => {
-                let no_role = self.audience(ledger, webhook.target.subscriber.as_ref()).err();
+                let no_role = self.reader(ledger, webhook.target.subscriber.as_ref()).err();
                 (Some(status), webhook.suspended.map(|why| why.explain(name)).or(no_role))
             }
             Err(failure) => (failure.status, Some(failure.why)),

@@ -7,9 +7,9 @@ use portcullis_consensus::Consistency;
 use portcullis_domain::codec;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo, WebhookName};
+use portcullis_domain::inspection::Stage;
 use portcullis_domain::webhook::Webhook;
-use portcullis_wire::audience::{Audience, Disclosure};
-use portcullis_wire::event::encode_event_for;
+use portcullis_wire::audience::{Audience, Disclosure, WITHHELD};
 use portcullis_wire::watch::WatchFilter;
 use tokio::time::{Instant, sleep};
 
@@ -17,6 +17,7 @@ use super::message::Message;
 use super::sender::{Failure, Sender};
 use super::{Run, Webhooks};
 use crate::closed;
+use crate::custody::CustodyTracker;
 use crate::log_throttle::LogThrottle;
 
 /// The delay before a retry doubles between these.
@@ -34,6 +35,7 @@ pub(super) struct Worker {
     name: WebhookName,
     run: EntryNo,
     filter: WatchFilter,
+    custody: CustodyTracker,
     sender: Sender,
     next: u64,
     /// When the first attempt at the current event began.
@@ -62,6 +64,7 @@ impl Worker {
             name: name.clone(),
             run: webhook.run,
             filter: WatchFilter::of_kinds(&webhook.target.kinds),
+            custody: CustodyTracker::new(&node.0.consensus),
             sender: Sender::new(node.clone()),
             next: webhook.cursor.0,
             since: Instant::now(),
@@ -114,9 +117,10 @@ impl Worker {
         for (entry, bytes) in batch.map_err(|error| format!("entry {next} cannot be read: {error}"))? {
             let leaf: Leaf =
                 codec::from_bytes(&bytes).map_err(|error| format!("entry {entry} cannot be decoded: {error}"))?;
+            self.custody.advance(EntryNo(entry), &leaf.event);
             // No audience gets more than customs does.
-            let delivered =
-                is_wanted(&self.filter, &leaf.event, Audience::Customs) && self.attempt(EntryNo(entry), &leaf).await?;
+            let delivered = may_be_wanted(&self.filter, &leaf.event, Audience::Customs)
+                && self.attempt(EntryNo(entry), &leaf).await?;
             (self.next, self.delay) = (entry + 1, RETRY_MIN);
             self.report(|run| {
                 (run.next, run.failing) = (entry + 1, None);
@@ -145,14 +149,29 @@ impl Worker {
             .filter(current)
             .ok_or(Halt::Ended)?
             .clone();
-        let audience = self.node.audience(ledger, webhook.target.subscriber.as_ref())?;
-        if !is_wanted(&self.filter, &leaf.event, audience) {
+        let reader = self.node.reader(ledger, webhook.target.subscriber.as_ref())?;
+        if !may_be_wanted(&self.filter, &leaf.event, reader.audience()) {
             return Ok(false);
         }
         let origin = ledger.webhooks().origin(entry, shared.cluster);
-        let superseded = ledger.is_superseded_release(&leaf.event);
+        // A release also ends for a terminal when the container is moved to another one.
+        let still_released = !ledger.is_superseded_release(&leaf.event)
+            && leaf.event.subjects().inspections.into_iter().any(|no| {
+                let case = ledger.inspection(no);
+                case.is_some_and(|case| case.stage == Stage::Released && reader.covers(&case.terminal))
+            });
         drop(view);
-        let mut event = encode_event_for(audience, entry, leaf);
+        let event = self.custody.encode(&reader, entry, leaf).await;
+        let mut event = event.map_err(|error| format!("the terminal of entry {entry} cannot be read: {error}"))?;
+        let matches = event.kind != WITHHELD && self.filter.matches_encoded(&event, |_| None);
+        if !matches && !matches!(leaf.event, Event::Restored { .. }) {
+            return Ok(false);
+        }
+        // A move can hand over a release, which is not for a receiver that would miss the next hold.
+        event.may_leave = event
+            .may_leave
+            .filter(|released| !released || self.filter.follows_clearance());
+        let superseded = event.may_leave == Some(true) && !still_released;
         // Evidence after the conclusion withdraws a release, and names only the inspection.
         if let (Some(_), "", Some(no)) = (event.may_leave, event.equipment_id.as_str(), event.inspections.first()) {
             let found = Box::pin(closed::read(&shared.consensus, InspectionNo(*no))).await;
@@ -172,12 +191,15 @@ impl Worker {
     }
 }
 
-fn is_wanted(filter: &WatchFilter, event: &Event, audience: Audience) -> bool {
+/// False for events that are not delivered, whichever terminals the subscriber has.
+fn may_be_wanted(filter: &WatchFilter, event: &Event, audience: Audience) -> bool {
     match event {
         // Its delivery would move the cursor, and so cause the next one.
         Event::WebhooksAdvanced { .. } => false,
         // The receiver may have acted on events that the backup lacks.
         Event::Restored { .. } => true,
+        // It sets the clearance for the terminals that it moves the container between.
+        Event::Amended { amendment, .. } if amendment.terminal.is_some() => true,
         _ => audience.disclosure(event) != Disclosure::Withheld && filter.matches(event, audience, |_| None),
     }
 }
@@ -192,19 +214,19 @@ mod tests {
     fn cursors_and_withheld_events_are_never_delivered_and_a_restore_always_is() {
         let (all, departures) = (WatchFilter::default(), WatchFilter::of_kinds(&["departed".to_owned()]));
         let cursors = Event::WebhooksAdvanced { cursors: Vec::new() };
-        assert!(!is_wanted(&all, &cursors, Audience::Customs));
+        assert!(!may_be_wanted(&all, &cursors, Audience::Customs));
         let key = Event::DrawKeySet {
             public: [1; 32],
             secret: Digest([2; 32]),
         };
-        assert!(is_wanted(&all, &key, Audience::Customs) && !is_wanted(&all, &key, Audience::Logistics));
-        assert!(!is_wanted(&departures, &key, Audience::Customs));
+        assert!(may_be_wanted(&all, &key, Audience::Customs) && !may_be_wanted(&all, &key, Audience::Logistics));
+        assert!(!may_be_wanted(&departures, &key, Audience::Customs));
         let restored = Event::Restored {
             cluster: ClusterId([1; 16]),
             former: ClusterId([2; 16]),
             size: 3,
             root: Digest([4; 32]),
         };
-        assert!(is_wanted(&departures, &restored, Audience::Logistics));
+        assert!(may_be_wanted(&departures, &restored, Audience::Logistics));
     }
 }

@@ -11,13 +11,13 @@ use crate::certified::run;
 use crate::support::{Cluster, DEADLINE, announce, eventually};
 
 /// A request that waits for its response.
-struct Pending {
+pub(crate) struct Pending {
     event: Value,
     stream: BufReader<TcpStream>,
 }
 
 impl Pending {
-    async fn accept(listener: &TcpListener) -> Self {
+    pub(crate) async fn accept(listener: &TcpListener) -> Self {
         let accepted = timeout(DEADLINE, listener.accept()).await.expect("a delivery comes");
         let (mut stream, mut head) = (BufReader::new(accepted.unwrap().0), String::new());
         while !head.ends_with("\r\n\r\n") {
@@ -31,7 +31,7 @@ impl Pending {
         Self { event, stream }
     }
 
-    async fn answer(mut self, status: u16) -> Value {
+    pub(crate) async fn answer(mut self, status: u16) -> Value {
         let response = format!("HTTP/1.1 {status} Status\r\nconnection: close\r\ncontent-length: 0\r\n\r\n");
         self.stream.write_all(response.as_bytes()).await.unwrap();
         self.event

@@ -18,6 +18,14 @@ pub fn encode_headline(audience: Audience, case: &Inspection, explanation: Optio
     encode(&headline(case, explanation, reader))
 }
 
+/// Writes the status and control of a case, without what the evidence says.
+pub(crate) fn encode_status_headline(case: &Inspection) -> pb::Headline {
+    encode(&Headline {
+        cause: None,
+        ..headline(case, None, Reader::Public)
+    })
+}
+
 pub(super) fn encode(headline: &Headline) -> pb::Headline {
     let cause = headline.cause.as_ref();
     let also = cause.iter().flat_map(|cause| &cause.also);

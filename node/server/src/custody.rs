@@ -1,0 +1,113 @@
+//! Finds the terminal that had a container at an entry of the log, for readers that are limited to terminals.
+//!
+//! A failed lookup is an error and never a withheld event: that event could be the hold of an own container.
+
+use std::collections::BTreeMap;
+
+use portcullis_consensus::Consensus;
+use portcullis_domain::codec;
+use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::id::{EntryNo, InspectionNo};
+use portcullis_proto::v1 as pb;
+use portcullis_wire::reader::{Custody, Reader, Whereabouts, container_of};
+
+use crate::closed::CourseError;
+
+/// Encodes events for a reader. It serves one entry, or a stream that shows it every entry with [`Self::advance`].
+pub(crate) struct CustodyTracker {
+    consensus: Consensus,
+    /// The open inspections that were looked up, as of the current entry.
+    open: BTreeMap<InspectionNo, Whereabouts>,
+    /// Those among them that the current entry closes.
+    closing: Vec<InspectionNo>,
+}
+
+impl CustodyTracker {
+    pub(crate) fn new(consensus: &Consensus) -> Self {
+        Self {
+            consensus: consensus.clone(),
+            open: BTreeMap::new(),
+            closing: Vec::new(),
+        }
+    }
+
+    /// Makes an entry the current one: the next one, or the same one again.
+    pub(crate) fn advance(&mut self, entry: EntryNo, event: &Event) {
+        for no in self.closing.drain(..) {
+            self.open.remove(&no);
+        }
+        if self.open.is_empty() {
+            return;
+        }
+        for no in event.subjects().inspections {
+            if let Some(known) = self.open.get_mut(&no) {
+                known.follow(entry, event);
+                self.closing.extend(known.is_closed().then_some(no));
+            }
+        }
+    }
+
+    /// Writes as much of the current entry as a reader may know.
+    pub(crate) async fn encode(
+        &mut self,
+        reader: &Reader,
+        entry: EntryNo,
+        leaf: &Leaf,
+    ) -> Result<pb::Event, CourseError> {
+        let mut custody = Vec::new();
+        if reader.terminals().is_some() {
+            let mut inspections = leaf.event.subjects().inspections;
+            if let Some(container) = container_of(&leaf.event).filter(|_| inspections.is_empty()) {
+                let latest = self.consensus.last_inspection_of_container(&container, leaf.number.0);
+                inspections.extend(latest.await?.map(InspectionNo));
+            }
+            for no in inspections {
+                custody.push((no, Box::pin(self.custody(reader, no, entry, &leaf.event)).await?));
+            }
+        }
+        Ok(reader.encode_event(entry, leaf, &custody))
+    }
+
+    async fn custody(
+        &mut self,
+        reader: &Reader,
+        no: InspectionNo,
+        entry: EntryNo,
+        event: &Event,
+    ) -> Result<Custody, CourseError> {
+        if let Some(known) = self.open.get(&no) {
+            return Ok(known.custody(reader, entry));
+        }
+        let mut found = match Whereabouts::announced(event) {
+            Some(announced) => announced,
+            None => whereabouts_before(&self.consensus, no, entry).await?,
+        };
+        found.follow(entry, event);
+        let custody = found.custody(reader, entry);
+        if !found.is_closed() {
+            self.open.insert(no, found);
+        }
+        Ok(custody)
+    }
+}
+
+/// Replays the events of an inspection that precede an entry.
+pub(crate) async fn whereabouts_before(
+    consensus: &Consensus,
+    no: InspectionNo,
+    end: EntryNo,
+) -> Result<Whereabouts, CourseError> {
+    let damaged = |why: String| CourseError::Damaged(format!("the log about {no}: {why}"));
+    let mut found: Option<Whereabouts> = None;
+    let entries = consensus.entries_of_inspection(no, 0, usize::MAX).await?;
+    for entry in entries.into_iter().take_while(|entry| *entry < end.0) {
+        for (_, bytes) in consensus.entries(entry, 1).await? {
+            let leaf: Leaf = codec::from_bytes(&bytes).map_err(|error| damaged(format!("entry {entry}: {error}")))?;
+            match &mut found {
+                Some(found) => found.follow(EntryNo(entry), &leaf.event),
+                None => found = Whereabouts::announced(&leaf.event),
+            }
+        }
+    }
+    found.ok_or_else(|| damaged("its announcement is missing".to_owned()))
+}

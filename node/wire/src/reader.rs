@@ -1,0 +1,170 @@
+//! What one caller may read: its audience, whether it gets only the status of containers, and at which terminals.
+//!
+//! A [`Reader`] narrows what its [`Audience`] may know. Handlers and webhooks pass inspections, events and alarms through it.
+
+mod custody;
+mod events;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::access::{Grant, Role};
+use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::id::TerminalId;
+use portcullis_domain::inspection::Inspection;
+use portcullis_proto::v1 as pb;
+
+pub use self::custody::{Custody, Whereabouts, container_of};
+use crate::audience::{Audience, WITHHELD_TEXT};
+use crate::inspection::encode_status_headline;
+
+/// The roles outside customs that read containers.
+const LOGISTICS_ROLES: [Role; 3] = [Role::System, Role::Operator, Role::Observer];
+
+/// The read permissions of a caller, or of the subscriber of a webhook.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Reader {
+    audience: Audience,
+    /// It has no reading role but `system`.
+    status_only: bool,
+    /// None for the whole port.
+    terminals: Option<BTreeSet<TerminalId>>,
+}
+
+impl From<Audience> for Reader {
+    /// Everything that the audience may know, at every terminal.
+    fn from(audience: Audience) -> Self {
+        Self {
+            audience,
+            status_only: false,
+            terminals: None,
+        }
+    }
+}
+
+impl Reader {
+    /// The reader that has these grants. A customs role reads the whole port; without a reading role, no container is visible.
+    pub fn with_grants<'a>(grants: impl IntoIterator<Item = &'a Grant>) -> Self {
+        let mut reading = Vec::new();
+        for grant in grants {
+            if Audience::CUSTOMS_ROLES.contains(&grant.role) {
+                return Audience::Customs.into();
+            }
+            if LOGISTICS_ROLES.contains(&grant.role) {
+                reading.push(grant);
+            }
+        }
+        Self {
+            audience: Audience::Logistics,
+            status_only: reading.iter().all(|grant| grant.role == Role::System),
+            terminals: reading.iter().map(|grant| grant.terminal.clone()).collect(),
+        }
+    }
+
+    /// How much of targeting it may know.
+    pub fn audience(&self) -> Audience {
+        self.audience
+    }
+
+    /// The terminals that it is limited to; none if it reads the whole port.
+    pub fn terminals(&self) -> Option<&BTreeSet<TerminalId>> {
+        self.terminals.as_ref()
+    }
+
+    /// Whether it may know of the containers of a terminal.
+    pub fn covers(&self, terminal: &TerminalId) -> bool {
+        self.terminals.as_ref().is_none_or(|own| own.contains(terminal))
+    }
+
+    /// Whether it gets less than its audience.
+    pub fn is_restricted(&self) -> bool {
+        self.status_only || self.terminals.is_some()
+    }
+
+    /// Reduces `shown`, which is `case` as written for its audience, to what it may know. The caller has checked [`Self::covers`].
+    pub fn redact_inspection(&self, case: &Inspection, shown: pb::Inspection) -> pb::Inspection {
+        if !self.status_only {
+            return shown;
+        }
+        let ruling = |all: &pb::Adjudication| pb::Adjudication {
+            ruling: all.ruling,
+            adjudicated_at_ms: all.adjudicated_at_ms,
+            ..Default::default()
+        };
+        let rescan = |all: &pb::SecondLook| pb::SecondLook {
+            with: all.with,
+            after_pass: all.after_pass,
+            granted_at_ms: all.granted_at_ms,
+            ends_at_ms: all.ends_at_ms,
+            entry: all.entry,
+            ..Default::default()
+        };
+        pb::Inspection {
+            evidence: Vec::new(),
+            explanation: None,
+            reservation: None,
+            awaited: None,
+            conclusion: shown.conclusion.as_ref().map(tier_only),
+            adjudications: shown.adjudications.iter().map(ruling).collect(),
+            second_look: shown.second_look.as_ref().map(rescan),
+            headline: shown.headline.as_ref().map(|_| encode_status_headline(case)),
+            ..shown
+        }
+    }
+
+    /// The same for a row of the list of cases.
+    pub fn redact_case(&self, case: &Inspection, shown: pb::WaitingCase) -> pb::WaitingCase {
+        if !self.status_only {
+            return shown;
+        }
+        pb::WaitingCase {
+            inspection: shown.inspection.map(|all| self.redact_inspection(case, all)),
+            because: encode_status_headline(case).sentence,
+            decide_by_ms: shown.decide_by_ms,
+            goods: shown.goods,
+            worst: None,
+            radiation: None,
+        }
+    }
+
+    /// The same for an alarm; none if it may not know of it. The caller has checked the terminal of an alarm about a container.
+    pub fn redact_alarm(&self, key: &AlarmKey, mut shown: pb::Alarm) -> Option<pb::Alarm> {
+        if !self.reads_alarm_texts(key) {
+            WITHHELD_TEXT.clone_into(&mut shown.detail);
+            for response in shown.acknowledged.iter_mut().chain(&mut shown.shelved) {
+                response.by.clear();
+                WITHHELD_TEXT.clone_into(&mut response.reason);
+            }
+        }
+        self.knows_of_alarm(key).then_some(shown)
+    }
+
+    /// The name of a `late:` alarm would tell a terminal that customs is after a container that has left.
+    fn knows_of_alarm(&self, key: &AlarmKey) -> bool {
+        !self.is_restricted() || !matches!(key, AlarmKey::Late(_))
+    }
+
+    /// The texts of other alarms can name containers of any terminal.
+    fn reads_alarm_texts(&self, key: &AlarmKey) -> bool {
+        use AlarmKey as A;
+        let about_one_container = matches!(
+            key,
+            A::Exit(_) | A::Alone(_) | A::Radiation(_) | A::Manifest(_) | A::Storage(_)
+        );
+        let about_equipment = matches!(
+            key,
+            A::Node(_) | A::Clock(_) | A::Disk(_) | A::Lane(_) | A::Archive(_) | A::Algorithm(_) | A::Witness(_)
+        );
+        !self.status_only && (self.terminals.is_none() || about_one_container || about_equipment)
+    }
+}
+
+fn tier_only(all: &pb::Conclusion) -> pb::Conclusion {
+    pb::Conclusion {
+        tier: all.tier,
+        concluded_at_ms: all.concluded_at_ms,
+        entry: all.entry,
+        ..Default::default()
+    }
+}

@@ -1,0 +1,126 @@
+//! Events as a restricted reader gets them. What is not listed here is withheld, unless it changes the clearance of an own container.
+
+use portcullis_domain::event::{Event, Leaf, events_in};
+use portcullis_domain::id::{EntryNo, InspectionNo};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::event::Details;
+use serde_json::json;
+
+use super::{Custody, Reader, container_of, tier_only};
+use crate::audience::{WITHHELD, WITHHELD_TEXT};
+use crate::event::encode_event_for;
+
+impl Reader {
+    /// Writes as much of a leaf as it may know. Only an event without `redacted` may be accompanied by the bytes of its leaf.
+    ///
+    /// `custody` has the inspections of the event, or the latest one of its container if it names none. For a reader that is
+    /// limited to terminals, an inspection that is missing there is foreign.
+    pub fn encode_event(&self, entry: EntryNo, leaf: &Leaf, custody: &[(InspectionNo, Custody)]) -> pb::Event {
+        let mut shown = encode_event_for(self.audience, entry, leaf);
+        if !self.is_restricted() || shown.kind == WITHHELD {
+            return shown;
+        }
+        let names_containers = !shown.inspections.is_empty() || container_of(&leaf.event).is_some();
+        if self.terminals.is_some() && names_containers {
+            let known = Vec::from_iter(custody.iter().filter(|(_, custody)| *custody != Custody::Foreign));
+            let named = shown.inspections.len();
+            shown.inspections.retain(|no| known.iter().any(|(own, _)| own.0 == *no));
+            match known.first() {
+                None => return withheld(&shown),
+                // The terminal gets no later hold, so no release may stand.
+                Some((_, Custody::MovedOut)) => {
+                    shown.may_leave = Some(false);
+                    return outline(shown);
+                }
+                Some((_, Custody::MovedIn { may_leave })) => {
+                    (shown.may_leave, shown.redacted) = (Some(*may_leave), Some(true));
+                }
+                Some(_) if shown.inspections.len() < named => return outline(shown),
+                Some(_) => {}
+            }
+        }
+        self.reduce(&leaf.event, shown)
+    }
+
+    fn reduce(&self, event: &Event, shown: pb::Event) -> pb::Event {
+        use Event as E;
+        match event {
+            // It lists the inspections of a whole document.
+            E::DocumentStored(_) if self.terminals.is_some() => withheld(&shown),
+            E::Founded { .. } | E::LaneModeSet { .. } => outline(shown),
+            E::AlarmRaised { alarm, .. }
+            | E::AlarmCleared { alarm }
+            | E::AlarmAcknowledged { alarm, .. }
+            | E::AlarmShelved { alarm, .. } => match (self.knows_of_alarm(alarm), self.reads_alarm_texts(alarm)) {
+                (false, _) => withheld(&shown),
+                (true, false) => without_alarm_texts(shown),
+                (true, true) => shown,
+            },
+            events_in!(Cluster) | events_in!(Lane) | events_in!(LogKey) | events_in!(Visit) => shown,
+            E::Enqueued { .. } | E::Assigned { .. } | E::PassStarted { .. } | E::Aborted { .. } => shown,
+            // The audience gets only their public fields.
+            E::Selected { .. } | E::Observed { .. } | E::HoldPlaced { .. } => shown,
+            events_in!(Scan) | events_in!(Ruling) if !self.status_only => shown,
+            E::Concluded { verdict, .. } => decision_only(shown, "tier", verdict.tier.as_str()),
+            E::Adjudicated { ruling, .. } | E::Ruled { ruling, .. } => decision_only(shown, "ruling", ruling.as_str()),
+            events_in!(Scan) | E::RemovalAuthorized { .. } => outline(shown),
+            _ if shown.may_leave.is_some() => outline(shown),
+            _ => withheld(&shown),
+        }
+    }
+}
+
+/// Only the position and time.
+fn withheld(shown: &pb::Event) -> pb::Event {
+    outline(pb::Event {
+        entry: shown.entry,
+        command_number: shown.command_number,
+        at_ms: shown.at_ms,
+        kind: WITHHELD.to_owned(),
+        ..pb::Event::default()
+    })
+}
+
+/// Also the kind, subjects and clearance.
+fn outline(shown: pb::Event) -> pb::Event {
+    pb::Event {
+        actor: None,
+        detail_json: "{}".to_owned(),
+        redacted: Some(true),
+        details: None,
+        ..shown
+    }
+}
+
+/// Also the tier or ruling, which `detail_json` has under `key`.
+fn decision_only(mut shown: pb::Event, key: &str, decision: &str) -> pb::Event {
+    let mut details = shown.details.take();
+    match &mut details {
+        Some(Details::Concluded(all)) => all.conclusion = all.conclusion.as_ref().map(tier_only),
+        Some(Details::Adjudicated(all)) => all.reason.clear(),
+        Some(Details::Ruled(all)) => (all.reason, all.first) = (String::new(), None),
+        _ => details = None,
+    }
+    let json = json!({ "inspection": shown.inspections.first(), "equipment_id": shown.equipment_id, key: decision });
+    pb::Event {
+        details,
+        detail_json: json.to_string(),
+        ..outline(shown)
+    }
+}
+
+/// Also the name of the alarm.
+fn without_alarm_texts(mut shown: pb::Event) -> pb::Event {
+    let mut details = shown.details.take();
+    match &mut details {
+        Some(Details::AlarmRaised(all)) => WITHHELD_TEXT.clone_into(&mut all.detail),
+        Some(Details::AlarmAcknowledged(all)) => WITHHELD_TEXT.clone_into(&mut all.reason),
+        Some(Details::AlarmShelved(all)) => WITHHELD_TEXT.clone_into(&mut all.reason),
+        Some(Details::AlarmCleared(_)) => {}
+        _ => details = None,
+    }
+    pb::Event {
+        details,
+        ..outline(shown)
+    }
+}

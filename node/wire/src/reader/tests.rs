@@ -1,0 +1,151 @@
+use portcullis_domain::event::{Actor, Amendment, Event, Leaf};
+use portcullis_domain::id::{CommandNo, EntryNo, InspectionNo, Timestamp};
+use portcullis_domain::inspection::Ruling;
+use portcullis_domain::policy::Policy;
+
+use super::*;
+use crate::audience::WITHHELD;
+use crate::inspection::{InspectionView, encode_inspection};
+use crate::samples::{self, SECRET};
+
+const NO: InspectionNo = InspectionNo(9);
+const OFFICER: &str = "person/ben";
+
+fn reader(grants: &[(Role, Option<&str>)]) -> Reader {
+    let grants = Vec::from_iter(grants.iter().map(|(role, terminal)| Grant {
+        name: "system/tos".parse().unwrap(),
+        role: *role,
+        terminal: terminal.map(|terminal| terminal.parse().unwrap()),
+    }));
+    Reader::with_grants(&grants)
+}
+
+fn terminal(name: &str) -> Reader {
+    reader(&[(Role::System, Some(name))])
+}
+
+fn leaf(event: Event) -> Leaf {
+    Leaf {
+        number: CommandNo(9),
+        at: Timestamp(1_000),
+        actor: Actor::External {
+            source: "console".parse().unwrap(),
+            request: "r-1".parse().unwrap(),
+            principal: OFFICER.parse().unwrap(),
+        },
+        event,
+    }
+}
+
+fn shown(reader: &Reader, event: &Event, custody: Custody) -> pb::Event {
+    let custody = Vec::from_iter(event.subjects().inspections.into_iter().map(|no| (no, custody)));
+    reader.encode_event(EntryNo(3), &leaf(event.clone()), &custody)
+}
+
+fn ruling(ruling: Ruling) -> Event {
+    Event::Adjudicated {
+        inspection: NO,
+        equipment: samples::equipment(),
+        ruling,
+        reason: SECRET.to_owned(),
+    }
+}
+
+#[test]
+fn only_reading_roles_widen_what_a_terminal_reads() {
+    let covered = |reader: Reader| ["T1", "T2"].map(|name| reader.covers(&name.parse().unwrap()));
+    let at_t1 = (Role::System, Some("T1"));
+    assert_eq!(covered(reader(&[])), [false, false]);
+    assert_eq!(covered(reader(&[at_t1, (Role::Monitor, None)])), [true, false]);
+    assert_eq!(covered(reader(&[at_t1, (Role::System, Some("T2"))])), [true, true]);
+    assert_eq!(reader(&[at_t1, (Role::Operator, None)]), Audience::Logistics.into());
+    assert_eq!(reader(&[at_t1, (Role::Officer, Some("T1"))]), Audience::Customs.into());
+    assert!(reader(&[(Role::System, None), (Role::Device, None)]).is_restricted());
+}
+
+#[test]
+fn no_event_names_a_foreign_container_and_every_clearance_of_an_own_one_arrives() {
+    for reader in [terminal("T1"), reader(&[(Role::Operator, Some("T1"))])] {
+        let alarms = ["exit", "alone", "radiation", "late", "manifest", "storage"].map(|kind| Event::AlarmCleared {
+            alarm: format!("{kind}:{}", samples::equipment()).parse().unwrap(),
+        });
+        for event in samples::events().into_iter().chain(alarms) {
+            let foreign = shown(&reader, &event, Custody::Foreign);
+            let text = format!("{foreign:?}");
+            assert!(!text.contains(samples::equipment().as_str()), "{text}");
+            assert!(foreign.inspections.is_empty() && foreign.may_leave.is_none(), "{text}");
+            assert_eq!(foreign.entry, 3);
+            let own = shown(&reader, &event, Custody::Own);
+            assert_eq!(own.may_leave, event.clearance(), "{}", event.kind());
+        }
+    }
+}
+
+#[test]
+fn a_system_gets_decisions_without_officers_reasons_weights_or_policies() {
+    let system = reader(&[(Role::System, None)]);
+    let alone = Event::AlarmRaised {
+        alarm: AlarmKey::Alone(samples::equipment()),
+        detail: SECRET.to_owned(),
+    };
+    for event in [ruling(Ruling::Seize), alone] {
+        let public = shown(&system, &event, Custody::Own);
+        let text = format!("{public:?}");
+        assert!(!text.contains(SECRET) && !text.contains(OFFICER), "{text}");
+        assert!(public.kind == event.kind() && public.details.is_some() && public.redacted());
+    }
+    for event in samples::events() {
+        let text = format!("{:?}", shown(&system, &event, Custody::Own));
+        for part in ["MilliDecibans", "decibans\\\"", "coefficients", "Reason {"] {
+            assert!(!text.contains(part), "{text}");
+        }
+    }
+
+    let policy = Policy::first();
+    let case = samples::concluded(&policy);
+    let all = encode_inspection(&case, Some(&policy), InspectionView::Full, Timestamp(0));
+    let public = system.redact_inspection(&case, all.clone());
+    let text = format!("{public:?}");
+    assert!(
+        !text.to_lowercase().contains("decibans") && !text.contains("Reason {"),
+        "{text}"
+    );
+    assert_eq!((public.stage, &public.manifest), (all.stage, &all.manifest));
+    assert_eq!(public.conclusion.unwrap().tier, all.conclusion.unwrap().tier);
+}
+
+#[test]
+fn a_move_revokes_the_release_at_the_former_terminal_and_hands_it_to_the_new_one() {
+    let mut announcement = samples::announcement();
+    announcement.terminal = "T1".parse().unwrap();
+    let announced = Event::Announced {
+        inspection: NO,
+        announcement,
+        findings: Vec::new(),
+    };
+    let moved = Event::Amended {
+        inspection: NO,
+        equipment: samples::equipment(),
+        amendment: Amendment {
+            terminal: Some("T2".parse().unwrap()),
+            ..Amendment::default()
+        },
+        declaration: None,
+        replaces: None,
+        findings: Vec::new(),
+        reopened: false,
+    };
+    let mut whereabouts = Whereabouts::announced(&announced).unwrap();
+    let mut clearances = |entry, event: &Event| {
+        whereabouts.follow(EntryNo(entry), event);
+        ["T1", "T2", "T3"].map(terminal).map(|reader| {
+            let public = shown(&reader, event, whereabouts.custody(&reader, EntryNo(entry)));
+            assert_eq!(public.kind == WITHHELD, public.may_leave.is_none());
+            public.may_leave
+        })
+    };
+    assert_eq!(clearances(1, &ruling(Ruling::Release)), [Some(true), None, None]);
+    assert_eq!(clearances(2, &moved), [Some(false), Some(true), None]);
+    assert_eq!(clearances(2, &moved), [Some(false), Some(true), None], "a retry");
+    assert_eq!(clearances(3, &ruling(Ruling::Hold)), [None, Some(false), None]);
+}
