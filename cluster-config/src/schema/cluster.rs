@@ -54,9 +54,9 @@ section! {
         /// UN/LOCODEs of the port, in capitals.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub locodes: Vec<String> {
-            Texts, Absent("a stowage plan announces all its containers"),
-            "UN/LOCODEs of this port, such as `[\"NLRTM\"]`. A stowage plan (BAPLIE) announces only the containers \
-             that are discharged at one of them.",
+            Texts, Absent("every port is taken for this one"),
+            "UN/LOCODEs of this port, such as `[\"NLRTM\"]`. A BAPLIE or CUSCAR skips the containers for other ports, \
+             and a COARRI from another port is refused.",
             custom Vec<String> = |cluster| cluster.locodes.clone(),
         }
     }

@@ -332,10 +332,10 @@ pub struct DocumentBenchArgs {
     /// Where it runs.
     #[command(flatten)]
     pub bed: NodesArgs,
-    /// The document to send; by default a generated list with goods and parties.
+    /// The document to send; by default a generated stowage plan, and a manifest with goods and parties.
     #[arg(long, value_name = "FILE")]
     pub file: Option<PathBuf>,
-    /// Containers in the generated list.
+    /// Containers in the generated documents.
     #[arg(long, default_value_t = 10_000, conflicts_with = "file", value_parser = clap::value_parser!(u32).range(1..=250_000))]
     pub containers: u32,
     /// Containers per second that pass the lanes meanwhile.

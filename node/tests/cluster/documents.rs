@@ -299,7 +299,10 @@ async fn documents_combine_apply_once_and_are_erased_with_a_trader() {
     );
     // No manifest has the notify party.
     let erased = port
-        .by(BEN, &["privacy", "erase", "Wilma Notified", "--reason", "request 7"])
+        .by(
+            BEN,
+            &["privacy", "erase", "Wilma Notified", "--force", "--reason", "request 7"],
+        )
         .await
         .good();
     assert_eq!(erased["erased"]["documents"], 2, "{erased}");

@@ -18,6 +18,7 @@ const TERMINAL: &str = "system-tos-1";
 const EARLIER: &str = "MSKU1234565";
 const RETURNING: &str = "CSQU3054383";
 const LISTED: &str = "CBHU6192031";
+const UNDECLARED: &str = "MSKU0000006";
 const LATER: &str = "TEMU3412100";
 
 /// The declared spelling of the list's OOO Zarvenko Shipping.
@@ -79,10 +80,12 @@ async fn a_hit_leads_to_review_and_a_dismissal_outlasts_new_versions_visits_and_
         assert_eq!(hits(&port, container).await.len(), count, "{container}");
     }
 
+    port.by(TERMINAL, &["announce", "--equipment", UNDECLARED]).await.good();
     restart_days_later(&mut port, 3).await;
-    until_alarm_stands(&port, true).await;
+    until_alarm_stands(&port, "list:local", true).await;
     assert_eq!(import(&port, &second, &[]).await.good()["renewed"], true);
-    until_alarm_stands(&port, false).await;
+    until_alarm_stands(&port, "list:local", false).await;
+    an_overdue_manifest_raises_an_alarm_until_it_comes(&port).await;
 
     // A released container whose name was erased cannot be checked against the next version, so an officer has to see it.
     let erase = ["privacy", "erase", TRADER, "--force", "--reason", "request"];
@@ -103,6 +106,19 @@ async fn a_hit_leads_to_review_and_a_dismissal_outlasts_new_versions_visits_and_
         "{looks}"
     );
     assert!(!looks.contains("Sarwenko"), "{looks}");
+}
+
+async fn an_overdue_manifest_raises_an_alarm_until_it_comes(port: &Port) {
+    let alarm = format!("manifest:{UNDECLARED}");
+    until_alarm_stands(port, &alarm, true).await;
+    at_stage(port, UNDECLARED, "profiled").await;
+    for (reader, entry) in [(CLEO, "manifest"), (TERMINAL, "customs")] {
+        let shown = port.by(reader, &["inspection", "show", UNDECLARED]).await.good();
+        assert_eq!(shown["inspection"]["release_gate"][0]["kind"], entry, "{shown}");
+    }
+    announce(port, UNDECLARED, "Honest Cocoa BV").await;
+    at_stage(port, UNDECLARED, "released").await;
+    until_alarm_stands(port, &alarm, false).await;
 }
 
 async fn damaged_files_leave_the_list_alone(port: &Port, whole: &str, version: &Value) {
@@ -173,12 +189,12 @@ async fn restart_days_later(port: &mut Port, days: u64) {
     port.start(true);
 }
 
-async fn until_alarm_stands(port: &Port, wanted: bool) {
-    eventually("the alarm of the list changes", async || {
+async fn until_alarm_stands(port: &Port, name: &str, wanted: bool) {
+    eventually(&format!("the alarm {name} changes"), async || {
         let listed = port.by("person-ana", &["alarm", "ls"]).await;
         let alarms = serde_json::from_str::<Value>(&listed.stdout).map_err(|_| listed.stderr)?;
         let mut each = alarms["alarms"].as_array().unwrap().iter();
-        let stands = each.any(|alarm| alarm["name"] == "list:local" && alarm["returned_at_ms"].is_null());
+        let stands = each.any(|alarm| alarm["name"] == name && alarm["returned_at_ms"].is_null());
         (stands == wanted).then_some(()).ok_or(listed.stdout)
     })
     .await;

@@ -409,8 +409,11 @@ fn a_release_of_version_3_stands_after_the_upgrade_and_a_pending_one_meets_the_g
 /// Version 3 made each of these mistakes. The audit has rules of its own, and finds them once the log claims version 4.
 #[test]
 fn the_audit_finds_each_release_past_the_gate() {
-    let mistakes: [(&str, fn(&mut Port)); 4] = [
-        ("before its goods", |port| drop(send(port, plan("P1", 12)))),
+    type Mistake = fn(&mut Port);
+    let mistakes: [(&str, Mistake); 4] = [
+        ("before its goods", |port| {
+            send(port, plan("P1", 12));
+        }),
         ("contradicting", |port| {
             declare(port, plan("P1", 30), Revision::Original).unwrap();
             send(port, coffee());

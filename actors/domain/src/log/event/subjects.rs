@@ -94,6 +94,7 @@ impl Subject for AlarmKey {
     fn add_to(&self, subjects: &mut Subjects) {
         match self {
             Self::Exit(equipment) | Self::Alone(equipment) | Self::Radiation(equipment) => equipment.add_to(subjects),
+            Self::Late(equipment) | Self::Manifest(equipment) | Self::Storage(equipment) => equipment.add_to(subjects),
             Self::Lane(lane) | Self::Observing(lane) => lane.add_to(subjects),
             _ => {}
         }
