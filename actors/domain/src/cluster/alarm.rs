@@ -348,6 +348,10 @@ impl Alarms {
 
     /// The cause is gone.
     pub(crate) fn clear(&mut self, key: &AlarmKey, at: Timestamp) {
+        // These need no answer once the container is dealt with, and would otherwise fill the list.
+        if matches!(key, AlarmKey::Manifest(_) | AlarmKey::Storage(_)) {
+            return self.forget(key);
+        }
         if let Some(known) = self.0.get_mut(key) {
             match known.acknowledged {
                 Some(_) => drop(self.0.remove(key)),

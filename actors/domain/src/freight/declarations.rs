@@ -154,13 +154,16 @@ pub(crate) fn declares_goods(manifest: &Manifest) -> bool {
     DocumentKind::of(manifest) != DocumentKind::Plan && manifest.goods.iter().any(named)
 }
 
-/// How a new version of a document changes the goods that it declared, in words. None if it repeats them or says less.
+/// How a new version of a document changes the goods that it declared, in words. None if it repeats them or some of them.
 pub(crate) fn change_of_goods(new: &Manifest, old: &Manifest) -> Option<String> {
     if DocumentKind::of(old) == DocumentKind::Plan || !(declares_goods(old) || old.empty) {
         return None;
     }
     if new.empty && !old.empty {
         return Some("an empty container instead of goods".to_owned());
+    }
+    if declares_goods(old) && !declares_goods(new) {
+        return Some("no goods any more".to_owned());
     }
     // A code says what the goods are only if there is one to compare it with.
     let coded = old.goods.iter().any(|item| !item.commodity_code.is_empty());

@@ -11,7 +11,8 @@ use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, PassNo, SourceId, TerminalId};
 use crate::base::version::Rule;
 use crate::freight::declarations::{
-    change_of_goods, change_of_load, contradiction, is_relabelled, revised, says_nothing, together,
+    change_of_goods, change_of_load, contradiction, declares_goods, is_relabelled, plan_differences, revised,
+    says_nothing, together,
 };
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
@@ -137,7 +138,10 @@ impl Ledger {
             ));
         }
         let contradiction = contradiction(manifest, &open.manifest)
-            .or_else(|| self.changed_goods(manifest, &open.manifest))
+            .or_else(|| {
+                self.changed_goods(manifest, &open.manifest)
+                    .filter(|_| declares_goods(manifest))
+            })
             .filter(|_| differs);
         findings.extend(contradiction.as_ref().map(|what| {
             let detail = format!("{source} declares {what}");
@@ -149,7 +153,7 @@ impl Ledger {
             .cloned()
             .collect();
         let disputed = self.is_revocable(open) && learned.iter().any(|one| one.code == FindingCode::GoodsDiffer);
-        learned.truncate(OWN_FINDINGS_MAX.saturating_sub(open.findings.len()));
+        self.limit_findings(open, &mut learned);
         let answer = Answer::Announced {
             inspection: open.no,
             known: true,
@@ -291,8 +295,22 @@ impl Ledger {
             }
             let all = together(&declarations);
             all.check().map_err(|error| invalid("manifest", &error))?;
+            let gated = self.holds(Rule::ReleasesAreGated);
+            let has_goods = |each: &[PackedManifest]| each.iter().any(|one| declares_goods(one));
+            let vanished = gated && has_goods(case.each_declaration()) && !has_goods(&declarations);
+            let vanished = vanished.then(|| "the retraction of all declared goods".to_owned());
+            let is_plan = |one: &PackedManifest| DocumentKind::of(one) == DocumentKind::Plan;
+            if let Some((new, old)) = declaration.as_ref().zip(replaced(case, replaces))
+                && gated
+                && is_plan(old)
+                && !is_plan(new)
+            {
+                findings.extend(
+                    plan_differences(old, new).map(|detail| Finding::new(FindingCode::PlanDiffers, "manifest", detail)),
+                );
+            }
             if !is_changeable(case)
-                && let Some(what) = change_of_load(&all, &case.manifest)
+                && let Some(what) = change_of_load(&all, &case.manifest).or(vanished)
             {
                 findings.push(Finding::new(
                     FindingCode::GoodsLate,
@@ -331,7 +349,7 @@ impl Ledger {
             .filter(|finding| finding.code != FindingCode::Simulated);
         findings.extend(of_document.take(FINDINGS_MAX.saturating_sub(case.findings.len())));
         findings.retain(|finding| !case.findings.contains(finding));
-        findings.truncate(OWN_FINDINGS_MAX.saturating_sub(case.findings.len()));
+        self.limit_findings(case, &mut findings);
         Decision::answered(
             Event::Amended {
                 inspection: case.no,
@@ -344,6 +362,14 @@ impl Ledger {
             },
             answer,
         )
+    }
+
+    /// Cuts new findings to the room that an inspection has left. The release gate still gets its first contradiction.
+    fn limit_findings(&self, case: &Inspection, findings: &mut Vec<Finding>) {
+        let needed = self.holds(Rule::ReleasesAreGated) && !case.findings.iter().any(is_contradiction);
+        let first = findings.iter().position(is_contradiction).filter(|_| needed);
+        let room = OWN_FINDINGS_MAX.saturating_sub(case.findings.len());
+        findings.truncate(room.max(first.map_or(0, |at| at + 1)));
     }
 
     /// Under a selective policy the declared goods decide whether anybody looks, so changing them is a contradiction.

@@ -103,19 +103,17 @@ impl Ledger {
         };
         let mut findings =
             Vec::from_iter(findings.map(|detail| Finding::new(FindingCode::PlanDiffers, "manifest", detail)));
-        if self.holds(Rule::ReleasesAreGated) && is_of_another_voyage(open, &manifest) {
-            match rolled(open, &manifest) {
+        if self.holds(Rule::ReleasesAreGated) {
+            if let at @ Some(_) = rolled(open, &manifest) {
                 // It takes the old manifest's place, so that cancelling that one withdraws nothing.
-                at @ Some(_) => placing = Placing::At(at),
+                placing = Placing::At(at);
+            } else if is_of_another_voyage(open, &manifest) {
                 // The container may have left unreported and come back, and must not inherit a release.
-                None => findings.push(Finding::new(
-                    FindingCode::GoodsDiffer,
-                    "manifest",
-                    format!(
-                        "manifest {} is of another voyage, and no loading or gate-out has ended the earlier visit",
-                        reference(&manifest).unwrap_or_default()
-                    ),
-                )),
+                let number = reference(&manifest).unwrap_or_default();
+                let detail = format!(
+                    "manifest {number} is of another voyage, and no loading or gate-out has ended the earlier visit"
+                );
+                findings.push(Finding::new(FindingCode::GoodsDiffer, "manifest", detail));
             }
         }
         match placing {
@@ -256,22 +254,24 @@ pub(super) fn placing(open: &Inspection, manifest: &PackedManifest) -> Option<Pl
     })
 }
 
+/// The tag of the voyage that a cargo manifest states.
+fn voyage(manifest: &PackedManifest) -> Option<&str> {
+    let reference = reference(manifest).filter(|_| DocumentKind::of(manifest) == DocumentKind::CargoManifest);
+    MessageReference::read(reference?)?.voyage()
+}
+
 /// Whether a cargo manifest states a voyage, and the container's other cargo manifests state only other voyages.
 fn is_of_another_voyage(open: &Inspection, manifest: &PackedManifest) -> bool {
-    fn voyage(manifest: &PackedManifest) -> Option<&str> {
-        let reference = reference(manifest).filter(|_| DocumentKind::of(manifest) == DocumentKind::CargoManifest);
-        MessageReference::read(reference?)?.voyage()
-    }
     let known = Vec::from_iter(open.each_declaration().iter().filter_map(voyage));
     voyage(manifest).is_some_and(|new| !known.is_empty() && !known.contains(&new))
 }
 
-/// The position of the cargo manifest with the same cargo, if nobody has seen the container in the port yet.
+/// The position of another voyage's manifest with the same cargo, if nobody has seen the container in the port yet.
 fn rolled(open: &Inspection, manifest: &PackedManifest) -> Option<usize> {
     let unseen = is_changeable(open) && open.passes.0 == 0 && open.adjudications.is_empty();
-    let is_same =
-        |known: &PackedManifest| DocumentKind::of(known) == DocumentKind::CargoManifest && known.same_cargo(manifest);
-    open.each_declaration().iter().position(is_same).filter(|_| unseen)
+    let new = voyage(manifest).filter(|_| unseen)?;
+    let is_same = |known: &PackedManifest| voyage(known).is_some_and(|old| old != new) && known.same_cargo(manifest);
+    open.each_declaration().iter().position(is_same)
 }
 
 fn has_manifest(case: &Inspection) -> bool {

@@ -65,12 +65,13 @@ impl Departures {
 
 /// Whether a container may leave. What customs has taken leaves with customs, and its number is free for another visit then. An
 /// exercise ends when it has served: there is nothing that could leave. An observed container leaves by the port's other process.
-fn is_free(case: &Inspection) -> bool {
+fn is_free(ledger: &Ledger, case: &Inspection) -> bool {
     mutant!(
         LeavesUnreleased,
         true,
         match case.stage {
-            Stage::Released | Stage::Observed | Stage::Seized => true,
+            Stage::Released | Stage::Observed => ledger.release_gate(case).is_empty() || case.is_simulated(),
+            Stage::Seized => true,
             Stage::UnderReview | Stage::Held => case.is_simulated(),
             _ => false,
         }
@@ -138,7 +139,7 @@ impl Ledger {
                 )),
             };
         };
-        if !is_free(case) {
+        if !is_free(self, case) {
             let next = match self.holds(Rule::AlarmsStand) {
                 true => "if it has left, record its exit",
                 false => "if it has left, alert customs",
@@ -202,7 +203,7 @@ impl Ledger {
         }
         let inspection = case.map(|case| case.no);
         match (case, self.departures.within(&equipment, SEEN_AGAIN_MS, self.now)) {
-            (Some(case), _) if is_free(case) && !self.awaits_removal_order(case) => Decision::answered(
+            (Some(case), _) if is_free(self, case) && !self.awaits_removal_order(case) => Decision::answered(
                 Event::Departed {
                     inspection: case.no,
                     equipment,

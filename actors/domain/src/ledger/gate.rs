@@ -23,7 +23,7 @@ impl Ledger {
         let mut open = case.blockers(pending);
         if !self.holds(Rule::ReleasesAreGated) && !open.is_empty() {
             open.retain(|one| !one.emergency_overrides());
-            open.extend(open.is_empty().then_some(Blocker::Decision));
+            open.extend((open.is_empty() && case.stage != Stage::Observed).then_some(Blocker::Decision));
         }
         open
     }

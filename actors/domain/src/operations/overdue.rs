@@ -28,10 +28,10 @@ pub struct Deadlines {
 /// The commands that raise and clear the alarms about overdue visits at `now`.
 pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> Vec<ClusterCommand> {
     let causes = causes(ledger, deadlines, now);
-    let over = ledger.alarms().iter().filter(|(key, alarm)| {
-        let ours = matches!(key, AlarmKey::Manifest(_) | AlarmKey::Storage(_));
-        ours && alarm.returned_at.is_none() && !causes.contains_key(key)
-    });
+    let over = ledger
+        .alarms()
+        .iter()
+        .filter(|(key, _)| matches!(key, AlarmKey::Manifest(_) | AlarmKey::Storage(_)) && !causes.contains_key(key));
     let mut commands = Vec::from_iter(over.map(|(alarm, _)| ClusterCommand::ClearAlarm { alarm: alarm.clone() }));
     let new = causes.into_iter().filter(|(key, _)| !ledger.alarms().stands(key));
     commands.extend(new.map(|(alarm, detail)| ClusterCommand::RaiseAlarm { alarm, detail }));
@@ -70,10 +70,7 @@ fn alarms(
     key: fn(EquipmentId) -> AlarmKey,
     what: &str,
 ) -> Vec<(AlarmKey, String)> {
-    let alarm = |case: &Inspection| {
-        let alarm = ledger.alarms().get(&key(case.equipment.clone()));
-        alarm.filter(|alarm| alarm.returned_at.is_none())
-    };
+    let alarm = |case: &Inspection| ledger.alarms().get(&key(case.equipment.clone()));
     let (standing, new): (Vec<&Inspection>, Vec<&Inspection>) = overdue.iter().partition(|case| alarm(case).is_some());
     let open = standing.iter().filter_map(|case| alarm(case));
     let open = open.filter(|alarm| alarm.acknowledged.is_none()).count();

@@ -167,6 +167,8 @@ impl Inspection {
     /// The open entries. A release closes them all; whatever opens one later also revokes the release.
     pub(crate) fn blockers(&self, pending: Pending) -> Vec<Blocker> {
         match self.stage {
+            // An observed container was never released: it leaves by the port's other process, unless something is found in it.
+            Stage::Observed if self.is_blocked_by(Blocker::Find, pending) => vec![Blocker::Find],
             Stage::Released | Stage::Observed | Stage::Departed | Stage::Withdrawn => Vec::new(),
             Stage::Seized => vec![Blocker::Seizure],
             _ => {

@@ -167,7 +167,23 @@ fn a_hit_outlasts_a_waiver_a_clean_scan_and_an_officers_release_until_it_is_dism
 }
 
 #[test]
-fn an_observe_only_lane_lets_no_container_go_past_an_open_entry() {
+fn an_open_hit_outlasts_a_withdrawal_and_a_dismissed_one_does_not() {
+    for dismissed in [false, true] {
+        let mut port = selective();
+        send(&mut port, coffee());
+        port.select(BOX, hit());
+        if dismissed {
+            let (inspection, hit) = (port.case(BOX).no, hit().hits[0].record);
+            port.approve_twice(&Action::DismissHit { inspection, hit }).unwrap();
+        }
+        port.withdraw(BOX).unwrap();
+        assert_eq!(send(&mut port, coffee()), Stage::UnderReview);
+        assert_eq!(release(&mut port, "ana", false).is_ok(), dismissed);
+        port.check();
+    }
+}
+
+fn observing() -> Port {
     let mut port = with_portal();
     let observe = RolloutCommand::SetLaneMode {
         lane: PASSIVE,
@@ -175,6 +191,22 @@ fn an_observe_only_lane_lets_no_container_go_past_an_open_entry() {
         reason: "trial".to_owned(),
     };
     port.external("admin", ExternalBody::Rollout(observe)).unwrap();
+    port
+}
+
+#[test]
+fn an_observe_only_lane_lets_no_container_go_past_an_open_entry() {
+    let mut port = observing();
+    send(&mut port, coffee());
+    assert_eq!((port.pass(BOX, PASSIVE), gate(&port)), (Ok(Stage::Observed), vec![]));
+    port.examine(BOX, true).unwrap();
+    assert_eq!(
+        (gate(&port), port.depart(BOX)),
+        (vec![Blocker::Find], Err(RefusalReason::NotReleased))
+    );
+    port.check();
+
+    let mut port = observing();
     send(&mut port, plan("P1", 30));
     send(&mut port, coffee());
     assert_eq!(port.pass(BOX, PASSIVE), Ok(Stage::UnderReview));
@@ -268,8 +300,48 @@ fn amended_goods_are_reviewed_and_a_correction_that_says_the_same_is_not() {
     }
 }
 
-fn of_next_voyage(mut manifest: Manifest) -> Manifest {
-    let reference = MessageReference::write(&["M2"], "LINE", Some("V2"));
+#[test]
+fn no_detour_hides_a_change_of_goods() {
+    let amend = |port: &mut Port, manifest: Manifest| {
+        let amend = ExternalBody::Amend {
+            equipment: id(BOX),
+            amendment: Default::default(),
+            declaration: Some(
+                Manifest {
+                    document: None,
+                    ..manifest
+                }
+                .into(),
+            ),
+            replaces: None,
+            findings: Vec::new(),
+        };
+        port.external("tos", amend).unwrap();
+        port.settle(BOX);
+    };
+    let mut over_plan = selective();
+    send(&mut over_plan, plan("P1", 30));
+    amend(&mut over_plan, coffee());
+
+    let mut by_nothing = selective();
+    send(&mut by_nothing, coffee());
+    amend(&mut by_nothing, Manifest::default());
+    amend(&mut by_nothing, cuscar("M1", RIFLES, 12));
+
+    let mut cancelled = with_portal();
+    send(&mut cancelled, plan("P1", 12));
+    send(&mut cancelled, described("Green coffee"));
+    assert_eq!(cancelled.pass(BOX, PASSIVE), Ok(Stage::Released));
+    cancel(&mut cancelled, "M1").unwrap();
+
+    for port in [over_plan, by_nothing, cancelled] {
+        assert_eq!(gate(&port)[0], Blocker::Contradiction);
+        assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
+    }
+}
+
+fn of_next_voyage(number: &str, mut manifest: Manifest) -> Manifest {
+    let reference = MessageReference::write(&[number], "LINE", Some("V2"));
     manifest.document.as_mut().unwrap().reference = Some(reference.into());
     manifest
 }
@@ -277,10 +349,15 @@ fn of_next_voyage(mut manifest: Manifest) -> Manifest {
 #[test]
 fn a_rolled_container_keeps_its_inspection_when_the_old_manifest_is_cancelled() {
     let mut port = selective();
+    let cocoa = || cuscar("M3", "180100", 3);
     send(&mut port, coffee());
+    send(&mut port, cocoa());
     let no = port.case(BOX).no;
-    send(&mut port, of_next_voyage(coffee()));
+    send(&mut port, of_next_voyage("M2", coffee()));
+    send(&mut port, of_next_voyage("M4", cocoa()));
     cancel(&mut port, "M1").unwrap();
+    cancel(&mut port, "M3").unwrap();
+    assert_eq!(port.case(BOX).manifest.goods.len(), 2);
     assert_eq!((port.case(BOX).no, port.stage(BOX)), (no, Stage::Released));
     port.check();
 }
@@ -292,7 +369,7 @@ fn a_container_that_returns_after_an_unreported_departure_does_not_inherit_its_r
             port.pass(BOX, PASSIVE).unwrap();
         }
         assert_eq!(port.stage(BOX), Stage::Released);
-        send(&mut port, of_next_voyage(returned));
+        send(&mut port, of_next_voyage("M2", returned));
         assert_eq!(gate(&port)[0], Blocker::Contradiction);
         assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
         assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
@@ -380,7 +457,13 @@ fn overdue_visits_raise_alarms_twenty_at_a_time_until_each_is_dealt_with() {
     assert_eq!(standing_after(&mut port, 2_100_000), (21, 20));
     port.withdraw("MSKU0000000").unwrap();
     assert_eq!(standing_after(&mut port, 2_100_000), (20, 20));
-    assert_eq!(alarm(&port, &first), None);
+    port.withdraw("MSKU0000001").unwrap();
+    standing_after(&mut port, 2_100_000);
+    assert_eq!(
+        port.ledger.alarms().iter().count(),
+        38,
+        "a cleared one needs no acknowledgement"
+    );
     port.check();
 }
 

@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use super::{CARRIED_MS, Carried};
 use crate::base::id::{Digest, InspectionNo, RuleNo, Timestamp};
+use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, events_outside};
-use crate::screening::selection::{Day, Hold, Selection};
+use crate::screening::selection::{Day, Ground, Hold, Selection};
 use crate::screening::targeting::{Action, DrawKey, Request, RuleRecord, WatchList};
 
 /// The most rules that are kept, including those that have ended.
@@ -174,6 +175,13 @@ impl Ledger {
         let controls = &mut Arc::make_mut(&mut selection).controls;
         controls.add(&case.targeting.suspended);
         controls.review |= self.needs_review(case);
+        if self.holds(Rule::ReleasesAreGated) {
+            let dismissed =
+                |ground: &Ground| matches!(ground, Ground::List(hit) if case.targeting.dismissed.contains(&hit.record));
+            Arc::make_mut(&mut selection)
+                .grounds
+                .retain(|ground| !dismissed(ground));
+        }
         let targets = &mut self.targets;
         let carried = Carried {
             inspection: no,

@@ -220,6 +220,10 @@ impl Ledger {
             if selection.channel() > Channel::Release {
                 draft.add(Ground::Carried(*inspection), &selection.controls);
             }
+            // Or announcing it again under another name would turn a hit into a check that one officer closes.
+            for hit in selection.hits().filter(|_| self.holds(Rule::ReleasesAreGated)) {
+                draft.add(Ground::List(hit.clone()), &Controls::of(Channel::DocumentCheck));
+            }
         }
         if awaited {
             draft.require(&case.targeting.suspended);
