@@ -281,7 +281,7 @@ impl Defects {
             code: lacks(|item| item.commodity_code.len() < 6),
             origin: lacks(|item| Country::new(&item.origin).is_none()),
             mass: !manifest.empty && manifest.declared_mass_g().is_none(),
-            contradicted: has(&[GoodsDiffer, GoodsLate]),
+            contradicted: has(&[GoodsDiffer, GoodsLate, FindingCode::PlanDiffers]),
         }
     }
 
@@ -325,10 +325,13 @@ fn proposal(case: &Inspection) -> Option<Tier> {
         controls if controls.review => Tier::Review,
         _ => Tier::Release,
     });
-    // A dispute or late evidence puts a released container under review.
+    // A contradiction, an unreleased exit or late evidence leads to review.
     let reopened = case.findings.iter().any(|finding| {
-        use FindingCode::{EvidenceAfterConclusion, GoodsDiffer, GoodsLate};
-        matches!(finding.code, GoodsDiffer | GoodsLate | EvidenceAfterConclusion)
+        use FindingCode::{EvidenceAfterConclusion, GoodsDiffer, GoodsLate, LeftUnreleased, PlanDiffers};
+        matches!(
+            finding.code,
+            GoodsDiffer | GoodsLate | PlanDiffers | LeftUnreleased | EvidenceAfterConclusion
+        )
     });
     let proposed = tier.max(required).max(reopened.then_some(Tier::Review));
     proposed.filter(|_| case.targeting.examinations.is_empty())

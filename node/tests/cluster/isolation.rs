@@ -176,7 +176,8 @@ async fn the_log_has_own_containers_only(port: &Port) {
     let ruling = all.iter().find(|event| event.to_string().contains(REASON)).unwrap();
     for command in ["log entry", "log proof"] {
         let read = async |event: &Value| by(port, T1, &format!("{command} {}", event["entry"])).await;
-        read(about(HELD)).await.good();
+        let own = read(about(HELD)).await;
+        assert_eq!(own.code, Some(0), "{own:?}");
         refused(&read(about(FOREIGN)).await, "customs role");
         refused(&read(ruling).await, "customs role");
     }

@@ -2,7 +2,6 @@
 
 use portcullis_domain::alarm::{Alarm, AlarmKey, Response};
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
-use portcullis_domain::gate::Blocker;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::ledger::Ledger;
 use portcullis_proto::v1 as pb;
@@ -51,8 +50,8 @@ pub fn encode_alarms(ledger: &Ledger, with_shelved: bool, audience: Audience) ->
 /// Writes one alarm as it is `now`.
 pub fn encode_alarm(key: &AlarmKey, alarm: &Alarm, now: Timestamp, audience: Audience) -> pb::Alarm {
     // An emergency release names the gate entries that it overrides.
-    let names_hit = matches!(key, AlarmKey::Alone(_)) && alarm.detail.contains(Blocker::WatchlistHit.as_str());
-    let withheld = audience != Audience::Customs && (names_hit || is_confidential_alarm(key));
+    let names_entries = matches!(key, AlarmKey::Alone(_)) && alarm.detail.contains(", overriding ");
+    let withheld = audience != Audience::Customs && (names_entries || is_confidential_alarm(key));
     let text = |text: &str| if withheld { WITHHELD_TEXT } else { text }.to_owned();
     let response = |said: &Response| pb::AlarmResponse {
         by: said.by.to_string(),

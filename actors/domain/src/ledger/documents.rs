@@ -107,6 +107,18 @@ impl Ledger {
             if let at @ Some(_) = rolled(open, &manifest) {
                 // It takes the old manifest's place, so that cancelling that one withdraws nothing.
                 placing = Placing::At(at);
+            } else if let Placing::At(Some(at)) = placing
+                && DocumentKind::of(&manifest) == DocumentKind::Plan
+            {
+                let earlier = &known[at];
+                if manifest.empty && !earlier.empty && !says_nothing(earlier) {
+                    // An empty container needs no manifest.
+                    let detail = "an earlier plan says full, this one empty";
+                    findings.push(Finding::new(FindingCode::PlanDiffers, "manifest", detail));
+                } else if omits_dangerous_goods(&manifest, earlier) && !is_revision_of(earlier, &manifest) {
+                    // The manifest has yet to be compared with them.
+                    placing = Placing::Ignored;
+                }
             } else if is_of_another_voyage(open, &manifest) {
                 // The container may have left unreported and come back, and must not inherit a release.
                 let number = reference(&manifest).unwrap_or_default();
@@ -272,6 +284,11 @@ fn rolled(open: &Inspection, manifest: &PackedManifest) -> Option<usize> {
     let new = voyage(manifest).filter(|_| unseen)?;
     let is_same = |known: &PackedManifest| voyage(known).is_some_and(|old| old != new) && known.same_cargo(manifest);
     open.each_declaration().iter().position(is_same)
+}
+
+fn omits_dangerous_goods(plan: &PackedManifest, earlier: &PackedManifest) -> bool {
+    let mut numbers = earlier.goods.iter().filter_map(|item| item.dangerous_goods);
+    numbers.any(|number| plan.goods.iter().all(|item| item.dangerous_goods != Some(number)))
 }
 
 fn has_manifest(case: &Inspection) -> bool {

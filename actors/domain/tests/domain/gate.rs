@@ -11,7 +11,7 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::gate::Blocker;
 use portcullis_domain::id::{CommandNo, Digest, SampleNo};
 use portcullis_domain::inspection::{Ruling, Stage};
-use portcullis_domain::manifest::Manifest;
+use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::outcome::{Answer, RefusalReason};
 use portcullis_domain::overdue::{Deadlines, alarm_changes};
 use portcullis_domain::selection::{Channel, SelectionPolicy};
@@ -334,7 +334,26 @@ fn no_detour_hides_a_change_of_goods() {
     assert_eq!(cancelled.pass(BOX, PASSIVE), Ok(Stage::Released));
     cancel(&mut cancelled, "M1").unwrap();
 
-    for port in [over_plan, by_nothing, cancelled] {
+    let mut emptied = selective();
+    send(&mut emptied, plan("P1", 12));
+    send(
+        &mut emptied,
+        Manifest {
+            empty: true,
+            ..plan("P2", 0)
+        },
+    );
+
+    let (mut defused, mut explosives) = (selective(), plan("P1", 12));
+    explosives.goods.push(GoodsItem {
+        dangerous_goods: Some(81),
+        ..GoodsItem::default()
+    });
+    for document in [explosives, plan("P2", 12), coffee()] {
+        send(&mut defused, document);
+    }
+
+    for port in [over_plan, by_nothing, cancelled, emptied, defused] {
         assert_eq!(gate(&port)[0], Blocker::Contradiction);
         assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
     }

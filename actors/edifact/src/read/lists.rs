@@ -80,6 +80,12 @@ impl List {
                     "the report is from {port}; if that is this port, add it to cluster.locodes"
                 ))),
                 (MessageType::Baplie, _) => discharged_at(header.ports, &mut equipment),
+                (MessageType::Coarri, _)
+                    if report == Some(Report::Loading) && header.ports.is_here(&equipment.route.discharge) =>
+                {
+                    let why = "it is loaded for discharge at this port, so the report is from another port";
+                    Err(SkipReason::Invalid(why.to_owned()))
+                }
                 (MessageType::Coarri, _) => crossed_quay(&equipment),
                 _ => Ok(()),
             };

@@ -16,9 +16,9 @@ impl Ports<'_> {
         self.0.iter().any(|ours| place.starts_with(ours.as_str()))
     }
 
-    /// Whether the place is certainly another port.
+    /// Whether the place is certainly another port. A longer text may be the name of this port or of one of its terminals.
     pub(super) fn is_elsewhere(self, place: &str) -> bool {
-        !self.0.is_empty() && !self.is_here(place) && place.get(..5).is_some_and(|code| code.parse::<Locode>().is_ok())
+        !self.0.is_empty() && !self.is_here(place) && place.len() == 5 && place.parse::<Locode>().is_ok()
     }
 }
 

@@ -287,7 +287,7 @@ impl Metrics {
         for inspection in open.filter(|inspection| !inspection.is_simulated()) {
             *stages.entry(inspection.stage.as_str()).or_default() += 1;
             if inspection.stage == Stage::Queued {
-                oldest = oldest.max(now.millis_since(inspection.announced_at));
+                oldest = oldest.max(now.millis_since(inspection.announced_at.max(inspection.ready_at)));
             }
         }
         let mut lanes = BTreeMap::from([("open", 0), ("closed", 0), ("unserved", 0)]);
@@ -321,8 +321,8 @@ impl Metrics {
             Figure::gauge("portcullis_inspections", "Open inspections, by stage.").with(by("stage", stages)),
             Figure::gauge(
                 "portcullis_oldest_queued_seconds",
-                "Time since the announcement of the container that has waited longest for a lane, on the port's \
-                 clock.",
+                "Time since the announcement or later ready time of the container that has waited longest for a lane, on \
+                 the port's clock.",
             )
             .in_unit("seconds")
             .at(Vec::new(), oldest as f64 / 1000.0),

@@ -46,6 +46,11 @@ impl Answer {
             let applied = message.containers.len() - errors.len();
             errors.extend(message.refusal.iter().map(|refusal| error("", refusal)));
             let findings = response.findings.iter().chain(&message.findings);
+            let skipped = message
+                .containers
+                .iter()
+                .filter(|one| one.outcome() == v1::ContainerOutcome::Skipped);
+            let skipped = Some(skipped.count()).filter(|count| *count > 0);
             Acknowledgement {
                 reference: message.document_number.clone(),
                 verdict: match (errors.len(), applied) {
@@ -55,6 +60,7 @@ impl Answer {
                 },
                 remarks: findings
                     .map(|finding| format!("{} {}: {}", finding.code, finding.field, finding.detail))
+                    .chain(skipped.map(|count| format!("SKIPPED containers, such as those for other ports: {count}")))
                     .collect(),
                 errors,
             }

@@ -49,6 +49,7 @@ fn a_vessel_report_of_an_unknown_kind_or_from_another_port_is_refused() {
     let loaded = |ports: &str| at_rotterdam(COARRI, &format!("BGM+270+R+9'{VESSEL}{ports}EQD+CN+A1'"));
     let foreign = loaded("LOC+9+CNSHA'LOC+11+NLRTM'");
     assert!(matches!(&foreign.skipped[0].reason, SkipReason::Invalid(why) if why.contains("CNSHA")));
+    assert!(loaded("LOC+11+NLRTM'").items.is_empty());
     assert_eq!(loaded("LOC+9+NLRTM'LOC+11+CNSHA'").items.len(), 1);
 }
 
@@ -89,6 +90,7 @@ fn a_manifest_skips_a_container_only_if_all_its_cargo_is_for_other_ports() {
         ("LOC+9+NLRTM'", &["LOC+9+BRSSZ'LOC+11+DEHAM'"], false),
         ("", &[""], true),
         ("", &["LOC+11+HAM'"], true),
+        ("", &["LOC+11+ROTTERDAM'"], true),
         ("LOC+11+DEHAM'", &["LOC+11+NLRTM'"], true),
         ("LOC+11+NLRTM'LOC+11+DEHAM'", &[""], true),
         ("", &["LOC+11+DEHAM'", "LOC+11+NLRTM'"], true),

@@ -10,7 +10,7 @@ use portcullis_proto::v1 as pb;
 
 use super::read::{Item, Message};
 
-/// Keeps a report from replacing a stowage plan, which states more, unless it corrects full or empty or adds dangerous goods.
+/// Keeps a report from replacing a stowage plan, which states more, unless it corrects full, empty or the mass, or adds dangerous goods.
 pub(super) fn keep_plans(messages: &mut [Message], ledger: &Ledger) {
     let items = messages.iter_mut().flat_map(|message| &mut message.items);
     for item in items.filter(|item| item.discharged) {
@@ -28,7 +28,9 @@ pub(super) fn keep_plans(messages: &mut [Message], ledger: &Ledger) {
         let states_load = known.empty || known.gross_mass_g.is_some() || !known.goods.is_empty();
         let is_known = |number| known.goods.iter().any(|item| item.dangerous_goods == number);
         let agrees = known.empty == reported.empty && reported.goods.iter().all(|item| is_known(item.dangerous_goods));
-        if only_plans && states_load && agrees {
+        let masses = known.declared_mass_g().zip(reported.declared_mass_g());
+        let weighs_alike = masses.is_none_or(|(planned, weighed)| planned.abs_diff(weighed) <= planned / 10);
+        if only_plans && states_load && agrees && weighs_alike {
             // The ledger ignores a plan that states nothing, but still records its sender.
             let bare = Manifest {
                 document: reported.document.clone(),
