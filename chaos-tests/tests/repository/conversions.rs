@@ -13,6 +13,7 @@ const SERVER: &str = "node/server/src";
 #[rustfmt::skip]
 const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("actor_ports.rs", "decode", "implements the actors' decoder port by calling wire"),
+    ("custody.rs", "encode", "looks up a container's terminal in the log; wire encodes the event"),
     ("link/mod.rs", "close", "builds a frame that wire encodes"),
     ("link/mod.rs", "hello", "builds a frame from the server's `Speaker`; wire encodes it"),
     ("personal/pieces.rs", "decode_id", "part of the framing of portcullis-personal's records"),
@@ -21,9 +22,11 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("services/access.rs", "explain", "evaluates the server's RBAC table"),
     ("services/cluster.rs", "encode_stages", "converts portcullis-consensus's `CommitStages`"),
     ("services/cluster.rs", "node", "reads live Raft and heartbeat state; wire encodes the ledger's record"),
+    ("services/documents/discharge.rs", "availability", "decides on an amendment, and notes a refusal in the response"),
     ("services/drills.rs", "decode_harm", "converts the server's `Harm`"),
     ("services/drills.rs", "encode_fault", "converts the server's `Fault`"),
     ("services/inspections.rs", "cut_to_fit", "truncates a page that is already encoded"),
+    ("services/log.rs", "timeline", "limits a list of events that wire encodes"),
     ("services/login.rs", "session", "looks up a session in the running node"),
     ("services/officer_statistics.rs", "count", "accumulates statistics in the response"),
     ("services/officer_statistics.rs", "count_exercise", "accumulates statistics in the response"),

@@ -7,12 +7,12 @@ use axum::response::Response;
 use axum::routing::{get, post};
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_proto::v1::headline::{Control, Status as Standing};
-use tonic::{Code, Status};
+use tonic::Code;
 
 use crate::asking::Asking;
 use crate::frame::{Frame, View, failed, refused, said};
+use crate::inspection::load;
 use crate::language::say;
 use crate::viewer::{Scan, Tools};
 use crate::words::{chance, container, dated, source, span, tier, time};
@@ -29,33 +29,6 @@ pub(crate) fn routes() -> Router<Backend> {
         .route("/case/{inspection}/compare", get(compare::page))
         .route("/case/{inspection}/notes", post(notes::add))
         .route("/case/{inspection}/notes/{note}/retract", post(notes::retract))
-}
-
-pub(crate) async fn load(
-    asking: &Asking,
-    inspection: u64,
-    view: pb::InspectionView,
-) -> Result<pb::GetInspectionResponse, Status> {
-    let request = |consistency: pb::Consistency| pb::GetInspectionRequest {
-        target: Some(Target::Inspection(inspection)),
-        consistency: consistency.into(),
-        view: view.into(),
-    };
-    // An officer must see their own ruling on any node. Without a leader, this node's state is better than nothing.
-    let found = match asking
-        .inspections()
-        .get_inspection(request(pb::Consistency::Lease))
-        .await
-    {
-        Err(status) if status.code() == Code::Unavailable => {
-            asking
-                .inspections()
-                .get_inspection(request(pb::Consistency::Local))
-                .await
-        }
-        found => found,
-    };
-    found.map(tonic::Response::into_inner)
 }
 
 async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Response {

@@ -45,6 +45,7 @@ mod frame;
 mod gate;
 mod handover;
 mod history;
+mod inspection;
 mod lanes;
 mod language;
 mod log;

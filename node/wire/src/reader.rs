@@ -11,13 +11,14 @@ use std::collections::BTreeSet;
 
 use portcullis_domain::access::{Grant, Role};
 use portcullis_domain::alarm::AlarmKey;
-use portcullis_domain::id::TerminalId;
+use portcullis_domain::id::{TerminalId, Timestamp};
 use portcullis_domain::inspection::Inspection;
+use portcullis_domain::ledger::Ledger;
 use portcullis_proto::v1 as pb;
 
 pub use self::custody::{Custody, Whereabouts, container_of};
 use crate::audience::{Audience, WITHHELD_TEXT};
-use crate::inspection::encode_status_headline;
+use crate::inspection::{InspectionView, encode_status_headline, encode_with_policy};
 
 /// The roles outside customs that read containers.
 const LOGISTICS_ROLES: [Role; 3] = [Role::System, Role::Operator, Role::Observer];
@@ -80,6 +81,17 @@ impl Reader {
     /// Whether it gets less than its audience.
     pub fn is_restricted(&self) -> bool {
         self.status_only || self.terminals.is_some()
+    }
+
+    /// Writes as much of an inspection as it may know. The caller has checked [`Self::covers`].
+    pub fn encode_inspection(
+        &self,
+        ledger: &Ledger,
+        now: Timestamp,
+        case: &Inspection,
+        view: InspectionView,
+    ) -> pb::Inspection {
+        self.redact_inspection(case, encode_with_policy(ledger, now, case, view, self.audience))
     }
 
     /// Reduces `shown`, which is `case` as written for its audience, to what it may know. The caller has checked [`Self::covers`].

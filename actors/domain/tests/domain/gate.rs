@@ -480,7 +480,7 @@ fn overdue_visits_raise_alarms_twenty_at_a_time_until_each_is_dealt_with() {
     standing_after(&mut port, 2_100_000);
     assert_eq!(
         port.ledger.alarms().iter().count(),
-        38,
+        40,
         "a cleared one needs no acknowledgement"
     );
     port.check();

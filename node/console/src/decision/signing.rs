@@ -11,9 +11,10 @@ use super::{reason, reason_contradiction};
 use crate::asking::Asking;
 use crate::form::Fields;
 use crate::frame::{Frame, View, refused};
+use crate::gate;
 use crate::handover::set_reservation;
+use crate::inspection::load;
 use crate::language::say;
-use crate::{case, gate};
 
 /// The API's limit for a reason, bytes.
 const REASON_MAX: usize = 512;
@@ -106,11 +107,7 @@ async fn check(asking: &Asking, inspection: u64, decision: &Decision) -> Result<
         return Ok(None);
     };
     let case = match ruling {
-        pb::Ruling::Release => {
-            case::load(asking, inspection, pb::InspectionView::Basic)
-                .await?
-                .inspection
-        }
+        pb::Ruling::Release => load(asking, inspection, pb::InspectionView::Basic).await?.inspection,
         _ => None,
     };
     let case = case.unwrap_or_default();

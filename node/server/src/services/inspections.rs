@@ -6,14 +6,12 @@ use std::sync::Arc;
 use futures::future::ready;
 use futures::{FutureExt as _, Stream, StreamExt as _, stream};
 use portcullis_actors::block_in_place;
-use portcullis_domain::id::{InspectionNo, Principal, Timestamp};
+use portcullis_domain::id::{InspectionNo, Principal};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection_service_server::InspectionService;
-use portcullis_wire::inspection::{InspectionView, decode_view, encode_with_policy};
-use portcullis_wire::reader::Reader;
+use portcullis_wire::inspection::{InspectionView, decode_view};
 use prost::Message;
 use tonic::{Request, Response, Status};
 
@@ -100,7 +98,7 @@ impl InspectionService for Gateway {
         };
         let (timeline, timeline_truncated) = super::log::timeline(&course, inspection.no, &reader)?;
         Ok(Response::new(pb::GetInspectionResponse {
-            inspection: Some(encode_for(&reader, ledger, self.core.now(ledger), &inspection, detail)),
+            inspection: Some(reader.encode_inspection(ledger, self.core.now(ledger), &inspection, detail)),
             read_point: Some(read_point),
             timeline,
             timeline_truncated,
@@ -125,7 +123,7 @@ impl InspectionService for Gateway {
             let (found, more_after) = self.core.closed_page(&view, &query, &reader).await?;
             let found = found
                 .iter()
-                .map(|inspection| encode_for(&reader, ledger, now, inspection, query.view));
+                .map(|inspection| reader.encode_inspection(ledger, now, inspection, query.view));
             (found.collect(), more_after)
         } else {
             let first = InspectionNo(query.after.map_or(0, |after| after.0.saturating_add(1)));
@@ -141,7 +139,7 @@ impl InspectionService for Gateway {
                 let more_after = found.last().filter(|_| more).map(|last| last.no);
                 let found = found
                     .into_iter()
-                    .map(|inspection| encode_for(&reader, ledger, now, inspection, query.view));
+                    .map(|inspection| reader.encode_inspection(ledger, now, inspection, query.view));
                 (found.collect(), more_after)
             })
         };
@@ -313,16 +311,6 @@ impl InspectionService for Gateway {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
     }
-}
-
-fn encode_for(
-    reader: &Reader,
-    ledger: &Ledger,
-    now: Timestamp,
-    case: &Inspection,
-    view: InspectionView,
-) -> pb::Inspection {
-    reader.redact_inspection(case, encode_with_policy(ledger, now, case, view, reader.audience()))
 }
 
 pub(super) fn unknown(no: InspectionNo) -> Status {

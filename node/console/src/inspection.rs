@@ -1,0 +1,34 @@
+//! Loads the inspection that an officer reads or decides on.
+
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::get_inspection_request::Target;
+use tonic::{Code, Status};
+
+use crate::asking::Asking;
+
+pub(crate) async fn load(
+    asking: &Asking,
+    inspection: u64,
+    view: pb::InspectionView,
+) -> Result<pb::GetInspectionResponse, Status> {
+    let request = |consistency: pb::Consistency| pb::GetInspectionRequest {
+        target: Some(Target::Inspection(inspection)),
+        consistency: consistency.into(),
+        view: view.into(),
+    };
+    // An officer must see their own ruling on any node. Without a leader, this node's state is better than nothing.
+    let found = match asking
+        .inspections()
+        .get_inspection(request(pb::Consistency::Lease))
+        .await
+    {
+        Err(status) if status.code() == Code::Unavailable => {
+            asking
+                .inspections()
+                .get_inspection(request(pb::Consistency::Local))
+                .await
+        }
+        found => found,
+    };
+    found.map(tonic::Response::into_inner)
+}
