@@ -174,7 +174,7 @@ async fn loading_ends_a_visit_and_discharge_or_arrival_begins_one(port: &Port) {
         assert_eq!(apply(&report("270+L1", 1, listed)).await, json!({ "refused": 1 }));
     }
 
-    let now = u64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs()).unwrap() * 1000;
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() * 1000;
     let arriving = |at: u64| {
         let at = chrono::DateTime::from_timestamp_millis(i64::try_from(at).unwrap()).unwrap();
         format!("LOC+60+NLRTM'DTM+132:{}:204'", at.format("%Y%m%d%H%M%S"))
