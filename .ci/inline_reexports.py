@@ -67,7 +67,7 @@ def inline(root: Path) -> Any:
     def copy(file: Path, value: Any, key: str | None = None) -> Any:
         if key == "links":
             return {}
-        if key == "use" and isinstance(value, dict) and value["id"] is not None:
+        if key == "use" and isinstance(value, dict) and value.get("id") is not None:
             return value | {"id": new_id(*resolve(file, value["id"]))}
         if isinstance(value, dict):
             return {name: copy(file, child, name) for name, child in value.items()}
