@@ -13,14 +13,14 @@
 //! | Directory | Subject | Public modules |
 //! |---|---|---|
 //! | `base` | Identifiers, the canonical encoding, hashing, cluster versions, refusals and findings | [`codec`], [`finding`], [`id`], [`merkle`], [`text`], [`text_file`], [`version`] |
-//! | `freight` | Containers and their documents | [`document`], [`equipment`], [`exchange`], [`manifest`], [`packed`] |
+//! | `freight` | Containers and their documents | [`document`], [`equipment`], [`exchange`], [`manifest`], [`packed`], [`routing`] |
 //! | `sensing` | Lanes and their devices, raw readings, and the evidence derived from them | [`barrier`], [`evidence`], [`lane`], [`model`], [`reading`] |
-//! | `screening` | Policies, selection, fusion, drift, scheduling, inspections, rulings and retention | [`drift`], [`examination`], [`fusion`], [`gate`], [`inspection`], [`policy`], [`privacy`], [`retention`], [`rollout`], [`ruling`], [`schedule`], [`search`], [`second_look`], [`selection`], [`sharing`], [`targeting`] |
+//! | `screening` | Policies, selection, fusion, drift, scheduling, inspections, rulings and retention | [`drift`], [`examination`], [`fusion`], [`gate`], [`inspection`], [`policy`], [`privacy`], [`retention`], [`rollout`], [`ruling`], [`schedule`], [`search`], [`second_look`], [`selection`], [`sharing`], [`targeting`], [`visit`] |
 //! | `cluster` | Nodes, actor placement, messages, readiness, alarms and drills | [`alarm`], [`drill`], [`message`], [`placement`], [`readiness`], [`roster`] |
 //! | `auth` | Identities, roles, accounts, sessions and webhook subscriptions | [`access`], [`account`], [`session`], [`webhook`] |
 //! | `log` | Commands, their outcomes, and the events of the decision log | [`command`], [`event`], [`outcome`], [`rebuilding`] |
 //! | `ledger` | The replicated state machine | [`ledger`] |
-//! | `operations` | Read-only views of the ledger that nodes act on | [`condition`], [`keeping`], [`overdue`] |
+//! | `operations` | Read-only views of the ledger that nodes act on | [`calls`], [`condition`], [`keeping`], [`overdue`] |
 //! | `audit` | Invariant checks on the decision log | [`audit`] |
 //! | `explanation` | Explanations of conclusions for officers | [`explanation`] |
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
@@ -45,11 +45,11 @@ mod sensing;
 pub use auth::{access, account, session, webhook};
 pub use base::{codec, finding, id, merkle, text, text_file, version};
 pub use cluster::{alarm, drill, message, placement, readiness, roster};
-pub use freight::{document, equipment, exchange, manifest, manifest::packed};
+pub use freight::{document, equipment, exchange, manifest, manifest::packed, routing};
 pub use log::{command, event, outcome, rebuilding};
-pub use operations::{condition, keeping, overdue};
+pub use operations::{calls, condition, keeping, overdue};
 pub use screening::{
     casework, drift, examination, fusion, gate, inspection, policy, privacy, radiation_alarm, retention, rollout,
-    ruling, schedule, search, second_look, selection, sharing, targeting,
+    ruling, schedule, search, second_look, selection, sharing, targeting, visit,
 };
 pub use sensing::{barrier, evidence, lane, model, reading};

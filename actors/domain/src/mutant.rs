@@ -5,6 +5,8 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use crate::screening::gate::Blocker;
+
 /// What a planted mistake breaks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Planted {
@@ -80,6 +82,35 @@ mutants! {
     HoldOverlooked "hold-overlooked" "P15" "A container on hold can be released.";
     CanaryLowersNuclear "canary-lowers-nuclear" "P8" "A canary decides about a container that the active policy holds as nuclear.";
     OneOfficerIsEnough "one-officer-is-enough" "P15" "The officer who requested a four-eyes action can approve it.";
+    GateOverlooksFind "gate-overlooks-find" "P19" "The release gate overlooks a recorded find.";
+    GateOverlooksRadiation "gate-overlooks-radiation" "P19" "The release gate overlooks a radiation alarm.";
+    GateOverlooksStop "gate-overlooks-agency-hold" "P19" "The release gate overlooks an agency's hold.";
+    GateOverlooksHit "gate-overlooks-hit" "P19" "The release gate overlooks a watch-list hit.";
+    GateOverlooksRelatedFind "gate-overlooks-related-find" "P19" "The release gate overlooks a find on the same bill.";
+    GateOverlooksExit "gate-overlooks-exit" "P19" "The release gate overlooks an unreleased exit.";
+    GateOverlooksContradiction "gate-overlooks-contradiction" "P19" "The release gate overlooks contradicting documents.";
+    GateOverlooksUnreadText "gate-overlooks-unread-text" "P19" "The release gate overlooks text that was not screened.";
+    GateOverlooksOtherPort "gate-overlooks-other-port" "P19" "The release gate overlooks that cargo is for another port.";
+    GateOverlooksManifest "gate-overlooks-manifest" "P19" "A container is selected and released without a manifest.";
+    GateOverlooksExamination "gate-overlooks-examination" "P15" "The release gate overlooks an outstanding examination.";
+}
+
+/// Whether the planted mistake hides this entry of the release gate. Holds, scans and missing manifests have theirs where they are
+/// decided.
+pub(crate) fn overlooks(blocker: Blocker) -> bool {
+    planted(match blocker {
+        Blocker::Find => Mutant::GateOverlooksFind,
+        Blocker::Radiation => Mutant::GateOverlooksRadiation,
+        Blocker::Stop => Mutant::GateOverlooksStop,
+        Blocker::WatchlistHit => Mutant::GateOverlooksHit,
+        Blocker::RelatedFind => Mutant::GateOverlooksRelatedFind,
+        Blocker::UnreleasedExit => Mutant::GateOverlooksExit,
+        Blocker::Contradiction => Mutant::GateOverlooksContradiction,
+        Blocker::UnreadText => Mutant::GateOverlooksUnreadText,
+        Blocker::OtherPort => Mutant::GateOverlooksOtherPort,
+        Blocker::Examination => Mutant::GateOverlooksExamination,
+        _ => return false,
+    })
 }
 
 static CHOSEN: AtomicUsize = AtomicUsize::new(usize::MAX);

@@ -54,7 +54,12 @@ impl Exits {
             } if verdict.tier == Tier::Release => {
                 self.free.insert(*inspection);
             }
-            Event::Observed { inspection, .. } => drop(self.free.insert(*inspection)),
+            Event::Observed { inspection, .. }
+            | Event::StopRemoved {
+                inspection,
+                released: true,
+                ..
+            } => drop(self.free.insert(*inspection)),
             Event::Adjudicated {
                 inspection,
                 ruling: ruling @ (Ruling::Release | Ruling::Seize),
@@ -85,7 +90,11 @@ impl Exits {
             Event::HoldPlaced {
                 inspection: Some(inspection),
                 ..
-            } if !self.seized.contains(inspection) => {
+            }
+            | Event::StopApplied { inspection, .. }
+            | Event::RelatedFindNoted { inspection, .. }
+                if !self.seized.contains(inspection) =>
+            {
                 self.free.remove(inspection);
             }
             // A find that turns up after the release.
@@ -113,7 +122,13 @@ impl Exits {
             | Event::Disputed { inspection, .. } => {
                 self.free.remove(inspection);
             }
-            Event::Departed { inspection, equipment } => {
+            Event::Departed { inspection, equipment }
+            | Event::VisitClosed {
+                inspection,
+                equipment,
+                cleared: true,
+                ..
+            } => {
                 let may = self.free.contains(inspection) || self.exercises.contains(inspection);
                 if !may && seen.all_of(*inspection) {
                     found(format!(
@@ -122,7 +137,7 @@ impl Exits {
                 }
                 self.forget(*inspection);
             }
-            Event::Withdrawn { inspection, .. } => self.forget(*inspection),
+            Event::Withdrawn { inspection, .. } | Event::VisitClosed { inspection, .. } => self.forget(*inspection),
             _ => {}
         }
     }

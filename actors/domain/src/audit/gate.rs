@@ -1,4 +1,4 @@
-//! Nothing is released past an open hit, a missing manifest, a contradiction or a find (P19). `selections.rs` covers holds and controls.
+//! Nothing is released past an open entry of the release gate (P19). `selections.rs` covers customs' holds and controls.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,10 +7,14 @@ use crate::base::id::{Digest, InspectionNo};
 use crate::base::version::Rule;
 use crate::freight::document::DocumentKind;
 use crate::freight::manifest::Manifest;
+use crate::freight::routing::Direction;
 use crate::log::event::{Event, Leaf};
+use crate::screening::fusion::Reason;
 use crate::screening::inspection::{Ruling, Stage};
 use crate::screening::policy::Tier;
 use crate::screening::targeting::Action;
+use crate::screening::visit::StopKey;
+use crate::sensing::evidence::{Modality, ThreatFamily};
 
 /// An open inspection whose announcement was seen.
 #[derive(Debug, Default)]
@@ -22,6 +26,16 @@ struct Visit {
     dismissed: BTreeSet<Digest>,
     contradicted: bool,
     found: bool,
+    unread: bool,
+    related_find: bool,
+    left_unreleased: bool,
+    on_board: bool,
+    neutrons: bool,
+    gamma: bool,
+    /// Its conclusion has a radiation alarm.
+    radiation: bool,
+    exercise: bool,
+    stops: BTreeSet<StopKey>,
     /// Two officers have disagreed, so the next ruling is a third one's.
     disagreed: bool,
     /// It may leave. A selection that changes nothing about that repeats the stage.
@@ -51,13 +65,18 @@ impl Gate {
                 announcement,
                 findings,
             } => {
-                let visit = Visit {
+                let mut visit = Visit {
+                    exercise: is_exercise(findings),
+                    on_board: announcement.manifest.routing.direction == Some(Direction::RemainingOnBoard),
                     declared: is_exercise(findings) || declares(&announcement.manifest),
                     ..Visit::default()
                 };
+                visit.note(findings);
                 self.visits.insert(*inspection, visit);
             }
-            Event::Departed { inspection, .. } | Event::Withdrawn { inspection, .. } => {
+            Event::Departed { inspection, .. }
+            | Event::Withdrawn { inspection, .. }
+            | Event::VisitClosed { inspection, .. } => {
                 self.visits.remove(inspection);
             }
             event => {
@@ -66,6 +85,17 @@ impl Gate {
                 };
                 let Some(visit) = self.visits.get_mut(&no) else { return };
                 let open = visit.follow(event).and_then(|by| visit.open(by));
+                if let Event::Adjudicated {
+                    ruling: Ruling::Release,
+                    ..
+                }
+                | Event::Ruled {
+                    ruling: Ruling::Release,
+                    ..
+                } = event
+                {
+                    visit.related_find = false;
+                }
                 visit.cleared = event.clearance().unwrap_or(visit.cleared);
                 if let Some(what) = open.filter(|_| self.enforced) {
                     found(format!("it releases {no} {what}"));
@@ -83,6 +113,7 @@ impl Visit {
             Event::Amended {
                 declaration, findings, ..
             } => {
+                self.on_board = false;
                 self.declared |= declaration.as_ref().is_some_and(|one| declares(one));
                 self.note(findings);
             }
@@ -99,7 +130,34 @@ impl Visit {
                 return (*stage == Some(Stage::Released)).then_some(By::System);
             }
             Event::ExaminationRecorded { examination, .. } => self.found = !examination.finds.is_empty(),
-            Event::Concluded { verdict, .. } => return (verdict.tier == Tier::Release).then_some(By::System),
+            Event::EvidenceRecorded { evidence, .. } if !self.exercise => {
+                let portal = evidence.iter().filter(|one| one.modality == Modality::Radiation);
+                for noted in portal.flat_map(|one| &one.findings) {
+                    self.neutrons |= noted.finding.code == FindingCode::NeutronAlarm;
+                    self.gamma |= noted.finding.code == FindingCode::GammaAlarm;
+                }
+            }
+            Event::Moved { routing, .. } => self.on_board &= routing.is_none(),
+            Event::LeftUnreleased { .. } => self.left_unreleased = true,
+            Event::RelatedFindNoted { .. } => self.related_find = true,
+            Event::StopApplied { stop, .. } => drop(self.stops.insert(stop.key.clone())),
+            Event::StopRemoved { key, released, .. } => {
+                self.stops.remove(key);
+                return released.then_some(By::System);
+            }
+            Event::Concluded { verdict, .. } => {
+                let is_nuclear = |reason: &Reason| {
+                    matches!(
+                        reason,
+                        Reason::Score {
+                            family: ThreatFamily::Nuclear,
+                            ..
+                        }
+                    )
+                };
+                self.radiation = self.neutrons || (self.gamma && verdict.reasons.iter().any(is_nuclear));
+                return (verdict.tier == Tier::Release).then_some(By::System);
+            }
             Event::Observed { .. } => return Some(By::System),
             Event::RulingsDiffer { .. } => self.disagreed = true,
             Event::Adjudicated { ruling, .. } => {
@@ -116,12 +174,29 @@ impl Visit {
 
     fn note(&mut self, findings: &[Finding]) {
         use FindingCode::{GoodsDiffer, GoodsLate, PlanDiffers};
+        self.unread |= findings.iter().any(|one| one.code == FindingCode::TextUnread);
         let mut codes = findings.iter().map(|one| one.code);
         self.contradicted |= codes.any(|code| matches!(code, GoodsDiffer | GoodsLate | PlanDiffers));
     }
 
     fn open(&self, by: By) -> Option<&'static str> {
+        let unreviewed = by == By::System;
         let entries = [
+            (!self.stops.is_empty(), "past an agency's hold"),
+            (
+                self.radiation && by != By::TwoOfficers,
+                "after a radiation alarm, without two officers",
+            ),
+            (
+                self.related_find && unreviewed,
+                "without a review after a find on its bill",
+            ),
+            (
+                self.left_unreleased && unreviewed,
+                "without a review of its unreleased exit",
+            ),
+            (self.unread && unreviewed, "without a review of its unread text"),
+            (self.on_board && unreviewed, "although its cargo is for another port"),
             (!self.hits.is_subset(&self.dismissed), "past an open watch-list hit"),
             (self.drawn && !self.declared, "before its goods are declared"),
             (
@@ -129,7 +204,7 @@ impl Visit {
                 "after a find, without two officers",
             ),
             (
-                self.contradicted && by == By::System,
+                self.contradicted && unreviewed,
                 "without a review of its contradicting documents",
             ),
         ];

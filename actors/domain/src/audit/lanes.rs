@@ -37,6 +37,9 @@ impl Lanes {
                 }
             }
             Event::Departed { inspection, equipment }
+            | Event::VisitClosed {
+                inspection, equipment, ..
+            }
             | Event::Withdrawn {
                 inspection, equipment, ..
             } => {

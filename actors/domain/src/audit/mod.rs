@@ -127,7 +127,11 @@ impl Audit {
                 self.concluded.insert(inspection, None);
                 self.newest = self.newest.max(Some(inspection));
             }
-            Event::Departed { inspection, .. } | Event::Withdrawn { inspection, .. } if seen.all_of(inspection) => {
+            Event::Departed { inspection, .. }
+            | Event::Withdrawn { inspection, .. }
+            | Event::VisitClosed { inspection, .. }
+                if seen.all_of(inspection) =>
+            {
                 self.concluded.remove(&inspection);
             }
             Event::Concluded { inspection, .. } | Event::Observed { inspection, .. } => {

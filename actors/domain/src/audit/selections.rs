@@ -134,8 +134,20 @@ impl Selections {
                 visit.review_due &= *ruling != Ruling::Release;
                 released = (*ruling == Ruling::Release).then_some((inspection, equipment));
             }
+            Event::StopRemoved {
+                inspection,
+                equipment,
+                released: true,
+                ..
+            } => released = Some((inspection, equipment)),
             Event::Withdrawn {
                 inspection, equipment, ..
+            }
+            | Event::VisitClosed {
+                inspection,
+                equipment,
+                cleared: false,
+                ..
             } => {
                 let visit = self.visits.remove(inspection).filter(|visit| !visit.exercise);
                 // An inspection from before the audit began may have been an exercise, which passes nothing on.
@@ -147,7 +159,10 @@ impl Selections {
                     }
                 }
             }
-            Event::Departed { inspection, equipment } => self.depart(*inspection, equipment, seen, found),
+            Event::Departed { inspection, equipment }
+            | Event::VisitClosed {
+                inspection, equipment, ..
+            } => self.depart(*inspection, equipment, seen, found),
             _ => {}
         }
         if let Some((inspection, equipment)) = released

@@ -132,6 +132,8 @@ roles! {
     10 Monitor "monitor" "Reads metrics and the status of the cluster, and nothing about containers or people.",
     11 Observer "observer" "Reads containers, lanes, alarms and policies, but not the decision log.",
     12 PrivacyOfficer "privacy-officer" "Exports and erases personal data, and sets retention periods and legal holds.",
+    13 FoodSafety "food-safety" "Places and lifts the holds of the food safety authority.",
+    14 Police "police" "Places and lifts the holds of the police.",
 }
 
 impl Role {
@@ -139,6 +141,7 @@ impl Role {
     pub fn since(self) -> Version {
         match self {
             Self::Monitor | Self::Observer | Self::PrivacyOfficer => Version::V3,
+            Self::FoodSafety | Self::Police => Version::V4,
             _ => Version::V2,
         }
     }

@@ -57,6 +57,7 @@ finding_codes! {
     27 ElementMisplaced "ELEMENT_MISPLACED" "An element is not in the position that the standard specifies.",
     28 ValueSpelling "VALUE_SPELLING" "A value has a non-standard format and was read as intended.",
     29 ElementUnused "ELEMENT_UNUSED" "An element that carries goods, mass, time or calibration was not used.",
+    30 TextUnread "TEXT_UNREAD" "Text that may name a party or goods was not read, and so not screened.",
     // About declarations.
     40 CountDiffers "COUNT_DIFFERS" "A stated count does not match the actual count.",
     41 MassMissing "MASS_MISSING" "A goods item states no mass.",
@@ -72,6 +73,7 @@ finding_codes! {
     51 PriceNotWeighed "PRICE_NOT_WEIGHED" "The price was not scored: it is missing, or its currency has no exchange rate.",
     52 CurrencyConverted "CURRENCY_CONVERTED" "A price was converted with the exchange rates of the policy.",
     53 InputNotWeighed "INPUT_NOT_WEIGHED" "A model input is missing or outside the training data, and was not scored.",
+    54 GoodsVague "GOODS_VAGUE" "A goods description is too vague to tell what the goods are.",
     // About radiation data.
     60 AttributeSpelling "ATTRIBUTE_SPELLING" "An attribute is spelled as in another edition of the standard.",
     61 DocumentIdEmpty "DOCUMENT_ID_EMPTY" "The document id is empty or missing.",
@@ -132,6 +134,7 @@ finding_codes! {
     143 Simulated "SIMULATED" "This is an exercise; the container does not exist.",
     144 LeftUnreleased "LEFT_UNRELEASED" "The container left the port without being released.",
     145 HiddenInExercise "HIDDEN_IN_EXERCISE" "The true contents of an exercise, shown to officers after they decide.",
+    146 DepartureUnreported "DEPARTURE_UNREPORTED" "The container arrived again, and the end of its earlier visit was never reported.",
     // About quadrupole resonance.
     160 NqrUnusable "NQR_UNUSABLE" "A quadrupole resonance (NQR) reading is unusable.",
     161 NqrMetalLoad "NQR_METAL_LOAD" "Metal in the coil lowered its quality factor, so goods may be shielded.",
@@ -221,7 +224,7 @@ impl FindingCode {
             | Self::AlgorithmRegion
             | Self::AlgorithmFailed
             | Self::OnHold => Version::V3,
-            Self::ReleaseBlocked => Version::V4,
+            Self::ReleaseBlocked | Self::TextUnread | Self::GoodsVague | Self::DepartureUnreported => Version::V4,
             _ => Version::V1,
         }
     }
@@ -240,6 +243,8 @@ impl FindingCode {
     pub fn in_words_of(self, version: Version) -> Self {
         match self {
             known if known.since() <= version => known,
+            Self::TextUnread => Self::ElementUnused.in_words_of(version),
+            Self::GoodsVague => Self::ValueUnreadable,
             Self::ValueSpelling => Self::AttributeSpelling,
             Self::CountedOnce => Self::ElementMisplaced,
             Self::ImageWeighed => Self::DensityAnomaly,
@@ -449,6 +454,7 @@ mod tests {
             F::SelectedForExamination,
             F::OnHold,
             F::ReleaseBlocked,
+            F::DepartureUnreported,
             // These occur only under a policy with sensor kinds, which itself needs version 3.
             F::SensorScored,
             F::AlgorithmScored,

@@ -86,6 +86,7 @@ reasons! {
     58 QuotaSpent "QUOTA_SPENT" "The daily quota of a shared watch list is spent.",
     55 UnknownWebhook "UNKNOWN_WEBHOOK" "There is no such webhook.",
     56 DestinationNotAllowed "DESTINATION_NOT_ALLOWED" "The URL is not on the allow list for webhooks.",
+    59 OtherAgency "OTHER_AGENCY" "The hold belongs to an agency that the caller does not work for.",
 }
 
 impl fmt::Display for RefusalReason {

@@ -70,6 +70,12 @@ pub enum AlarmKey {
     Manifest(EquipmentId),
     /// A container is past its storage deadline.
     Storage(EquipmentId),
+    /// A container left under a permit to move and has not arrived in time.
+    Transit(EquipmentId),
+    /// The collector of a container failed the identity check, is on a watch list, or could not be screened.
+    Collector(EquipmentId),
+    /// Containers have waited too long for their selection.
+    Selection,
 }
 
 /// What happened in a rollout.
@@ -124,7 +130,8 @@ canonical!(enum AlarmKey {
     20 => Witness(name),
     18 => Webhook(name),
     12 => List(name),
-    22 => Late(equipment), 23 => Manifest(equipment), 24 => Storage(equipment)
+    22 => Late(equipment), 23 => Manifest(equipment), 24 => Storage(equipment), 25 => Transit(equipment),
+    26 => Collector(equipment), 27 => Selection
 });
 
 impl AlarmKey {
@@ -154,6 +161,9 @@ impl AlarmKey {
             Self::Late(_) => "late",
             Self::Manifest(_) => "manifest",
             Self::Storage(_) => "storage",
+            Self::Transit(_) => "transit",
+            Self::Collector(_) => "collector",
+            Self::Selection => "selection",
         }
     }
 
@@ -167,6 +177,7 @@ impl AlarmKey {
             Self::Witness(_) => Version::V3,
             Self::Fairness => Version::V3,
             Self::Late(_) | Self::Manifest(_) | Self::Storage(_) => Version::V4,
+            Self::Transit(_) | Self::Collector(_) | Self::Selection => Version::V4,
             _ => Version::V2,
         }
     }
@@ -178,6 +189,8 @@ impl fmt::Display for AlarmKey {
         match self {
             Self::Exit(equipment) | Self::Alone(equipment) | Self::Radiation(equipment) => write!(f, "{equipment}"),
             Self::Late(equipment) | Self::Manifest(equipment) | Self::Storage(equipment) => write!(f, "{equipment}"),
+            Self::Transit(equipment) | Self::Collector(equipment) => write!(f, "{equipment}"),
+            Self::Selection => f.write_str("stalled"),
             Self::Drift(chart) => write!(f, "{chart}"),
             Self::Node(node) | Self::Clock(node) | Self::Disk(node) | Self::Archive(node) | Self::Algorithm(node) => {
                 write!(f, "{}", node.0)
@@ -204,7 +217,8 @@ impl FromStr for AlarmKey {
             let why = "expected exit:<container>, alone:<container>, drift:<chart>, node:<id>, clock:<id>, disk:<id>, archive:<id>, \
                        lane:<id>, lost:<count>, security:<kind>, list:<name>, algorithm:<id>, observe:<lane>, rollout:canary, \
                        rollout:checkpoints, witness:<name>, partner:<name>, webhook:<name>, radiation:<container>, \
-                       late:<container>, manifest:<container>, storage:<container>, fairness:disparity or draw:changed";
+                       late:<container>, manifest:<container>, storage:<container>, transit:<container>, collector:<container>, \
+                       selection:stalled, fairness:disparity or draw:changed";
             InvalidId::new("alarm", text, why)
         };
         match text.split_once(':') {
@@ -214,6 +228,9 @@ impl FromStr for AlarmKey {
             Some(("late", equipment)) => EquipmentId::new(equipment).map(Self::Late),
             Some(("manifest", equipment)) => EquipmentId::new(equipment).map(Self::Manifest),
             Some(("storage", equipment)) => EquipmentId::new(equipment).map(Self::Storage),
+            Some(("transit", equipment)) => EquipmentId::new(equipment).map(Self::Transit),
+            Some(("collector", equipment)) => EquipmentId::new(equipment).map(Self::Collector),
+            Some(("selection", "stalled")) => Ok(Self::Selection),
             Some(("drift", chart)) => chart.parse().map(Self::Drift),
             Some(("node", node)) => node.parse().map(Self::Node),
             Some(("clock", node)) => node.parse().map(Self::Clock),
@@ -371,6 +388,7 @@ impl Alarms {
                         | AlarmKey::Alone(_)
                         | AlarmKey::Radiation(_)
                         | AlarmKey::Late(_)
+                        | AlarmKey::Collector(_)
                         | AlarmKey::Security(_)
                         | AlarmKey::Draw
                         | AlarmKey::Rollout(_)
@@ -486,6 +504,9 @@ mod tests {
             "late:MSKU1234565",
             "manifest:MSKU1234565",
             "storage:MSKU1234565",
+            "transit:MSKU1234565",
+            "collector:MSKU1234565",
+            "selection:stalled",
         ] {
             assert_eq!(name.parse::<AlarmKey>().unwrap().to_string(), name);
         }

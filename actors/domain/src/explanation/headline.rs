@@ -51,6 +51,8 @@ pub enum Status {
     Withdrawn,
     /// Scanned on an observe-only lane, which neither releases nor holds.
     Observed,
+    /// Its visit was closed without a release.
+    Closed,
 }
 
 /// What applies to a case besides its evidence.
@@ -64,6 +66,8 @@ pub enum Control {
     DocumentCheck,
     /// The examination found something.
     Found,
+    /// Another container on its bill had a find.
+    RelatedFind,
     /// The examination found nothing.
     NothingFound,
     /// An officer ruled that it be examined.
@@ -159,6 +163,7 @@ fn status(case: &Inspection, control: Option<Control>) -> Status {
         (Stage::Seized, _) => Status::Seized,
         (Stage::Departed, _) => Status::Departed,
         (Stage::Withdrawn, _) => Status::Withdrawn,
+        (Stage::Closed, _) => Status::Closed,
         (Stage::Observed, _) => Status::Observed,
     }
 }
@@ -166,7 +171,7 @@ fn status(case: &Inspection, control: Option<Control>) -> Status {
 fn control(case: &Inspection, reader: Reader, flagged: bool) -> Option<Control> {
     let targeting = &case.targeting;
     let cleared = matches!(case.stage, Stage::Released | Stage::Departed);
-    let pending = !cleared && !matches!(case.stage, Stage::Seized | Stage::Withdrawn);
+    let pending = !cleared && !matches!(case.stage, Stage::Seized | Stage::Withdrawn | Stage::Closed);
     let waits = matches!(case.stage, Stage::UnderReview | Stage::Held);
     let (examination, check, found) = match reader {
         Reader::Customs => (targeting.examination_due, targeting.review_due, targeting.found()),
@@ -177,13 +182,15 @@ fn control(case: &Inspection, reader: Reader, flagged: bool) -> Option<Control> 
         }
     };
     Some(match found {
-        _ if pending && targeting.hold.is_some() => Control::Hold,
+        _ if pending && (targeting.hold.is_some() || !case.visit.stops.is_empty()) => Control::Hold,
         _ if pending && examination => Control::Examination,
         Some(true) => Control::Found,
         _ if pending && check => Control::DocumentCheck,
         Some(false) => Control::NothingFound,
         None if case.stage == Stage::Held && last_ruling(case) == Some(Ruling::Hold) => Control::Referred,
         None if waits && case.findings.iter().any(is_contradiction) => Control::GoodsChanged,
+        None if waits && reader == Reader::Customs && case.has_related_find() => Control::RelatedFind,
+        None if waits && case.needs_officer() && !flagged => Control::DocumentCheck,
         None if waits && !flagged => Control::Ended,
         None if cleared && case.conclusion.is_none() && case.adjudications.is_empty() => Control::NotScanned,
         None => return None,

@@ -154,6 +154,7 @@ pub(super) fn status(status: Status) -> &'static str {
         Status::Seized => "Seized",
         Status::Departed => "Departed",
         Status::Withdrawn => "Withdrawn",
+        Status::Closed => "Closed without a release",
         Status::Observed => "Observed only, neither released nor held",
     }
 }
@@ -192,6 +193,7 @@ fn control(control: Control, grounds: &[&str]) -> String {
         Control::Examination => "Selected for examination",
         Control::DocumentCheck => "Selected for a document check",
         Control::Found => "The examination made a find",
+        Control::RelatedFind => "Another container on its bill of lading had a find",
         Control::NothingFound => "The examination found nothing",
         Control::Referred => "An officer referred it for examination",
         Control::GoodsChanged => "The declared goods changed",

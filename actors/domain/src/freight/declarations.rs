@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use crate::freight::document::DocumentKind;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{GoodsItem, Manifest, PARTIES_MAX, SEALS_MAX};
+use crate::freight::routing::Routing;
 
 /// A plan's mass may differ from a manifest's by a tenth and this much, grams: senders disagree on whether it includes the tare.
 const TARE_G: u64 = 5_000_000;
@@ -57,12 +58,16 @@ fn fill_gaps(manifest: &mut Manifest, plan: &Manifest) {
     if manifest.seals.is_empty() {
         manifest.seals.clone_from(&plan.seals);
     }
+    manifest.routing.fill_gaps(&plan.routing);
     manifest.tare_mass_g = manifest.tare_mass_g.or(plan.tare_mass_g);
     manifest.document = manifest.document.take().or_else(|| plan.document.clone());
 }
 
 /// What a stowage plan or discharge list says against a manifest, in words.
 pub(crate) fn plan_differences(plan: &Manifest, manifest: &Manifest) -> Option<String> {
+    if plan.routing.full && manifest.empty {
+        return Some("the plan says full, the manifest empty".to_owned());
+    }
     if says_nothing(plan) || says_nothing(manifest) {
         return None;
     }
@@ -82,6 +87,16 @@ pub(crate) fn plan_differences(plan: &Manifest, manifest: &Manifest) -> Option<S
         .then(|| format!("the plan says {} kg, the manifest {} kg", planned / 1000, stated / 1000))
 }
 
+/// Whether a report of an arrival corrects a plan, which otherwise states more: full or empty, the mass, or dangerous goods.
+pub(crate) fn corrects_plan(report: &Manifest, plan: &Manifest) -> bool {
+    let is_known = |number| plan.goods.iter().any(|item| item.dangerous_goods == number);
+    let masses = plan.declared_mass_g().zip(report.declared_mass_g());
+    says_nothing(plan)
+        || plan.empty != report.empty
+        || report.goods.iter().any(|item| !is_known(item.dangerous_goods))
+        || masses.is_some_and(|(planned, weighed)| planned.abs_diff(weighed) > planned / 10)
+}
+
 /// The goods and masses of all declarations, added up. Its document is that of the first.
 fn sum(declarations: &[PackedManifest]) -> PackedManifest {
     if let [only] = declarations {
@@ -99,7 +114,10 @@ fn sum(declarations: &[PackedManifest]) -> PackedManifest {
     }
     seals.truncate(SEALS_MAX);
     let mut masses = declarations.iter().map(|one| one.declared_mass_g());
+    let mut routing = Routing::default();
+    declarations.iter().for_each(|one| routing.fill_gaps(&one.routing));
     Manifest {
+        routing,
         document: declarations.iter().find_map(|one| one.document.clone()),
         goods: declarations.iter().flat_map(|one| one.goods.iter().cloned()).collect(),
         // One that states no mass leaves the whole unknown.
@@ -139,7 +157,7 @@ pub(crate) fn is_relabelled(known: &[PackedManifest], new: Option<&PackedManifes
     known.zip(new).is_some_and(|(known, new)| {
         let kind = DocumentKind::of(new);
         let same = kind == DocumentKind::of(known) && known.same_cargo(new) && known.parties == new.parties;
-        kind != DocumentKind::Declaration && same
+        kind != DocumentKind::Declaration && same && known.routing.same_route(&new.routing)
     })
 }
 

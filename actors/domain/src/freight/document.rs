@@ -11,7 +11,7 @@ const TAG_DIGITS: usize = 6;
 /// What a manifest was read from. Manifests of one kind describe different goods; those of different kinds may describe the same.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DocumentKind {
-    /// A stowage plan, a discharge list, or a row of a list without goods. It only fills gaps in the others.
+    /// A stowage plan, a discharge or loading list, a report of an arrival, or a row of a list without goods. It only fills gaps in the others.
     Plan,
     /// A row of a list with goods.
     List,
@@ -35,7 +35,12 @@ impl DocumentKind {
 
     /// The kind that a format has, whatever the manifest says.
     pub fn of_format(format: &str) -> Self {
-        let plans = ["edifact/baplie/", "edifact/coprar/", "edifact/coarri/"];
+        let plans = [
+            "edifact/baplie/",
+            "edifact/coprar/",
+            "edifact/coarri/",
+            "edifact/codeco/",
+        ];
         if plans.iter().any(|plan| format.starts_with(plan)) {
             Self::Plan
         } else if format.starts_with("edifact/cuscar/") {

@@ -3,11 +3,13 @@
 pub mod packed;
 
 use self::packed::PackedManifest;
-use crate::base::codec::{Canonical, canonical};
+use crate::base::codec::{Canonical, CodecError, Reader, canonical};
 use crate::base::finding::{self, Finding};
 use crate::base::id::{Digest, InvalidId, TerminalId, Timestamp};
 use crate::base::text::Text;
+use crate::base::version::Version;
 use crate::freight::equipment::EquipmentId;
+use crate::freight::routing::Routing;
 
 /// The most goods items one manifest may have.
 pub const GOODS_ITEMS_MAX: usize = 999;
@@ -84,9 +86,75 @@ pub enum PartyRole {
     Agent,
     /// Who carries.
     Carrier,
+    /// The shipper.
+    Consignor,
+    /// The receiver of the goods.
+    Consignee,
+    /// The party that the carrier notifies of the arrival.
+    Notify,
+    /// The maker of the goods.
+    Manufacturer,
+    /// The buyer.
+    Buyer,
+    /// The seller.
+    Seller,
+    /// Any other party that a document names.
+    Other,
+    /// The company that collects the container.
+    Haulier,
+    /// The person who collects it.
+    Driver,
+    /// The plate of the vehicle that collects it.
+    Vehicle,
 }
 
-canonical!(enum PartyRole { 1 => Importer, 2 => Exporter, 3 => Declarant, 4 => Agent, 5 => Carrier });
+canonical!(enum PartyRole {
+    1 => Importer, 2 => Exporter, 3 => Declarant, 4 => Agent, 5 => Carrier, 6 => Consignor, 7 => Consignee, 8 => Notify,
+    9 => Manufacturer, 10 => Buyer, 11 => Seller, 12 => Other, 13 => Haulier, 14 => Driver, 15 => Vehicle
+});
+
+impl PartyRole {
+    /// The nearest role that programs of this cluster version know.
+    #[must_use]
+    pub fn in_words_of(self, version: Version) -> Self {
+        match self {
+            _ if version >= Version::V4 || self <= Self::Carrier => self,
+            Self::Consignor => Self::Exporter,
+            Self::Consignee => Self::Importer,
+            _ => Self::Agent,
+        }
+    }
+}
+
+/// A party as a document states it. It travels and is erased as one value of [`Personal`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct PartyDetails<'a> {
+    /// The name or number.
+    pub name: &'a str,
+    /// The address on one line; may be empty.
+    pub address: &'a str,
+    /// The country's two-letter code; may be empty.
+    pub country: &'a str,
+}
+
+impl<'a> PartyDetails<'a> {
+    /// Separates the parts of a value: the ASCII unit separator.
+    const SEPARATOR: char = '\u{1f}';
+
+    /// Splits a value. One without a separator is a name.
+    pub fn of(value: &'a str) -> Self {
+        let mut parts = value.splitn(3, Self::SEPARATOR);
+        let [name, address, country] = std::array::from_fn(|_| parts.next().unwrap_or_default());
+        Self { name, address, country }
+    }
+
+    /// The value that [`Self::of`] splits: the name alone if there is nothing else.
+    pub fn to_value(self) -> String {
+        let parts = [self.name, self.address, self.country].map(|part| part.replace(Self::SEPARATOR, " "));
+        let value = parts.join(&Self::SEPARATOR.to_string());
+        value.trim_end_matches(Self::SEPARATOR).to_owned()
+    }
+}
 
 /// A name or number that may belong to a person. The decision log holds it sealed only: a salted hash, worthless once
 /// value and salt are erased from the side store.
@@ -161,11 +229,57 @@ pub struct Manifest {
     pub seals: Vec<Text>,
     /// Who is involved.
     pub parties: Vec<Party>,
+    /// How the container comes and goes.
+    pub routing: Routing,
 }
 
-canonical!(struct Manifest {
-    document, goods, gross_mass_g, tare_mass_g, size_type, empty, dispatch_country, seals, parties
-});
+/// Precedes a routing, which stands in front of the other fields. Without one they begin with 0 or 1, as before cluster version 4.
+const ROUTED: u8 = 2;
+
+fn take_routing(from: &mut Reader<'_>) -> Result<Routing, CodecError> {
+    if from.rest().first() != Some(&ROUTED) {
+        return Ok(Routing::default());
+    }
+    u8::skip(from)?;
+    let routing = Some(Routing::take(from)?).filter(|routing| !routing.is_empty());
+    routing.ok_or_else(|| CodecError::Invalid {
+        what: "routing",
+        why: "an empty one is left out".to_owned(),
+    })
+}
+
+impl Canonical for Manifest {
+    fn put(&self, out: &mut Vec<u8>) {
+        if !self.routing.is_empty() {
+            out.push(ROUTED);
+            self.routing.put(out);
+        }
+        self.document.put(out);
+        self.goods.put(out);
+        self.gross_mass_g.put(out);
+        self.tare_mass_g.put(out);
+        self.size_type.put(out);
+        self.empty.put(out);
+        self.dispatch_country.put(out);
+        self.seals.put(out);
+        self.parties.put(out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            routing: take_routing(from)?,
+            document: Canonical::take(from)?,
+            goods: Canonical::take(from)?,
+            gross_mass_g: Canonical::take(from)?,
+            tare_mass_g: Canonical::take(from)?,
+            size_type: Canonical::take(from)?,
+            empty: Canonical::take(from)?,
+            dispatch_country: Canonical::take(from)?,
+            seals: Canonical::take(from)?,
+            parties: Canonical::take(from)?,
+        })
+    }
+}
 
 impl Manifest {
     /// Declared mass of the goods: the stated total, else the sum of the items if every item states one. Grams.
@@ -183,6 +297,7 @@ impl Manifest {
     /// Refuses what is too large to be a manifest.
     pub fn check(&self) -> Result<(), InvalidId> {
         const WHAT: &str = "manifest";
+        self.routing.check()?;
         if self.goods.len() > GOODS_ITEMS_MAX {
             return Err(InvalidId::new(
                 WHAT,

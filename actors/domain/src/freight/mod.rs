@@ -6,3 +6,4 @@ pub mod document;
 pub mod equipment;
 pub mod exchange;
 pub mod manifest;
+pub mod routing;

@@ -1,13 +1,18 @@
 //! Who has which role.
 
 use super::validation::check_reason;
+use super::visits::Journey;
 use super::{Activation, Decision, Ledger};
 use crate::auth::access::{Grant, Name, NameKind, Role};
 use crate::base::id::TerminalId;
-use crate::log::command::{DocumentCommand, ExternalBody, TargetingCommand};
+use crate::freight::document::DocumentKind;
+use crate::freight::manifest::Announcement;
+use crate::log::command::{DocumentCommand, ExternalBody, TargetingCommand, VisitCommand};
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
+use crate::screening::inspection::Inspection;
 use crate::screening::targeting::Action;
+use crate::screening::visit::StopTarget;
 
 /// More grants are no list that anybody looks through.
 const GRANTS_MAX: usize = 10_000;
@@ -51,7 +56,24 @@ impl Ledger {
         let terminals = match body {
             ExternalBody::Announce(announcement)
             | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => {
-                [Some(&announcement.terminal), of_container(&announcement.equipment)]
+                let open = self.open_inspection(&announcement.equipment);
+                let own = open.filter(|open| !self.comes_to(open, announcement));
+                [Some(&announcement.terminal), own.map(|open| &open.terminal)]
+            }
+            ExternalBody::Visit(VisitCommand::RecordArrival {
+                equipment, terminal, ..
+            }) => {
+                let open = self.open_inspection(equipment);
+                let own = open.filter(|open| !self.is_destination(open, terminal));
+                [Some(terminal), own.map(|open| &open.terminal)]
+            }
+            ExternalBody::Visit(VisitCommand::PlaceStop { key, .. } | VisitCommand::LiftStop { key, .. }) => {
+                match &key.target {
+                    StopTarget::Container(equipment) if of_container(equipment).is_some() => {
+                        [of_container(equipment), None]
+                    }
+                    _ => return vec![Scope::Port],
+                }
             }
             ExternalBody::Amend {
                 equipment, amendment, ..
@@ -60,6 +82,11 @@ impl Ledger {
             ExternalBody::Adjudicate { inspection, .. }
             | ExternalBody::Decide { inspection, .. }
             | ExternalBody::AuthorizeRemoval { inspection, .. }
+            | ExternalBody::Visit(
+                VisitCommand::PermitMove { inspection, .. }
+                | VisitCommand::CancelPermit { inspection, .. }
+                | VisitCommand::Close { inspection, .. },
+            )
             | ExternalBody::Reserve { inspection, .. } => {
                 [self.inspection(*inspection).map(|case| &case.terminal), None]
             }
@@ -93,10 +120,21 @@ impl Ledger {
             ExternalBody::Document(DocumentCommand::Begin { terminal, .. }) => [Some(terminal), None],
             ExternalBody::Document(DocumentCommand::Cancel { equipment, .. }) => [of_container(equipment), None],
             ExternalBody::Document(_) => [None, None],
-            ExternalBody::RecordExit { .. } => [None, None],
+            ExternalBody::RecordExit { .. } | ExternalBody::Visit(VisitCommand::RecordExit { .. }) => [None, None],
             _ => return vec![Scope::Port],
         };
         terminals.into_iter().flatten().cloned().map(Scope::Terminal).collect()
+    }
+
+    /// Whether a container is on its way to the announcing terminal: rolled, on a later visit, or under a permit.
+    fn comes_to(&self, open: &Inspection, announcement: &Announcement) -> bool {
+        let manifest = &announcement.manifest;
+        let reports_arrival = manifest.routing().arrived.is_some() && DocumentKind::of(manifest) == DocumentKind::Plan;
+        match self.journey(open, announcement) {
+            Journey::Later => true,
+            Journey::Rolled => !open.was_seen(),
+            Journey::Same => reports_arrival && self.is_destination(open, &announcement.terminal),
+        }
     }
 
     pub(super) fn grant_role(&self, grant: Grant, reason: String) -> Result<Decision, Refusal> {

@@ -20,7 +20,7 @@ use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, FINDINGS_MAX, Party};
 use crate::log::event::{Amendment, Event};
 use crate::log::outcome::{AnnouncedField, Answer, Outcome, Refusal, RefusalReason};
-use crate::screening::gate::is_contradiction;
+use crate::screening::gate::needs_review;
 use crate::screening::inspection::{Inspection, Stage};
 
 /// The most declarations that one container may have, and how often its manifest is weighed anew.
@@ -53,6 +53,9 @@ impl Ledger {
                 false => announce_again_in_version_1(open, source, &announcement),
             };
         }
+        if self.needs_no_visit(&announcement) {
+            return Decision::nothing_new(Answer::Done);
+        }
         let inspection = InspectionNo(self.number.0);
         let mut own = match self.holds(Rule::SwapBodiesHaveNumbers) {
             true => announcement.equipment.findings(),
@@ -61,6 +64,7 @@ impl Ledger {
         if self.holds(Rule::DeclarationsAreJudged) {
             own.extend(self.unknown_terminal(&announcement.terminal));
         }
+        own.extend(self.contradicts_departed(&announcement));
         // Nearly all of them: there may be millions of these answers, and this one is short.
         let answer = match own.is_empty() || !self.holds(Rule::DeclarationsAreJudged) {
             true => Answer::Inspection {
@@ -147,12 +151,16 @@ impl Ledger {
             let detail = format!("{source} declares {what}");
             Finding::new(FindingCode::GoodsDiffer, "announcement.manifest", detail)
         }));
+        findings.extend(unread_text(&announcement.findings));
+        if self.holds(Rule::VisitsAreTracked) {
+            findings.extend(unstored_parties(open, manifest));
+        }
         let mut learned: Vec<Finding> = findings
             .iter()
             .filter(|one| !open.findings.contains(one))
             .cloned()
             .collect();
-        let disputed = self.is_revocable(open) && learned.iter().any(|one| one.code == FindingCode::GoodsDiffer);
+        let disputed = self.is_revocable(open) && learned.iter().any(needs_review);
         self.limit_findings(open, &mut learned);
         let answer = Answer::Announced {
             inspection: open.no,
@@ -324,8 +332,10 @@ impl Ledger {
                 findings.push(Finding::new(FindingCode::GoodsDiffer, "manifest", detail));
             }
         }
+        // In front of the document's other findings, which may not all fit.
+        findings.extend(unread_text(&of_document).filter(|one| !case.findings.contains(one)));
         let late = findings.iter().any(|one| match self.holds(Rule::ReleasesAreGated) {
-            true => is_contradiction(one),
+            true => needs_review(one),
             false => one.code == FindingCode::GoodsLate,
         });
         let relabelled = is_relabelled(case.each_declaration(), declaration.as_ref(), replaces);
@@ -346,7 +356,7 @@ impl Ledger {
         // Whether there is a container is said when it is announced, and never changes.
         let of_document = of_document
             .into_iter()
-            .filter(|finding| finding.code != FindingCode::Simulated);
+            .filter(|finding| !matches!(finding.code, FindingCode::Simulated | FindingCode::TextUnread));
         findings.extend(of_document.take(FINDINGS_MAX.saturating_sub(case.findings.len())));
         findings.retain(|finding| !case.findings.contains(finding));
         self.limit_findings(case, &mut findings);
@@ -364,10 +374,10 @@ impl Ledger {
         )
     }
 
-    /// Cuts new findings to the room that an inspection has left. The release gate still gets its first contradiction.
+    /// Cuts new findings to the room that an inspection has left. The release gate still gets the first that needs a review.
     fn limit_findings(&self, case: &Inspection, findings: &mut Vec<Finding>) {
-        let needed = self.holds(Rule::ReleasesAreGated) && !case.findings.iter().any(is_contradiction);
-        let first = findings.iter().position(is_contradiction).filter(|_| needed);
+        let needed = self.holds(Rule::ReleasesAreGated) && !case.findings.iter().any(needs_review);
+        let first = findings.iter().position(needs_review).filter(|_| needed);
         let room = OWN_FINDINGS_MAX.saturating_sub(case.findings.len());
         findings.truncate(room.max(first.map_or(0, |at| at + 1)));
     }
@@ -383,6 +393,13 @@ impl Ledger {
         let case = self.announced(&equipment)?;
         // What has been on a lane is in the port, and leaves it through a gate. An exercise is nowhere.
         let seen = !case.adjudications.is_empty() || case.targeting.found().is_some();
+        if (case.visit.arrival.is_some() || case.visit.is_in_transit()) && !case.is_simulated() {
+            let why = format!(
+                "{equipment} ({}) has arrived; report its exit, or ask customs to close its visit",
+                case.no
+            );
+            return Err(Refusal::new(RefusalReason::WrongStage, "equipment_id", why));
+        }
         if !is_changeable(case) || seen || (case.passes.0 > 0 && !case.is_simulated()) {
             return Err(Refusal::new(
                 RefusalReason::WrongStage,
@@ -455,6 +472,24 @@ pub(super) fn is_changeable(case: &Inspection) -> bool {
 
 fn replaced(case: &Inspection, at: Option<u32>) -> Option<&PackedManifest> {
     case.each_declaration().get(usize::try_from(at?).ok()?)
+}
+
+/// The findings of a document that stop a release even if its declaration is not stored.
+pub(super) fn unread_text(findings: &[Finding]) -> impl Iterator<Item = Finding> {
+    findings
+        .iter()
+        .filter(|one| one.code == FindingCode::TextUnread)
+        .cloned()
+}
+
+/// The finding about a declaration that is not stored although it names a party that no stored one names (P20).
+pub(super) fn unstored_parties(open: &Inspection, manifest: &PackedManifest) -> Option<Finding> {
+    let known = Vec::from_iter(open.each_declaration().iter().flat_map(PackedManifest::parties));
+    let is_known = |party: &Party| known.iter().any(|one| one.identity == party.identity.sealed());
+    let detail =
+        "a further announcement names another party, which was not stored or screened; send it as an amendment";
+    (!manifest.parties().iter().all(is_known))
+        .then(|| Finding::new(FindingCode::TextUnread, "manifest.parties", detail))
 }
 
 /// An exercise and a real container never become one.

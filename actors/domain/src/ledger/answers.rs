@@ -279,6 +279,10 @@ fn put_comparable(body: &ExternalBody, out: &mut Vec<u8>) {
             out.push(41);
             command.put_comparable(out);
         }
+        ExternalBody::Visit(command) => {
+            out.push(50);
+            command.put_comparable(out);
+        }
         other => other.put(out),
     }
 }

@@ -187,6 +187,14 @@ impl Cases {
         self.take_besides(from, |case| &mut case.rollout)
     }
 
+    pub(super) fn put_visits(&self, out: &mut Vec<u8>) {
+        self.put_besides(out, |case| &case.visit);
+    }
+
+    pub(super) fn take_visits(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
+        self.take_besides(from, |case| &mut case.visit)
+    }
+
     fn put_besides<T: Canonical + Default + PartialEq>(&self, out: &mut Vec<u8>, part: fn(&Inspection) -> &T) {
         let some: Vec<_> = self
             .from(InspectionNo(0))

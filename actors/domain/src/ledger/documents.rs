@@ -3,22 +3,24 @@
 //! Every change goes through the rules for amendments and withdrawals, so holds, draws and controls survive it (P15).
 
 use super::announcements::{
-    Change, announced_by_another, check_exercise, is_changeable, may_be_same, reference, unchanged,
+    Change, announced_by_another, check_exercise, is_changeable, may_be_same, reference, unchanged, unread_text,
+    unstored_parties,
 };
 use super::answers::Fingerprint;
 use super::{Decision, Ledger};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{Principal, RequestId, SourceId, Timestamp};
 use crate::base::version::Rule;
-use crate::freight::declarations::{plan_differences, says_nothing, together};
+use crate::freight::declarations::{contradiction, corrects_plan, plan_differences, says_nothing, together};
 use crate::freight::document::{DocumentKind, MessageReference};
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, FINDINGS_MAX};
+use crate::freight::routing::{ArrivalMode, VesselCall};
 use crate::log::command::{DocumentCommand, Revision};
 use crate::log::event::{Amendment, Event};
 use crate::log::outcome::{Answer, Outcome, Refusal};
-use crate::screening::gate::is_contradiction;
+use crate::screening::gate::needs_review;
 use crate::screening::inspection::{Inspection, Stage};
 
 /// Where a manifest goes among the declarations of an open inspection.
@@ -53,6 +55,13 @@ impl Ledger {
                 gate,
                 empty,
                 latest,
+            }
+            | DocumentCommand::GateOut {
+                equipment,
+                gate,
+                empty,
+                latest,
+                ..
             } => self.gate_out(by, equipment, gate, empty, latest),
             DocumentCommand::Store(document) => Decision::event(Event::DocumentStored(document)),
         }
@@ -97,6 +106,10 @@ impl Ledger {
         let known = open.each_declaration();
         let findings = match DocumentKind::of(&manifest) {
             DocumentKind::Plan if has_manifest(open) => plan_differences(&manifest, &open.manifest),
+            // A plan that states nothing else is not stored, and an empty container needs no manifest.
+            DocumentKind::Plan if manifest.routing.full && open.manifest.empty && says_nothing(&manifest) => {
+                Some("an earlier plan says empty, this one full".to_owned())
+            }
             DocumentKind::Plan => None,
             _ if has_manifest(open) => None,
             _ => plan_differences(&open.manifest, &manifest),
@@ -111,12 +124,14 @@ impl Ledger {
                 && DocumentKind::of(&manifest) == DocumentKind::Plan
             {
                 let earlier = &known[at];
-                if manifest.empty && !earlier.empty && !says_nothing(earlier) {
+                if manifest.empty && !earlier.empty && (earlier.routing.full || !says_nothing(earlier)) {
                     // An empty container needs no manifest.
                     let detail = "an earlier plan says full, this one empty";
                     findings.push(Finding::new(FindingCode::PlanDiffers, "manifest", detail));
                 } else if omits_dangerous_goods(&manifest, earlier) && !is_revision_of(earlier, &manifest) {
                     // The manifest has yet to be compared with them.
+                    placing = Placing::Ignored;
+                } else if manifest.routing.arrived.is_some() && !corrects_plan(&manifest, earlier) {
                     placing = Placing::Ignored;
                 }
             } else if is_of_another_voyage(open, &manifest) {
@@ -141,14 +156,18 @@ impl Ledger {
             }
             _ => {
                 // A second sender is recorded, so that it is told of holds and releases.
-                let findings = [findings, Vec::from_iter(announced_by_another(open, source))].concat();
+                findings.extend(announced_by_another(open, source));
+                findings.extend(unread_text(&announcement.findings));
+                if self.holds(Rule::VisitsAreTracked) {
+                    findings.extend(unstored_parties(open, &manifest));
+                }
                 let mut new = findings.iter().filter(|one| !open.findings.contains(one));
-                let contradicts = self.holds(Rule::ReleasesAreGated) && new.clone().any(is_contradiction);
+                let contradicts = self.holds(Rule::ReleasesAreGated) && new.clone().any(needs_review);
                 let revokes = contradicts && self.is_revocable(open);
                 // The limit must not drop the contradiction that closes the gate.
                 let has_room = open.findings.len() < FINDINGS_MAX
                     || revokes
-                    || (contradicts && !open.findings.iter().any(is_contradiction));
+                    || (contradicts && !open.findings.iter().any(needs_review));
                 let answer = Answer::Announced {
                     inspection: open.no,
                     known: true,
@@ -224,10 +243,58 @@ impl Ledger {
         if let inspection @ Some(_) = self.recent_departure(&equipment).filter(|_| of_earlier_visit) {
             return Decision::nothing_new(Answer::Exit { inspection, free: true });
         }
-        if open.is_none() && empty && self.hold_on(&equipment).is_none() && !self.was_withdrawn(&equipment) {
+        if open.is_none() && empty && !self.is_wanted(&equipment) {
             return Decision::nothing_new(Answer::Done);
         }
+        // The gate-out of a transfer can be reported after the arrival at its destination.
+        if let Some(case) = open
+            && let Some(moved_at) = case.visit.transferred_at
+            && latest.is_some_and(|at| at <= moved_at)
+        {
+            return Decision::nothing_new(Answer::Moving { inspection: case.no });
+        }
         self.record_exit(by, equipment, gate)
+    }
+
+    /// Whether controls wait for a container that has no open inspection.
+    fn is_wanted(&self, equipment: &EquipmentId) -> bool {
+        self.hold_on(equipment).is_some() || self.was_withdrawn(equipment) || self.is_stopped(equipment)
+    }
+
+    /// An empty container that returns to a terminal opens no visit, and neither does a discharge that is reported after the exit.
+    pub(super) fn needs_no_visit(&self, announcement: &Announcement) -> bool {
+        let (equipment, manifest) = (&announcement.equipment, &announcement.manifest);
+        let needless = match manifest.routing().arrived {
+            None => false,
+            Some(ArrivalMode::GateIn) => manifest.empty && !self.is_wanted(equipment),
+            Some(ArrivalMode::Discharge) => self.recent_departure(equipment).is_some(),
+        };
+        needless && DocumentKind::of(manifest) == DocumentKind::Plan && !announcement.findings.iter().any(needs_review)
+    }
+
+    /// The finding about a document that belongs to a visit which has just ended, and declares other goods than it left with.
+    pub(super) fn contradicts_departed(&self, announcement: &Announcement) -> Option<Finding> {
+        let departed = self.departures.manifests.get(&announcement.equipment)?;
+        let no = self.recent_departure(&announcement.equipment)?;
+        let manifest = &announcement.manifest;
+        let (old, new) = (&departed.routing, &manifest.routing);
+        let is_same_call = |(old, new): (&VesselCall, &VesselCall)| old.may_be(new);
+        let same_visit = (reference(manifest).is_some() && reference(manifest) == reference(departed))
+            || is_revision_of(departed, manifest)
+            || old.inbound.as_ref().zip(new.inbound.as_ref()).is_some_and(is_same_call)
+            || old
+                .outbound
+                .as_ref()
+                .zip(new.outbound.as_ref())
+                .is_some_and(is_same_call)
+            || new.bills.iter().any(|bill| old.has_bill(&bill.number));
+        let what = match DocumentKind::of(manifest) {
+            _ if !same_visit => None,
+            DocumentKind::Plan => plan_differences(manifest, departed),
+            _ => contradiction(manifest, departed),
+        }?;
+        let detail = format!("{what}; it left as {no} before this document came");
+        Some(Finding::new(FindingCode::GoodsLate, "manifest", detail))
     }
 }
 
@@ -273,17 +340,25 @@ fn voyage(manifest: &PackedManifest) -> Option<&str> {
 }
 
 /// Whether a cargo manifest states a voyage, and the container's other cargo manifests state only other voyages.
-fn is_of_another_voyage(open: &Inspection, manifest: &PackedManifest) -> bool {
-    let known = Vec::from_iter(open.each_declaration().iter().filter_map(voyage));
+pub(super) fn is_of_another_voyage(open: &Inspection, manifest: &PackedManifest) -> bool {
+    let same_leg = open.each_declaration().iter().filter(|one| is_same_leg(one, manifest));
+    let known = Vec::from_iter(same_leg.filter_map(voyage));
     voyage(manifest).is_some_and(|new| !known.is_empty() && !known.contains(&new))
 }
 
-/// The position of another voyage's manifest with the same cargo, if nobody has seen the container in the port yet.
-fn rolled(open: &Inspection, manifest: &PackedManifest) -> Option<usize> {
-    let unseen = is_changeable(open) && open.passes.0 == 0 && open.adjudications.is_empty();
-    let new = voyage(manifest).filter(|_| unseen)?;
-    let is_same = |known: &PackedManifest| voyage(known).is_some_and(|old| old != new) && known.same_cargo(manifest);
+/// The position of another voyage's manifest with the same cargo, if the container is outbound or nobody has seen it in the port yet.
+pub(super) fn rolled(open: &Inspection, manifest: &PackedManifest) -> Option<usize> {
+    let unseen = is_changeable(open) && !open.was_seen() && open.adjudications.is_empty();
+    let new = voyage(manifest).filter(|_| unseen || manifest.routing.is_outbound())?;
+    let is_same = |known: &PackedManifest| {
+        voyage(known).is_some_and(|old| old != new) && is_same_leg(known, manifest) && known.same_cargo(manifest)
+    };
     open.each_declaration().iter().position(is_same)
+}
+
+/// A transhipment has one voyage in and another out.
+fn is_same_leg(one: &PackedManifest, other: &PackedManifest) -> bool {
+    one.routing.is_outbound() == other.routing.is_outbound()
 }
 
 fn omits_dangerous_goods(plan: &PackedManifest, earlier: &PackedManifest) -> bool {
@@ -328,7 +403,8 @@ fn earlier_version(open: &Inspection, manifest: &PackedManifest) -> Option<usize
 
 /// Whether only the bytes of the two documents differ.
 fn is_copy(known: &PackedManifest, manifest: &PackedManifest) -> bool {
-    known.same_cargo(manifest) && known.parties == manifest.parties && reference(known) == reference(manifest)
+    let same = known.same_cargo(manifest) && known.parties == manifest.parties && known.routing == manifest.routing;
+    same && reference(known) == reference(manifest)
 }
 
 /// Tells a changed declaration from a repetition that only added a finding.

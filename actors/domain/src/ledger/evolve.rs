@@ -20,6 +20,7 @@ use crate::base::version::Rule;
 use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, Leaf, events_in};
 use crate::screening::drift::DriftAlarm;
+use crate::screening::inspection::{Inspection, Stage};
 
 impl Ledger {
     /// Applies an event, and returns the drift alarms that it raises. The caller logs each of those as an event of its own.
@@ -36,6 +37,8 @@ impl Ledger {
             events_in!(Lane) => self.evolve_lane(spot, event),
             events_in!(Policy) => self.evolve_policy(spot, actor, event),
             events_in!(Visit) => self.evolve_visit(spot, actor, event),
+            events_in!(Movement) => self.evolve_movement(spot, &actor, event),
+            events_in!(Stop) => self.evolve_stop(spot, &actor, event),
             events_in!(Scan) => return self.evolve_scan(spot, actor, event),
             events_in!(Ruling) => self.evolve_ruling(spot, actor, event),
             events_in!(Alarm) => self.evolve_alarm(spot, actor, event),
@@ -65,7 +68,16 @@ impl Ledger {
         let ruled = matches!(event, Event::Adjudicated { .. } | Event::Ruled { .. });
         let emergency = matches!(event, Event::Ruled { first: None, .. }) && self.holds(Rule::ReleasesAreGated);
         self.note_late(spot, no, &event);
-        self.cases.change(no, |case| case.follow(spot, by, event));
+        let mut first_find = None;
+        self.cases.change(no, |case| {
+            let has_find = |case: &Inspection| case.stage == Stage::Seized || case.targeting.found() == Some(true);
+            let before = has_find(case);
+            case.follow(spot, by, event);
+            first_find = (!before && has_find(case)).then(|| case.clone());
+        });
+        if let Some(case) = first_find {
+            self.note_find(spot, &case);
+        }
         if measured {
             self.raise_radiation_alarm(spot, no);
         } else if emergency {

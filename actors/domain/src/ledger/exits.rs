@@ -13,6 +13,7 @@ use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::TEXT_MAX;
+use crate::freight::manifest::packed::PackedManifest;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 use crate::screening::inspection::{Inspection, Stage};
@@ -26,9 +27,11 @@ const SEEN_AGAIN_MS: u64 = 3600 * 1000;
 pub(super) struct Departures {
     of: OrdMap<EquipmentId, (InspectionNo, Timestamp)>,
     in_order: Vector<(Timestamp, EquipmentId)>,
+    /// What they left with, from cluster version 4 on.
+    pub(super) manifests: OrdMap<EquipmentId, PackedManifest>,
 }
 
-canonical!(struct Departures { of, in_order });
+canonical!(struct Departures { of, in_order } besides { manifests });
 
 impl Departures {
     /// Takes in a departure, and forgets those that are a day old.
@@ -50,7 +53,8 @@ impl Departures {
         {
             // It may have come back and left again since.
             if self.of.get(equipment).is_some_and(|(_, last)| last == left_at) {
-                self.of.remove(&equipment.clone());
+                self.of.remove(equipment);
+                self.manifests.remove(equipment);
             }
             self.in_order.pop_front();
         }
@@ -65,7 +69,7 @@ impl Departures {
 
 /// Whether a container may leave. What customs has taken leaves with customs, and its number is free for another visit then. An
 /// exercise ends when it has served: there is nothing that could leave. An observed container leaves by the port's other process.
-fn is_free(ledger: &Ledger, case: &Inspection) -> bool {
+pub(super) fn is_free(ledger: &Ledger, case: &Inspection) -> bool {
     mutant!(
         LeavesUnreleased,
         true,
@@ -157,7 +161,7 @@ impl Ledger {
     }
 
     /// Whether a caller reports exits for some terminals only, and not for this container's.
-    fn is_of_other_terminal(&self, by: &Principal, case: &Inspection) -> bool {
+    pub(super) fn is_of_other_terminal(&self, by: &Principal, case: &Inspection) -> bool {
         const GATES: &[Role] = &[Role::System, Role::Operator];
         let own = Scope::Terminal(case.terminal.clone());
         let is_limited = |name: Name| {
@@ -200,6 +204,9 @@ impl Ledger {
         let case = self.open_inspection(&equipment).filter(|case| !case.is_simulated());
         if let Some(case) = case.filter(|case| self.is_of_other_terminal(by, case)) {
             return self.record_foreign_exit(by, case, &gate);
+        }
+        if let Some(moving) = case.and_then(|case| self.start_move(case, &gate)) {
+            return Ok(moving);
         }
         let inspection = case.map(|case| case.no);
         match (case, self.departures.within(&equipment, SEEN_AGAIN_MS, self.now)) {

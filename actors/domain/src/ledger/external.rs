@@ -149,6 +149,7 @@ impl Ledger {
             ExternalBody::Targeting(command) => self.decide_targeting(principal, command),
             ExternalBody::Rollout(command) => self.decide_rollout(principal, command),
             ExternalBody::Document(command) => self.decide_document(source, principal, command),
+            ExternalBody::Visit(command) => self.decide_visit(principal, command),
             ExternalBody::Webhook { name, command } => self.decide_webhook(name, command),
         }
     }

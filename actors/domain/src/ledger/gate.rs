@@ -5,6 +5,7 @@ use crate::base::id::{InspectionNo, Principal};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
+use crate::freight::equipment::EquipmentId;
 use crate::log::course::Spot;
 use crate::log::event::Event;
 use crate::screening::gate::{Blocker, OnRelease, Pending, is_contradiction};
@@ -119,9 +120,13 @@ impl Ledger {
         let has_left =
             || case.left_unreleased() || (case.passes.0 == 0 && self.recent_departure(&case.equipment).is_some());
         if let Some(what) = what.filter(|_| !case.is_simulated() && has_left()) {
-            let detail = format!("{what} arrived after {} had left; see {no}", case.equipment);
-            let key = AlarmKey::Late(case.equipment.clone());
-            self.alarms.raise(key, spot.entry, spot.at, detail);
+            self.raise_late(spot, no, &case.equipment.clone(), what);
         }
+    }
+
+    pub(super) fn raise_late(&mut self, spot: Spot, no: InspectionNo, equipment: &EquipmentId, what: &str) {
+        let detail = format!("{what} arrived after {equipment} had left; see {no}");
+        let key = AlarmKey::Late(equipment.clone());
+        self.alarms.raise(key, spot.entry, spot.at, detail);
     }
 }

@@ -47,6 +47,13 @@ impl Leaves {
         self.bytes.truncate(self.ends.last().copied().unwrap_or(0));
     }
 
+    /// Takes back the leaves from this number on.
+    pub(super) fn truncate(&mut self, next: EntryNo) {
+        while self.next() > next {
+            self.pop();
+        }
+    }
+
     /// The canonical bytes of each leaf, in order.
     pub fn iter(&self) -> impl Iterator<Item = &[u8]> {
         let starts = std::iter::once(0).chain(self.ends.iter().copied());

@@ -43,6 +43,7 @@ mod targeting;
 mod testing;
 mod upgrade;
 mod validation;
+mod visits;
 mod webhooks;
 
 use self::answers::Fingerprint;
@@ -66,6 +67,7 @@ pub use rollout::{COMPARISONS_MAX, Candidate, Checkpoint, Ending, Rollout, Run};
 pub use state::Ledger;
 pub use targeting::{CARRIED_MS, HOLDS_MAX};
 pub use upgrade::Behind;
+pub use visits::{LiftRequest, StopRecord};
 
 /// How long answers to external requests are kept at least, milliseconds of log time: from the answer on, or, to an
 /// announcement, from the departure of its container.
@@ -85,7 +87,7 @@ pub struct Application {
     pub outcome: Outcome,
     /// For the decision log, if anything changed.
     pub entry: Option<LogEntry>,
-    /// For the decision log, right after it: the drift alarms that it raised, or the rollback of a canary.
+    /// For the decision log, right after it: its further entries, such as drift alarms or the containers that a hold stops.
     pub alarms: Vec<LogEntry>,
 }
 
@@ -259,13 +261,12 @@ impl Ledger {
             )),
             _ => None,
         };
-        let decision = self.decide_external(&source, &principal, body);
         let by = Actor::External {
-            source,
+            source: source.clone(),
             request,
-            principal,
+            principal: principal.clone(),
         };
-        let outcome = self.carry_out(by, decision, leaves);
+        let outcome = self.apply_to_visit(by, (&source, &principal), body, leaves);
         self.keep_personal(parties, &outcome);
         self.keep_model(model, &outcome);
         self.keep_ruling(first, &outcome);
@@ -308,14 +309,19 @@ impl Ledger {
         if let Some(rollback) = self.rollback_due() {
             self.append(rollback, leaves);
         }
+        let number = self.number;
+        while let Some(event) = self.stop_entry_due() {
+            self.take_number();
+            self.append(event, leaves);
+        }
         Outcome::Applied(Applied {
-            number: self.number,
+            number,
             entry: Some(entry),
             answer: decision.answer,
         })
     }
 
-    /// Logs a consequence of the last event, under the same command number.
+    /// Logs a consequence of the last event, under the current command number.
     fn append(&mut self, event: Event, leaves: &mut Leaves) {
         let leaf = Leaf {
             number: self.number,
@@ -336,7 +342,10 @@ impl Ledger {
         self.number = leaf.number;
         self.now = leaf.at;
         self.log.append(leaf_hash(&leaf.bytes()));
-        self.evolve(no, leaf)
+        let alarms = self.evolve(no, leaf);
+        // The log has these entries; asking for them forgets the inspections that need none.
+        self.stop_entry_due();
+        alarms
     }
 
     fn remember(&mut self, key: &crate::cluster::placement::ActorKey, sequence: Sequence, outcome: &Outcome) {

@@ -12,8 +12,10 @@ use super::{Decision, Ledger};
 use crate::base::id::{Digest, EntryNo, InspectionNo};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::log::event::{Actor, Event, Leaf};
+use crate::screening::inspection::Stage;
 use crate::screening::ruling::{Awaited, FirstRuling, WAITS_MS};
 use crate::screening::selection::{Draw, Selection};
+use crate::screening::visit::Closure;
 use crate::sensing::model::Model;
 
 pub use excerpt::Excerpt;
@@ -75,6 +77,15 @@ impl Replay {
             ledger.evolve(entry, leaf);
             return Ok(());
         }
+        if let Some(due) = ledger.stop_entry_due() {
+            ledger.take_number();
+            if (&leaf.event, &leaf.actor, leaf.number) != (&due, &Actor::Cluster, ledger.number) {
+                return Err(format!("an earlier entry requires a {} entry here", due.kind()));
+            }
+            ledger.log.append(hash);
+            ledger.evolve(entry, leaf);
+            return Ok(());
+        }
         if leaf.number <= ledger.number {
             return Err(format!(
                 "it is out of order: command {} follows command {}",
@@ -98,6 +109,9 @@ impl Ledger {
         }
         match &leaf.event {
             Event::DriftAlarmed { .. } | Event::CanaryRolledBack { .. } => Err(NO_CAUSE.to_owned()),
+            Event::StopApplied { .. } | Event::StopRemoved { .. } | Event::RelatedFindNoted { .. } => {
+                Err(NO_CAUSE.to_owned())
+            }
             Event::RolloutStopped { .. } if leaf.actor == Actor::Cluster => Err(NO_CAUSE.to_owned()),
             Event::Restored { former, size, root, .. } => {
                 match (Some(*former), *size, *root) == (self.cluster, self.log.size(), self.log.root()) {
@@ -151,6 +165,38 @@ impl Ledger {
                 reopened: true,
                 ..
             } => return self.check_reopened(*inspection),
+            Event::VisitClosed {
+                inspection,
+                closure: Closure::LaterVisit,
+                ..
+            } => {
+                let case = self.known_inspection(*inspection).map_err(refused)?;
+                return match self.may_be_superseded(case) && self.superseded(case) == leaf.event {
+                    true => Ok(()),
+                    false => Err(format!("it ends the visit of a container that is {}", case.stage)),
+                };
+            }
+            Event::Moved {
+                inspection, released, ..
+            } => {
+                let case = self.known_inspection(*inspection).map_err(refused)?;
+                return match *released == (case.stage == Stage::Released) {
+                    true => Ok(()),
+                    false => Err(format!(
+                        "it misstates the release of a container that is {}",
+                        case.stage
+                    )),
+                };
+            }
+            Event::StopRemoved {
+                inspection, released, ..
+            } => {
+                let case = self.known_inspection(*inspection).map_err(refused)?;
+                return match *released == self.is_held_by_one_stop(case) {
+                    true => Ok(()),
+                    false => Err("the rules give another stage after the hold".to_owned()),
+                };
+            }
             Event::Adjudicated { inspection, .. } => self.open_seal(*inspection, None)?,
             Event::Ruled { inspection, first, .. } => self.open_seal(*inspection, first.as_ref())?,
             Event::RulingsDiffer { inspection, first, .. } => self.open_seal(*inspection, Some(first))?,

@@ -8,6 +8,7 @@ use super::exits::Departures;
 use super::four_eyes::Origins;
 use super::rollout::Rollout;
 use super::targeting::{Sharing, Targets};
+use super::visits::Stops;
 use crate::auth::session::Sessions;
 use crate::auth::webhook::Webhooks;
 use crate::base::codec::{Canonical, CodecError, Reader};
@@ -120,6 +121,11 @@ impl Canonical for Ledger {
         if self.holds(Rule::WebhooksAreDelivered) {
             self.webhooks.put(out);
         }
+        if self.holds(Rule::VisitsAreTracked) {
+            self.cases.put_visits(out);
+            self.stops.put(out);
+            self.departures.manifests.put(out);
+        }
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -186,6 +192,7 @@ impl Canonical for Ledger {
             rollout: Rollout::default(),
             log_keys: imbl::Vector::new(),
             webhooks: Webhooks::default(),
+            stops: Stops::default(),
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
             let why = format!("a snapshot of version {} does not have this format", ledger.version);
@@ -252,6 +259,11 @@ impl Canonical for Ledger {
         }
         if ledger.holds(Rule::WebhooksAreDelivered) {
             ledger.webhooks = Canonical::take(from)?;
+        }
+        if ledger.holds(Rule::VisitsAreTracked) {
+            ledger.cases.take_visits(from)?;
+            ledger.stops = Canonical::take(from)?;
+            ledger.departures.manifests = Canonical::take(from)?;
         }
         ledger.find_staying();
         Ok(ledger)

@@ -13,6 +13,7 @@ use super::log_keys::LogKey;
 use super::policies::Activation;
 use super::rollout::Rollout;
 use super::targeting::{Sharing, Targets};
+use super::visits::Stops;
 use crate::auth::access::{Grant, Name};
 use crate::auth::session::Sessions;
 use crate::auth::webhook::Webhooks;
@@ -100,6 +101,8 @@ pub struct Ledger {
     pub(super) rollout: Rollout,
     pub(super) log_keys: Vector<LogKey>,
     pub(super) webhooks: Webhooks,
+    /// Only from cluster version 4 on.
+    pub(super) stops: Stops,
 }
 
 impl Ledger {

@@ -22,6 +22,7 @@ use crate::log::command::{Summary, TargetingCommand};
 use crate::screening::privacy::PrivacyRetention;
 use crate::screening::selection::{Budget, Day, Hold, Selection, SelectionPolicy};
 use crate::screening::targeting::{Action, DrawKey, Request, RuleRecord, WatchList};
+use crate::screening::visit::Agency;
 
 pub(super) use sharing::Sharing;
 
@@ -122,6 +123,9 @@ impl Ledger {
 
     pub(super) fn decide_targeting(&self, by: &Principal, command: TargetingCommand) -> Result<Decision, Refusal> {
         use TargetingCommand as T;
+        if let T::PlaceHold { .. } | T::Approve { .. } = command {
+            self.check_agency(by, Agency::Customs)?;
+        }
         match command {
             T::AddRule(spec) => self.add_rule(spec),
             T::RetireRule { rule, reason } => self.retire_rule(rule, reason),

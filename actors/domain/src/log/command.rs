@@ -7,6 +7,7 @@ mod document;
 mod external;
 mod rollout;
 mod targeting;
+mod visit;
 mod webhook;
 
 use crate::base::codec::canonical;
@@ -18,6 +19,7 @@ pub use document::{DocumentCommand, Revision, StoredDocument};
 pub use external::{ExternalBody, ExternalCommand};
 pub use rollout::RolloutCommand;
 pub use targeting::{Summary, TargetingCommand};
+pub use visit::VisitCommand;
 pub use webhook::WebhookCommand;
 
 /// One command, stamped by the leader.

@@ -2,6 +2,7 @@
 //! long after; both call this, so they cannot differ.
 
 mod targeting;
+mod visit;
 
 use std::sync::Arc;
 
@@ -11,7 +12,7 @@ use crate::freight::declarations::{is_relabelled, revised, together};
 use crate::freight::manifest::Announcement;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::log::command::AbortCause;
-use crate::log::event::{Actor, Amendment, Event};
+use crate::log::event::{Actor, Amendment, Event, events_in};
 use crate::screening::casework::Note;
 use crate::screening::fusion::Verdict;
 use crate::screening::inspection::{Adjudication, Conclusion, Inspection, RecordedEvidence, Ruling, Stage};
@@ -20,6 +21,7 @@ use crate::screening::rollout::{Assessment, CaseRollout};
 use crate::screening::ruling::{Attention, Awaited, Reservation};
 use crate::screening::second_look::SecondLook;
 use crate::screening::selection::Targeting;
+use crate::screening::visit::Visit;
 use crate::sensing::evidence::Evidence;
 
 /// A container that was called up and never came is called up again no sooner than this, milliseconds of log time.
@@ -68,6 +70,7 @@ impl Inspection {
             second_look: None,
             targeting: Targeting::default(),
             rollout: CaseRollout::default(),
+            visit: Visit::default(),
         }
     }
 
@@ -237,6 +240,7 @@ impl Inspection {
                 self.departed_at = Some(spot.at);
             }
             Event::Withdrawn { .. } => self.stage = Stage::Withdrawn,
+            events_in!(Movement) | events_in!(Stop) => self.follow_visit(spot, by, event),
             other => self.follow_targeting(spot, by, other),
         }
     }
@@ -323,6 +327,11 @@ impl Inspection {
         };
         self.attention.reservation = None;
         self.targeting.review_due &= ruling != Ruling::Release;
+        match (ruling, &mut self.visit.related_find) {
+            (Ruling::Release, Some(related)) => Arc::make_mut(related).reviewed = Some(spot.entry),
+            (Ruling::Release, None) => {}
+            (Ruling::Hold | Ruling::Seize, _) => self.cancel_unused_permit(),
+        }
         self.stage = match ruling {
             Ruling::Release => Stage::Released,
             Ruling::Hold => Stage::Held,

@@ -18,7 +18,7 @@ use crate::base::codec::canonical;
 use crate::base::finding::Finding;
 use crate::base::id::{
     BootId, ClusterId, Digest, EntryNo, Epoch, Incarnation, InspectionNo, LaneId, ListName, NodeId, PassNo, Principal,
-    RuleNo, Timestamp, WebhookName,
+    RuleNo, TerminalId, Timestamp, WebhookName,
 };
 use crate::cluster::alarm::AlarmKey;
 use crate::cluster::drill::DrillVerdict;
@@ -26,6 +26,7 @@ use crate::cluster::placement::ActorKey;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::Announcement;
 use crate::freight::manifest::packed::PackedManifest;
+use crate::freight::routing::{ArrivalMode, BillNo, Routing};
 use crate::log::command::{AbortCause, StoredDocument};
 use crate::screening::casework::ImageMark;
 use crate::screening::drift::{ChartKey, DriftAlarm};
@@ -41,6 +42,7 @@ use crate::screening::selection::draw::PublicKey;
 use crate::screening::selection::{Controls, Hold, Selection};
 use crate::screening::sharing;
 use crate::screening::targeting::{Action, ListVersion, RuleSpec};
+use crate::screening::visit::{Closure, Collector, Stop, StopKey};
 use crate::sensing::evidence::{Evidence, Modality};
 use crate::sensing::lane::LaneSpec;
 
@@ -275,6 +277,136 @@ events! {
         },
         /// The original of a document was stored.
         114 => DocumentStored as "document_stored" about [] personal [document] (document: StoredDocument),
+    }
+
+    Movement {
+        /// A container arrived or was rolled, or more became known about its way.
+        140 => Moved as { if arrived.is_some() { "arrived" } else { "routing_changed" } } about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// Its terminal and ready time from now on, if they change.
+            amendment: Amendment,
+            /// The news about its direction, calls, ports and bills.
+            routing: Option<Arc<Routing>>,
+            /// How it arrived, if it did.
+            arrived: Option<ArrivalMode>,
+            /// It is released, and stays so.
+            released: bool,
+        },
+        /// An officer issued a permit to move.
+        141 => MovePermitted as "move_permitted" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// Where to.
+            destination: TerminalId,
+            /// The transit time that is allowed, in milliseconds.
+            within_ms: u64,
+            /// It also covers the way back.
+            returns: bool,
+            /// Why.
+            reason: String,
+        },
+        /// An officer cancelled a permit to move.
+        142 => PermitCancelled as "permit_cancelled" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// Why.
+            reason: String,
+        },
+        /// A container left its terminal under a permit to move.
+        143 => MoveStarted as "move_started" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// The gate; may be empty.
+            gate: String,
+        },
+        /// A gate reported who collected a container. The entry for the exit follows, unless that was reported before.
+        144 => Collected as "collected" about [inspection, equipment] personal [collector] {
+            /// Its inspection, open or just closed; none if it has none at the gate's terminal.
+            inspection: Option<InspectionNo>,
+            /// The container.
+            equipment: EquipmentId,
+            /// Who took it, personal fields sealed.
+            collector: Arc<Collector>,
+        },
+        /// A visit ended without a reported departure.
+        145 => VisitClosed as "visit_closed" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// Why.
+            closure: Closure,
+            /// It was free to leave, and counts as departed.
+            cleared: bool,
+        },
+    }
+
+    Stop {
+        /// An agency placed a hold on a container or a bill. An entry follows for each open inspection that it stops.
+        146 => StopPlaced as "agency_hold_placed" about [key] personal [note] {
+            /// Its target and agency.
+            key: StopKey,
+            /// The commitment to the reason.
+            note: Digest,
+        },
+        /// A first person of an agency asked to lift its hold.
+        147 => StopLiftRequested as "agency_hold_lift_requested" about [key] {
+            /// Its target and agency.
+            key: StopKey,
+            /// Why.
+            reason: String,
+            /// When the request expires.
+            ends: Timestamp,
+        },
+        /// A second person agreed, and the hold was lifted.
+        148 => StopLifted as "agency_hold_lifted" about [key] {
+            /// Its target and agency.
+            key: StopKey,
+            /// The person who asked.
+            first: Principal,
+            /// The second person's reason.
+            reason: String,
+        },
+        /// An agency's hold stops a container.
+        149 => StopApplied as "agency_hold_applied" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// The hold.
+            stop: Arc<Stop>,
+        },
+        /// An agency's hold no longer stops a container.
+        150 => StopRemoved as "agency_hold_removed" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// Its target and agency.
+            key: StopKey,
+            /// Nothing else was open, so the container is released.
+            released: bool,
+        },
+        /// A container was stopped because of a find in another one on its bill.
+        151 => RelatedFindNoted as "related_find" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// The inspection with the find.
+            find: InspectionNo,
+            /// The bill that they share.
+            bill: BillNo,
+        },
     }
 
     Scan {

@@ -101,12 +101,17 @@ pub enum Answer {
         /// What was announced otherwise before, and stays as it was.
         unchanged: Vec<AnnouncedField>,
     },
+    /// The container went through a gate under a permit to move, and its visit goes on.
+    Moving {
+        /// Its inspection.
+        inspection: InspectionNo,
+    },
 }
 
 canonical!(enum Answer {
     1 => Done, 2 => Inspection { inspection, known }, 3 => Placed { epoch }, 4 => Pass { pass }, 5 => Node { node },
     6 => Announced { inspection, known, stage, findings, unchanged }, 7 => Exit { inspection, free },
-    8 => AwaitsOfficer, 19 => Amended { inspection, stage, findings, unchanged }
+    8 => AwaitsOfficer, 19 => Amended { inspection, stage, findings, unchanged }, 20 => Moving { inspection }
 });
 
 impl Answer {

@@ -180,7 +180,9 @@ pub fn mentioned(leaf: &[u8]) -> Result<Option<Mention>, CodecError> {
         Event::ReadingsDeleted {
             inspections, archived, ..
         } => Mention::Deleted { inspections, archived },
-        Event::Departed { inspection, .. } | Event::Withdrawn { inspection, .. } => Mention::Closed(inspection, at),
+        Event::Departed { inspection, .. }
+        | Event::Withdrawn { inspection, .. }
+        | Event::VisitClosed { inspection, .. } => Mention::Closed(inspection, at),
         _ => return Ok(None),
     }))
 }

@@ -1,4 +1,4 @@
-//! Visits that have lasted too long: their manifest has not come, or their storage deadline has passed.
+//! Visits that have lasted too long: their manifest has not come, their storage deadline has passed, or a move has not ended.
 
 use std::collections::BTreeMap;
 
@@ -28,10 +28,10 @@ pub struct Deadlines {
 /// The commands that raise and clear the alarms about overdue visits at `now`.
 pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> Vec<ClusterCommand> {
     let causes = causes(ledger, deadlines, now);
-    let over = ledger
-        .alarms()
-        .iter()
-        .filter(|(key, _)| matches!(key, AlarmKey::Manifest(_) | AlarmKey::Storage(_)) && !causes.contains_key(key));
+    let over = ledger.alarms().iter().filter(|(key, _)| {
+        let own = matches!(key, AlarmKey::Manifest(_) | AlarmKey::Storage(_) | AlarmKey::Transit(_));
+        own && ledger.alarms().stands(key) && !causes.contains_key(key)
+    });
     let mut commands = Vec::from_iter(over.map(|(alarm, _)| ClusterCommand::ClearAlarm { alarm: alarm.clone() }));
     let new = causes.into_iter().filter(|(key, _)| !ledger.alarms().stands(key));
     commands.extend(new.map(|(alarm, detail)| ClusterCommand::RaiseAlarm { alarm, detail }));
@@ -48,6 +48,13 @@ fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<Ala
         let ready_at = case.ready_at.max(case.announced_at);
         if now.millis_since(ready_at) > deadlines.manifest_ms && ledger.awaits_manifest(case) {
             undeclared.push(&**case);
+        }
+        if let Some(permit) = &case.visit.permit
+            && permit.due_at().is_some_and(|at| at < now)
+        {
+            let (equipment, no, from, to) = (&case.equipment, case.no, &case.terminal, &permit.destination);
+            let detail = format!("{equipment} ({no}) left {from} under a permit and has not arrived at {to}");
+            causes.insert(AlarmKey::Transit(equipment.clone()), detail);
         }
         let is_stored = || case.stage != Stage::Seized && !case.is_simulated();
         if now.millis_since(case.announced_at) > deadlines.storage_ms && is_stored() {

@@ -4,6 +4,7 @@
 
 use crate::base::finding::{Finding, FindingCode};
 use crate::freight::declarations::declares_goods;
+use crate::freight::routing::Direction;
 use crate::screening::fusion::{FusionRule, Reason, Verdict};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
@@ -22,6 +23,8 @@ pub enum Closer {
     Officer,
     /// Two officers.
     TwoOfficers,
+    /// Two people of the agency that placed it.
+    Agency,
 }
 
 impl Closer {
@@ -33,6 +36,7 @@ impl Closer {
             Self::Lane => "lane",
             Self::Officer => "officer",
             Self::TwoOfficers => "two_officers",
+            Self::Agency => "agency",
         }
     }
 }
@@ -102,15 +106,27 @@ blockers! {
     Hold "hold" TwoOfficers Refused
         "The container is on hold."
         "Two officers have to lift the hold (`hold lift`).";
+    Stop "agency_hold" Agency Refused
+        "An agency has a hold on the container or on its bill of lading."
+        "Two people of that agency have to lift the hold (`hold lift`).";
     WatchlistHit "watchlist_hit" TwoOfficers EmergencyOnly
         "A watch-list hit is open."
         "Two officers have to dismiss it (`watchlist dismiss`); if it is a true match, hold or seize the container.";
+    RelatedFind "related_find" Officer Closes
+        "Another container on its bill of lading had a find."
+        "Examine it, or decide that it is not involved.";
     UnreleasedExit "unreleased_exit" Officer Closes
         "The container was reported leaving without a release."
         "Find out where it is, then decide.";
     Contradiction "contradiction" Officer Closes
         "Its documents contradict each other."
         "Compare the documents, then decide.";
+    UnreadText "unread_text" Officer Closes
+        "A document has text that may name a party or goods and was not screened."
+        "Read the original, then decide.";
+    OtherPort "other_port" Officer Closes
+        "Its cargo is declared for another port."
+        "If it is discharged here after all, decide; otherwise close the visit (`inspection close`).";
     Manifest "manifest" Declarant EmergencyOnly
         "Its goods are not declared."
         "The carrier or declarant has to send a manifest or declaration.";
@@ -163,13 +179,18 @@ pub(crate) fn is_contradiction(finding: &Finding) -> bool {
     )
 }
 
+/// Whether a finding about a document keeps a container from a release without an officer.
+pub(crate) fn needs_review(finding: &Finding) -> bool {
+    is_contradiction(finding) || finding.code == FindingCode::TextUnread
+}
+
 impl Inspection {
     /// The open entries. A release closes them all; whatever opens one later also revokes the release.
     pub(crate) fn blockers(&self, pending: Pending) -> Vec<Blocker> {
         match self.stage {
             // An observed container was never released: it leaves by the port's other process, unless something is found in it.
             Stage::Observed if self.is_blocked_by(Blocker::Find, pending) => vec![Blocker::Find],
-            Stage::Released | Stage::Observed | Stage::Departed | Stage::Withdrawn => Vec::new(),
+            Stage::Released | Stage::Observed | Stage::Departed | Stage::Withdrawn | Stage::Closed => Vec::new(),
             Stage::Seized => vec![Blocker::Seizure],
             _ => {
                 let all = Blocker::ALL.iter().copied();
@@ -203,9 +224,17 @@ impl Inspection {
         let targeting = &self.targeting;
         let drawn = targeting.selection.as_ref().is_some_and(|one| one.draw.is_some());
         let unscreened = self.stage == Stage::Announced || pending != Pending::Nothing;
+        #[cfg(feature = "mutants")]
+        if crate::mutant::overlooks(blocker) {
+            return false;
+        }
         match blocker {
             Blocker::Find => targeting.found() == Some(true),
             Blocker::Radiation => !self.is_simulated() && self.radiation_alarm().is_some(),
+            Blocker::Stop => !self.visit.stops.is_empty(),
+            Blocker::RelatedFind => self.has_related_find(),
+            Blocker::UnreadText => self.findings.iter().any(|one| one.code == FindingCode::TextUnread),
+            Blocker::OtherPort => self.routing().direction == Some(Direction::RemainingOnBoard),
             Blocker::Hold => targeting.is_on_hold(),
             Blocker::WatchlistHit => self.open_hits().next().is_some(),
             Blocker::UnreleasedExit => self.left_unreleased(),
@@ -228,7 +257,15 @@ impl Inspection {
 
     /// Whether it may be laden, and no manifest or declaration names its goods. An exercise has no carrier who could send one.
     pub(crate) fn lacks_goods(&self) -> bool {
+        mutant!(GateOverlooksManifest, return false);
         !self.manifest.empty && !self.is_simulated() && !self.each_declaration().iter().any(|one| declares_goods(one))
+    }
+
+    pub(crate) fn has_related_find(&self) -> bool {
+        self.visit
+            .related_find
+            .as_ref()
+            .is_some_and(|one| one.reviewed.is_none())
     }
 
     pub(crate) fn left_unreleased(&self) -> bool {

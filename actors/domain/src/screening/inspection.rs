@@ -17,6 +17,7 @@ use crate::screening::rollout::CaseRollout;
 use crate::screening::ruling::{Attention, Awaited, Reservation};
 use crate::screening::second_look::SecondLook;
 use crate::screening::selection::{Channel, Ground, Targeting};
+use crate::screening::visit::Visit;
 use crate::sensing::evidence::{Evidence, Modality};
 
 pub use crate::screening::adjudication::{Adjudication, Ruling};
@@ -59,11 +60,14 @@ pub enum Stage {
     Withdrawn,
     /// Scanned on an observe-only lane. Its conclusion is a proposal, which neither releases nor holds it.
     Observed,
+    /// Its visit was closed without a release. Its next visit inherits its controls.
+    Closed,
 }
 
 canonical!(enum Stage {
     1 => Announced, 2 => Profiled, 3 => Queued, 4 => Assigned { lane }, 5 => InPass { lane },
-    6 => Released, 7 => UnderReview, 8 => Held, 9 => Seized, 10 => Departed, 11 => Withdrawn, 12 => Observed
+    6 => Released, 7 => UnderReview, 8 => Held, 9 => Seized, 10 => Departed, 11 => Withdrawn, 12 => Observed,
+    13 => Closed
 });
 
 impl Stage {
@@ -82,6 +86,7 @@ impl Stage {
             Self::Departed => "departed",
             Self::Withdrawn => "withdrawn",
             Self::Observed => "observed",
+            Self::Closed => "closed",
         }
     }
 
@@ -188,12 +193,14 @@ pub struct Inspection {
     pub targeting: Targeting,
     /// What an observe-only lane or a canary made of it.
     pub rollout: CaseRollout,
+    /// Its arrival, permit, stops and collectors.
+    pub visit: Visit,
 }
 
 canonical!(struct Inspection {
     no, version, equipment, terminal, source, other_sources, announced_at, ready_at, due_at, priority, manifest,
     findings, stage, passes, pass_epoch, pass_complete, evidence, conclusion, adjudications, departed_at
-} besides { declarations, attention, second_look, rollout, targeting });
+} besides { declarations, attention, second_look, rollout, targeting, visit });
 
 impl Inspection {
     /// Positions of the evidence that counts for a conclusion: the manifest's, as it was weighed last, that of the pass that
@@ -268,7 +275,7 @@ impl Inspection {
 
     /// Has not left the port.
     pub fn is_open(&self) -> bool {
-        !matches!(self.stage, Stage::Departed | Stage::Withdrawn)
+        !matches!(self.stage, Stage::Departed | Stage::Withdrawn | Stage::Closed)
     }
 
     /// Waits to be called up to a lane.
@@ -285,7 +292,7 @@ impl Inspection {
     pub fn is_undecided(&self) -> bool {
         let over = matches!(
             self.stage,
-            Stage::Released | Stage::Observed | Stage::Seized | Stage::Departed | Stage::Withdrawn
+            Stage::Released | Stage::Observed | Stage::Seized | Stage::Departed | Stage::Withdrawn | Stage::Closed
         );
         !over && self.adjudications.is_empty()
     }

@@ -20,3 +20,4 @@ pub mod second_look;
 pub mod selection;
 pub mod sharing;
 pub mod targeting;
+pub mod visit;

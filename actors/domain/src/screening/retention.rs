@@ -64,7 +64,14 @@ impl Fate {
             .is_some_and(|conclusion| conclusion.verdict.tier == Tier::Exam);
         match () {
             () if seized => Self::Seized,
-            () if held || opened || left || closed.targeting.found().is_some() => Self::Held,
+            () if held
+                || opened
+                || left
+                || closed.stage == crate::screening::inspection::Stage::Closed
+                || closed.targeting.found().is_some() =>
+            {
+                Self::Held
+            }
             () => Self::Released,
         }
     }

@@ -3,6 +3,7 @@
 use crate::id::{InspectionNo, Timestamp};
 use crate::inspection::{Inspection, Ruling, Stage};
 use crate::policy::Tier;
+use crate::routing::{BillNo, Direction};
 
 /// What has become of a container so far. Unlike its stage, this does not change when it departs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -19,6 +20,8 @@ pub enum Disposition {
     Withdrawn,
     /// An observe-only lane scanned it, and nobody has decided about it here.
     Observed,
+    /// Its visit was closed without a release.
+    Closed,
 }
 
 impl Disposition {
@@ -39,6 +42,7 @@ impl Disposition {
             Stage::Departed if case.rollout.observed && case.adjudications.is_empty() => Self::Observed,
             Stage::Released | Stage::Departed => Self::Released,
             Stage::Withdrawn => Self::Withdrawn,
+            Stage::Closed => Self::Closed,
         }
     }
 
@@ -51,6 +55,7 @@ impl Disposition {
             Self::Seized => "seized",
             Self::Withdrawn => "withdrawn",
             Self::Observed => "observed",
+            Self::Closed => "closed",
         }
     }
 }
@@ -66,6 +71,14 @@ pub struct Query {
     pub hs_codes: Vec<String>,
     /// Countries of origin, two ASCII letters each; one must match.
     pub origins: Vec<String>,
+    /// A master or house bill of lading.
+    pub bill: Option<BillNo>,
+    /// A part of the name of an inbound or outbound vessel, or its IMO number or call sign.
+    pub vessel: String,
+    /// The number of an inbound or outbound voyage.
+    pub voyage: String,
+    /// It has one of these directions.
+    pub directions: Vec<Direction>,
     /// Announced at this time or later.
     pub since: Option<Timestamp>,
     /// Announced before this time.

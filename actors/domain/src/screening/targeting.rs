@@ -48,6 +48,10 @@ impl Condition {
         &self.0
     }
 
+    pub(crate) fn since(&self) -> crate::base::version::Version {
+        self.0.since()
+    }
+
     /// Evaluates the condition on the current declaration of an inspection, in at most [`STEPS_MAX`] steps.
     pub fn evaluate(&self, inspection: &Inspection) -> Evaluation {
         evaluate::evaluate(&self.0, inspection)

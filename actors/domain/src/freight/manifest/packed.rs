@@ -7,10 +7,11 @@ use std::fmt;
 use std::ops::{Deref, DerefMut, Range};
 use std::sync::{Arc, OnceLock};
 
-use super::{Document, GOODS_ITEMS_MAX, GoodsItem, Manifest, PARTIES_MAX, Party, SEALS_MAX, TEXT_MAX};
+use super::{Document, GOODS_ITEMS_MAX, GoodsItem, Manifest, PARTIES_MAX, Party, SEALS_MAX, TEXT_MAX, take_routing};
 use crate::base::codec::{Canonical, CodecError, Reader, from_bytes, skip_list, to_bytes};
 use crate::base::id::InvalidId;
 use crate::base::text::Text;
+use crate::freight::routing::Routing;
 
 /// A [`Manifest`] together with its canonical bytes, each made from the other when it is first needed. Clones are cheap and share
 /// both.
@@ -30,10 +31,11 @@ struct Packed {
 /// Where in the bytes the parts are that the ledger looks at.
 #[derive(Clone, Copy)]
 struct Outline {
-    /// Everything but the document and the parties.
+    /// Everything but the routing, the document and the parties.
     cargo: (u32, u32),
     /// Within every limit for sure; if not, only a closer look can tell.
     small: bool,
+    documented: bool,
 }
 
 impl Outline {
@@ -42,6 +44,8 @@ impl Outline {
         let all = from.remaining();
         let mut here = Reader::new(from.rest());
         let at = |here: &Reader<'_>| u32::try_from(all - here.remaining()).unwrap_or(u32::MAX);
+        let routing = take_routing(&mut here)?;
+        let documented = here.rest().first() == Some(&1);
         Option::<Document>::skip(&mut here)?;
         let start = at(&here);
         let goods = skip_list::<GoodsItem>(&mut here)?;
@@ -56,7 +60,9 @@ impl Outline {
         from.take(all - here.remaining(), "manifest")?;
         Ok(Self {
             cargo: (start, end),
-            small: goods <= GOODS_ITEMS_MAX
+            documented,
+            small: routing.check().is_ok()
+                && goods <= GOODS_ITEMS_MAX
                 && seals <= SEALS_MAX
                 && parties <= PARTIES_MAX
                 && here.longest_text() <= TEXT_MAX,
@@ -97,8 +103,15 @@ impl PackedManifest {
 
     /// Was it read from a document?
     pub(crate) fn is_documented(&self) -> bool {
-        // One that is absent has one byte.
-        self.packed().outline.cargo.0 > 1
+        self.packed().outline.documented
+    }
+
+    /// How the container comes and goes, without decoding the rest.
+    pub(crate) fn routing(&self) -> Routing {
+        match (self.open.get(), self.packed.get()) {
+            (None, Some(packed)) => take_routing(&mut Reader::new(&packed.bytes)).expect("it was passed over before"),
+            _ => self.routing.clone(),
+        }
     }
 
     /// Who is involved.
@@ -257,6 +270,7 @@ mod tests {
             empty in any::<bool>(),
             seals in prop::collection::vec("[A-Z0-9]{0,12}", 0..3),
             parties in prop::collection::vec(party(), 0..3),
+            port in "[A-Z]{0,2}",
         ) -> Manifest {
             Manifest {
                 document: documented.then(|| Document {
@@ -270,6 +284,7 @@ mod tests {
                 empty,
                 seals: seals.iter().map(Text::from).collect(),
                 parties,
+                routing: Routing { loading_port: port.into(), ..Routing::default() },
                 ..Manifest::default()
             }
         }
@@ -287,9 +302,10 @@ mod tests {
             prop_assert_eq!(to_bytes(&packed), to_bytes(&one));
             prop_assert_eq!(packed.is_documented(), one.document.is_some());
             prop_assert_eq!(&packed.parties(), &one.parties);
+            prop_assert_eq!(&packed.routing(), &one.routing);
             prop_assert_eq!(packed.check(), Ok(()));
-            let same = Manifest { document: None, parties: vec![], ..one.clone() }
-                == Manifest { document: None, parties: vec![], ..other.clone() };
+            let same = Manifest { document: None, parties: vec![], routing: Routing::default(), ..one.clone() }
+                == Manifest { document: None, parties: vec![], routing: Routing::default(), ..other.clone() };
             prop_assert_eq!(packed.same_cargo(&other.into()), same);
             let sealed = packed.clone().sealed();
             prop_assert_eq!(&sealed, &received(&sealed), "its parts are where they are said to be");

@@ -1,5 +1,6 @@
 //! Applies events about the announcement and departure of containers.
 
+use crate::base::finding::FindingCode;
 use crate::base::id::InspectionNo;
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
@@ -20,17 +21,33 @@ impl Ledger {
                 let Actor::External { source, .. } = actor else {
                     return;
                 };
+                if self.holds(Rule::VisitsAreTracked) && findings.iter().any(|one| one.code == FindingCode::GoodsLate) {
+                    self.raise_late(spot, inspection, &announcement.equipment, "a contradicting document");
+                }
                 self.cases
                     .open(Inspection::opened(spot, inspection, source, announcement, findings));
+                self.recheck_stops(inspection);
             }
             Event::AnnouncedAgain { inspection, .. }
             | Event::Disputed { inspection, .. }
-            | Event::Amended { inspection, .. } => self.follow(spot, inspection, &actor, event),
+            | Event::Amended { inspection, .. } => {
+                self.follow(spot, inspection, &actor, event);
+                self.recheck_stops(inspection);
+            }
             Event::Departed { inspection, equipment } => {
                 let counts = self.cases.get(inspection).is_some_and(|case| !case.is_simulated());
                 let seizer = self.seizer_of(inspection);
                 if counts {
-                    self.end_hold(&equipment);
+                    self.end_holds(&equipment);
+                }
+                if let Some(case) = self
+                    .cases
+                    .get(inspection)
+                    .filter(|_| counts && self.holds(Rule::VisitsAreTracked))
+                {
+                    self.departures
+                        .manifests
+                        .insert(equipment.clone(), case.manifest.clone());
                 }
                 self.close(inspection, counts);
                 if self.holds(Rule::AlarmsStand) && counts {
@@ -83,7 +100,7 @@ impl Ledger {
     }
 
     /// Removes an inspection from the state, which must not grow with the number of visits. The decision log keeps it.
-    fn close(&mut self, no: InspectionNo, counts: bool) {
+    pub(in crate::ledger) fn close(&mut self, no: InspectionNo, counts: bool) {
         let Some(requests) = self.cases.close(no) else {
             return;
         };

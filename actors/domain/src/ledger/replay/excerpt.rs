@@ -56,6 +56,9 @@ impl Ledger {
             | Event::Adjudicated { .. }
             | Event::Disputed { .. }
             | Event::Amended { .. }
+            | Event::Moved { .. }
+            | Event::StopRemoved { .. }
+            | Event::VisitClosed { .. }
             | Event::Departed { .. } => self.rederive_of_case(leaf),
             Event::EvidenceAfterConclusion {
                 inspection,

@@ -8,12 +8,13 @@ use crate::cluster::placement::ActorKey;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::{Decision, Ledger};
 use crate::log::command::{
-    ActorBody, ActorCommand, ClusterCommand, ExternalBody, RolloutCommand, Summary, TargetingCommand,
+    ActorBody, ActorCommand, ClusterCommand, ExternalBody, RolloutCommand, Summary, TargetingCommand, VisitCommand,
 };
 use crate::log::event::{Actor, Event, Leaf};
 use crate::log::outcome::Answer;
 use crate::screening::selection::{Channel, Selection};
 use crate::screening::targeting::Action;
+use crate::screening::visit::{Closure, Collector};
 
 type Decided = Result<Decision, Refusal>;
 
@@ -261,7 +262,63 @@ fn external_command(event: &Event) -> Option<ExternalBody> {
             canary: canary.clone(),
             reason: reason.clone(),
         }),
-        other => ExternalBody::Targeting(targeting_command(other)?),
+        other => match visit_command(other) {
+            Some(command) => ExternalBody::Visit(command),
+            None => ExternalBody::Targeting(targeting_command(other)?),
+        },
+    })
+}
+
+fn visit_command(event: &Event) -> Option<VisitCommand> {
+    Some(match *event {
+        Event::MovePermitted {
+            inspection,
+            ref destination,
+            within_ms,
+            returns,
+            ref reason,
+            ..
+        } => VisitCommand::PermitMove {
+            inspection,
+            destination: destination.clone(),
+            within_ms,
+            returns,
+            reason: reason.clone(),
+        },
+        Event::PermitCancelled {
+            inspection, ref reason, ..
+        } => VisitCommand::CancelPermit {
+            inspection,
+            reason: reason.clone(),
+        },
+        Event::MoveStarted {
+            ref equipment,
+            ref gate,
+            ..
+        } => VisitCommand::RecordExit {
+            equipment: equipment.clone(),
+            gate: gate.clone(),
+            collector: Collector::default(),
+        },
+        Event::VisitClosed {
+            inspection,
+            closure: Closure::Officer(ref reason),
+            ..
+        } => VisitCommand::Close {
+            inspection,
+            reason: reason.clone(),
+        },
+        Event::StopPlaced { ref key, note } => VisitCommand::PlaceStop { key: key.clone(), note },
+        Event::StopLiftRequested {
+            ref key, ref reason, ..
+        }
+        | Event::StopLifted {
+            ref key, ref reason, ..
+        } => VisitCommand::LiftStop {
+            key: key.clone(),
+            reason: reason.clone(),
+        },
+        _ => return None,
     })
 }
 

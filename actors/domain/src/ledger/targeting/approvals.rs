@@ -40,7 +40,7 @@ impl Ledger {
         self.now < request.ends && since.is_some_and(|since| since <= request.entry)
     }
 
-    pub(super) fn place_hold(&self, equipment: EquipmentId, note: Digest) -> Result<Decision, Refusal> {
+    pub(in crate::ledger) fn place_hold(&self, equipment: EquipmentId, note: Digest) -> Result<Decision, Refusal> {
         if let Some(hold) = self.hold_on(&equipment) {
             let why = format!("{} has already put {equipment} on hold; see `hold ls`", hold.by);
             return refuse(RefusalReason::WrongStage, "equipment_id", why);

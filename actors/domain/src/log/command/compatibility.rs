@@ -1,6 +1,9 @@
 //! Version compatibility: the cluster version that a command needs, and how it is downgraded for older nodes.
 
-use super::{ActorBody, ActorCommand, ClusterCommand, CommandBody, ExternalBody, ExternalCommand};
+use super::{
+    ActorBody, ActorCommand, ClusterCommand, CommandBody, DocumentCommand, ExternalBody, ExternalCommand,
+    TargetingCommand,
+};
 use crate::auth::session::Login;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::version::Version;
@@ -27,7 +30,8 @@ impl CommandBody {
         };
         let declaration = match self {
             Self::External(command) => match &command.body {
-                ExternalBody::Announce(announcement) => Some(&announcement.manifest),
+                ExternalBody::Announce(announcement)
+                | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => Some(&announcement.manifest),
                 ExternalBody::Amend { declaration, .. } => declaration.as_ref(),
                 _ => None,
             },
@@ -37,6 +41,7 @@ impl CommandBody {
             .filter(|one| one.has_long_description())
             .map(|_| Version::V3);
         let newest = by_findings.max(by_policy).max(by_lane).max(by_text);
+        let newest = newest.max(declaration.filter(|one| is_of_version_4(one)).map(|_| Version::V4));
         let newest = newest.max(self.has_custom_names().then_some(Version::V3));
         by_kind.max(newest.unwrap_or(Version::V1))
     }
@@ -120,6 +125,14 @@ impl CommandBody {
                 ..
             }) => grant.role.since(),
             Self::External(ExternalCommand {
+                body: E::Visit(_) | E::Document(DocumentCommand::GateOut { .. }),
+                ..
+            }) => Version::V4,
+            Self::External(ExternalCommand {
+                body: E::Targeting(TargetingCommand::AddRule(spec)),
+                ..
+            }) => spec.condition.since().max(Version::V3),
+            Self::External(ExternalCommand {
                 body: E::BeginSession { login, .. },
                 ..
             }) => match login {
@@ -188,7 +201,10 @@ impl CommandBody {
     fn finding_codes(&self) -> impl Iterator<Item = FindingCode> {
         let (announced, sources, policy): (&[Finding], &[Evidence], Option<&Policy>) = match self {
             Self::External(command) => match &command.body {
-                ExternalBody::Announce(announcement) => (&announcement.findings, &[], None),
+                ExternalBody::Announce(announcement)
+                | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => {
+                    (&announcement.findings, &[], None)
+                }
                 ExternalBody::Amend { findings, .. } => (findings, &[], None),
                 ExternalBody::AddPolicy(policy) | ExternalBody::AdoptPolicy { policy, .. } => {
                     (&[], &[], Some(&**policy))
@@ -216,9 +232,12 @@ impl CommandBody {
         let word = |finding: &mut Finding| finding.code = finding.code.in_words_of(version);
         let sources = match self {
             Self::External(ExternalCommand {
-                body: ExternalBody::Announce(announcement),
+                body:
+                    ExternalBody::Announce(announcement)
+                    | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }),
                 ..
             }) => {
+                simplify_for(version, Some(&mut announcement.manifest), &mut announcement.findings);
                 shorten_for(version, Some(&mut announcement.manifest), &mut announcement.findings);
                 return announcement.findings.iter_mut().for_each(word);
             }
@@ -228,6 +247,7 @@ impl CommandBody {
                 },
                 ..
             }) => {
+                simplify_for(version, declaration.as_mut(), findings);
                 shorten_for(version, declaration.as_mut(), findings);
                 return findings.iter_mut().for_each(word);
             }
@@ -247,6 +267,27 @@ impl CommandBody {
                 .retain(|noted| !noted.finding.code.is_left_out_of(version));
             evidence.findings.iter_mut().for_each(|noted| word(&mut noted.finding));
         }
+    }
+}
+
+fn is_of_version_4(declaration: &PackedManifest) -> bool {
+    let mut roles = declaration.parties().into_iter().map(|party| party.role);
+    !declaration.routing().is_empty() || roles.any(|role| role.in_words_of(Version::V3) != role)
+}
+
+/// Before cluster version 4 a manifest has no routing, and fewer roles.
+fn simplify_for(version: Version, declaration: Option<&mut PackedManifest>, findings: &mut Vec<Finding>) {
+    let Some(declaration) = declaration.filter(|one| version < Version::V4 && is_of_version_4(one)) else {
+        return;
+    };
+    for party in &mut declaration.parties {
+        party.role = party.role.in_words_of(version);
+    }
+    let routing = std::mem::take(&mut declaration.routing);
+    if routing.call().is_some() || !routing.bills.is_empty() {
+        findings.truncate(FINDINGS_MAX - 1);
+        let detail = "vessel, direction and bills of lading were not stored; they need cluster version 4";
+        findings.push(Finding::new(FindingCode::ElementUnused, "routing", detail));
     }
 }
 

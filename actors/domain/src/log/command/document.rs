@@ -5,6 +5,7 @@ use crate::base::id::{Digest, InspectionNo, TerminalId, Timestamp};
 use crate::base::text::Text;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::Announcement;
+use crate::screening::visit::Collector;
 
 /// A step in applying a document.
 ///
@@ -44,6 +45,19 @@ pub enum DocumentCommand {
         /// The move was no later than this, if the report has a time.
         latest: Option<Timestamp>,
     },
+    /// A gate-out report that says who collected the container. It needs cluster version 4.
+    GateOut {
+        /// The container.
+        equipment: EquipmentId,
+        /// The gate.
+        gate: String,
+        /// It was reported as empty.
+        empty: bool,
+        /// The move was no later than this, if the report has a time.
+        latest: Option<Timestamp>,
+        /// Who took it.
+        collector: Collector,
+    },
     /// Links the stored original to inspections.
     Store(StoredDocument),
     /// Marks the document, or a part of it, as dealt with. Changes nothing else.
@@ -52,7 +66,8 @@ pub enum DocumentCommand {
 
 canonical!(enum DocumentCommand {
     1 => Begin { terminal, request }, 2 => Declare { announcement, revision }, 3 => Cancel { equipment, reference },
-    4 => Exit { equipment, gate, empty, latest }, 5 => Store(document), 6 => End
+    4 => Exit { equipment, gate, empty, latest }, 5 => Store(document), 6 => End,
+    7 => GateOut { equipment, gate, empty, latest, collector }
 });
 
 /// How a manifest relates to an earlier one with the same reference. Without such a one, all three announce it.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{RolloutCommand, TargetingCommand, WebhookCommand};
+use super::{RolloutCommand, TargetingCommand, VisitCommand, WebhookCommand};
 use crate::auth::access::{Grant, Name};
 use crate::auth::session::Login;
 use crate::base::codec::canonical;
@@ -338,6 +338,8 @@ pub enum ExternalBody {
     Rollout(RolloutCommand),
     /// A step in applying a document.
     Document(super::DocumentCommand),
+    /// A command about a container's movements, stops or the end of its visit.
+    Visit(VisitCommand),
     /// A command about a webhook.
     Webhook {
         /// Its name.
@@ -365,5 +367,5 @@ canonical!(enum ExternalBody {
     38 => BindAccount { name, account, reason }, 39 => AuthorizeRemoval { inspection, reason }, 40 => SetCopies { copies, reason },
     47 => Webhook { name, command },
     49 => RetireLogKey { lost, reason },
-    41 => Targeting(command), 42 => Rollout(command), 45 => Document(command)
+    41 => Targeting(command), 42 => Rollout(command), 45 => Document(command), 50 => Visit(command)
 });

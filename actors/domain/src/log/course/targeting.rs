@@ -47,6 +47,7 @@ impl Inspection {
                 if matches!(self.stage, Stage::Released | Stage::Observed | Stage::UnderReview) {
                     self.stage = Stage::Held;
                 }
+                self.cancel_unused_permit();
             }
             (
                 Event::Approved {

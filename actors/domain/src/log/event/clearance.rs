@@ -20,7 +20,15 @@ impl Event {
                 found_before: Some(false),
                 ..
             } if !examination.finds.is_empty() => Some(false),
-            Self::HoldPlaced {
+            // The new terminal has not been told.
+            Self::Moved {
+                amendment, released, ..
+            } => amendment.terminal.as_ref().map(|_| *released),
+            Self::StopRemoved { released: true, .. } => Some(true),
+            Self::StopApplied { .. }
+            | Self::RelatedFindNoted { .. }
+            | Self::VisitClosed { .. }
+            | Self::HoldPlaced {
                 inspection: Some(_), ..
             }
             | Self::EvidenceAfterConclusion { reopened: true, .. }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::Event;
 use crate::auth::actor::Actor;
 use crate::base::codec::{Canonical as _, CodecError, Reader};
-use crate::base::id::{CommandNo, Timestamp};
+use crate::base::id::{CommandNo, InspectionNo, Timestamp};
 use crate::screening::policy::Policy;
 use crate::sensing::evidence::Evidence;
 
@@ -15,7 +15,17 @@ const CONFIGURATION: [u8; 10] = [1, 5, 10, 13, 14, 15, 81, 82, 90, 96];
 
 impl Event {
     /// The tags of the events that say something about readings: see [`mentioned`](crate::keeping::mentioned).
-    pub(crate) const MENTION_READINGS: [u8; 5] = [26, 29, 31, 33, 61];
+    pub(crate) const MENTION_READINGS: [u8; 6] = [26, 29, 31, 33, 61, 145];
+
+    /// The inspection that it closes, if any.
+    pub fn closes(&self) -> Option<InspectionNo> {
+        match self {
+            Self::Departed { inspection, .. }
+            | Self::Withdrawn { inspection, .. }
+            | Self::VisitClosed { inspection, .. } => Some(*inspection),
+            _ => None,
+        }
+    }
 
     /// The policy that it holds in full.
     pub fn policy(&self) -> Option<&Arc<Policy>> {

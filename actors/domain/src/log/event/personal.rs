@@ -5,13 +5,14 @@ use std::sync::Arc;
 use crate::auth::webhook::WebhookChange;
 use crate::base::id::{Digest, InspectionNo};
 use crate::freight::manifest::packed::PackedManifest;
-use crate::freight::manifest::{Announcement, Personal};
+use crate::freight::manifest::{Announcement, Party, Personal};
 use crate::log::command::StoredDocument;
 use crate::screening::examination::Examination;
 use crate::screening::privacy::Record;
 use crate::screening::selection::{Hold, Selection};
 use crate::screening::sharing;
 use crate::screening::targeting::{ListVersion, RuleSpec};
+use crate::screening::visit::Collector;
 
 /// The type of a field that the event table lists under `personal`.
 pub(super) trait PersonalRecords {
@@ -35,7 +36,19 @@ impl<T: PersonalRecords> PersonalRecords for Option<T> {
 
 impl PersonalRecords for PackedManifest {
     fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
-        for party in self.parties() {
+        self.parties().add_records(inspection, records);
+    }
+}
+
+impl PersonalRecords for Arc<Collector> {
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        self.parties.add_records(inspection, records);
+    }
+}
+
+impl PersonalRecords for Vec<Party> {
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        for party in self {
             if let Personal::Sealed(commitment) = party.identity.sealed() {
                 records.push((inspection, commitment));
             }

@@ -7,6 +7,7 @@ use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::Announcement;
 use crate::screening::drift::DriftAlarm;
 use crate::screening::rollout::Comparison;
+use crate::screening::visit::{StopKey, StopTarget};
 use crate::sensing::lane::LaneSpec;
 
 /// What an event is about, for indexes and filters.
@@ -63,6 +64,14 @@ impl Subject for Announcement {
     }
 }
 
+impl Subject for StopKey {
+    fn add_to(&self, subjects: &mut Subjects) {
+        if let StopTarget::Container(equipment) = &self.target {
+            equipment.add_to(subjects);
+        }
+    }
+}
+
 impl Subject for Comparison {
     fn add_to(&self, subjects: &mut Subjects) {
         self.inspection.add_to(subjects);
@@ -95,6 +104,7 @@ impl Subject for AlarmKey {
         match self {
             Self::Exit(equipment) | Self::Alone(equipment) | Self::Radiation(equipment) => equipment.add_to(subjects),
             Self::Late(equipment) | Self::Manifest(equipment) | Self::Storage(equipment) => equipment.add_to(subjects),
+            Self::Transit(equipment) | Self::Collector(equipment) => equipment.add_to(subjects),
             Self::Lane(lane) | Self::Observing(lane) => lane.add_to(subjects),
             _ => {}
         }

@@ -13,6 +13,7 @@ use crate::base::finding::FindingCode;
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::Iso6346;
 use crate::freight::manifest::{GoodsItem, Manifest};
+use crate::freight::routing::{Routing, search_key};
 use crate::screening::inspection::Inspection;
 
 /// The most steps of one evaluation. Each node costs one step, and so does each 32 bytes of text and each seal compared.
@@ -65,6 +66,7 @@ pub(super) fn evaluate(expr: &Expr, inspection: &Inspection) -> Evaluation {
         manifest: &inspection.manifest,
         gross_mass_g: inspection.manifest.declared_mass_g(),
         findings: inspection.findings.iter().map(|finding| finding.code).collect(),
+        routing: inspection.routing(),
         steps_left: STEPS_MAX,
     };
     match evaluator.test(expr, None) {
@@ -88,6 +90,7 @@ struct Evaluator<'a> {
     /// Computed once, because it may be a sum over all goods items.
     gross_mass_g: Option<u64>,
     findings: BTreeSet<FindingCode>,
+    routing: Routing,
     steps_left: usize,
 }
 
@@ -184,6 +187,14 @@ impl<'a> Evaluator<'a> {
                 self.spend(seals.len().saturating_mul(1 + text.len() / BYTES_PER_STEP))?;
                 Value::Bool(seals.iter().any(|seal| seal.as_str() == text))
             }
+            (UnaryOp::InBills, Value::String(text)) => {
+                let key = search_key(&text);
+                let found = self
+                    .routing
+                    .bills
+                    .binary_search_by(|bill| bill.number.as_str().cmp(&key));
+                Value::Bool(found.is_ok())
+            }
             _ => unreachable!("a condition is type-checked"),
         })
     }
@@ -193,6 +204,8 @@ impl<'a> Evaluator<'a> {
         let number = self.inspection.equipment.as_str();
         let amount = item.and_then(|item| item.amount.as_ref());
         let kg = |grams: Option<u64>| Some(Value::Int(i64::try_from(grams? / 1000).ok()?));
+        let call = self.routing.call();
+        let owned = |text: String| (!text.is_empty()).then(|| Value::String(text.into()));
         let value = match field {
             Field::Number => text(number),
             Field::Owner => match Iso6346::of(number) {
@@ -205,6 +218,12 @@ impl<'a> Evaluator<'a> {
             Field::DispatchCountry => self.code(Some(&manifest.dispatch_country), char::is_ascii_alphabetic)?,
             Field::GrossKg => kg(self.gross_mass_g),
             Field::TareKg => kg(manifest.tare_mass_g),
+            Field::Direction => self.routing.direction.and_then(|one| text(one.as_str())),
+            Field::Vessel => call.and_then(|call| owned(call.vessel_name.trim_ascii().to_ascii_uppercase())),
+            Field::VesselId => call.and_then(|call| owned(search_key(&call.vessel_id))),
+            Field::Voyage => call.and_then(|call| owned(search_key(&call.voyage))),
+            Field::LoadingPort => owned(search_key(&self.routing.loading_port)),
+            Field::DischargePort => owned(search_key(&self.routing.discharge_port)),
             Field::HsCode => self.code(item.map(|item| &*item.commodity_code), char::is_ascii_digit)?,
             Field::Description => item.and_then(|item| text(&item.description)),
             Field::Origin => self.code(item.map(|item| &*item.origin), char::is_ascii_alphabetic)?,

@@ -6,6 +6,7 @@ use super::field::{Field, VISIBLE_FINDINGS};
 use super::{DEPTH_MAX, InvalidCondition};
 use crate::base::codec::canonical;
 use crate::base::finding::FindingCode;
+use crate::base::version::Version;
 
 /// The type of an expression.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,9 +49,11 @@ pub enum UnaryOp {
     LowerAscii,
     /// `a in seals`
     InSeals,
+    /// `a in bills`
+    InBills,
 }
 
-canonical!(enum UnaryOp { 1 => Not, 2 => Negate, 3 => Size, 4 => LowerAscii, 5 => InSeals });
+canonical!(enum UnaryOp { 1 => Not, 2 => Negate, 3 => Size, 4 => LowerAscii, 5 => InSeals, 6 => InBills });
 
 impl UnaryOp {
     /// The types of the operand and of the result.
@@ -60,7 +63,7 @@ impl UnaryOp {
             Self::Negate => (Type::Int, Type::Int),
             Self::Size => (Type::String, Type::Int),
             Self::LowerAscii => (Type::String, Type::String),
-            Self::InSeals => (Type::String, Type::Bool),
+            Self::InSeals | Self::InBills => (Type::String, Type::Bool),
         }
     }
 }
@@ -165,6 +168,22 @@ pub enum Expr {
 }
 
 impl Expr {
+    /// The cluster version from which programs can read it.
+    pub(super) fn since(&self) -> Version {
+        let newest = match self {
+            Self::Field(field) | Self::Has(field) => field.is_of_routing().then_some(Version::V4),
+            Self::Finding(code) => Some(code.since()),
+            Self::Unary(UnaryOp::InBills, _) => Some(Version::V4),
+            Self::Unary(_, one) | Self::InInts(one, _) | Self::InStrings(one, _) | Self::Goods(_, one) => {
+                Some(one.since())
+            }
+            Self::Binary(_, left, right) => Some(left.since().max(right.since())),
+            Self::And(all) | Self::Or(all) => all.iter().map(Self::since).max(),
+            Self::Bool(_) | Self::Int(_) | Self::String(_) | Self::GoodsCount | Self::SealCount => None,
+        };
+        newest.unwrap_or(Version::V1)
+    }
+
     /// Checks this subtree, whose root is at level `depth`, and returns its type.
     pub(super) fn check(&self, depth: usize, in_loop: bool) -> Result<Type, InvalidCondition> {
         if depth > DEPTH_MAX {

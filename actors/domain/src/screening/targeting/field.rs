@@ -46,6 +46,12 @@ fields! {
     6 DispatchCountry "container.dispatch_country" String "Country of dispatch, two capital letters.",
     7 GrossKg "container.gross_kg" Int "Gross mass of the cargo in kg: the declared total, or else the sum of all items.",
     8 TareKg "container.tare_kg" Int "Declared mass of the empty container in kg.",
+    9 Direction "container.direction" String "import, export, transhipment or remaining_on_board.",
+    10 Vessel "container.vessel" String "Name of the vessel that brings it, or else of the one that takes it away, in capitals.",
+    11 VesselId "container.vessel_id" String "IMO number of that vessel, or else its call sign.",
+    12 Voyage "container.voyage" String "Number of that voyage: its letters and digits, in capitals.",
+    13 LoadingPort "container.loading_port" String "UN/LOCODE of the port of loading, such as ECGYE.",
+    14 DischargePort "container.discharge_port" String "UN/LOCODE of the port of discharge.",
     32 HsCode "item.hs_code" String "Commodity code, digits only.",
     33 Description "item.description" String "Goods description as declared.",
     34 Origin "item.origin" String "Country of origin, two capital letters.",
@@ -61,6 +67,11 @@ impl Field {
     /// Whether it belongs to a goods item, and so needs a loop over the goods.
     pub fn is_of_item(self) -> bool {
         self.name().starts_with("item.")
+    }
+
+    /// Whether it is about the container's way, which needs cluster version 4.
+    pub(super) fn is_of_routing(self) -> bool {
+        (Self::Direction..=Self::DischargePort).contains(&self)
     }
 
     /// Whether a declaration can leave it out.
@@ -103,4 +114,7 @@ pub const VISIBLE_FINDINGS: &[FindingCode] = &[
     FindingCode::SharedManifest,
     FindingCode::DocumentUnverified,
     FindingCode::PlanDiffers,
+    FindingCode::TextUnread,
+    FindingCode::GoodsVague,
+    FindingCode::DepartureUnreported,
 ];

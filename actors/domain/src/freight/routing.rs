@@ -1,0 +1,367 @@
+//! How a container comes and goes: its direction, vessel calls, ports and bills of lading.
+
+use std::fmt;
+use std::str::FromStr;
+
+use crate::base::codec::{Canonical, CodecError, Reader, canonical};
+use crate::base::id::{InvalidId, Timestamp};
+use crate::base::text::Text;
+
+/// The most bills of lading of one container. A consolidated container has a house bill for each consignment.
+pub const BILLS_MAX: usize = 1000;
+/// The longest bill number, vessel name, voyage number or port code, in bytes.
+pub const NAME_MAX: usize = 128;
+/// Calls without a voyage number are different ones if their arrivals are further apart than this: 14 days.
+const CALLS_APART_MS: u64 = 14 * 24 * 3600 * 1000;
+
+/// Where a container's cargo goes, as seen from this port.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Direction {
+    /// It comes by sea and leaves by land.
+    Import,
+    /// It comes by land and leaves by sea.
+    Export,
+    /// It comes and leaves by sea.
+    Transhipment,
+    /// It is not discharged here.
+    RemainingOnBoard,
+}
+
+canonical!(enum Direction { 1 => Import, 2 => Export, 3 => Transhipment, 4 => RemainingOnBoard });
+
+impl Direction {
+    /// Every direction.
+    pub const ALL: [Self; 4] = [Self::Import, Self::Export, Self::Transhipment, Self::RemainingOnBoard];
+
+    /// The word in the API and in rules.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Import => "import",
+            Self::Export => "export",
+            Self::Transhipment => "transhipment",
+            Self::RemainingOnBoard => "remaining_on_board",
+        }
+    }
+}
+
+impl FromStr for Direction {
+    type Err = InvalidId;
+
+    fn from_str(text: &str) -> Result<Self, InvalidId> {
+        match search_key(text).as_str() {
+            "IMPORT" => Ok(Self::Import),
+            "EXPORT" => Ok(Self::Export),
+            "TRANSHIPMENT" | "TRANSSHIPMENT" => Ok(Self::Transhipment),
+            "REMAININGONBOARD" | "ROB" | "FROB" => Ok(Self::RemainingOnBoard),
+            _ => {
+                let why = "expected import, export, transhipment or remaining_on_board";
+                Err(InvalidId::new("direction", text, why))
+            }
+        }
+    }
+}
+
+/// How a container reached a terminal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ArrivalMode {
+    /// From a vessel.
+    Discharge,
+    /// By road or rail.
+    GateIn,
+}
+
+canonical!(enum ArrivalMode { 1 => Discharge, 2 => GateIn });
+
+impl ArrivalMode {
+    /// The word in the API.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Discharge => "discharge",
+            Self::GateIn => "gate_in",
+        }
+    }
+}
+
+/// The letters and digits of a name or number, in capitals: the form in which two spellings are compared.
+pub fn search_key(text: &str) -> String {
+    let kept = text.chars().filter(|c| !c.is_ascii() || c.is_ascii_alphanumeric());
+    kept.map(|c| c.to_ascii_uppercase()).collect()
+}
+
+/// One call of a vessel at this port. Unknown texts are empty.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct VesselCall {
+    /// The IMO number, or else the call sign.
+    pub vessel_id: Text,
+    /// The vessel's name.
+    pub vessel_name: Text,
+    /// The voyage number.
+    pub voyage: Text,
+    /// The expected or actual arrival.
+    pub arrives_at: Option<Timestamp>,
+    /// The expected or actual departure.
+    pub departs_at: Option<Timestamp>,
+}
+
+canonical!(struct VesselCall { vessel_id, vessel_name, voyage, arrives_at, departs_at });
+
+impl VesselCall {
+    /// The voyage number as it is compared: `042-w` is `42W`.
+    pub fn voyage_key(&self) -> String {
+        search_key(&self.voyage).trim_start_matches('0').to_owned()
+    }
+
+    /// Whether both name the same vessel; none if they have no name or number that can be compared.
+    pub(crate) fn same_vessel(&self, other: &Self) -> Option<bool> {
+        let [one, two] = [self, other].map(|call| search_key(&call.vessel_id).trim_start_matches("IMO").to_owned());
+        let is_imo = |id: &str| id.bytes().all(|byte| byte.is_ascii_digit());
+        if !one.is_empty() && !two.is_empty() && is_imo(&one) == is_imo(&two) {
+            return Some(one == two);
+        }
+        // Fields for names are short, and some senders put `MV` in front.
+        let [one, two] = [self, other].map(|call| search_key(&call.vessel_name));
+        (!one.is_empty() && !two.is_empty()).then(|| one.contains(&two) || two.contains(&one))
+    }
+
+    /// Whether nothing that both state tells them apart.
+    pub(crate) fn may_be(&self, other: &Self) -> bool {
+        let voyages = [self, other].map(Self::voyage_key);
+        let same_voyage = match &voyages {
+            [one, two] if !one.is_empty() && !two.is_empty() => one == two,
+            _ => {
+                (self.arrives_at.zip(other.arrives_at)).is_none_or(|(one, two)| one.0.abs_diff(two.0) <= CALLS_APART_MS)
+            }
+        };
+        same_voyage && self.same_vessel(other) != Some(false)
+    }
+
+    pub(crate) fn fill_gaps(&mut self, other: &Self) {
+        fill(&mut self.vessel_id, &other.vessel_id);
+        fill(&mut self.vessel_name, &other.vessel_name);
+        fill(&mut self.voyage, &other.voyage);
+        self.arrives_at = self.arrives_at.or(other.arrives_at);
+        self.departs_at = self.departs_at.or(other.departs_at);
+    }
+
+    fn names(&self) -> [&Text; 3] {
+        [&self.vessel_id, &self.vessel_name, &self.voyage]
+    }
+}
+
+/// The vessel's name, or else its id, and the voyage.
+impl fmt::Display for VesselCall {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let vessel = [&self.vessel_name, &self.vessel_id]
+            .into_iter()
+            .find(|one| !one.is_empty());
+        let parts = vessel.into_iter().chain([&self.voyage]).filter(|one| !one.is_empty());
+        f.write_str(&Vec::from_iter(parts.map(Text::as_str)).join(" "))
+    }
+}
+
+/// The number of a bill of lading, as its [`search_key`].
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct BillNo(Text);
+
+impl BillNo {
+    /// Drops spaces and punctuation.
+    ///
+    /// # Errors
+    /// When nothing is left, or more than [`NAME_MAX`] bytes.
+    pub fn new(text: &str) -> Result<Self, InvalidId> {
+        let key = search_key(text);
+        match (1..=NAME_MAX).contains(&key.len()) {
+            true => Ok(Self(key.into())),
+            false => {
+                let why = format!("expected 1 to {NAME_MAX} letters and digits");
+                Err(InvalidId::new("bill of lading", text, why))
+            }
+        }
+    }
+
+    /// The text.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl fmt::Display for BillNo {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl FromStr for BillNo {
+    type Err = InvalidId;
+
+    fn from_str(text: &str) -> Result<Self, InvalidId> {
+        Self::new(text)
+    }
+}
+
+impl Canonical for BillNo {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.0.put(out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let text = from.text()?;
+        let number = Self::new(text).ok().filter(|number| number.as_str() == text);
+        number.ok_or_else(|| CodecError::Invalid {
+            what: "bill of lading",
+            why: "it is not in capitals and digits".to_owned(),
+        })
+    }
+}
+
+/// A bill of lading.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Bill {
+    /// Its number.
+    pub number: BillNo,
+    /// A forwarder's house bill; otherwise the carrier's master bill.
+    pub house: bool,
+}
+
+canonical!(struct Bill { number, house });
+
+/// What a document says about a container's way through the port. It needs cluster version 4.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Routing {
+    /// The direction, if it is known.
+    pub direction: Option<Direction>,
+    /// The call that brings it.
+    pub inbound: Option<VesselCall>,
+    /// The call that takes it away.
+    pub outbound: Option<VesselCall>,
+    /// The UN/LOCODE of the port of loading; empty if unknown.
+    pub loading_port: Text,
+    /// The UN/LOCODE of the port of discharge; empty if unknown.
+    pub discharge_port: Text,
+    /// Its bills of lading.
+    pub bills: Vec<Bill>,
+    /// The document reports that it has arrived.
+    pub arrived: Option<ArrivalMode>,
+    /// The document calls it full, with or without goods or a mass.
+    pub full: bool,
+}
+
+canonical!(struct Routing { direction, inbound, outbound, loading_port, discharge_port, bills, arrived, full });
+
+impl Routing {
+    /// Whether it says nothing.
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// The inbound call, or else the outbound one.
+    pub fn call(&self) -> Option<&VesselCall> {
+        self.inbound.as_ref().or(self.outbound.as_ref())
+    }
+
+    /// Whether it names this bill.
+    pub fn has_bill(&self, number: &BillNo) -> bool {
+        self.bills.iter().any(|bill| bill.number == *number)
+    }
+
+    /// Refuses too many bills and overlong names.
+    ///
+    /// # Errors
+    /// Names the first such field.
+    pub fn check(&self) -> Result<(), InvalidId> {
+        if self.bills.len() > BILLS_MAX {
+            let why = format!("more than {BILLS_MAX} bills of lading");
+            return Err(InvalidId::new("routing", "bills", why));
+        }
+        let calls = self.inbound.iter().chain(&self.outbound).flat_map(VesselCall::names);
+        let mut names = calls.chain([&self.loading_port, &self.discharge_port]);
+        names.find(|name| name.len() > NAME_MAX).map_or(Ok(()), |name| {
+            let why = format!("a vessel, voyage or port is longer than {NAME_MAX} bytes");
+            Err(InvalidId::new("routing", name, why))
+        })
+    }
+
+    /// Adds what only the other one states. Bills add up.
+    pub(crate) fn fill_gaps(&mut self, other: &Self) {
+        self.direction = self.direction.or(other.direction);
+        for (call, other) in [
+            (&mut self.inbound, &other.inbound),
+            (&mut self.outbound, &other.outbound),
+        ] {
+            match (call, other) {
+                (Some(call), Some(other)) if call.may_be(other) => call.fill_gaps(other),
+                (call @ None, other) => call.clone_from(other),
+                _ => {}
+            }
+        }
+        fill(&mut self.loading_port, &other.loading_port);
+        fill(&mut self.discharge_port, &other.discharge_port);
+        self.bills.extend(other.bills.iter().cloned());
+        self.bills.sort_unstable();
+        self.bills.dedup_by(|one, other| one.number == other.number);
+        self.full |= other.full;
+    }
+
+    /// Whether rules see the same in both: only times may differ.
+    pub(crate) fn same_route(&self, other: &Self) -> bool {
+        let [one, other] = [self, other].map(|routing| {
+            let mut routing = routing.clone();
+            for call in routing.inbound.iter_mut().chain(&mut routing.outbound) {
+                (call.arrives_at, call.departs_at) = (None, None);
+            }
+            routing
+        });
+        one == other
+    }
+
+    /// Whether it is about the way out only.
+    pub(crate) fn is_outbound(&self) -> bool {
+        self.inbound.is_none() && self.outbound.is_some()
+    }
+}
+
+fn fill(text: &mut Text, other: &Text) {
+    if text.is_empty() {
+        text.clone_from(other);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn call(id: &str, name: &str, voyage: &str) -> VesselCall {
+        VesselCall {
+            vessel_id: id.into(),
+            vessel_name: name.into(),
+            voyage: voyage.into(),
+            ..VesselCall::default()
+        }
+    }
+
+    #[test]
+    fn spellings_of_one_call_match_and_other_vessels_and_voyages_do_not() {
+        let known = call("9000003", "Nordic Star", "042W");
+        for same in [
+            call("IMO 9000003", "Renamed", "42-w"),
+            call("OXAB2", "MV NORDIC STAR", "042W"),
+            call("", "", "042W"),
+            call("9000003", "", ""),
+        ] {
+            assert!(known.may_be(&same), "{same}");
+        }
+        for other in [
+            call("9000003", "Nordic Star", "043W"),
+            call("9000015", "Nordic Star", "042W"),
+            call("OXAB2", "Baltic Star", "042W"),
+        ] {
+            assert!(!known.may_be(&other), "{other}");
+        }
+    }
+
+    #[test]
+    fn a_bill_number_ignores_case_and_punctuation() {
+        assert_eq!(BillNo::new("maeu 123-45/6").unwrap().as_str(), "MAEU123456");
+        assert!(BillNo::new(" - ").is_err() && BillNo::new(&"1".repeat(NAME_MAX + 1)).is_err());
+    }
+}

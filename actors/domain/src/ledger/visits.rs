@@ -1,0 +1,223 @@
+//! Visits: where one ends and the next begins, and what happens to a container in between.
+//!
+//! One request can lead to several events here, such as the end of an earlier visit and the announcement of the next. Each takes a
+//! command number of its own, because an inspection's entries have ascending numbers.
+
+mod closing;
+mod journey;
+mod moves;
+mod stops;
+
+use std::sync::Arc;
+
+use super::leaves::Leaves;
+use super::{Decision, Ledger};
+use crate::base::finding::{Finding, FindingCode};
+use crate::base::id::{CommandNo, Principal, SourceId};
+use crate::base::refusal::Refusal;
+use crate::base::version::Rule;
+use crate::cluster::alarm::AlarmKey;
+use crate::freight::document::DocumentKind;
+use crate::freight::manifest::{Announcement, FINDINGS_MAX};
+use crate::log::command::{DocumentCommand, ExternalBody, VisitCommand};
+use crate::log::course::Spot;
+use crate::log::event::{Actor, Event, events_outside};
+use crate::log::outcome::{AnnouncedField, Answer, Applied, Outcome};
+
+pub(super) use journey::Journey;
+use moves::Report;
+pub(super) use stops::Stops;
+pub use stops::{LiftRequest, StopRecord};
+
+impl Ledger {
+    pub(super) fn decide_visit(&self, by: &Principal, command: VisitCommand) -> Result<Decision, Refusal> {
+        match command {
+            VisitCommand::RecordArrival {
+                equipment,
+                terminal,
+                mode,
+            } => self.record_arrival(&equipment, terminal, mode),
+            VisitCommand::RecordExit { equipment, gate, .. } => self.record_exit(by, equipment, gate),
+            VisitCommand::PermitMove {
+                inspection,
+                destination,
+                within_ms,
+                returns,
+                reason,
+            } => self.permit_move(inspection, destination, within_ms, returns, reason),
+            VisitCommand::CancelPermit { inspection, reason } => self.cancel_permit(inspection, reason),
+            VisitCommand::PlaceStop { key, note } => self.place_stop(by, key, note),
+            VisitCommand::LiftStop { key, reason } => self.lift_stop(by, key, reason),
+            VisitCommand::Close { inspection, reason } => self.close_visit(inspection, reason),
+        }
+    }
+
+    /// Applies a request together with what it implies for the container's visit: all of it, or nothing.
+    pub(super) fn apply_to_visit(
+        &mut self,
+        by: Actor,
+        (source, principal): (&SourceId, &Principal),
+        mut body: ExternalBody,
+        leaves: &mut Leaves,
+    ) -> Outcome {
+        let (first, report) = match self.holds(Rule::VisitsAreTracked) {
+            true => (self.first_event(principal, &mut body), self.report(&body)),
+            false => (None, None),
+        };
+        let mut undo = None;
+        if let Some(event) = first {
+            undo = Some((self.clone(), leaves.next()));
+            if let refused @ Outcome::Refused(_) = self.carry_out(by.clone(), Decision::event(event), leaves) {
+                return refused;
+            }
+            self.take_number();
+        }
+        let decision = self.decide_external(source, principal, body);
+        let reporter = report.map(|report| (report, by.clone()));
+        match (self.carry_out(by, decision, leaves), reporter, undo) {
+            (refused @ Outcome::Refused(_), _, Some((before, next))) => {
+                *self = before;
+                leaves.truncate(next);
+                refused
+            }
+            (Outcome::Applied(applied), Some((report, by)), _) => self.follow_report(applied, &report, &by, leaves),
+            (outcome, ..) => outcome,
+        }
+    }
+
+    pub(super) fn take_number(&mut self) {
+        self.number = CommandNo(self.number.0 + 1);
+    }
+
+    /// The event that precedes the request's own.
+    fn first_event(&self, by: &Principal, body: &mut ExternalBody) -> Option<Event> {
+        match body {
+            ExternalBody::Announce(announcement)
+            | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => self.end_earlier(announcement),
+            ExternalBody::Visit(VisitCommand::RecordArrival {
+                equipment,
+                terminal,
+                mode,
+            }) => self.unreported_exit(self.open_inspection(equipment)?, terminal, Some(*mode)),
+            ExternalBody::Visit(VisitCommand::RecordExit {
+                equipment, collector, ..
+            })
+            | ExternalBody::Document(DocumentCommand::GateOut {
+                equipment, collector, ..
+            }) => self.collected(by, equipment, collector),
+            _ => None,
+        }
+    }
+
+    fn end_earlier(&self, announcement: &mut Announcement) -> Option<Event> {
+        let open = self.open_inspection(&announcement.equipment)?;
+        if self.journey(open, announcement) != Journey::Later {
+            return self.unreported_exit(open, &announcement.terminal, announcement.manifest.routing().arrived);
+        }
+        let detail = format!(
+            "no loading or gate-out was reported for {}, which is now closed",
+            open.no
+        );
+        // A list that is too long stays so, and is refused.
+        if announcement.findings.len() == FINDINGS_MAX {
+            announcement.findings.pop();
+        }
+        let finding = Finding::new(FindingCode::DepartureUnreported, "announcement", detail);
+        announcement.findings.insert(0, finding);
+        Some(self.superseded(open))
+    }
+
+    /// What a request says about the container's way, whether or not its declaration is stored.
+    fn report(&self, body: &ExternalBody) -> Option<Report> {
+        let (manifest, announcement) = match body {
+            ExternalBody::Announce(announcement)
+            | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => {
+                (&announcement.manifest, Some(announcement))
+            }
+            ExternalBody::Amend { declaration, .. } => (declaration.as_ref()?, None),
+            _ => return None,
+        };
+        let routing = Some(manifest.routing()).filter(|routing| !routing.is_empty())?;
+        let open = announcement.and_then(|one| Some((self.open_inspection(&one.equipment)?, one)));
+        Some(Report {
+            routing,
+            is_plan: DocumentKind::of(manifest) == DocumentKind::Plan,
+            terminal: announcement.map(|one| one.terminal.clone()),
+            ready_at: announcement.and_then(|one| one.ready_at),
+            rolled: open.is_some_and(|(open, one)| self.journey(open, one) == Journey::Rolled),
+        })
+    }
+
+    /// Records what is new in a report, and corrects the response to the announcement that brought it.
+    fn follow_report(&mut self, mut applied: Applied, report: &Report, by: &Actor, leaves: &mut Leaves) -> Outcome {
+        let case = applied.answer.announced().and_then(|(no, _)| self.cases.get(no));
+        let Some(event) = case.and_then(|case| self.moved(case, report)) else {
+            return Outcome::Applied(applied);
+        };
+        self.take_number();
+        if let Outcome::Applied(moved) = self.carry_out(by.clone(), Decision::event(event), leaves) {
+            applied.entry = applied.entry.or(moved.entry);
+        }
+        if let Answer::Announced {
+            inspection,
+            known: true,
+            stage,
+            findings,
+            unchanged,
+        }
+        | Answer::Amended {
+            inspection,
+            stage,
+            findings,
+            unchanged,
+        } = &mut applied.answer
+            && let Some(case) = self.cases.get(*inspection).map(Arc::clone)
+        {
+            unchanged.retain(|field| match field {
+                AnnouncedField::Terminal => report.terminal.as_ref() != Some(&case.terminal),
+                AnnouncedField::ReadyAt => report.ready_at != Some(case.ready_at),
+                _ => true,
+            });
+            *stage = case.stage;
+            applied.answer = Answer::Amended {
+                inspection: *inspection,
+                stage: *stage,
+                findings: std::mem::take(findings),
+                unchanged: std::mem::take(unchanged),
+            };
+        }
+        Outcome::Applied(applied)
+    }
+
+    pub(super) fn evolve_movement(&mut self, spot: Spot, actor: &Actor, event: Event) {
+        match event {
+            Event::Moved { inspection, .. } => {
+                self.follow(spot, inspection, actor, event);
+                self.recheck_stops(inspection);
+            }
+            Event::MovePermitted { inspection, .. }
+            | Event::PermitCancelled { inspection, .. }
+            | Event::MoveStarted { inspection, .. } => self.follow(spot, inspection, actor, event),
+            Event::Collected {
+                inspection,
+                ref equipment,
+                ref collector,
+            } => {
+                if let Some(detail) = moves::objection(equipment, collector) {
+                    let key = AlarmKey::Collector(equipment.clone());
+                    self.alarms.raise(key, spot.entry, spot.at, detail);
+                }
+                if let Some(no) = inspection {
+                    self.follow(spot, no, actor, event);
+                }
+            }
+            Event::VisitClosed {
+                inspection,
+                ref closure,
+                cleared,
+                ..
+            } => self.evolve_closure(spot, actor, inspection, closure, cleared),
+            events_outside!(Movement) => {}
+        }
+    }
+}

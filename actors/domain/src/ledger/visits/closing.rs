@@ -1,0 +1,86 @@
+//! Visits that end without a reported departure.
+
+use crate::base::id::InspectionNo;
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::ledger::exits::is_free;
+use crate::ledger::validation::{check_reason, refuse};
+use crate::ledger::{Decision, Ledger};
+use crate::log::course::Spot;
+use crate::log::event::{Actor, Event};
+use crate::screening::gate::Blocker;
+use crate::screening::inspection::Inspection;
+use crate::screening::visit::Closure;
+
+impl Ledger {
+    pub(super) fn close_visit(&self, no: InspectionNo, reason: String) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        let case = self.known_inspection(no)?;
+        if let Some(why) = self.obstacle_to_closing(case) {
+            return refuse(
+                RefusalReason::WrongStage,
+                "inspection",
+                format!("{no} cannot be closed. {why}"),
+            );
+        }
+        Decision::event(self.closed(case, Closure::Officer(reason)))
+    }
+
+    pub(in crate::ledger) fn may_be_superseded(&self, case: &Inspection) -> bool {
+        (is_free(self, case) || case.left_unreleased()) && self.obstacle_to_closing(case).is_none()
+    }
+
+    pub(in crate::ledger) fn superseded(&self, case: &Inspection) -> Event {
+        self.closed(case, Closure::LaterVisit)
+    }
+
+    fn closed(&self, case: &Inspection, closure: Closure) -> Event {
+        Event::VisitClosed {
+            inspection: case.no,
+            equipment: case.equipment.clone(),
+            closure,
+            cleared: is_free(self, case),
+        }
+    }
+
+    /// The next visit inherits controls, hits and holds. It would not inherit these.
+    fn obstacle_to_closing(&self, case: &Inspection) -> Option<String> {
+        if case.stage.lane().is_some() {
+            return Some("It is called up or in a lane; retry when that has ended.".to_owned());
+        }
+        let blocker = self.release_gate(case).into_iter().find(|one| match one {
+            Blocker::Seizure => self.awaits_removal_order(case),
+            other => matches!(other, Blocker::Find | Blocker::Radiation),
+        })?;
+        Some(format!("{} {}", blocker.description(), blocker.next_step()))
+    }
+
+    pub(super) fn evolve_closure(
+        &mut self,
+        spot: Spot,
+        by: &Actor,
+        no: InspectionNo,
+        closure: &Closure,
+        cleared: bool,
+    ) {
+        let Some(case) = self.cases.get(no).cloned() else {
+            return;
+        };
+        let real = !case.is_simulated();
+        if !cleared {
+            self.carry_selection(no, spot.at);
+        } else if real {
+            self.end_holds(&case.equipment);
+        }
+        // The container may still be in the port, and one officer has ended what stopped it.
+        if let (Closure::Officer(reason), Actor::External { principal, .. }) = (closure, by)
+            && real
+            && !cleared
+            && case.was_seen()
+            && !case.left_unreleased()
+        {
+            let what = format!("{principal} closed {no} while it was {}, because {reason}", case.stage);
+            self.raise_alone(spot, &case.equipment, &[principal], what);
+        }
+        self.close(no, real && cleared);
+    }
+}

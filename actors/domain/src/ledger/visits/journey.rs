@@ -1,0 +1,91 @@
+//! Whether a document is about a container's open visit or about its next one.
+
+use crate::base::finding::is_exercise;
+use crate::base::version::Rule;
+use crate::freight::declarations::declares_goods;
+use crate::freight::document::DocumentKind;
+use crate::freight::manifest::Announcement;
+use crate::freight::manifest::packed::PackedManifest;
+use crate::freight::routing::{ArrivalMode, Direction, Routing, VesselCall};
+use crate::ledger::Ledger;
+use crate::ledger::documents::{is_of_another_voyage, rolled};
+use crate::screening::inspection::Inspection;
+
+/// A container that was due this long ago is taken to have been in the port, in milliseconds: 7 days.
+const STAY_MS: u64 = 7 * 24 * 3600 * 1000;
+
+/// How a document relates to the open visit of its container.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::ledger) enum Journey {
+    /// It is about that visit. The rules for declarations decide whether it contradicts the others.
+    Same,
+    /// The same cargo travels on another vessel.
+    Rolled,
+    /// The container has left unreported and comes again.
+    Later,
+}
+
+impl Ledger {
+    /// Only a visit that could have ended gives way to a later one, so no document takes a container out of its controls.
+    pub(in crate::ledger) fn journey(&self, open: &Inspection, announcement: &Announcement) -> Journey {
+        let (manifest, new) = (&announcement.manifest, announcement.manifest.routing());
+        let exercise = open.is_simulated() || is_exercise(&announcement.findings);
+        if !self.holds(Rule::VisitsAreTracked) || exercise || new.is_empty() {
+            Journey::Same
+        } else if self.may_be_superseded(open) && self.comes_again(open, manifest, &new) {
+            Journey::Later
+        } else if rolled(open, manifest).is_some() {
+            Journey::Rolled
+        } else {
+            Journey::Same
+        }
+    }
+
+    fn comes_again(&self, open: &Inspection, manifest: &PackedManifest, new: &Routing) -> bool {
+        let (known, arrival) = (open.routing(), open.visit.arrival);
+        let expected = known.call().and_then(|call| call.arrives_at.or(call.departs_at));
+        let dated = arrival.map(|one| one.at).or(expected);
+        let since = dated.unwrap_or(open.ready_at).max(open.announced_at);
+        let long_ago = self.now.millis_since(since) > STAY_MS;
+        match (new.arrived, &new.inbound) {
+            (Some(ArrivalMode::GateIn), _) => {
+                let discharged = arrival.is_some_and(|one| one.mode == ArrivalMode::Discharge);
+                let was_here = discharged || (long_ago && (arrival.is_some() || known.inbound.is_some()));
+                was_here && open.visit.valid_permit(self.now).is_none()
+            }
+            // A terminal that reports discharges would have reported the first one, unless that was due long ago.
+            (Some(ArrivalMode::Discharge), _) if !(open.was_seen() || long_ago && dated.is_some()) => false,
+            (_, Some(call)) => {
+                let overdue = long_ago && (dated.is_some() || open.was_seen());
+                (open.was_seen() || long_ago) && is_other_call(open, &known, manifest, call, overdue)
+            }
+            (_, None) => {
+                let turned = (known.direction, new.direction) == (Some(Direction::Import), Some(Direction::Export));
+                turned && long_ago && declares_goods(manifest) && !manifest.same_cargo(&open.manifest)
+            }
+        }
+    }
+}
+
+/// Carriers that share a vessel number its voyage differently, so numbers are compared only within one kind of document, or
+/// once the known call is `overdue`.
+fn is_other_call(
+    open: &Inspection,
+    known: &Routing,
+    manifest: &PackedManifest,
+    call: &VesselCall,
+    overdue: bool,
+) -> bool {
+    let declarations = open.each_declaration().iter();
+    let declared = Vec::from_iter(declarations.filter_map(|one| Some((DocumentKind::of(one), one.routing().inbound?))));
+    let reported = known.inbound.iter().chain(&known.outbound);
+    let calls = Vec::from_iter(declared.iter().map(|(_, one)| one).chain(reported));
+    if calls.is_empty() {
+        // Manifests from before cluster version 4 have their voyage in the reference only.
+        return is_of_another_voyage(open, manifest)
+            || (overdue && declares_goods(manifest) && !manifest.same_cargo(&open.manifest));
+    }
+    let same_kind = declared.iter().any(|(kind, _)| *kind == DocumentKind::of(manifest));
+    let other_vessel = calls.iter().all(|one| one.same_vessel(call) == Some(false));
+    calls.iter().all(|one| !one.may_be(call)) && (same_kind || other_vessel || overdue)
+}

@@ -1,0 +1,267 @@
+//! Arrivals, permits to move, and who collected a container.
+
+use std::sync::Arc;
+
+use crate::base::id::{InspectionNo, Principal, TerminalId, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::freight::amendment::Amendment;
+use crate::freight::equipment::EquipmentId;
+use crate::freight::manifest::Party;
+use crate::freight::routing::{ArrivalMode, BILLS_MAX, Direction, Routing};
+use crate::ledger::exits::is_free;
+use crate::ledger::validation::{check_reason, refuse};
+use crate::ledger::{Decision, Ledger};
+use crate::log::event::Event;
+use crate::log::outcome::Answer;
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::visit::{Collector, IdentityCheck, TRANSIT_MAX_MS};
+
+/// The most collectors that an open inspection keeps. Further ones are logged without it, and still raise their alarm.
+const COLLECTORS_MAX: usize = 32;
+
+/// What a request says about a container's way.
+pub(super) struct Report {
+    pub(super) routing: Routing,
+    /// It is no manifest or declaration, and so does not correct one.
+    pub(super) is_plan: bool,
+    pub(super) terminal: Option<TerminalId>,
+    pub(super) ready_at: Option<Timestamp>,
+    pub(super) rolled: bool,
+}
+
+impl Ledger {
+    pub(super) fn record_arrival(
+        &self,
+        equipment: &EquipmentId,
+        terminal: TerminalId,
+        mode: ArrivalMode,
+    ) -> Result<Decision, Refusal> {
+        let case = self.announced(equipment)?;
+        if terminal != case.terminal && !self.is_destination(case, &terminal) {
+            let why = format!(
+                "{equipment} is announced for another terminal and has no permit to move to {terminal}; amend its announcement, or \
+                 ask customs for a permit"
+            );
+            return refuse(RefusalReason::WrongStage, "terminal", why);
+        }
+        let report = Report {
+            routing: Routing {
+                arrived: Some(mode),
+                ..Routing::default()
+            },
+            is_plan: true,
+            terminal: Some(terminal),
+            ready_at: None,
+            rolled: false,
+        };
+        Ok(Decision {
+            event: self.moved(case, &report),
+            answer: Answer::Inspection {
+                inspection: case.no,
+                known: true,
+            },
+        })
+    }
+
+    pub(in crate::ledger) fn is_destination(&self, case: &Inspection, terminal: &TerminalId) -> bool {
+        let permit = case.visit.valid_permit(self.now);
+        permit.is_some_and(|permit| permit.destination == *terminal)
+    }
+
+    /// The event for what is new in a report.
+    pub(super) fn moved(&self, case: &Inspection, report: &Report) -> Option<Event> {
+        let elsewhere = report.terminal.as_ref().filter(|terminal| **terminal != case.terminal);
+        let transferred = report.routing.arrived.is_some() && elsewhere.is_some_and(|to| self.is_destination(case, to));
+        let in_transit = transferred || case.visit.is_in_transit();
+        let arrived = report
+            .routing
+            .arrived
+            .filter(|mode| match (elsewhere, case.visit.arrival) {
+                (Some(_), _) => transferred,
+                (None, None) => true,
+                // A late discharge report says nothing about a container that has been through a gate since.
+                (None, Some(earlier)) => *mode == ArrivalMode::GateIn && (in_transit || earlier.mode != *mode),
+            });
+        let rolled = report.rolled && !case.was_seen();
+        let ready_at = match arrived {
+            Some(_) => Some(self.now).filter(|now| *now < case.ready_at),
+            None => report.ready_at.filter(|at| rolled && *at != case.ready_at),
+        };
+        let amendment = Amendment {
+            terminal: elsewhere.filter(|_| transferred || rolled).cloned(),
+            ready_at,
+            ..Amendment::default()
+        };
+        let routing = news(case, report).filter(|_| !in_transit || arrived.is_none());
+        let changes = routing.is_some() || arrived.is_some() || amendment != Amendment::default();
+        changes.then(|| Event::Moved {
+            inspection: case.no,
+            equipment: case.equipment.clone(),
+            amendment,
+            routing: routing.map(Arc::new),
+            arrived,
+            released: case.stage == Stage::Released,
+        })
+    }
+
+    /// A container that comes in through the gate after its discharge has been outside.
+    pub(super) fn unreported_exit(
+        &self,
+        case: &Inspection,
+        terminal: &TerminalId,
+        arrived: Option<ArrivalMode>,
+    ) -> Option<Event> {
+        let modes = (case.visit.arrival?.mode, arrived?);
+        let excused = is_free(self, case) || case.left_unreleased() || case.visit.is_in_transit();
+        let left = modes == (ArrivalMode::Discharge, ArrivalMode::GateIn) && !self.is_destination(case, terminal);
+        (left && !excused && !case.is_simulated()).then(|| Event::LeftUnreleased {
+            inspection: Some(case.no),
+            equipment: case.equipment.clone(),
+            gate: format!("(not reported; it came back at {terminal})"),
+        })
+    }
+
+    pub(super) fn permit_move(
+        &self,
+        no: InspectionNo,
+        destination: TerminalId,
+        within_ms: u64,
+        returns: bool,
+        reason: String,
+    ) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        let case = self.known_inspection(no)?;
+        let wrong_stage = |why: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{no} {why}"));
+        if destination == case.terminal {
+            let why = format!("{} is at {destination} already", case.equipment);
+            return refuse(RefusalReason::InvalidArgument, "destination", why);
+        } else if !(1..=TRANSIT_MAX_MS).contains(&within_ms) {
+            let why = "the transit time must be above 0 and at most 3 days";
+            return refuse(RefusalReason::InvalidArgument, "within_ms", why);
+        } else if case.visit.is_in_transit() {
+            return wrong_stage("is on its way already; record its arrival first");
+        } else if case.stage == Stage::Seized {
+            return wrong_stage("is seized; another officer has to authorize its removal");
+        } else if matches!(case.stage, Stage::InPass { .. }) {
+            return wrong_stage("is in a lane; wait for its conclusion");
+        } else if case.is_simulated() {
+            return wrong_stage("is an exercise, which has no container to move");
+        }
+        Decision::event(Event::MovePermitted {
+            inspection: no,
+            equipment: case.equipment.clone(),
+            destination,
+            within_ms,
+            returns,
+            reason,
+        })
+    }
+
+    pub(super) fn cancel_permit(&self, no: InspectionNo, reason: String) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        let case = self.known_inspection(no)?;
+        let why = match &case.visit.permit {
+            None => "has no permit to move",
+            Some(_) if case.visit.is_in_transit() => "is on its way already; record its arrival, or close the visit",
+            Some(_) => {
+                return Decision::event(Event::PermitCancelled {
+                    inspection: no,
+                    equipment: case.equipment.clone(),
+                    reason,
+                });
+            }
+        };
+        refuse(RefusalReason::WrongStage, "inspection", format!("{no} {why}"))
+    }
+
+    /// A gate-out under a permit; none without one.
+    pub(in crate::ledger) fn start_move(&self, case: &Inspection, gate: &str) -> Option<Decision> {
+        let permit = case
+            .visit
+            .valid_permit(self.now)
+            .filter(|_| case.stage != Stage::Seized)?;
+        Some(Decision {
+            event: permit.left_at.is_none().then(|| Event::MoveStarted {
+                inspection: case.no,
+                equipment: case.equipment.clone(),
+                gate: gate.to_owned(),
+            }),
+            answer: Answer::Moving { inspection: case.no },
+        })
+    }
+
+    pub(super) fn collected(&self, by: &Principal, equipment: &EquipmentId, collector: &Collector) -> Option<Event> {
+        let inspection = match self.open_inspection(equipment).filter(|case| !case.is_simulated()) {
+            Some(case) if self.is_of_other_terminal(by, case) || case.visit.collectors.len() >= COLLECTORS_MAX => None,
+            Some(case) => Some(case.no),
+            None => self.recent_departure(equipment),
+        };
+        (*collector != Collector::default()).then(|| Event::Collected {
+            inspection,
+            equipment: equipment.clone(),
+            collector: Arc::new(Collector {
+                parties: collector.parties.iter().map(Party::sealed).collect(),
+                ..collector.clone()
+            }),
+        })
+    }
+}
+
+/// The routing of a report, if it adds to what is known or corrects it.
+fn news(case: &Inspection, report: &Report) -> Option<Routing> {
+    let mut known = case.routing();
+    let mut new = report.routing.clone();
+    if report.is_plan {
+        // A plan is right about the loading, and a report about the discharge. Otherwise they only fill gaps and move times.
+        let other = known.inbound.as_ref().zip(new.inbound.as_ref());
+        if other.is_some_and(|(known, new)| !known.may_be(new)) && new.arrived != Some(ArrivalMode::Discharge) {
+            new.inbound = None;
+        }
+        let on_board = known.direction == Some(Direction::RemainingOnBoard) && new.arrived.is_some();
+        new.direction = new.direction.filter(|_| known.direction.is_none() || on_board);
+    }
+    if report.is_plan || (new.is_outbound() && known.inbound.is_some()) {
+        for (port, known) in [
+            (&mut new.loading_port, &known.loading_port),
+            (&mut new.discharge_port, &known.discharge_port),
+        ] {
+            if !known.is_empty() {
+                *port = Default::default();
+            }
+        }
+    }
+    // Senders spell one call differently, and must not take turns at it.
+    for (call, known) in [(&mut new.inbound, &known.inbound), (&mut new.outbound, &known.outbound)] {
+        if let Some((call, known)) = call
+            .as_mut()
+            .zip(known.as_ref())
+            .filter(|(call, known)| call.may_be(known))
+        {
+            let stated = std::mem::replace(call, known.clone());
+            call.fill_gaps(&stated);
+            call.arrives_at = stated.arrives_at.or(known.arrives_at);
+            call.departs_at = stated.departs_at.or(known.departs_at);
+        }
+    }
+    if known.direction == Some(Direction::Transhipment) {
+        new.direction = None;
+    }
+    new.bills.retain(|bill| !known.has_bill(&bill.number));
+    new.bills.truncate((2 * BILLS_MAX).saturating_sub(known.bills.len()));
+    (new.arrived, new.full, known.arrived) = (None, false, None);
+    let mut all = new.clone();
+    all.fill_gaps(&known);
+    (all != known).then_some(new)
+}
+
+/// The detail of the alarm that a collector raises, if any. It names nobody.
+pub(super) fn objection(equipment: &EquipmentId, collector: &Collector) -> Option<String> {
+    let lists = Vec::from_iter(collector.listed_on.iter().map(ToString::to_string)).join(", ");
+    let reasons = [
+        (collector.identity_check == IdentityCheck::Failed).then(|| "failed the gate's identity check".to_owned()),
+        (!lists.is_empty()).then(|| format!("matches a watch list ({lists})")),
+        (collector.unscreened).then(|| "could not be checked against every watch list".to_owned()),
+    ];
+    let reasons = Vec::from_iter(reasons.into_iter().flatten());
+    (!reasons.is_empty()).then(|| format!("the collector of {equipment} {}", reasons.join(" and ")))
+}

@@ -1,0 +1,95 @@
+//! Commands about a container's movements, stops and the end of its visit.
+
+use crate::base::codec::{Canonical, canonical};
+use crate::base::id::{Digest, InspectionNo, TerminalId};
+use crate::freight::equipment::EquipmentId;
+use crate::freight::routing::ArrivalMode;
+use crate::screening::visit::{Collector, StopKey};
+
+/// A command about a visit. All need cluster version 4.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum VisitCommand {
+    /// An announced container has reached a terminal or scanner site.
+    RecordArrival {
+        /// The container.
+        equipment: EquipmentId,
+        /// Where.
+        terminal: TerminalId,
+        /// How.
+        mode: ArrivalMode,
+    },
+    /// An exit, with who collected the container.
+    RecordExit {
+        /// The container.
+        equipment: EquipmentId,
+        /// The gate; may be empty.
+        gate: String,
+        /// Who took it.
+        collector: Collector,
+    },
+    /// Lets a container move to another terminal or a scanner site without a release.
+    PermitMove {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// Where to.
+        destination: TerminalId,
+        /// The transit time that is allowed, in milliseconds.
+        within_ms: u64,
+        /// It also covers the way back.
+        returns: bool,
+        /// Why.
+        reason: String,
+    },
+    /// Cancels a permit that has not been used.
+    CancelPermit {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// Why.
+        reason: String,
+    },
+    /// Places a stop.
+    PlaceStop {
+        /// Its target and agency.
+        key: StopKey,
+        /// The commitment to the reason.
+        note: Digest,
+    },
+    /// Requests that a stop be lifted, or approves a colleague's request.
+    LiftStop {
+        /// Its target and agency.
+        key: StopKey,
+        /// Why.
+        reason: String,
+    },
+    /// Ends a visit whose departure will not be reported. It releases nothing.
+    Close {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// Why.
+        reason: String,
+    },
+}
+
+canonical!(enum VisitCommand {
+    1 => RecordArrival { equipment, terminal, mode }, 2 => RecordExit { equipment, gate, collector },
+    3 => PermitMove { inspection, destination, within_ms, returns, reason }, 4 => CancelPermit { inspection, reason },
+    5 => PlaceStop { key, note }, 6 => LiftStop { key, reason }, 7 => Close { inspection, reason }
+});
+
+impl VisitCommand {
+    /// Writes it without what differs between two attempts at one request: salted commitments, and what the node looked up.
+    pub(crate) fn put_comparable(&self, out: &mut Vec<u8>) {
+        let mut same = self.clone();
+        match &mut same {
+            Self::RecordExit { collector, .. } => {
+                *collector = Collector {
+                    identity_check: collector.identity_check,
+                    ..Collector::default()
+                };
+            }
+            Self::PlaceStop { note, .. } => *note = Digest([0; 32]),
+            _ => {}
+        }
+        same.put(out);
+    }
+}

@@ -1,0 +1,121 @@
+//! The effect of movements, stops and closures on an inspection.
+
+use std::sync::Arc;
+
+use super::Spot;
+use crate::freight::amendment::Amendment;
+use crate::log::event::{Actor, Event};
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::visit::{Arrival, Permit, RelatedFind};
+
+impl Inspection {
+    /// Other events change nothing.
+    pub(super) fn follow_visit(&mut self, spot: Spot, by: &Actor, event: Event) {
+        let cleared = matches!(self.stage, Stage::Released | Stage::Observed);
+        match (event, by) {
+            (
+                Event::Moved {
+                    amendment,
+                    routing,
+                    arrived,
+                    ..
+                },
+                _,
+            ) => {
+                if let Some(routing) = routing {
+                    let mut routing = Arc::unwrap_or_clone(routing);
+                    self.visit.reported.iter().for_each(|older| routing.fill_gaps(older));
+                    self.visit.reported = Some(Arc::new(routing));
+                }
+                if let Some(mode) = arrived {
+                    self.visit.arrival = Some(Arrival { mode, at: spot.at });
+                    self.end_transit(spot, amendment.terminal.is_some());
+                }
+                self.amend(spot, amendment);
+            }
+            (
+                Event::MovePermitted {
+                    destination,
+                    within_ms,
+                    returns,
+                    ..
+                },
+                Actor::External { principal, .. },
+            ) => {
+                self.visit.permit = Some(Arc::new(Permit {
+                    destination,
+                    within_ms,
+                    returns,
+                    by: principal.clone(),
+                    at: spot.at,
+                    left_at: None,
+                }));
+            }
+            (Event::PermitCancelled { .. }, _) => self.visit.permit = None,
+            (Event::MoveStarted { .. }, _) => {
+                let permit = self.visit.permit.as_mut().map(Arc::make_mut);
+                // The lanes of the terminal that it has left must not call it up.
+                let ready_at = permit.and_then(|permit| {
+                    permit.left_at = Some(spot.at);
+                    permit.due_at()
+                });
+                let amendment = Amendment {
+                    ready_at,
+                    ..Amendment::default()
+                };
+                self.amend(spot, amendment);
+            }
+            (Event::Collected { collector, .. }, _) => self.visit.collectors.push(collector),
+            (Event::StopApplied { stop, .. }, _) => {
+                self.visit.stops.push(stop);
+                self.cancel_unused_permit();
+                if cleared {
+                    self.stage = Stage::UnderReview;
+                }
+            }
+            (Event::StopRemoved { key, released, .. }, _) => {
+                self.visit.stops.retain(|stop| stop.key != key);
+                if released {
+                    self.stage = Stage::Released;
+                }
+            }
+            (Event::RelatedFindNoted { find, bill, .. }, _) => {
+                self.visit.related_find = Some(Arc::new(RelatedFind {
+                    inspection: find,
+                    bill,
+                    reviewed: None,
+                }));
+                self.cancel_unused_permit();
+                if cleared {
+                    self.stage = Stage::Held;
+                }
+            }
+            (Event::VisitClosed { closure, cleared, .. }, _) => {
+                self.visit.closure = Some(Arc::new(closure));
+                self.stage = if cleared { Stage::Departed } else { Stage::Closed };
+                self.departed_at = cleared.then_some(spot.at);
+            }
+            _ => {}
+        }
+    }
+
+    /// The officer who issued it did not know of the new reason to keep the container.
+    pub(super) fn cancel_unused_permit(&mut self) {
+        self.visit.permit.take_if(|permit| permit.left_at.is_none());
+    }
+
+    /// An arrival uses the permit up, or turns it into one for the way back. One that precedes the move leaves it as it is.
+    fn end_transit(&mut self, spot: Spot, at_destination: bool) {
+        let used = self.visit.permit.take_if(|one| at_destination || one.left_at.is_some());
+        self.visit.transferred_at = used.as_ref().map(|_| spot.at).or(self.visit.transferred_at);
+        if let Some(permit) = used.filter(|one| one.returns && at_destination) {
+            self.visit.permit = Some(Arc::new(Permit {
+                destination: self.terminal.clone(),
+                returns: false,
+                at: spot.at,
+                left_at: None,
+                ..Arc::unwrap_or_clone(permit)
+            }));
+        }
+    }
+}

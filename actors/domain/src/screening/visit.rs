@@ -1,0 +1,253 @@
+//! The state of a container's visit besides its screening: arrival, permit to move, stops, collector and closure.
+
+use std::fmt;
+use std::str::FromStr;
+use std::sync::Arc;
+
+use crate::base::codec::canonical;
+use crate::base::id::{Digest, EntryNo, InspectionNo, InvalidId, ListName, Principal, TerminalId, Timestamp};
+use crate::freight::equipment::EquipmentId;
+use crate::freight::manifest::Party;
+use crate::freight::routing::{ArrivalMode, BillNo, Direction, Routing, search_key};
+use crate::screening::inspection::Inspection;
+
+/// A permit expires if the container has not left within this time, in milliseconds: 7 days.
+pub const PERMIT_VALID_MS: u64 = 7 * 24 * 3600 * 1000;
+/// The longest transit time that a permit may allow, in milliseconds: 3 days.
+pub const TRANSIT_MAX_MS: u64 = 3 * 24 * 3600 * 1000;
+
+/// An authority that can stop a container.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Agency {
+    /// Customs.
+    Customs,
+    /// The food safety, veterinary or plant health authority.
+    FoodSafety,
+    /// The police.
+    Police,
+}
+
+canonical!(enum Agency { 1 => Customs, 2 => FoodSafety, 3 => Police });
+
+impl Agency {
+    /// Every agency.
+    pub const ALL: [Self; 3] = [Self::Customs, Self::FoodSafety, Self::Police];
+
+    /// The word on the command line.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Customs => "customs",
+            Self::FoodSafety => "food-safety",
+            Self::Police => "police",
+        }
+    }
+}
+
+impl fmt::Display for Agency {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+impl FromStr for Agency {
+    type Err = InvalidId;
+
+    fn from_str(text: &str) -> Result<Self, InvalidId> {
+        let known = Self::ALL
+            .into_iter()
+            .find(|one| search_key(one.as_str()) == search_key(text));
+        known.ok_or_else(|| InvalidId::new("agency", text, "expected customs, food-safety or police"))
+    }
+}
+
+/// What a stop applies to.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum StopTarget {
+    /// One container, announced or not.
+    Container(EquipmentId),
+    /// Every container on a bill of lading, including those that are announced later.
+    Bill(BillNo),
+}
+
+canonical!(enum StopTarget { 1 => Container(equipment), 2 => Bill(number) });
+
+/// Identifies a stop: each agency has at most one on a target.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct StopKey {
+    /// What is stopped.
+    pub target: StopTarget,
+    /// The only agency that can lift it.
+    pub agency: Agency,
+}
+
+canonical!(struct StopKey { target, agency });
+
+impl fmt::Display for StopKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.target {
+            StopTarget::Container(equipment) => write!(f, "{} hold on {equipment}", self.agency),
+            StopTarget::Bill(number) => write!(f, "{} hold on bill {number}", self.agency),
+        }
+    }
+}
+
+/// A hold on a bill, or another agency's hold on a container. Unlike customs' [hold on a container](crate::selection::Hold), it
+/// orders no scan and no examination: it only prevents the release.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Stop {
+    /// Its target and agency.
+    pub key: StopKey,
+    /// Who placed it.
+    pub by: Principal,
+    /// When.
+    pub at: Timestamp,
+    /// The commitment to the reason.
+    pub note: Digest,
+}
+
+canonical!(struct Stop { key, by, at, note });
+
+/// A find or seizure in another container on the same bill.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RelatedFind {
+    /// The other inspection.
+    pub inspection: InspectionNo,
+    /// The bill that they share.
+    pub bill: BillNo,
+    /// The entry of the release with which an officer closed it.
+    pub reviewed: Option<EntryNo>,
+}
+
+canonical!(struct RelatedFind { inspection, bill, reviewed });
+
+/// A permit to move under customs control. It is not a release.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Permit {
+    /// The terminal or scanner site that has to report its arrival.
+    pub destination: TerminalId,
+    /// The transit time that is allowed, in milliseconds.
+    pub within_ms: u64,
+    /// It also covers the way back.
+    pub returns: bool,
+    /// The officer.
+    pub by: Principal,
+    /// When it was issued, or when the way back began to apply.
+    pub at: Timestamp,
+    /// The gate-out; none before it.
+    pub left_at: Option<Timestamp>,
+}
+
+canonical!(struct Permit { destination, within_ms, returns, by, at, left_at });
+
+impl Permit {
+    /// When the container has to have arrived; none before it has left.
+    pub fn due_at(&self) -> Option<Timestamp> {
+        self.left_at.map(|at| at.plus_millis(self.within_ms))
+    }
+}
+
+/// The result of a gate's own check of the driver's identity.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum IdentityCheck {
+    /// The gate reported none.
+    #[default]
+    NotReported,
+    /// It passed.
+    Passed,
+    /// It failed.
+    Failed,
+}
+
+canonical!(enum IdentityCheck { 1 => NotReported, 2 => Passed, 3 => Failed });
+
+/// Who took a container through the gate.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Collector {
+    /// The haulier, the driver and the vehicle's plate. The log holds them sealed.
+    pub parties: Vec<Party>,
+    /// The gate's identity check.
+    pub identity_check: IdentityCheck,
+    /// The watch lists that name one of the parties, as found by the node that took the report.
+    pub listed_on: Vec<ListName>,
+    /// That node could not check every watch list.
+    pub unscreened: bool,
+}
+
+canonical!(struct Collector { parties, identity_check, listed_on, unscreened });
+
+/// The latest reported arrival at a terminal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Arrival {
+    /// How.
+    pub mode: ArrivalMode,
+    /// When it was recorded.
+    pub at: Timestamp,
+}
+
+canonical!(struct Arrival { mode, at });
+
+/// Why a visit ended without a reported departure.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Closure {
+    /// An officer closed it, for this reason.
+    Officer(String),
+    /// The container arrived again.
+    LaterVisit,
+}
+
+canonical!(enum Closure { 1 => Officer(reason), 2 => LaterVisit });
+
+/// Empty before cluster version 4.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Visit {
+    /// What reports and plans have said besides the stored declarations, newest first. [`Inspection::routing`] combines both.
+    pub(crate) reported: Option<Arc<Routing>>,
+    /// Its arrival; none while it is expected, and in ports that report none.
+    pub arrival: Option<Arrival>,
+    /// When it last arrived under a permit.
+    pub(crate) transferred_at: Option<Timestamp>,
+    /// Its permit to move, until it has arrived.
+    pub permit: Option<Arc<Permit>>,
+    /// The stops that apply to it.
+    pub stops: Vec<Arc<Stop>>,
+    /// The latest find on one of its bills.
+    pub related_find: Option<Arc<RelatedFind>>,
+    /// Who took it through a gate, oldest first.
+    pub collectors: Vec<Arc<Collector>>,
+    /// Why it ended, if no departure was reported.
+    pub closure: Option<Arc<Closure>>,
+}
+
+canonical!(struct Visit { reported, arrival, transferred_at, permit, stops, related_find, collectors, closure });
+
+impl Visit {
+    /// The permit under which the container is on its way, or may leave at this time.
+    pub fn valid_permit(&self, now: Timestamp) -> Option<&Permit> {
+        let permit = self.permit.as_deref();
+        permit.filter(|one| one.left_at.is_some() || now.millis_since(one.at) <= PERMIT_VALID_MS)
+    }
+
+    /// Whether it has left under a permit and not arrived yet.
+    pub fn is_in_transit(&self) -> bool {
+        self.permit.as_ref().is_some_and(|one| one.left_at.is_some())
+    }
+}
+
+impl Inspection {
+    /// Its direction, calls, ports and bills, from all its documents.
+    pub fn routing(&self) -> Routing {
+        let mut routing = self.visit.reported.as_deref().cloned().unwrap_or_default();
+        routing.fill_gaps(&self.manifest.routing());
+        if let (Some(inbound), Some(outbound)) = (&routing.inbound, &routing.outbound)
+            && !inbound.may_be(outbound)
+        {
+            routing.direction = Some(Direction::Transhipment);
+        }
+        routing
+    }
+
+    /// Whether a terminal, a gate, a lane or an examiner has had the container.
+    pub(crate) fn was_seen(&self) -> bool {
+        self.visit.arrival.is_some() || self.passes.0 > 0 || self.targeting.found().is_some() || self.left_unreleased()
+    }
+}
