@@ -18,6 +18,7 @@ pub mod declaration;
 pub mod file_type;
 pub mod table;
 pub mod tare;
+pub mod unread;
 pub mod xml;
 
 #[cfg(test)]

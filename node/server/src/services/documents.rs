@@ -2,6 +2,7 @@
 
 mod apply;
 mod discharge;
+mod list;
 mod omitted;
 mod read;
 

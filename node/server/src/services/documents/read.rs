@@ -1,6 +1,6 @@
 //! Reads a document of any format into messages, each with a command or a result for its containers.
 
-use portcullis_detectors::container_list::{self, may_be_list};
+use portcullis_detectors::container_list::may_be_list;
 use portcullis_detectors::declaration::{self, DeclarationError, DeclaredContainer};
 use portcullis_domain::command::{DocumentCommand, Revision};
 use portcullis_domain::document::MessageReference;
@@ -76,7 +76,7 @@ impl Item {
         }
     }
 
-    fn declined(written: String, position: u64, outcome: pb::ContainerOutcome, reason: &str, detail: String) -> Self {
+    pub(super) fn declined(written: String, position: u64, outcome: pb::ContainerOutcome, reason: &str, detail: String) -> Self {
         let mut result = pb::ContainerResult {
             equipment_id: EquipmentId::new(&written).map_or(written, |id| id.to_string()),
             position: u32::try_from(position).unwrap_or(0),
@@ -91,7 +91,7 @@ impl Item {
     }
 }
 
-fn unreadable(error: impl std::error::Error + Send + Sync + 'static) -> InvalidField {
+pub(super) fn unreadable(error: impl std::error::Error + Send + Sync + 'static) -> InvalidField {
     InvalidField::new("content", format!("{:#}", anyhow::Error::new(error)))
 }
 
@@ -100,7 +100,7 @@ pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document,
     let mut document = if edifact::is_interchange(&submission.content) {
         interchange(submission, port)?
     } else if may_be_list(&submission.content) {
-        list(submission)?
+        super::list::list(submission)?
     } else {
         wco(submission)?
     };
@@ -145,7 +145,7 @@ pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document,
     Ok(document)
 }
 
-fn declare(
+pub(super) fn declare(
     submission: &Submission,
     container: DeclaredContainer,
     position: u64,
@@ -178,7 +178,7 @@ fn declare(
     item
 }
 
-fn only_message(kind: &str, number: String, function: pb::MessageFunction, items: Vec<Item>) -> Vec<Message> {
+pub(super) fn only_message(kind: &str, number: String, function: pb::MessageFunction, items: Vec<Item>) -> Vec<Message> {
     let header = pb::DocumentMessage {
         r#type: kind.to_owned(),
         document_number: number,
@@ -227,35 +227,6 @@ fn wco(submission: &Submission) -> Result<Document, InvalidField> {
             .into_iter()
             .chain(read.parties.into_iter().map(|(_, name)| name))
             .collect(),
-    })
-}
-
-/// A row replaces what an earlier list said about its container: people correct a sheet and send it again.
-fn list(submission: &Submission) -> Result<Document, InvalidField> {
-    let list = container_list::read(&submission.content, rand::random).map_err(unreadable)?;
-    let items = list
-        .rows
-        .into_iter()
-        .take(CONTAINERS_MAX + 1)
-        .map(|row| match row.container {
-            Ok(container) => declare(submission, container, row.line, &[], Revision::Replacement),
-            Err(written) => {
-                let why = format!(
-                    "line {} has no container number such as MSKU1234565; correct or remove it",
-                    row.line
-                );
-                Item::declined(written, row.line, Refused, "INVALID_ARGUMENT", why)
-            }
-        });
-    Ok(Document {
-        format: if list.workbook {
-            pb::DocumentFormat::Xlsx
-        } else {
-            pb::DocumentFormat::Csv
-        },
-        findings: list.findings,
-        messages: only_message("LIST", String::new(), pb::MessageFunction::Change, items.collect()),
-        names: list.names.into_iter().collect(),
     })
 }
 

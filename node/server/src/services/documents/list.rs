@@ -1,0 +1,39 @@
+//! Reads a container list into one message.
+
+use portcullis_detectors::container_list;
+use portcullis_domain::command::Revision;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::ContainerOutcome::Refused;
+use portcullis_wire::InvalidField;
+use portcullis_wire::document::{CONTAINERS_MAX, Submission};
+
+use super::read::{Document, Item, declare, only_message, unreadable};
+
+/// A row replaces what an earlier list said about its container: people correct a sheet and send it again.
+pub(super) fn list(submission: &Submission) -> Result<Document, InvalidField> {
+    let list = container_list::read(&submission.content, rand::random).map_err(unreadable)?;
+    let items = list
+        .rows
+        .into_iter()
+        .take(CONTAINERS_MAX + 1)
+        .map(|row| match row.container {
+            Ok(container) => declare(submission, container, row.line, &[], Revision::Replacement),
+            Err(written) => {
+                let why = format!(
+                    "line {} has no container number such as MSKU1234565; correct or remove it",
+                    row.line
+                );
+                Item::declined(written, row.line, Refused, "INVALID_ARGUMENT", why)
+            }
+        });
+    Ok(Document {
+        format: if list.workbook {
+            pb::DocumentFormat::Xlsx
+        } else {
+            pb::DocumentFormat::Csv
+        },
+        findings: list.findings,
+        messages: only_message("LIST", String::new(), pb::MessageFunction::Change, items.collect()),
+        names: list.names.into_iter().collect(),
+    })
+}
