@@ -22,6 +22,8 @@ use crate::write::encode_applied;
 pub const BYTES_MAX: usize = 32 << 20;
 /// The most containers of one document: more than the largest vessel carries, and few enough for one response.
 pub const CONTAINERS_MAX: usize = 25_000;
+/// The largest column mapping, bytes.
+const MAPPING_BYTES_MAX: usize = 64 << 10;
 /// The most bytes of findings and refusal details in one response.
 const DETAILS_MAX: usize = 3 << 19;
 
@@ -46,6 +48,8 @@ pub struct Submission {
     pub only: Option<EquipmentId>,
     /// Earlier copies of the document do not count.
     pub reapply: bool,
+    /// The column mapping of a list; empty if there is none.
+    pub mapping: Bytes,
 }
 
 /// Reads a request, without looking into its document.
@@ -59,6 +63,9 @@ pub fn decode_submission(request: pb::SubmitDocumentRequest) -> Result<Submissio
     } else if request.content.len() > BYTES_MAX {
         let why = format!("the file has more than {} MiB; split it", BYTES_MAX >> 20);
         return Err(InvalidField::new("content", why));
+    } else if request.column_mapping.len() > MAPPING_BYTES_MAX {
+        let why = format!("the mapping has more than {} KiB", MAPPING_BYTES_MAX >> 10);
+        return Err(InvalidField::new("column_mapping", why));
     }
     let time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::time(field, ms)).transpose();
     let (ready_at, due_at) = (
@@ -79,6 +86,7 @@ pub fn decode_submission(request: pb::SubmitDocumentRequest) -> Result<Submissio
         only: only.map(|id| decode_equipment("equipment_id", id)).transpose()?,
         reapply: request.reapply,
         content: request.content,
+        mapping: request.column_mapping,
     })
 }
 
@@ -90,9 +98,18 @@ impl Submission {
         self.due_at.put(&mut bytes);
         self.only.put(&mut bytes);
         bytes.extend([self.priority, self.simulated.into(), self.reapply.into()]);
+        bytes.extend(&self.mapping);
         DocumentCommand::Begin {
             terminal: self.terminal.clone(),
             request: Digest::of(&bytes),
+        }
+    }
+
+    /// What the mapping adds to the request ids of the document's steps: nothing if there is none.
+    pub fn mapping_tag(&self) -> String {
+        match self.mapping.is_empty() {
+            true => String::new(),
+            false => format!("\nmapping {}", Digest::of(&self.mapping)),
         }
     }
 }
@@ -114,6 +131,11 @@ pub fn decline(result: &mut pb::ContainerResult, outcome: Effect, reason: &str, 
 
 /// Adds the outcome of a container's command to its result. Commands before `begun` belong to an earlier request.
 pub fn record(result: &mut pb::ContainerResult, outcome: &Outcome, begun: CommandNo) {
+    record_step(result, outcome, begun, false);
+}
+
+/// The same as [`record`], where `declares` says that the command was a `Declare`.
+pub fn record_step(result: &mut pb::ContainerResult, outcome: &Outcome, begun: CommandNo, declares: bool) {
     let applied = match outcome {
         Outcome::Applied(applied) => applied,
         Outcome::Refused(refusal) if refusal.reason == RefusalReason::RequestExpired => {
@@ -146,13 +168,14 @@ pub fn record(result: &mut pb::ContainerResult, outcome: &Outcome, begun: Comman
             inspection,
             free: false,
         } => (Effect::LeftUnreleased, *inspection, None),
+        Answer::Moving { inspection } => (Effect::Moving, Some(*inspection), None),
+        _ if declares => {
+            let why = "it came in empty and was not announced, or it has already left";
+            return decline(result, Effect::Skipped, "NO_VISIT", why.to_owned());
+        }
         _ => {
-            return decline(
-                result,
-                Effect::Skipped,
-                "EMPTY_OUT",
-                "it left empty and was not announced".to_owned(),
-            );
+            let why = "it left empty and was not announced";
+            return decline(result, Effect::Skipped, "EMPTY_OUT", why.to_owned());
         }
     };
     result.set_outcome(effect);
@@ -203,6 +226,7 @@ pub fn finish(response: &mut pb::SubmitDocumentResponse) {
                 Effect::Withdrawn => &mut counts.withdrawn,
                 Effect::Departed => &mut counts.departed,
                 Effect::LeftUnreleased => &mut counts.left_unreleased,
+                Effect::Moving => &mut counts.moving,
                 Effect::Skipped => &mut counts.skipped,
             } += 1;
             if !fits(&result.findings, result.refusal.as_ref()) {
@@ -231,6 +255,18 @@ mod tests {
             (result.outcome(), result.duplicate, result.refusal),
             (Effect::Unchanged, true, None)
         );
+    }
+
+    #[test]
+    fn a_move_under_a_permit_is_counted_as_such() {
+        let mut response = pb::SubmitDocumentResponse::default();
+        response.messages.push(pb::DocumentMessage::default());
+        response.messages[0].containers.push(pb::ContainerResult {
+            outcome: Effect::Moving.into(),
+            ..pb::ContainerResult::default()
+        });
+        finish(&mut response);
+        assert_eq!(response.counts.map(|all| (all.moving, all.departed)), Some((1, 0)));
     }
 
     #[test]
