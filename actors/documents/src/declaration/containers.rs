@@ -154,6 +154,7 @@ impl Declaration {
             dispatch_country: self.dispatch_country.clone().into(),
             seals: equipment.seals.iter().map(Text::from).collect(),
             parties: parties.to_vec(),
+            routing: Default::default(),
         }
     }
 }

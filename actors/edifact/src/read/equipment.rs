@@ -197,6 +197,7 @@ impl Equipment {
             dispatch_country: self.route.dispatch_country().unwrap_or_default(),
             seals: std::mem::take(&mut self.seals),
             parties: Vec::new(),
+            routing: Default::default(),
         };
         if self.empty && !manifest.empty {
             self.notes.add(
