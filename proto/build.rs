@@ -71,7 +71,7 @@ fn calls(descriptors: &FileDescriptorSet) -> String {
 }
 
 /// The kinds of events: the names of the fields that hold their details, but for `lane_switched`, whose events are of the kinds
-/// `lane_opened` and `lane_closed`.
+/// `lane_opened` and `lane_closed`, and `moved`, whose events are `arrived` and `routing_changed`.
 fn event_kinds(descriptors: &FileDescriptorSet) -> Vec<&str> {
     let messages = descriptors.file.iter().flat_map(|file| &file.message_type);
     let fields = messages
@@ -80,8 +80,11 @@ fn event_kinds(descriptors: &FileDescriptorSet) -> Vec<&str> {
     // An optional field is in a group of its own.
     let details = fields.filter(|field| field.oneof_index.is_some() && !field.proto3_optional());
     details
-        .map(|field| field.name())
-        .filter(|name| *name != "lane_switched")
+        .flat_map(|field| match field.name() {
+            "lane_switched" => vec![],
+            "moved" => vec!["arrived", "routing_changed"],
+            name => vec![name],
+        })
         .collect()
 }
 
