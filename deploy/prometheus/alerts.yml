@@ -101,6 +101,33 @@ groups:
           summary: "A container that has left has a watch-list hit or contradicting documents"
           description: "Such containers: {{ $value }}."
           runbook_url: docs/runbook.md#portcullislatefinding
+      - alert: PortcullisTransitOverdue
+        expr: max(portcullis_alarms{about="transit"}) > 0
+        for: 0m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A container that moves under a permit has not arrived"
+          description: "Unacknowledged transit alarms: {{ $value }}."
+          runbook_url: docs/runbook.md#portcullistransitoverdue
+      - alert: PortcullisCollector
+        expr: max(portcullis_alarms{about="collector"}) > 0
+        for: 0m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A container's collector failed the identity check, is on a watch list or was not screened"
+          description: "Unacknowledged collector alarms: {{ $value }}."
+          runbook_url: docs/runbook.md#portculliscollector
+      - alert: PortcullisSelectionStalled
+        expr: max(portcullis_alarms{about="selection"}) > 0
+        for: 0m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Containers have waited too long for their selection"
+          description: "Unacknowledged selection alarms: {{ $value }}."
+          runbook_url: docs/runbook.md#portcullisselectionstalled
       - alert: PortcullisManifestOverdue
         expr: max(portcullis_alarms{about="manifest"}) > 0
         for: 0m
