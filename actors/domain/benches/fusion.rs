@@ -94,6 +94,7 @@ fn inspection(apart: bool) -> Inspection {
         attention: portcullis_domain::ruling::Attention::default(),
         second_look: None,
         rollout: Default::default(),
+        visit: Default::default(),
         targeting: Default::default(),
     }
 }

@@ -161,6 +161,24 @@ pub(crate) fn is_relabelled(known: &[PackedManifest], new: Option<&PackedManifes
     })
 }
 
+/// Whether two documents are about different consignments: their bills differ, or they are declarations of different parties.
+pub(crate) fn are_other_consignments(one: &Manifest, other: &Manifest) -> bool {
+    let has_own_bill = |one: &Manifest, other: &Manifest| {
+        let known = BTreeSet::from_iter(other.routing.bills.iter().map(|bill| &bill.number));
+        one.routing.bills.iter().any(|bill| !known.contains(&bill.number))
+    };
+    let has_own_party = |one: &Manifest, other: &Manifest| {
+        let known = Vec::from_iter(other.parties.iter().map(|party| party.identity.sealed()));
+        one.parties
+            .iter()
+            .any(|party| !known.contains(&party.identity.sealed()))
+    };
+    let same_leg = one.routing.is_outbound() == other.routing.is_outbound();
+    let declarations = [one, other].map(DocumentKind::of) == [DocumentKind::Declaration; 2];
+    (same_leg && has_own_bill(one, other) && has_own_bill(other, one))
+        || (declarations && has_own_party(one, other) && has_own_party(other, one))
+}
+
 /// Whether nothing is said about what is inside.
 pub(crate) fn says_nothing(manifest: &Manifest) -> bool {
     manifest.goods.is_empty() && manifest.gross_mass_g.is_none() && !manifest.empty

@@ -4,15 +4,14 @@
 //! as often as with better ones: what differs is answered. Two things count all the same: a further declaration, known by a
 //! reference of its own, adds its goods; and other goods than those a container was judged by bring it back to an officer.
 
-use super::documents::placing;
 use super::validation::{check_reason, invalid};
 use super::{Decision, Ledger};
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, PassNo, SourceId, TerminalId};
 use crate::base::version::Rule;
 use crate::freight::declarations::{
-    change_of_goods, change_of_load, contradiction, declares_goods, is_relabelled, plan_differences, revised,
-    says_nothing, together,
+    are_other_consignments, change_of_goods, change_of_load, contradiction, declares_goods, is_relabelled,
+    plan_differences, revised, says_nothing, together,
 };
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
@@ -44,7 +43,7 @@ impl Ledger {
         if let Some(open) = self.open_inspection(&announcement.equipment) {
             check_exercise(open, &announcement)?;
             if self.holds(Rule::DocumentsAreCombined)
-                && let Some(placing) = placing(open, &announcement.manifest)
+                && let Some(placing) = self.placing(open, &announcement.manifest)
             {
                 return self.place_manifest(open, source, announcement, placing);
             }
@@ -122,7 +121,7 @@ impl Ledger {
         let mut findings = Vec::from_iter(announced_by_another(open, source));
         let placed = self.holds(Rule::DocumentsAreCombined)
             && DocumentKind::of(&announcement.manifest) != DocumentKind::Declaration;
-        if !placed && is_further(open, &announcement.manifest, self.holds(Rule::ReferencesHaveTags)) {
+        if !placed && self.is_further(open, &announcement.manifest) {
             let change = Change {
                 unchanged: unchanged(open, &announcement, false),
                 amendment: Amendment::default(),
@@ -190,6 +189,25 @@ impl Ledger {
             findings,
         };
         Decision::answered(event, answer)
+    }
+
+    /// Whether a manifest belongs to a further declaration: it has a reference that none of the others has, and they have some, or
+    /// say nothing at all.
+    fn is_further(&self, open: &Inspection, manifest: &PackedManifest) -> bool {
+        let Some(reference) = reference(manifest).filter(|_| !says_nothing(manifest)) else {
+            return false;
+        };
+        let tags = self.holds(Rule::ReferencesHaveTags);
+        let apart =
+            |known: &PackedManifest| self::reference(known).is_some_and(|known| !may_be_same(known, reference, tags));
+        let known = open.each_declaration();
+        let repeats = known.iter().any(|one| self.is_same_lot(one, manifest));
+        !repeats && (says_nothing(&open.manifest) || known.iter().all(apart))
+    }
+
+    /// Whether two documents with different references declare one consignment twice, and not two equal ones.
+    pub(super) fn is_same_lot(&self, one: &PackedManifest, other: &PackedManifest) -> bool {
+        one.same_cargo(other) && !(self.holds(Rule::VisitsAreTracked) && are_other_consignments(one, other))
     }
 
     pub(super) fn amend(
@@ -530,18 +548,6 @@ pub(super) fn may_be_same(one: &str, other: &str, tags: bool) -> bool {
 /// Whether it is one of several declarations, as it is known.
 fn is_declared(open: &Inspection, manifest: &PackedManifest) -> bool {
     open.each_declaration().iter().any(|known| known.same_cargo(manifest))
-}
-
-/// Whether a manifest belongs to a further declaration: it has a reference that none of the others has, and they have some, or
-/// say nothing at all.
-fn is_further(open: &Inspection, manifest: &PackedManifest, tags: bool) -> bool {
-    let Some(reference) = reference(manifest).filter(|_| !says_nothing(manifest)) else {
-        return false;
-    };
-    let apart =
-        |known: &PackedManifest| self::reference(known).is_some_and(|known| !may_be_same(known, reference, tags));
-    let known = open.each_declaration();
-    !is_declared(open, manifest) && (says_nothing(&open.manifest) || known.iter().all(apart))
 }
 
 /// Which of the declarations a new one takes the place of: its position.

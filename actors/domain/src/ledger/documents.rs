@@ -81,7 +81,7 @@ impl Ledger {
         check_exercise(open, &announcement)?;
         let kind = DocumentKind::of(&announcement.manifest);
         let Some(at) = earlier_version(open, &announcement.manifest).filter(|_| kind != DocumentKind::Plan) else {
-            return match placing(open, &announcement.manifest) {
+            return match self.placing(open, &announcement.manifest) {
                 Some(placing) => self.place_manifest(open, source, announcement, placing),
                 None => self.announce(source, announcement),
             };
@@ -92,6 +92,42 @@ impl Ledger {
             announcement.manifest.document = document;
         }
         self.place_manifest(open, source, announcement, Placing::At(Some(at)))
+    }
+
+    /// Where a manifest goes if documents of several kinds are involved. None: the rules for announcing a container again apply.
+    pub(super) fn placing(&self, open: &Inspection, manifest: &PackedManifest) -> Option<Placing> {
+        let (kind, known) = (DocumentKind::of(manifest), open.each_declaration());
+        let is_plain = |one: &PackedManifest| DocumentKind::of(one) == DocumentKind::Declaration;
+        if kind == DocumentKind::Declaration && known.iter().all(is_plain) {
+            return None;
+        }
+        let peers = || (0..known.len()).filter(|at| DocumentKind::of(&known[*at]) == kind);
+        if kind == DocumentKind::Plan {
+            let earlier = peers().next();
+            // A plan that states less, such as a bare container number, must not erase what an earlier one stated.
+            let less = earlier.is_some_and(|at| says_nothing(manifest) && !says_nothing(&known[at]));
+            let same =
+                earlier.is_some_and(|at| known[at].same_cargo(manifest) && !is_revision_of(&known[at], manifest));
+            return Some(match has_manifest(open) || less || same {
+                true => Placing::Ignored,
+                false => Placing::At(earlier),
+            });
+        }
+        if is_blank(manifest) {
+            return Some(Placing::Ignored);
+        }
+        if let Some(blank) = peers().find(|at| is_blank(&known[*at])) {
+            return Some(Placing::At(Some(blank)));
+        }
+        let unnamed = reference(manifest).is_none() || peers().any(|at| reference(&known[at]).is_none());
+        if earlier_version(open, manifest).is_some() || (unnamed && peers().next().is_some()) {
+            return None;
+        }
+        // The same cargo under a new number is no second consignment.
+        Some(match peers().find(|at| self.is_same_lot(&known[*at], manifest)) {
+            Some(at) if known[at].parties == manifest.clone().sealed().parties => Placing::Ignored,
+            same => Placing::At(same),
+        })
     }
 
     pub(super) fn place_manifest(
@@ -296,41 +332,6 @@ impl Ledger {
         let detail = format!("{what}; it left as {no} before this document came");
         Some(Finding::new(FindingCode::GoodsLate, "manifest", detail))
     }
-}
-
-/// Where a manifest goes if documents of several kinds are involved. None: the rules for announcing a container again apply.
-pub(super) fn placing(open: &Inspection, manifest: &PackedManifest) -> Option<Placing> {
-    let (kind, known) = (DocumentKind::of(manifest), open.each_declaration());
-    let is_plain = |one: &PackedManifest| DocumentKind::of(one) == DocumentKind::Declaration;
-    if kind == DocumentKind::Declaration && known.iter().all(is_plain) {
-        return None;
-    }
-    let peers = || (0..known.len()).filter(|at| DocumentKind::of(&known[*at]) == kind);
-    if kind == DocumentKind::Plan {
-        let earlier = peers().next();
-        // A plan that states less, such as a bare container number, must not erase what an earlier one stated.
-        let less = earlier.is_some_and(|at| says_nothing(manifest) && !says_nothing(&known[at]));
-        let same = earlier.is_some_and(|at| known[at].same_cargo(manifest) && !is_revision_of(&known[at], manifest));
-        return Some(match has_manifest(open) || less || same {
-            true => Placing::Ignored,
-            false => Placing::At(earlier),
-        });
-    }
-    if is_blank(manifest) {
-        return Some(Placing::Ignored);
-    }
-    if let Some(blank) = peers().find(|at| is_blank(&known[*at])) {
-        return Some(Placing::At(Some(blank)));
-    }
-    let unnamed = reference(manifest).is_none() || peers().any(|at| reference(&known[at]).is_none());
-    if earlier_version(open, manifest).is_some() || (unnamed && peers().next().is_some()) {
-        return None;
-    }
-    // The same cargo under a new number is no second consignment.
-    Some(match peers().find(|at| known[*at].same_cargo(manifest)) {
-        Some(at) if known[at].parties == manifest.clone().sealed().parties => Placing::Ignored,
-        same => Placing::At(same),
-    })
 }
 
 /// The tag of the voyage that a cargo manifest states.

@@ -80,7 +80,7 @@ impl Replay {
         if let Some(due) = ledger.stop_entry_due() {
             ledger.take_number();
             if (&leaf.event, &leaf.actor, leaf.number) != (&due, &Actor::Cluster, ledger.number) {
-                return Err(format!("an earlier entry requires a {} entry here", due.kind()));
+                return Err(format!("an earlier entry requires the entry {} here", due.kind()));
             }
             ledger.log.append(hash);
             ledger.evolve(entry, leaf);

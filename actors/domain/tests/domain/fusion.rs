@@ -249,6 +249,7 @@ fn inspection(manifest: Manifest, evidence: Vec<Evidence>, policy: &Policy, verd
         attention: portcullis_domain::ruling::Attention::default(),
         second_look: None,
         rollout: Default::default(),
+        visit: Default::default(),
         targeting: Default::default(),
     }
 }

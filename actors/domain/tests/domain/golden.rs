@@ -192,6 +192,7 @@ fn announcement() -> Announcement {
         due_at: None,
         priority: 2,
         manifest: Manifest {
+            routing: Default::default(),
             document: Some(Document {
                 digest: Digest([0xd0; 32]),
                 format: "wco-dm/3.6".into(),
@@ -885,6 +886,7 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
         ExternalBody::RetireLogKey { .. } => "retire_log_key",
         ExternalBody::Targeting(_) => unreachable!("pinned in selection.rs"),
         ExternalBody::Document(_) => unreachable!("pinned in documents.rs"),
+        ExternalBody::Visit(_) => unreachable!("pinned in visits.rs"),
         ExternalBody::Rollout(_) => unreachable!("pinned in rollout.rs"),
         ExternalBody::Webhook { .. } => unreachable!("pinned in webhooks.rs"),
     };

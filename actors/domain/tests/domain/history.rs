@@ -330,7 +330,7 @@ impl Driver {
                 self.external(0, ExternalBody::ReportDeparture { equipment });
             }
             Stage::UnderReview | Stage::Held => self.adjudicate(a, b),
-            Stage::Departed | Stage::Withdrawn => {}
+            Stage::Departed | Stage::Withdrawn | Stage::Closed => {}
         }
     }
 

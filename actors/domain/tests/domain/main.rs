@@ -20,4 +20,5 @@ mod scenarios;
 mod selection;
 mod sensor_kinds;
 mod story;
+mod visits;
 mod webhooks;

@@ -57,8 +57,11 @@ impl Ledger {
             (Some(ArrivalMode::Discharge), _) if !(open.was_seen() || long_ago && dated.is_some()) => false,
             (_, Some(call)) => {
                 let overdue = long_ago && (dated.is_some() || open.was_seen());
-                (open.was_seen() || long_ago) && is_other_call(open, &known, manifest, call, overdue)
+                let arrives_again =
+                    arrival.is_some_and(|first| new.arrived.is_some() || call.arrives_at > Some(first.at));
+                (open.was_seen() || long_ago) && is_other_call(open, &known, manifest, call, overdue || arrives_again)
             }
+            (Some(ArrivalMode::Discharge), None) => arrival.is_some() && long_ago,
             (_, None) => {
                 let turned = (known.direction, new.direction) == (Some(Direction::Import), Some(Direction::Export));
                 turned && long_ago && declares_goods(manifest) && !manifest.same_cargo(&open.manifest)
@@ -68,14 +71,8 @@ impl Ledger {
 }
 
 /// Carriers that share a vessel number its voyage differently, so numbers are compared only within one kind of document, or
-/// once the known call is `overdue`.
-fn is_other_call(
-    open: &Inspection,
-    known: &Routing,
-    manifest: &PackedManifest,
-    call: &VesselCall,
-    overdue: bool,
-) -> bool {
+/// once the known call is `over`.
+fn is_other_call(open: &Inspection, known: &Routing, manifest: &PackedManifest, call: &VesselCall, over: bool) -> bool {
     let declarations = open.each_declaration().iter();
     let declared = Vec::from_iter(declarations.filter_map(|one| Some((DocumentKind::of(one), one.routing().inbound?))));
     let reported = known.inbound.iter().chain(&known.outbound);
@@ -83,9 +80,9 @@ fn is_other_call(
     if calls.is_empty() {
         // Manifests from before cluster version 4 have their voyage in the reference only.
         return is_of_another_voyage(open, manifest)
-            || (overdue && declares_goods(manifest) && !manifest.same_cargo(&open.manifest));
+            || (over && declares_goods(manifest) && !manifest.same_cargo(&open.manifest));
     }
     let same_kind = declared.iter().any(|(kind, _)| *kind == DocumentKind::of(manifest));
     let other_vessel = calls.iter().all(|one| one.same_vessel(call) == Some(false));
-    calls.iter().all(|one| !one.may_be(call)) && (same_kind || other_vessel || overdue)
+    calls.iter().all(|one| !one.may_be(call)) && (same_kind || other_vessel || over)
 }

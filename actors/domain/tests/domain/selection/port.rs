@@ -37,6 +37,7 @@ pub(crate) struct Port {
     pub(crate) ledger: Ledger,
     pub(crate) commands: Vec<Command>,
     pub(crate) leaves: Vec<Leaf>,
+    waited_ms: u64,
 }
 
 pub(crate) fn id(text: &str) -> EquipmentId {
@@ -75,6 +76,7 @@ impl Port {
             ledger: Ledger::new(),
             commands: Vec::new(),
             leaves: Vec::new(),
+            waited_ms: 0,
         };
         let (node, boot) = (NodeId(1), BootId(1));
         let found = ClusterCommand::Found {
@@ -140,7 +142,7 @@ impl Port {
 
     fn apply(&mut self, body: CommandBody) -> Done {
         let command = Command {
-            at: Timestamp(1_767_225_600_000 + self.commands.len() as u64),
+            at: Timestamp(1_767_225_600_000 + self.waited_ms + self.commands.len() as u64),
             traceparent: String::new(),
             body,
         };
@@ -152,6 +154,13 @@ impl Port {
             Outcome::Applied(applied) => Ok(applied.answer),
             Outcome::Refused(refusal) => Err(refusal.reason),
         }
+    }
+
+    /// Advances log time.
+    pub(crate) fn wait(&mut self, ms: u64) {
+        self.waited_ms += ms;
+        let alarm = portcullis_domain::alarm::AlarmKey::Fairness;
+        self.cluster(ClusterCommand::ClearAlarm { alarm }).unwrap();
     }
 
     pub(crate) fn cluster(&mut self, command: ClusterCommand) -> Done {

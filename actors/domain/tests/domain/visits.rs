@@ -1,0 +1,811 @@
+//! Visits: where one ends and the next begins, arrivals, permits, agencies' holds, bills, collectors and closures.
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::access::{Grant, Role};
+use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::calls::{Progress, calls};
+use portcullis_domain::codec::to_bytes;
+use portcullis_domain::command::{
+    ClusterCommand, DocumentCommand, ExternalBody, Revision, TargetingCommand, VisitCommand,
+};
+use portcullis_domain::document::MessageReference;
+use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::gate::Blocker;
+use portcullis_domain::id::InspectionNo;
+use portcullis_domain::inspection::{Ruling, Stage};
+use portcullis_domain::ledger::Scope;
+use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest, Party, PartyRole, Personal};
+use portcullis_domain::outcome::{Answer, RefusalReason};
+use portcullis_domain::overdue::{Deadlines, alarm_changes};
+use portcullis_domain::routing::{ArrivalMode, Bill, Direction, Routing, VesselCall};
+use portcullis_domain::selection::{Channel, SelectionPolicy};
+use portcullis_domain::targeting::{BinaryOp, Condition, Expr, Field, RuleSpec, UnaryOp};
+use portcullis_domain::version::Version;
+use portcullis_domain::visit::{Agency, Closure, Collector, IdentityCheck, StopKey, StopTarget};
+use proptest::prelude::*;
+
+use crate::documents::{announcement, cuscar, goods, plan};
+use crate::golden::{compare, damage};
+use crate::selection::hit;
+use crate::selection::port::{Done, NOTE, Port, SCANNING, id};
+
+const BOX: &str = "MSKU1234565";
+const SECOND: &str = "TCLU7654320";
+const THIRD: &str = "TEMU3412100";
+const COFFEE: &str = "090111";
+const HOUR_MS: u64 = 3600 * 1000;
+const DAY_MS: u64 = 24 * HOUR_MS;
+
+fn selective() -> Port {
+    Port::at(Version::V4, Some(SelectionPolicy::with_budget(0)))
+}
+
+fn call(voyage: &str) -> Option<VesselCall> {
+    Some(VesselCall {
+        vessel_name: "Nordic Star".into(),
+        voyage: voyage.into(),
+        ..VesselCall::default()
+    })
+}
+
+fn inbound(voyage: &str, manifest: Manifest) -> Manifest {
+    let routing = Routing {
+        direction: Some(Direction::Import),
+        inbound: call(voyage),
+        ..Routing::default()
+    };
+    Manifest { routing, ..manifest }
+}
+
+/// The cargo manifest of a voyage, with the bill `B-VOYAGE`.
+fn manifest(voyage: &str) -> Manifest {
+    let mut manifest = inbound(voyage, cuscar("M", COFFEE, 12));
+    let reference = MessageReference::write(&[&format!("M{voyage}")], "LINE", Some(voyage));
+    manifest.document.as_mut().unwrap().reference = Some(reference.into());
+    manifest.routing.bills = vec![Bill {
+        number: format!("B-{voyage}").parse().unwrap(),
+        house: false,
+    }];
+    manifest
+}
+
+fn report(format: &str, routing: Routing) -> Manifest {
+    let mut document = plan("R", 0).document.unwrap();
+    document.format = format.into();
+    Manifest {
+        document: Some(document),
+        routing,
+        ..Manifest::default()
+    }
+}
+
+fn discharge(voyage: &str) -> Manifest {
+    let routing = Routing {
+        inbound: call(voyage),
+        arrived: Some(ArrivalMode::Discharge),
+        ..Routing::default()
+    };
+    report("edifact/coarri/d95b", routing)
+}
+
+fn gate_in() -> Manifest {
+    let routing = Routing {
+        direction: Some(Direction::Export),
+        arrived: Some(ArrivalMode::GateIn),
+        ..Routing::default()
+    };
+    report("edifact/codeco/d95b", routing)
+}
+
+fn declaration(container: &str, terminal: &str, manifest: Manifest) -> ExternalBody {
+    ExternalBody::Document(DocumentCommand::Declare {
+        announcement: Announcement {
+            equipment: id(container),
+            terminal: terminal.parse().unwrap(),
+            ..announcement(manifest)
+        },
+        revision: Revision::Original,
+    })
+}
+
+fn send_at(port: &mut Port, container: &str, terminal: &str, manifest: Manifest) -> Stage {
+    port.external("tos", declaration(container, terminal, manifest))
+        .unwrap();
+    port.settle(container)
+}
+
+fn send(port: &mut Port, container: &str, manifest: Manifest) -> Stage {
+    send_at(port, container, "north", manifest)
+}
+
+fn visit(port: &mut Port, by: &str, command: VisitCommand) -> Done {
+    port.external(by, ExternalBody::Visit(command))
+}
+
+fn gate(port: &Port, container: &str) -> Vec<Blocker> {
+    port.ledger.release_gate(&port.case(container))
+}
+
+fn has_finding(port: &Port, code: FindingCode) -> bool {
+    port.case(BOX).findings.iter().any(|one| one.code == code)
+}
+
+fn alarms(port: &Port) -> Vec<String> {
+    port.ledger.alarms().iter().map(|(key, _)| key.to_string()).collect()
+}
+
+fn exit(port: &mut Port, collector: Collector) -> Done {
+    let (equipment, gate) = (id(BOX), "road".to_owned());
+    let exit = VisitCommand::RecordExit {
+        equipment,
+        gate,
+        collector,
+    };
+    visit(port, "gate", exit)
+}
+
+fn party(role: PartyRole, name: &str) -> Party {
+    let identity = Personal::Open {
+        salt: [3; 16],
+        value: name.to_owned(),
+    };
+    Party { role, identity }
+}
+
+fn stop(agency: Agency, target: &str) -> StopKey {
+    let target = match target.starts_with("B-") {
+        true => StopTarget::Bill(target.parse().unwrap()),
+        false => StopTarget::Container(id(target)),
+    };
+    StopKey { target, agency }
+}
+
+fn place(port: &mut Port, by: &str, key: &StopKey) -> Done {
+    let key = key.clone();
+    visit(port, by, VisitCommand::PlaceStop { key, note: NOTE })
+}
+
+fn lift(port: &mut Port, by: &str, key: &StopKey) -> Done {
+    let (key, reason) = (key.clone(), "checked".to_owned());
+    visit(port, by, VisitCommand::LiftStop { key, reason })
+}
+
+fn lift_twice(port: &mut Port, key: &StopKey) {
+    assert_eq!(lift(port, "eva", key), Ok(Answer::AwaitsOfficer));
+    assert_eq!(lift(port, "eva", key), Err(RefusalReason::OwnRuling));
+    lift(port, "finn", key).unwrap();
+}
+
+fn permit(port: &mut Port, returns: bool) -> Done {
+    let permit = VisitCommand::PermitMove {
+        inspection: port.case(BOX).no,
+        destination: "scanner".parse().unwrap(),
+        within_ms: HOUR_MS,
+        returns,
+        reason: "external scan".to_owned(),
+    };
+    visit(port, "ana", permit)
+}
+
+fn close(port: &mut Port) -> Done {
+    let (inspection, reason) = (port.case(BOX).no, "never collected".to_owned());
+    visit(port, "ana", VisitCommand::Close { inspection, reason })
+}
+
+fn add_rule(port: &mut Port, condition: Expr) -> Done {
+    let spec = RuleSpec {
+        name: "route".parse().unwrap(),
+        source: String::new(),
+        condition: Condition::new(condition).unwrap(),
+        action: Channel::Scan,
+        sensors: Vec::new(),
+        review_unknown: false,
+        owner: "analyst".parse().unwrap(),
+        from: None,
+        until: None,
+        note: NOTE,
+    };
+    port.targeting("analyst", TargetingCommand::AddRule(spec.into()))
+}
+
+fn equals(field: Field, text: &str) -> Expr {
+    let (field, text) = (Expr::Field(field), Expr::String(text.to_owned()));
+    Expr::Binary(BinaryOp::Equal, field.into(), text.into())
+}
+
+#[test]
+fn a_later_voyage_opens_a_new_visit_with_a_new_draw_if_the_departure_was_never_reported() {
+    let mut other_vessel = inbound("2", plan("P2", 12));
+    other_vessel.routing.inbound.as_mut().unwrap().vessel_name = "Baltic Dawn".into();
+    // It was discharged, or it is only overdue; it returns with a manifest or with a plan, here or at another terminal.
+    for (discharged, terminal, next) in [
+        (true, "north", manifest("2")),
+        (false, "south", manifest("2")),
+        (true, "south", other_vessel),
+        (true, "north", discharge("2")),
+        (true, "north", gate_in()),
+    ] {
+        let mut port = selective();
+        assert_eq!(send(&mut port, BOX, manifest("1")), Stage::Released);
+        match discharged {
+            true => assert_eq!(send(&mut port, BOX, discharge("1")), Stage::Released),
+            false => port.wait(35 * DAY_MS),
+        }
+        let first = port.case(BOX);
+        let body = declaration(BOX, terminal, next.clone());
+        assert_eq!(
+            port.ledger.scopes_of(&body),
+            [Scope::Terminal(terminal.parse().unwrap())]
+        );
+        let stage = send_at(&mut port, BOX, terminal, next.clone());
+        let second = port.case(BOX);
+        assert!(second.no > first.no && has_finding(&port, FindingCode::DepartureUnreported));
+        match next.goods.is_empty() {
+            true => assert_eq!((stage, gate(&port, BOX)), (Stage::Profiled, vec![Blocker::Manifest])),
+            false => assert_eq!(
+                second
+                    .targeting
+                    .selection
+                    .as_ref()
+                    .unwrap()
+                    .draw
+                    .as_ref()
+                    .unwrap()
+                    .visit,
+                second.no
+            ),
+        }
+        let closed = port.rebuilt(first.no);
+        assert_eq!(
+            (closed.stage, closed.visit.closure.as_deref()),
+            (Stage::Departed, Some(&Closure::LaterVisit))
+        );
+        port.check();
+    }
+}
+
+#[test]
+fn another_voyage_takes_no_container_out_of_its_controls() {
+    let mut port = selective();
+    send(&mut port, BOX, manifest("1"));
+    send(&mut port, BOX, discharge("1"));
+    port.refer(BOX, Channel::Examination).unwrap();
+    let held = port.case(BOX).no;
+    assert_eq!(
+        port.ledger.scopes_of(&declaration(BOX, "south", manifest("2"))).len(),
+        2
+    );
+    assert_eq!(
+        (send(&mut port, BOX, manifest("2")), port.case(BOX).no),
+        (Stage::Queued, held)
+    );
+    assert_eq!(
+        gate(&port, BOX),
+        [Blocker::Contradiction, Blocker::Scan, Blocker::Examination]
+    );
+    // Coming in through the gate shows that it has been outside.
+    send(&mut port, BOX, gate_in());
+    assert_eq!((port.case(BOX).no, alarms(&port)), (held, vec![format!("exit:{BOX}")]));
+    port.check();
+}
+
+#[test]
+fn a_refused_announcement_leaves_the_earlier_visit_open() {
+    let mut port = selective();
+    send(&mut port, BOX, manifest("1"));
+    send(&mut port, BOX, discharge("1"));
+    let (before, entries) = (port.case(BOX), port.leaves.len());
+    let too_large = Manifest {
+        goods: vec![GoodsItem::default(); 1000],
+        ..manifest("2")
+    };
+    let refused = port.external("tos", declaration(BOX, "north", too_large));
+    assert_eq!(refused, Err(RefusalReason::InvalidArgument));
+    assert_eq!((port.case(BOX), port.leaves.len()), (before, entries));
+    port.check();
+}
+
+#[test]
+fn a_container_rolled_to_another_terminal_keeps_its_inspection_and_meets_the_rules_again() {
+    let mut port = selective();
+    add_rule(&mut port, equals(Field::Voyage, "2")).unwrap();
+    assert_eq!(send(&mut port, BOX, manifest("1")), Stage::Released);
+    let no = port.case(BOX).no;
+    assert_eq!(send_at(&mut port, BOX, "south", manifest("2")), Stage::Queued);
+    let case = port.case(BOX);
+    assert_eq!(
+        (case.no, case.terminal.as_str(), case.routing().inbound),
+        (no, "south", call("2"))
+    );
+    port.check();
+}
+
+#[test]
+fn a_partners_voyage_number_and_a_loading_order_belong_to_the_same_visit() {
+    let mut port = selective();
+    add_rule(&mut port, equals(Field::Direction, "transhipment")).unwrap();
+    send(&mut port, BOX, manifest("1"));
+    let no = port.case(BOX).no;
+    port.wait(20 * DAY_MS);
+    assert_eq!(send(&mut port, BOX, inbound("X7", plan("P", 12))), Stage::Released);
+    assert_eq!(send(&mut port, BOX, discharge("X7")), Stage::Released);
+    let loading = Routing {
+        direction: Some(Direction::Export),
+        outbound: call("9"),
+        ..Routing::default()
+    };
+    assert_eq!(
+        send(&mut port, BOX, report("edifact/coprar/d95b", loading)),
+        Stage::Queued
+    );
+    assert_eq!(port.case(BOX).no, no);
+    let calls = calls(&port.ledger, |_| true);
+    let each = calls.iter().map(|one| {
+        (
+            one.call.voyage.as_str(),
+            one.containers[0].outbound,
+            one.containers[0].progress,
+        )
+    });
+    assert_eq!(
+        Vec::from_iter(each),
+        [("9", true, Progress::Selected), ("X7", false, Progress::Selected)]
+    );
+    port.check();
+}
+
+#[test]
+fn an_arrival_makes_a_container_available_and_a_returning_empty_or_a_late_report_opens_no_visit() {
+    let mut port = selective();
+    let at_sea = Announcement {
+        ready_at: Some(port.ledger.now().plus_millis(5 * DAY_MS)),
+        ..announcement(manifest("1"))
+    };
+    port.external("tos", ExternalBody::Announce(at_sea)).unwrap();
+    send(&mut port, BOX, discharge("1"));
+    assert!(port.case(BOX).ready_at <= port.ledger.now());
+    assert_eq!(port.withdraw(BOX), Err(RefusalReason::WrongStage));
+    port.depart(BOX).unwrap();
+    for report in [
+        discharge("1"),
+        Manifest {
+            empty: true,
+            ..gate_in()
+        },
+    ] {
+        assert_eq!(
+            port.external("tos", declaration(BOX, "north", report)),
+            Ok(Answer::Done)
+        );
+    }
+    assert_eq!(
+        (send(&mut port, BOX, gate_in()), gate(&port, BOX)),
+        (Stage::Profiled, vec![Blocker::Manifest])
+    );
+    assert_eq!(port.case(BOX).routing().direction, Some(Direction::Export));
+    port.check();
+}
+
+#[test]
+fn a_report_that_says_full_revokes_the_release_of_an_empty() {
+    let mut port = selective();
+    let empty = Manifest {
+        empty: true,
+        ..inbound("1", plan("P", 0))
+    };
+    assert_eq!(send(&mut port, BOX, empty), Stage::Released);
+    let mut full = discharge("1");
+    full.routing.full = true;
+    assert_eq!(
+        (send(&mut port, BOX, full), gate(&port, BOX)),
+        (Stage::UnderReview, vec![Blocker::Contradiction])
+    );
+    port.check();
+}
+
+#[test]
+fn a_contradiction_after_a_normal_departure_raises_an_alarm_and_the_next_voyage_does_not() {
+    for (voyage, expected) in [("1", vec![format!("late:{BOX}")]), ("2", vec![])] {
+        let mut port = selective();
+        send(&mut port, BOX, manifest("1"));
+        port.depart(BOX).unwrap();
+        let mut rifles = manifest(voyage);
+        rifles.goods[0].commodity_code = "930330".into();
+        send(&mut port, BOX, rifles);
+        assert_eq!(alarms(&port), expected);
+        port.check();
+    }
+}
+
+#[test]
+fn cargo_for_another_port_and_unread_text_are_not_released() {
+    let mut port = selective();
+    let mut on_board = manifest("1");
+    on_board.routing.direction = Some(Direction::RemainingOnBoard);
+    assert_eq!(send(&mut port, SECOND, on_board), Stage::UnderReview);
+    assert_eq!(gate(&port, SECOND), [Blocker::OtherPort]);
+
+    let unread = |manifest| Announcement {
+        findings: vec![Finding::new(
+            FindingCode::TextUnread,
+            "FTX",
+            "segment 7 was not screened",
+        )],
+        ..announcement(manifest)
+    };
+    let other_party = Manifest {
+        parties: vec![party(PartyRole::Notify, "Zarvenko Shipping")],
+        ..manifest("1")
+    };
+    // The ledger stores none of these, and must not forget what they said.
+    for later in [unread(manifest("1")), unread(plan("P", 12)), announcement(other_party)] {
+        let mut port = selective();
+        assert_eq!(send(&mut port, BOX, manifest("1")), Stage::Released);
+        port.external("tos", ExternalBody::Announce(later)).unwrap();
+        assert_eq!(
+            (port.settle(BOX), gate(&port, BOX)),
+            (Stage::UnderReview, vec![Blocker::UnreadText])
+        );
+        port.rule(BOX, Ruling::Release).unwrap();
+        port.check();
+    }
+}
+
+#[test]
+fn equal_lots_of_two_declarants_or_on_two_bills_add_up() {
+    let lot = |number: &str, declarant: &str| Manifest {
+        parties: vec![party(PartyRole::Declarant, declarant)],
+        ..goods("wco-dm/3.6", number, COFFEE, 9, "BR")
+    };
+    let mut other_bill = inbound("1", cuscar("M2", COFFEE, 12));
+    other_bill.document.as_mut().unwrap().reference = Some(MessageReference::write(&["M2"], "LINE", Some("1")).into());
+    other_bill.routing.bills = manifest("7").routing.bills;
+    for (documents, tonnes) in [
+        (vec![lot("K-3", "A"), lot("R-88", "B"), lot("R-88", "B")], 18),
+        (vec![lot("K-3", "A"), lot("MRN-1", "A")], 9),
+        (vec![plan("P", 9), lot("K-3", "A"), lot("R-88", "B")], 18),
+        (vec![manifest("1"), other_bill], 24),
+    ] {
+        let mut port = selective();
+        for document in documents {
+            send(&mut port, BOX, document);
+        }
+        assert_eq!(port.case(BOX).manifest.declared_mass_g(), Some(tonnes * 1_000_000));
+        assert_eq!(port.stage(BOX), Stage::Released);
+    }
+}
+
+#[test]
+fn each_agency_lifts_its_own_hold_and_the_last_one_restores_the_release() {
+    let mut port = selective();
+    for (name, role) in [("person/cop", Role::Police), ("person/officer", Role::Officer)] {
+        let grant = Grant {
+            name: name.parse().unwrap(),
+            role,
+            terminal: None,
+        };
+        let reason = "works here".to_owned();
+        port.external("admin", ExternalBody::GrantRole { grant, reason })
+            .unwrap();
+    }
+    let (food, police) = (stop(Agency::FoodSafety, BOX), stop(Agency::Police, BOX));
+    place(&mut port, "eva", &food).unwrap();
+    assert_eq!(
+        (send(&mut port, BOX, manifest("1")), gate(&port, BOX)),
+        (Stage::UnderReview, vec![Blocker::Stop])
+    );
+    place(&mut port, "person/cop", &police).unwrap();
+    assert_eq!(port.rule(BOX, Ruling::Release), Err(RefusalReason::ControlOutstanding));
+    for other in ["person/cop", "person/officer"] {
+        assert_eq!(lift(&mut port, other, &food), Err(RefusalReason::OtherAgency));
+    }
+    let customs = stop(Agency::Customs, BOX);
+    assert_eq!(
+        place(&mut port, "person/cop", &customs),
+        Err(RefusalReason::OtherAgency)
+    );
+    lift_twice(&mut port, &food);
+    assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
+    lift_twice(&mut port, &police);
+    assert_eq!(port.stage(BOX), Stage::Released);
+    assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(true));
+    // Customs' own reason outlasts the other agency's.
+    place(&mut port, "eva", &food).unwrap();
+    port.select(BOX, hit());
+    lift_twice(&mut port, &food);
+    assert_eq!(port.stage(BOX), Stage::UnderReview);
+    port.check();
+}
+
+#[test]
+fn a_hold_on_a_bill_stops_its_containers_whenever_and_however_they_are_announced() {
+    let mut port = selective();
+    send(&mut port, BOX, manifest("1"));
+    send(&mut port, THIRD, manifest("2"));
+    let key = stop(Agency::Customs, "B-1");
+    place(&mut port, "ana", &key).unwrap();
+    send(&mut port, SECOND, manifest("1"));
+    port.withdraw(BOX).unwrap();
+    send(&mut port, BOX, cuscar("without its bill", COFFEE, 12));
+    let gates = |port: &Port| [BOX, SECOND, THIRD].map(|one| gate(port, one).contains(&Blocker::Stop));
+    assert_eq!(gates(&port), [true, true, false]);
+    port.check();
+    lift_twice(&mut port, &key);
+    assert_eq!((gates(&port), port.stage(SECOND)), ([false; 3], Stage::Released));
+    port.check();
+    // A log that leaves one of the containers out does not re-derive.
+    let mut forged = port.leaves.clone();
+    let applied = forged
+        .iter()
+        .position(|leaf| matches!(leaf.event, Event::StopApplied { .. }));
+    forged.remove(applied.unwrap());
+    assert!(
+        crate::replay::rederive(&forged)
+            .unwrap_err()
+            .contains("requires the entry agency_hold_applied")
+    );
+}
+
+#[test]
+fn a_find_stops_the_other_containers_of_its_bill_until_an_officer_has_seen_to_each() {
+    let mut port = selective();
+    for container in [BOX, SECOND] {
+        send(&mut port, container, manifest("1"));
+    }
+    port.refer(BOX, Channel::Examination).unwrap();
+    port.examine(BOX, true).unwrap();
+    assert_eq!(
+        (port.stage(SECOND), gate(&port, SECOND)),
+        (Stage::Held, vec![Blocker::RelatedFind])
+    );
+    port.rule(SECOND, Ruling::Release).unwrap();
+    port.rule(BOX, Ruling::Seize).unwrap();
+    assert_eq!(
+        send(&mut port, SECOND, discharge("1")),
+        Stage::Released,
+        "the seizure is the same find"
+    );
+    assert_eq!(send(&mut port, THIRD, manifest("1")), Stage::UnderReview);
+    port.rule(THIRD, Ruling::Hold).unwrap();
+    port.examine(THIRD, true).unwrap();
+    assert_eq!(port.stage(SECOND), Stage::Held, "a second find is news");
+    port.check();
+}
+
+#[test]
+fn a_permit_moves_a_held_container_there_and_back_and_only_a_missing_arrival_raises_an_alarm() {
+    let mut port = selective();
+    send(&mut port, BOX, manifest("1"));
+    send(&mut port, BOX, discharge("1"));
+    port.refer(BOX, Channel::Scan).unwrap();
+    let inspection = port.case(BOX).no;
+    permit(&mut port, true).unwrap();
+    for destination in ["scanner", "north"] {
+        for _ in 0..2 {
+            assert_eq!(exit(&mut port, Collector::default()), Ok(Answer::Moving { inspection }));
+        }
+        let deadlines = Deadlines {
+            manifest_ms: DAY_MS,
+            storage_ms: DAY_MS,
+        };
+        let due = |port: &Port, ms| alarm_changes(&port.ledger, deadlines, port.ledger.now().plus_millis(ms));
+        assert_eq!(due(&port, HOUR_MS - 1000), []);
+        let late = due(&port, 2 * HOUR_MS);
+        assert!(matches!(
+            &late[..],
+            [ClusterCommand::RaiseAlarm {
+                alarm: AlarmKey::Transit(_),
+                ..
+            }]
+        ));
+        assert_eq!(
+            port.ledger.scopes_of(&declaration(BOX, destination, gate_in())).len(),
+            1
+        );
+        send_at(&mut port, BOX, destination, gate_in());
+        let case = port.case(BOX);
+        assert_eq!((case.no, case.terminal.as_str()), (inspection, destination));
+        assert_eq!(
+            (gate(&port, BOX), due(&port, 2 * HOUR_MS)),
+            (vec![Blocker::Scan], vec![])
+        );
+    }
+    assert_eq!(
+        (alarms(&port), port.case(BOX).routing().direction),
+        (vec![], Some(Direction::Import))
+    );
+    // The permit is used up, and a hold cancels another one.
+    assert_eq!(port.case(BOX).visit.permit, None);
+    permit(&mut port, false).unwrap();
+    port.hold(BOX).unwrap();
+    assert!(matches!(
+        exit(&mut port, Collector::default()),
+        Ok(Answer::Exit { free: false, .. })
+    ));
+    port.check();
+}
+
+#[test]
+fn a_collector_is_logged_sealed_and_a_failed_check_or_a_hit_raises_an_alarm_even_after_the_exit() {
+    let driver = Collector {
+        parties: vec![party(PartyRole::Driver, "Jonna Brellik")],
+        identity_check: IdentityCheck::Passed,
+        ..Collector::default()
+    };
+    let suspects = [
+        Collector {
+            identity_check: IdentityCheck::Failed,
+            ..driver.clone()
+        },
+        Collector {
+            listed_on: vec!["un".parse().unwrap()],
+            ..driver.clone()
+        },
+        Collector {
+            unscreened: true,
+            ..driver.clone()
+        },
+    ];
+    for suspect in suspects {
+        let mut port = selective();
+        send(&mut port, BOX, manifest("1"));
+        let no = port.case(BOX).no;
+        assert!(matches!(
+            exit(&mut port, driver.clone()),
+            Ok(Answer::Exit { free: true, .. })
+        ));
+        assert_eq!(alarms(&port), [""; 0]);
+        exit(&mut port, suspect).unwrap();
+        assert_eq!(alarms(&port), [format!("collector:{BOX}")]);
+        assert_eq!(port.rebuilt(no).visit.collectors.len(), 2);
+        let names = |leaf: &Leaf| leaf.bytes().windows(7).any(|part| part == b"Brellik");
+        assert!(!port.leaves.iter().any(names));
+        port.check();
+    }
+}
+
+#[test]
+fn closing_a_visit_releases_nothing_and_the_next_one_inherits_its_controls() {
+    let mut port = selective();
+    send(&mut port, BOX, manifest("1"));
+    send(&mut port, BOX, discharge("1"));
+    port.select(BOX, hit());
+    let no = port.case(BOX).no;
+    close(&mut port).unwrap();
+    assert_eq!(
+        (port.rebuilt(no).stage, alarms(&port)),
+        (Stage::Closed, vec![format!("alone:{BOX}")])
+    );
+    send(&mut port, BOX, manifest("2"));
+    assert!(gate(&port, BOX).contains(&Blocker::WatchlistHit));
+    port.refer(BOX, Channel::Examination).unwrap();
+    port.examine(BOX, true).unwrap();
+    assert_eq!(close(&mut port), Err(RefusalReason::WrongStage));
+    port.check();
+}
+
+#[test]
+fn a_cluster_of_version_3_takes_a_manifest_without_its_routing_and_no_rule_about_it() {
+    let mut port = Port::without_budget();
+    let in_bills = Expr::Unary(UnaryOp::InBills, Expr::String("b-1".to_owned()).into());
+    assert_eq!(
+        add_rule(&mut port, in_bills.clone()),
+        Err(RefusalReason::VersionNotActive)
+    );
+    let routed = Manifest {
+        parties: vec![party(PartyRole::Consignee, "Nordlicht")],
+        ..manifest("1")
+    };
+    let refused = port.external("tos", declaration(BOX, "north", routed.clone()));
+    assert_eq!(refused, Err(RefusalReason::VersionNotActive));
+    let mut body = port.commands.last().unwrap().body.clone();
+    body.word_findings_for(Version::V3);
+    assert_eq!(body.needs(), Version::V3);
+
+    let mut port = selective();
+    add_rule(&mut port, in_bills).unwrap();
+    assert_eq!(send(&mut port, BOX, routed), Stage::Queued);
+    assert_eq!(send(&mut port, SECOND, manifest("2")), Stage::Released);
+}
+
+#[test]
+fn commands_leaves_and_state_of_visits_have_the_bytes_they_always_had() {
+    let mut port = selective();
+    let (first_command, first_leaf) = (port.commands.len(), port.leaves.len());
+    for container in [BOX, SECOND] {
+        send(&mut port, container, manifest("1"));
+    }
+    let arrival = VisitCommand::RecordArrival {
+        equipment: id(BOX),
+        terminal: "north".parse().unwrap(),
+        mode: ArrivalMode::Discharge,
+    };
+    visit(&mut port, "tos", arrival).unwrap();
+    let key = stop(Agency::Police, "B-1");
+    place(&mut port, "eva", &key).unwrap();
+    lift_twice(&mut port, &key);
+    port.refer(SECOND, Channel::Examination).unwrap();
+    port.examine(SECOND, true).unwrap();
+    permit(&mut port, true).unwrap();
+    let (inspection, reason) = (port.case(BOX).no, "no truck".to_owned());
+    visit(&mut port, "ana", VisitCommand::CancelPermit { inspection, reason }).unwrap();
+    permit(&mut port, false).unwrap();
+    let collector = Collector {
+        parties: vec![party(PartyRole::Haulier, "Vantrel Transport")],
+        identity_check: IdentityCheck::Passed,
+        ..Collector::default()
+    };
+    exit(&mut port, collector).unwrap();
+    close(&mut port).unwrap();
+    place(&mut port, "eva", &stop(Agency::FoodSafety, SECOND)).unwrap();
+    port.check();
+
+    let mut tags = BTreeSet::new();
+    let is_new = |leaf: &&Leaf| to_bytes(&leaf.event)[0] >= 140 && tags.insert(to_bytes(&leaf.event)[0]);
+    let leaves = port.leaves[first_leaf..].iter().filter(is_new);
+    let leaves = Vec::from_iter(leaves.map(|leaf| (leaf.event.kind().to_owned(), leaf.clone())));
+    compare("visit-leaves.hex", &leaves);
+    for (name, leaf) in &leaves {
+        damage::<Leaf>(name, &leaf.bytes());
+    }
+    let commands = port.commands[first_command..]
+        .iter()
+        .filter(|one| one.body.needs() == Version::V4);
+    let commands = Vec::from_iter(
+        (0..)
+            .zip(commands)
+            .map(|(at, one)| (format!("command-{at}"), one.clone())),
+    );
+    compare("visit-commands.hex", &commands);
+    compare("visit.hex", &[("visit".to_owned(), port.case(SECOND).visit.clone())]);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(48))]
+
+    /// Each step sends one document of a call for some of its containers, some hours after the last. The cluster may or may not
+    /// act before the next.
+    #[test]
+    fn the_documents_of_a_call_give_the_same_controls_in_any_order(
+        steps in prop::collection::vec((0..4_usize, 1..8_usize, 0..12_u64, any::<bool>()), 0..6)
+            .prop_map(|repeats| [Vec::from_iter((0..4).map(|one| (one, 7, 1, one % 2 == 0))), repeats].concat())
+            .prop_shuffle(),
+    ) {
+        let containers = [BOX, SECOND, THIRD];
+        let mut port = selective();
+        // Only the plan names the port of loading. The second container's plan contradicts its manifest.
+        add_rule(&mut port, equals(Field::LoadingPort, "ECGYE")).unwrap();
+        let planned = |container| {
+            let mut plan = inbound("1", plan("P", if container == SECOND { 30 } else { 12 }));
+            plan.routing.loading_port = if container == THIRD { "ECGYE" } else { "BRSSZ" }.into();
+            plan
+        };
+        let (mut declared, mut opened) = ([false; 3], BTreeSet::<InspectionNo>::new());
+        for (document, which, hours, acts) in steps {
+            port.wait(hours * HOUR_MS);
+            for (at, container) in containers.into_iter().enumerate().filter(|(at, _)| which >> at & 1 == 1) {
+                let body = match document {
+                    0 => declaration(container, "north", planned(container)),
+                    1 => declaration(container, "north", manifest("1")),
+                    2 => declaration(container, "north", discharge("1")),
+                    _ => declaration(container, "north", report("edifact/coprar/d95b", inbound("1", Manifest::default()).routing)),
+                };
+                port.external("tos", body).unwrap();
+                declared[at] |= document == 1;
+                if acts {
+                    port.settle(container);
+                }
+                opened.insert(port.case(container).no);
+                prop_assert!(declared[at] || !gate(&port, container).is_empty());
+            }
+        }
+        let stages = containers.map(|container| port.settle(container));
+        prop_assert_eq!((stages, opened.len()), ([Stage::Released, Stage::UnderReview, Stage::Queued], 3));
+        prop_assert_eq!(port.pass(THIRD, SCANNING), Ok(Stage::Released));
+        let calls = calls(&port.ledger, |_| true);
+        prop_assert!(calls.len() == 1 && calls[0].containers.iter().all(|one| !one.expected));
+        port.check();
+    }
+}
