@@ -14,6 +14,8 @@ use crate::fault_kind::Kind;
 const PAIRS: u32 = 3;
 /// The multiples of this seed run a port that selects containers.
 const SELECTIVE_EVERY: u64 = 3;
+/// The multiples of this seed also have a watch list.
+const WATCH_LIST_EVERY: u64 = 2 * SELECTIVE_EVERY;
 /// One seed in so many, from seed 1 on, tries out candidate policies.
 const ROLLOUTS_EVERY: u64 = 4;
 
@@ -100,6 +102,7 @@ impl Plan {
             faults,
         };
         plan.port.selective = seed.is_multiple_of(SELECTIVE_EVERY);
+        plan.port.watch_list = seed.is_multiple_of(WATCH_LIST_EVERY);
         plan.port.rollouts = seed % ROLLOUTS_EVERY == 1;
         plan.port.archive = rng.random_ratio(1, 2);
         if plan.port.archive {

@@ -55,6 +55,9 @@ fn has_selected(outcome: &Outcome) {
         "examine",
         "amend",
         "withdraw",
+        "exit",
+        "arrive",
+        "close_visit",
     ];
     let refused = [("adjudicate", "CONTROL_OUTSTANDING"), ("lift_hold", "OWN_RULING")];
     for (call, answer) in applied.map(|call| (call, "applied")).into_iter().chain(refused) {

@@ -1,6 +1,6 @@
 //! The log as it is judged: the longest one that most nodes hold, and what becomes of the ledger when they are played.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 
 use portcullis_domain::audit::{Audit, Breach};
 use portcullis_domain::codec::from_bytes;
@@ -115,7 +115,7 @@ impl Replayed {
         let mut replayed = Self::default();
         replayed.roots.push(replayed.ledger.log().root());
         let mut due = VecDeque::new();
-        let mut withdrawn = BTreeSet::new();
+        let mut not_departed = BTreeMap::new();
         for (entry, leaf) in &record.leaves {
             match (&leaf.event, due.pop_front()) {
                 (Event::DriftAlarmed { alarm }, Some(expected)) if *alarm == expected => {}
@@ -165,19 +165,19 @@ impl Replayed {
             {
                 replayed.underived.push((*entry, *inspection));
             }
-            if let Event::Withdrawn { inspection, .. } = &leaf.event {
-                withdrawn.insert(*inspection);
-            }
+            not_departed.extend(match leaf.event {
+                Event::Withdrawn { inspection, .. } => Some((inspection, "withdrawn")),
+                Event::VisitClosed {
+                    inspection, cleared, ..
+                } if !cleared => Some((inspection, "closed")),
+                _ => None,
+            });
             let number = leaf.number.0;
             let about = leaf.event.subjects().inspections;
             due.extend(replayed.ledger.replay(leaf.clone()));
             replayed.roots.push(replayed.ledger.log().root());
             for no in about {
-                let closed = if withdrawn.contains(&no) {
-                    "withdrawn"
-                } else {
-                    "departed"
-                };
+                let closed = not_departed.get(&no).copied().unwrap_or("departed");
                 let open = replayed.ledger.inspection(no);
                 let stage = open.map_or(closed, |case| case.stage.as_str());
                 replayed.stages.insert((no.0, number), stage);

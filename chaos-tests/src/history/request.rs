@@ -12,6 +12,8 @@ use portcullis_proto::v1::policy_service_client::PolicyServiceClient;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
 use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 use portcullis_proto::v1::targeting_service_client::TargetingServiceClient;
+use portcullis_proto::v1::visit_service_client::VisitServiceClient;
+use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
 use portcullis_wire::status::WriteAnswer;
 use prost::Message as _;
 use tonic::transport::Channel;
@@ -65,6 +67,11 @@ requests! {
     ReportDeparture(pb::ReportDepartureRequest) InspectionServiceClient.report_departure "depart" "A container left.",
     Amend(pb::AmendAnnouncementRequest) InspectionServiceClient.amend_announcement "amend" "A declaration is replaced.",
     Withdraw(pb::WithdrawAnnouncementRequest) InspectionServiceClient.withdraw_announcement "withdraw" "An announcement is taken back.",
+    RecordExit(pb::RecordExitRequest) InspectionServiceClient.record_exit "exit" "A gate saw a container leave.",
+    RecordArrival(pb::RecordArrivalRequest) VisitServiceClient.record_arrival "arrive" "A container reached a terminal.",
+    PermitMove(pb::PermitMoveRequest) VisitServiceClient.permit_move "permit" "A container may move without a release.",
+    CloseVisit(pb::CloseVisitRequest) VisitServiceClient.close_visit "close_visit" "An officer ends a visit.",
+    ImportList(pb::ImportWatchlistRequest) WatchlistServiceClient.import_watchlist "import_list" "A watch list is imported.",
     AddRule(pb::AddRuleRequest) TargetingServiceClient.add_rule "add_rule" "A targeting rule is added.",
     RetireRule(pb::RetireRuleRequest) TargetingServiceClient.retire_rule "retire_rule" "A targeting rule is retired.",
     PlaceHold(pb::PlaceHoldRequest) TargetingServiceClient.place_hold "place_hold" "A container is put on hold.",
@@ -102,6 +109,11 @@ impl Request {
             Self::ReportDeparture(request) => request.context.as_ref(),
             Self::Amend(request) => request.context.as_ref(),
             Self::Withdraw(request) => request.context.as_ref(),
+            Self::RecordExit(request) => request.context.as_ref(),
+            Self::RecordArrival(request) => request.context.as_ref(),
+            Self::PermitMove(request) => request.context.as_ref(),
+            Self::CloseVisit(request) => request.context.as_ref(),
+            Self::ImportList(request) => request.context.as_ref(),
             Self::AddRule(request) => request.context.as_ref(),
             Self::RetireRule(request) => request.context.as_ref(),
             Self::PlaceHold(request) => request.context.as_ref(),
@@ -137,6 +149,11 @@ impl Request {
             Self::ReportDeparture(_) => pb::ReportDepartureResponse::decode(answer).ok()?.applied,
             Self::Amend(_) => pb::AmendAnnouncementResponse::decode(answer).ok()?.applied,
             Self::Withdraw(_) => pb::WithdrawAnnouncementResponse::decode(answer).ok()?.applied,
+            Self::RecordExit(_) => pb::RecordExitResponse::decode(answer).ok()?.applied,
+            Self::RecordArrival(_) => pb::RecordArrivalResponse::decode(answer).ok()?.applied,
+            Self::PermitMove(_) => pb::PermitMoveResponse::decode(answer).ok()?.applied,
+            Self::CloseVisit(_) => pb::CloseVisitResponse::decode(answer).ok()?.applied,
+            Self::ImportList(_) => pb::ImportWatchlistResponse::decode(answer).ok()?.applied,
             Self::AddRule(_) => pb::AddRuleResponse::decode(answer).ok()?.applied,
             Self::RetireRule(_) => pb::RetireRuleResponse::decode(answer).ok()?.applied,
             Self::PlaceHold(_) => pb::PlaceHoldResponse::decode(answer).ok()?.applied,

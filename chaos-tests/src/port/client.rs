@@ -58,11 +58,10 @@ impl Client {
         let mut told = Told::Unknown;
         for _ in 0..TRIES {
             told = self.ask_shared(request).await;
-            match &told {
-                Told::Applied(_) => return told,
-                Told::Refused(reason) if is_final(reason) => return told,
-                Told::Refused(_) | Told::Unknown => self.pause(self.shared.options.pause).await,
+            if is_known(&told) {
+                return told;
             }
+            self.pause(self.shared.options.pause).await;
         }
         told
     }
@@ -119,10 +118,20 @@ impl Client {
 
 /// Asking again under the same id gives the same refusal: it is the ledger's own.
 pub fn is_final(reason: &str) -> bool {
-    // A cluster that is still being founded keeps no answers.
+    // A cluster that is still being founded or upgraded does not keep these answers.
+    let passing = [RefusalReason::NotFounded, RefusalReason::VersionNotActive];
     RefusalReason::ALL
         .iter()
-        .any(|known| *known != RefusalReason::NotFounded && known.as_str() == reason)
+        .any(|known| !passing.contains(known) && known.as_str() == reason)
+}
+
+/// Whether asking again would tell nothing new.
+pub(super) fn is_known(told: &Told) -> bool {
+    match told {
+        Told::Applied(_) => true,
+        Told::Refused(reason) => is_final(reason),
+        Told::Unknown => false,
+    }
 }
 
 /// FNV-1a, 64 bits: a stream of draws for each name.

@@ -68,8 +68,7 @@ async fn announce_again(client: &mut Client, visit: &Visit, attempt: u64) {
     if let Told::Applied(_) = client.write(Request::Withdraw(request)).await {
         let now = client.shared.time().await.now();
         let begin = Timestamp(now.0.saturating_sub(visit.ready_after_ms));
-        client
-            .write(announcement(visit, begin, SOURCE, &attempt.to_string()))
-            .await;
+        let request = announcement(&client.shared, visit, begin, SOURCE, &attempt.to_string());
+        client.write(request).await;
     }
 }

@@ -6,10 +6,9 @@ use portcullis_domain::id::Timestamp;
 use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 
-use super::client::{Client, is_final};
+use super::client::{Client, is_known};
 use super::terminal::announcement;
 use crate::history::Request;
-use crate::write::Told;
 
 /// A batch is sent so often until all of it is known.
 const TRIES: u32 = 20;
@@ -38,7 +37,13 @@ pub(super) async fn run(mut client: Client) {
             };
             // They are there already.
             let begin = Timestamp(now.0.saturating_sub(visit.ready_after_ms));
-            requests.push(Arc::new(announcement(visit, begin, "line", &format!("{batch}.{one}"))));
+            requests.push(Arc::new(announcement(
+                &shared,
+                visit,
+                begin,
+                "line",
+                &format!("{batch}.{one}"),
+            )));
         }
         if client.misbehaves(|share| share.repeat) {
             requests.push(requests[0].clone());
@@ -54,11 +59,6 @@ async fn insist(client: &mut Client, requests: &[Arc<Request>]) {
         if let Some((node, _)) = client.shared.nodes.any(&mut client.rng) {
             answers = client.shared.submit(&client.name, node, requests).await;
         }
-        let is_known = |told: &Told| match told {
-            Told::Applied(_) => true,
-            Told::Refused(reason) => is_final(reason),
-            Told::Unknown => false,
-        };
         if !answers.is_empty() && answers.iter().all(is_known) {
             return;
         }

@@ -3,6 +3,7 @@
 //! It reaches nodes only through the channels it is given, waits only on tokio's clock, and draws only from its seed, so
 //! that it runs against real processes and in a simulation alike. One kind of client is one file.
 
+mod agency;
 mod analyst;
 mod client;
 mod clock;
@@ -17,6 +18,7 @@ mod nodes;
 mod officer;
 mod operator;
 mod options;
+mod papers;
 mod reader;
 mod rollout;
 mod rule_writer;
@@ -25,6 +27,7 @@ mod shared;
 mod targeter;
 mod terminal;
 mod watcher;
+mod yard;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,6 +35,7 @@ use std::sync::atomic::Ordering;
 
 use anyhow::Context as _;
 use ed25519_dalek::SigningKey;
+use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::id::DeviceId;
 use portcullis_domain::lane::LaneSpec;
 use portcullis_proto::v1 as pb;
@@ -54,6 +58,8 @@ use crate::write::Told;
 
 /// Terminal systems that announce containers.
 const TERMINALS: u32 = 2;
+/// Of a thousand containers in a selective port, so that a short run has radiation alarms.
+const NUCLEAR_PERMILLE: u32 = 100;
 
 /// The clients of a port. They end when this is dropped.
 pub struct Port {
@@ -76,6 +82,11 @@ impl Port {
         plan.arrivals = Arrivals::Poisson {
             per_hour: (options.per_minute * 60.0).round().max(1.0) as u32,
         };
+        for (family, share) in ThreatFamily::ALL.into_iter().zip(&mut plan.threat_permille) {
+            if options.selective && family == ThreatFamily::Nuclear {
+                *share = NUCLEAR_PERMILLE;
+            }
+        }
         let plan = PortPlan::new(options.seed, options.containers.max(1), plan);
         Ok(Self {
             shared: Arc::new(Shared::new(options, nodes, plan)),
@@ -116,6 +127,11 @@ impl Port {
             spawn.spawn(rule_writer::run(client("rule-writer".to_owned())));
             spawn.spawn(targeter::run(client("targeter".to_owned())));
             spawn.spawn(evader::run(client("evader".to_owned())));
+            spawn.spawn(agency::run(client("agency".to_owned())));
+            spawn.spawn(yard::run(client("yard".to_owned())));
+            if shared.options.watch_list {
+                spawn.spawn(agency::keep_watch_list(client("list-keeper".to_owned())));
+            }
         }
         for lane in &self.lanes {
             for spec in &lane.devices {

@@ -32,8 +32,11 @@ pub struct PortOptions {
     pub watchers: u32,
     /// Disks are short, and the operator has readings moved to an archive or deleted for it.
     pub archive: bool,
-    /// Containers are selected, put on hold and examined, and a terminal and an officer try to get them out of that.
+    /// Containers are selected, put on hold and examined, and a terminal and an officer try to get them out of that. Documents,
+    /// agencies and the yard open the entries of the release gate.
     pub selective: bool,
+    /// A selective port also has a watch list.
+    pub watch_list: bool,
     /// The analyst runs candidate policies in shadow and as canaries.
     pub rollouts: bool,
     /// What clients and devices do wrong.
@@ -80,6 +83,7 @@ impl Default for PortOptions {
             watchers: 2,
             archive: false,
             selective: false,
+            watch_list: false,
             rollouts: false,
             misbehaviour: Misbehaviour::default(),
             first_request: 0,
@@ -165,6 +169,7 @@ impl PortOptions {
             watchers: rng.random_range(1..=3),
             archive: false,
             selective: false,
+            watch_list: false,
             rollouts: false,
             misbehaviour,
             first_request: 0,

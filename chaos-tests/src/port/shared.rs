@@ -47,7 +47,7 @@ impl Drop for Asking {
 pub(super) struct World {
     /// Inspections whose announcement was acknowledged.
     pub(super) announced: BTreeMap<u64, EquipmentId>,
-    /// Inspections that watchers saw concluded or withdrawn.
+    /// Inspections that watchers saw concluded, withdrawn or closed.
     pub(super) concluded: BTreeSet<u64>,
     /// Whether an inspection is decided without a lane, and as of which entry. An amendment or a rule can undo that.
     on_documents: BTreeMap<u64, (u64, bool)>,

@@ -36,7 +36,7 @@ pub(super) async fn run(mut client: Client) {
     }
 }
 
-async fn any(client: &mut Client, stages: &[pb::Stage]) -> Option<pb::Inspection> {
+pub(super) async fn any(client: &mut Client, stages: &[pb::Stage]) -> Option<pb::Inspection> {
     client.at_stages(stages).await.choose(&mut client.rng).cloned()
 }
 
@@ -55,6 +55,7 @@ async fn hold(client: &mut Client) -> Option<String> {
         context: client.context(SOURCE, OFFICER),
         equipment_id: equipment_id.clone(),
         reason: "a tip-off".to_owned(),
+        ..pb::PlaceHoldRequest::default()
     };
     let told = client.write(Request::PlaceHold(request)).await;
     if let Some(case) = case {
@@ -72,19 +73,25 @@ fn coming(client: &Client) -> Option<String> {
 }
 
 async fn release_alone(client: &mut Client, inspection: u64) {
+    let emergency = client.rng.random();
+    release(client, inspection, emergency).await;
+}
+
+/// One officer rules a release.
+pub(super) async fn release(client: &mut Client, inspection: u64, emergency: bool) {
     let request = pb::AdjudicateRequest {
         context: client.context(SOURCE, OFFICER),
         inspection,
         ruling: pb::Ruling::Release.into(),
         reason: "the driver is in a hurry".to_owned(),
-        alone: client.rng.random(),
+        alone: emergency,
         ..pb::AdjudicateRequest::default()
     };
     client.write(Request::Adjudicate(request)).await;
 }
 
 /// Requests an action and mostly tries to approve it, too. Then the colleague mostly does.
-async fn four_eyes(client: &mut Client, request: impl Fn(Option<pb::RequestContext>, String) -> Request) {
+pub(super) async fn four_eyes(client: &mut Client, request: impl Fn(Option<pb::RequestContext>, String) -> Request) {
     let own = client.rng.random_ratio(2, 3).then_some(OFFICER);
     let other = client.rng.random_ratio(5, 6).then_some(COLLEAGUE);
     for (turn, officer) in [Some(OFFICER), own, other].into_iter().flatten().enumerate() {
@@ -103,6 +110,7 @@ async fn lift(client: &mut Client, equipment: String) {
             context,
             equipment_id,
             reason,
+            ..pb::LiftHoldRequest::default()
         })
     })
     .await;

@@ -5,14 +5,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_domain::id::Timestamp;
+use portcullis_domain::manifest::Announcement;
 use portcullis_proto::v1 as pb;
 use portcullis_simulator::Visit;
 use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 use tokio::task::JoinSet;
 
-use super::client::Client;
-use super::shared::Asking;
+use super::client::{Client, is_known};
+use super::papers;
+use super::shared::{Asking, Shared};
 use crate::history::Request;
 
 /// Announcements that one system has under way at the same time.
@@ -53,8 +55,17 @@ pub(super) async fn run(mut client: Client, number: u32, of: u32) {
                 return;
             }
             let source = format!("tos-{number}");
-            let request = Arc::new(announcement(visit, begin, &source, &format!("{round}.{}", visit.index)));
-            past.push_back(request.clone());
+            let request = Arc::new(announcement(
+                &shared,
+                visit,
+                begin,
+                &source,
+                &format!("{round}.{}", visit.index),
+            ));
+            // A late repetition must not overtake the stowage plan, which would then open an inspection that gets no manifest.
+            if !shared.options.selective || papers::flaw(visit).is_none() {
+                past.push_back(request.clone());
+            }
             if past.len() > REMEMBERED {
                 past.pop_front();
             }
@@ -80,7 +91,14 @@ pub(super) async fn run(mut client: Client, number: u32, of: u32) {
 async fn announce(mut client: Client, visit: Visit, begin: Timestamp, request: Arc<Request>, _asking: Asking) {
     let shared = client.shared.clone();
     let hasty = client.misbehaves(|share| share.repeat);
-    if hasty {
+    let plan = papers::plan(&declared(&shared, &visit, begin), &visit).filter(|_| shared.options.selective);
+    if let Some(plan) = plan {
+        let plan = self::request(&plan, "tos-stowage", &client.name);
+        client.insist(&Arc::new(plan)).await;
+        client.pause(shared.options.pause * 3).await;
+        // Without its manifest the container would wait for ever.
+        while !is_known(&client.insist(&request).await) {}
+    } else if hasty {
         // The same request twice at the same time.
         let mut twin = Client::new(&shared, format!("{}/twin", client.name));
         tokio::join!(client.insist(&request), twin.ask_shared(&request));
@@ -103,20 +121,32 @@ async fn announce(mut client: Client, visit: Visit, begin: Timestamp, request: A
     }
     if client.misbehaves(|share| share.both) {
         let tag = format!("{}.{}", client.name, visit.index);
-        client.ask(announcement(&visit, begin, "tos-shipping-line", &tag)).await;
+        client
+            .ask(announcement(&shared, &visit, begin, "tos-shipping-line", &tag))
+            .await;
     }
 }
 
 /// What a system says about a visit.
-pub(super) fn announcement(visit: &Visit, begin: Timestamp, source: &str, tag: &str) -> Request {
+pub(super) fn announcement(shared: &Shared, visit: &Visit, begin: Timestamp, source: &str, tag: &str) -> Request {
+    request(&declared(shared, visit, begin), source, tag)
+}
+
+fn declared(shared: &Shared, visit: &Visit, begin: Timestamp) -> Announcement {
+    let mut announcement = visit.announcement_from(begin);
+    if shared.options.selective {
+        papers::complete(&mut announcement, visit);
+    }
+    announcement
+}
+
+fn request(announcement: &Announcement, source: &str, tag: &str) -> Request {
     Request::Announce(pb::AnnounceRequest {
         context: Some(pb::RequestContext {
             source: source.to_owned(),
             request_id: format!("visit-{tag}"),
             principal: "gate-clerk".to_owned(),
         }),
-        announcement: Some(portcullis_wire::announcement::encode_announcement(
-            &visit.announcement_from(begin),
-        )),
+        announcement: Some(portcullis_wire::announcement::encode_announcement(announcement)),
     })
 }

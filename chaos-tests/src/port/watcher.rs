@@ -80,7 +80,9 @@ fn take(client: &Client, standing: &mut Standing, node: u64, event: &pb::Event) 
     standing.next = standing.next.max(event.entry + 1);
     let mut world = client.shared.world();
     let stage = match &event.details {
-        Some(Details::Concluded(_) | Details::Withdrawn(_)) => return world.concluded.extend(&event.inspections),
+        Some(Details::Concluded(_) | Details::Withdrawn(_) | Details::VisitClosed(_)) => {
+            return world.concluded.extend(&event.inspections);
+        }
         Some(Details::Profiled(_)) => "profiled",
         Some(Details::Selected(selected)) => selected.stage.as_str(),
         Some(Details::Approved(approved)) if approved.stage.is_some() => approved.stage(),

@@ -3,6 +3,7 @@
 //! that nobody asked for.
 
 mod targeting;
+mod visits;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,7 +39,7 @@ pub(super) fn check(evidence: &Evidence, record: &Record) -> Found {
             continue;
         }
         let (source, request) = id;
-        if entries.len() > 1 {
+        if !visits::is_one_application(record, entries) {
             found.add(format!(
                 "request {request} of {source} took effect at all of {entries:?}"
             ));
@@ -131,7 +132,9 @@ fn acknowledged(
     };
     let id = (context.source.clone(), context.request_id.clone());
     let Some(entry) = applied.entry else {
-        if let Some(entries) = record.by_request.get(&id) {
+        // A repeated exit changes nothing, and its collector is logged all the same.
+        let is_collector = |entry: &u64| record.leaf(*entry).is_some_and(|leaf| leaf.event.kind() == "collected");
+        if let Some(entries) = record.by_request.get(&id).filter(|all| !all.iter().all(is_collector)) {
             found.add(format!(
                 "{what} was answered to change nothing, and {entries:?} have it"
             ));
@@ -168,7 +171,9 @@ fn acknowledged(
         _ => ("", "", ""),
     };
     let asked = (&*context.source, &*context.request_id, &*context.principal);
-    if by != asked || leaf.number.0 != applied.command_number {
+    // What an announcement adds to a routing has the number after the announcement's.
+    let follows = matches!(leaf.event, Event::Moved { .. }) && leaf.number.0 == applied.command_number + 1;
+    if by != asked || (leaf.number.0 != applied.command_number && !follows) {
         return found.add(format!(
             "{what} was acknowledged at entry {entry} as command {}, which is command {} of {by:?}",
             applied.command_number, leaf.number.0
@@ -308,7 +313,7 @@ fn says(leaf: &Leaf, request: &Request, answer: &[u8]) -> bool {
             let asked = asked.announcement.clone().unwrap_or_default();
             told.inspection == inspection.0 && told.known && same(equipment, &asked.equipment_id)
         }
-        (request, event) => targeting::says(event, request, answer),
+        (request, event) => targeting::says(event, request, answer) || visits::says(event, request, answer),
     }
 }
 

@@ -1,0 +1,84 @@
+//! Agencies that hold containers and bills, and an analyst who keeps a watch list.
+
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::Stage::{Profiled, Queued, Released, UnderReview};
+use rand::RngExt as _;
+use rand::seq::IndexedRandom as _;
+
+use super::client::Client;
+use super::papers::{Flaw, bill, flaw};
+use super::targeter::{any, four_eyes, release};
+use crate::history::Request;
+use crate::write::Told;
+
+const SOURCE: &str = "agency";
+
+/// Places a hold, has an officer try to release its container, and lifts it, until the port is calm.
+pub(super) async fn run(mut client: Client) {
+    let shared = client.shared.clone();
+    while !shared.is_calm() {
+        client.pause(shared.options.pause * 4).await;
+        let Some(case) = any(&mut client, &[Profiled, Queued, Released, UnderReview]).await else {
+            continue;
+        };
+        let visit = case.equipment_id.parse().ok();
+        let visit = visit.and_then(|equipment| shared.plan.visit(&equipment));
+        let (equipment_id, bill, agencies) = match visit.filter(|_| client.rng.random()) {
+            Some(visit) => (String::new(), bill(visit), [pb::Agency::Customs, pb::Agency::Police]),
+            None => (
+                case.equipment_id,
+                String::new(),
+                [pb::Agency::FoodSafety, pb::Agency::Police],
+            ),
+        };
+        let agency = agencies.choose(&mut client.rng).copied().unwrap_or_default().into();
+        let request = pb::PlaceHoldRequest {
+            context: client.context(SOURCE, "inspector"),
+            equipment_id: equipment_id.clone(),
+            reason: "a sample is due".to_owned(),
+            agency,
+            bill: bill.clone(),
+        };
+        if !matches!(client.write(Request::PlaceHold(request)).await, Told::Applied(_)) {
+            continue;
+        }
+        release(&mut client, case.number, false).await;
+        client.pause(shared.options.pause * 2).await;
+        four_eyes(&mut client, |context, reason| {
+            Request::LiftHold(pb::LiftHoldRequest {
+                context,
+                equipment_id: equipment_id.clone(),
+                reason,
+                agency,
+                bill: bill.clone(),
+            })
+        })
+        .await;
+    }
+}
+
+/// Imports the list again and again, because the nodes may all have lost it.
+pub(super) async fn keep_watch_list(mut client: Client) {
+    let shared = client.shared.clone();
+    let listed = shared.plan.visits().iter();
+    let listed = listed.filter(|visit| flaw(visit) == Some(Flaw::Listed));
+    let rows = Vec::from_iter(listed.map(|visit| format!(",{},tip-off\n", visit.equipment)));
+    let list = format!("Name,Container,Reason\n{}", rows.concat());
+    while !shared.is_calm() {
+        let request = pb::ImportWatchlistRequest {
+            context: client.context("lists", "analyst"),
+            name: "tips".to_owned(),
+            files: vec![pb::WatchlistFile {
+                name: "tips.csv".to_owned(),
+                content: list.clone().into(),
+            }],
+            ..pb::ImportWatchlistRequest::default()
+        };
+        // Never repeated: the response compares the list with the one before, which a repetition would be itself.
+        let pause = match client.ask(Request::ImportList(request)).await {
+            Told::Applied(_) => shared.options.operator_pause * 3,
+            Told::Refused(_) | Told::Unknown => shared.options.pause,
+        };
+        client.pause(pause).await;
+    }
+}

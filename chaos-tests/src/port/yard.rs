@@ -1,0 +1,146 @@
+//! What happens in the yard of a selective port: arrivals, finds, unreleased exits, moves under a permit, closures and later voyages.
+
+use portcullis_domain::id::Timestamp;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::Stage::{Assigned, Held, Profiled, Queued, Released, UnderReview};
+use rand::RngExt as _;
+
+use super::client::Client;
+use super::lanes::TERMINAL;
+use super::targeter::{any, release};
+use super::terminal::announcement;
+use crate::history::Request;
+use crate::write::Told;
+
+const SOURCE: &str = "yard";
+/// A scanner site without lanes.
+const SITE: &str = "SITE";
+
+/// Takes its actions in turn, so that a short run has each, until the port is calm.
+pub(super) async fn run(mut client: Client) {
+    let shared = client.shared.clone();
+    for turn in 0_u64.. {
+        client.pause(shared.options.pause / 2).await;
+        let _asking = shared.asking();
+        if shared.is_calm() {
+            return;
+        }
+        match turn % 8 {
+            0 | 4 => find(&mut client).await,
+            1 | 5 => leave_unreleased(&mut client).await,
+            2 => move_under_permit(&mut client).await,
+            3 => come_again(&mut client, turn).await,
+            6 => close(&mut client).await,
+            _ => discharge(&mut client).await,
+        };
+    }
+}
+
+/// Records a find, which one officer then tries to release.
+async fn find(client: &mut Client) -> Option<()> {
+    let case = any(client, &[Held]).await?;
+    let examined = case.examination() == pb::inspection::ExaminationResult::NothingFound;
+    let request = pb::RecordExaminationRequest {
+        context: client.context(SOURCE, "examiner"),
+        inspection: case.number,
+        result: Some(pb::ExaminationResult {
+            method: pb::ExaminationMethod::Full.into(),
+            finds: vec![pb::ExaminationFind {
+                family: pb::ThreatFamily::Narcotics.into(),
+                goods: "cocaine".to_owned(),
+                ..pb::ExaminationFind::default()
+            }],
+            ..pb::ExaminationResult::default()
+        }),
+        correction: examined.then(|| "the laboratory has reported".to_owned()),
+    };
+    write(client, Request::Examine(request)).await?;
+    release(client, case.number, false).await;
+    Some(())
+}
+
+/// A gate sees a container leave whose selection or scan is still to come.
+async fn leave_unreleased(client: &mut Client) -> Option<()> {
+    let case = any(client, &[Profiled, Queued, Assigned]).await?;
+    exit(client, &case).await
+}
+
+/// Only with a concluded container: one that is left at the site would never be scanned.
+async fn move_under_permit(client: &mut Client) -> Option<()> {
+    let case = any(client, &[UnderReview, Held]).await?;
+    let concluded = client.shared.world().concluded.contains(&case.number);
+    concluded.then_some(())?;
+    let request = pb::PermitMoveRequest {
+        context: client.context(SOURCE, "officer"),
+        inspection: case.number,
+        destination: SITE.to_owned(),
+        within_ms: 3_600_000,
+        returns: true,
+        reason: "a second scan".to_owned(),
+    };
+    write(client, Request::PermitMove(request)).await?;
+    for terminal in [SITE, TERMINAL] {
+        exit(client, &case).await?;
+        arrive(client, &case, terminal, pb::ArrivalMode::GateIn).await?;
+    }
+    Some(())
+}
+
+/// A discharged container is announced for another voyage, although its departure was not reported.
+async fn come_again(client: &mut Client, turn: u64) -> Option<()> {
+    let case = any(client, &[Released]).await?;
+    arrive(client, &case, TERMINAL, pb::ArrivalMode::Discharge).await?;
+    let shared = client.shared.clone();
+    let visit = shared.plan.visit(&case.equipment_id.parse().ok()?)?;
+    let begin = Timestamp(shared.time().await.now().0.saturating_sub(visit.ready_after_ms));
+    let mut request = announcement(&shared, visit, begin, SOURCE, &turn.to_string());
+    if let Request::Announce(asked) = &mut request {
+        let routing = asked.announcement.as_mut()?.manifest.as_mut()?.routing.as_mut()?;
+        routing.inbound.as_mut()?.voyage = format!("L{turn}");
+    }
+    write(client, request).await
+}
+
+async fn close(client: &mut Client) -> Option<()> {
+    let case = any(client, &[Profiled, Queued, UnderReview, Held]).await?;
+    let request = pb::CloseVisitRequest {
+        context: client.context(SOURCE, "officer"),
+        inspection: case.number,
+        reason: "it was never landed".to_owned(),
+    };
+    write(client, Request::CloseVisit(request)).await
+}
+
+async fn discharge(client: &mut Client) -> Option<()> {
+    let case = any(client, &[Profiled, Queued, UnderReview]).await?;
+    arrive(client, &case, TERMINAL, pb::ArrivalMode::Discharge).await
+}
+
+async fn arrive(client: &mut Client, case: &pb::Inspection, terminal: &str, mode: pb::ArrivalMode) -> Option<()> {
+    let request = pb::RecordArrivalRequest {
+        context: client.context(SOURCE, "gate-clerk"),
+        equipment_id: case.equipment_id.clone(),
+        terminal: terminal.to_owned(),
+        mode: mode.into(),
+    };
+    write(client, Request::RecordArrival(request)).await
+}
+
+/// Every second exit has a collector, and so two entries.
+async fn exit(client: &mut Client, case: &pb::Inspection) -> Option<()> {
+    let mut request = pb::RecordExitRequest {
+        context: client.context(SOURCE, "gate-clerk"),
+        equipment_id: case.equipment_id.clone(),
+        gate: "north".to_owned(),
+        ..pb::RecordExitRequest::default()
+    };
+    if client.rng.random() {
+        request.haulier = "Tolvane Haulage".to_owned();
+        request.set_identity_check(pb::IdentityCheck::Passed);
+    }
+    write(client, Request::RecordExit(request)).await
+}
+
+async fn write(client: &mut Client, request: Request) -> Option<()> {
+    matches!(client.write(request).await, Told::Applied(_)).then_some(())
+}

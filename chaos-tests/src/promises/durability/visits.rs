@@ -1,0 +1,80 @@
+//! What the log has to say after an acknowledged write about arrivals, exits, permits, closures and agencies' holds.
+
+use portcullis_domain::event::{Actor, Event};
+use portcullis_domain::visit::{Closure, StopKey, StopTarget};
+use portcullis_proto::v1 as pb;
+use prost::Message as _;
+
+use super::Record;
+use crate::history::Request;
+
+/// Whether these entries come from one application of a request: its own event, and at most one of each kind that a visit puts
+/// before or after it. Only their consequences stand between them.
+pub(super) fn is_one_application(record: &Record, entries: &[u64]) -> bool {
+    let events = Vec::from_iter(entries.iter().filter_map(|entry| Some(&record.leaf(*entry)?.event)));
+    let accompanies = |pair: &[&Event]| match pair {
+        [Event::Collected { .. }, second] => !matches!(second, Event::Collected { .. }),
+        [Event::VisitClosed { closure, .. }, Event::Announced { .. }] => *closure == Closure::LaterVisit,
+        [Event::LeftUnreleased { .. }, second] => !matches!(second, Event::LeftUnreleased { .. }),
+        [first, Event::Moved { .. }] => !matches!(first, Event::Moved { .. }),
+        _ => false,
+    };
+    let mut between = entries.windows(2).flat_map(|pair| pair[0] + 1..pair[1]);
+    entries.len() <= 3
+        && events.windows(2).all(accompanies)
+        && between.all(|entry| record.leaf(entry).is_some_and(|leaf| leaf.actor == Actor::Cluster))
+}
+
+/// Whether an event says what was asked and answered.
+pub(super) fn says(event: &Event, request: &Request, answer: &[u8]) -> bool {
+    let exit = || pb::RecordExitResponse::decode(answer).unwrap_or_default();
+    let awaits_officer = || pb::LiftHoldResponse::decode(answer).is_ok_and(|told| told.awaits_officer);
+    match (request, event) {
+        (Request::Announce(_), Event::Moved { inspection, .. }) => {
+            pb::AnnounceResponse::decode(answer).is_ok_and(|told| told.known && told.inspection == inspection.0)
+        }
+        (Request::RecordArrival(asked), Event::Moved { equipment, arrived, .. }) => {
+            asked.equipment_id == equipment.as_str() && arrived.is_some()
+        }
+        (Request::RecordExit(asked), Event::Departed { equipment, .. }) => {
+            asked.equipment_id == equipment.as_str() && exit().was_free
+        }
+        (Request::RecordExit(asked), Event::LeftUnreleased { equipment, .. }) => {
+            asked.equipment_id == equipment.as_str() && !exit().was_free && !exit().moving
+        }
+        (Request::RecordExit(asked), Event::MoveStarted { equipment, .. }) => {
+            asked.equipment_id == equipment.as_str() && !exit().was_free && exit().moving
+        }
+        (
+            Request::PermitMove(asked),
+            Event::MovePermitted {
+                inspection,
+                destination,
+                ..
+            },
+        ) => asked.inspection == inspection.0 && asked.destination == destination.as_str(),
+        (
+            Request::CloseVisit(asked),
+            Event::VisitClosed {
+                inspection, closure, ..
+            },
+        ) => asked.inspection == inspection.0 && *closure == Closure::Officer(asked.reason.clone()),
+        (Request::PlaceHold(asked), Event::StopPlaced { key, .. }) => {
+            is_key(key, asked.agency(), &asked.equipment_id, &asked.bill)
+        }
+        (Request::LiftHold(asked), Event::StopLiftRequested { key, .. } | Event::StopLifted { key, .. }) => {
+            is_key(key, asked.agency(), &asked.equipment_id, &asked.bill)
+                && awaits_officer() == matches!(event, Event::StopLiftRequested { .. })
+        }
+        (Request::ImportList(asked), Event::ListImported { list }) => asked.name == list.name.as_str(),
+        _ => false,
+    }
+}
+
+fn is_key(key: &StopKey, agency: pb::Agency, equipment: &str, bill: &str) -> bool {
+    let target = match &key.target {
+        StopTarget::Container(one) => (one.as_str(), ""),
+        StopTarget::Bill(number) => ("", number.as_str()),
+    };
+    target == (equipment, bill) && agency.as_str_name().trim_start_matches("AGENCY_").parse() == Ok(key.agency)
+}
