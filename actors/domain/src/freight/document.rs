@@ -96,6 +96,11 @@ impl<'a> MessageReference<'a> {
         self.voyage
     }
 
+    /// Whether one sender wrote both, as messages of one type.
+    pub(crate) fn same_sender(self, other: MessageReference<'_>) -> bool {
+        self.sender == other.sender
+    }
+
     /// Whether both name one document. A voyage counts only if both state one.
     pub fn matches(self, other: MessageReference<'_>) -> bool {
         self.sender == other.sender

@@ -17,6 +17,7 @@ use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, FINDINGS_MAX, Party};
+use crate::freight::routing::Direction;
 use crate::log::event::{Amendment, Event};
 use crate::log::outcome::{AnnouncedField, Answer, Outcome, Refusal, RefusalReason};
 use crate::screening::gate::needs_review;
@@ -152,7 +153,7 @@ impl Ledger {
         }));
         findings.extend(unread_text(&announcement.findings));
         if self.holds(Rule::VisitsAreTracked) {
-            findings.extend(unstored_parties(open, manifest));
+            findings.extend(unstored(open, manifest));
         }
         let mut learned: Vec<Finding> = findings
             .iter()
@@ -292,7 +293,9 @@ impl Ledger {
             unchanged,
         } = change;
         let redeclared = declaration.is_some() || replaces.is_some();
-        if !redeclared && amendment == Amendment::default() {
+        // In front of the document's other findings, which may not all fit.
+        let unread = Vec::from_iter(unread_text(&of_document).filter(|one| !case.findings.contains(one)));
+        if !redeclared && amendment == Amendment::default() && unread.is_empty() {
             return Decision::nothing_new(Answer::Announced {
                 inspection: case.no,
                 known: true,
@@ -350,8 +353,7 @@ impl Ledger {
                 findings.push(Finding::new(FindingCode::GoodsDiffer, "manifest", detail));
             }
         }
-        // In front of the document's other findings, which may not all fit.
-        findings.extend(unread_text(&of_document).filter(|one| !case.findings.contains(one)));
+        findings.extend(unread);
         let late = findings.iter().any(|one| match self.holds(Rule::ReleasesAreGated) {
             true => needs_review(one),
             false => one.code == FindingCode::GoodsLate,
@@ -500,8 +502,13 @@ pub(super) fn unread_text(findings: &[Finding]) -> impl Iterator<Item = Finding>
         .cloned()
 }
 
-/// The finding about a declaration that is not stored although it names a party that no stored one names (P20).
-pub(super) fn unstored_parties(open: &Inspection, manifest: &PackedManifest) -> Option<Finding> {
+/// The finding about a declaration that is not stored although it names another party (P20), or another port.
+pub(super) fn unstored(open: &Inspection, manifest: &PackedManifest) -> Option<Finding> {
+    let on_board = Some(Direction::RemainingOnBoard);
+    if manifest.routing().direction == on_board && open.routing().direction != on_board {
+        let detail = "a further document says that it remains on board";
+        return Some(Finding::new(FindingCode::PlanDiffers, "manifest.routing", detail));
+    }
     let known = Vec::from_iter(open.each_declaration().iter().flat_map(PackedManifest::parties));
     let is_known = |party: &Party| known.iter().any(|one| one.identity == party.identity.sealed());
     let detail =

@@ -4,7 +4,7 @@
 
 use super::announcements::{
     Change, announced_by_another, check_exercise, is_changeable, may_be_same, reference, unchanged, unread_text,
-    unstored_parties,
+    unstored,
 };
 use super::answers::Fingerprint;
 use super::{Decision, Ledger};
@@ -195,7 +195,7 @@ impl Ledger {
                 findings.extend(announced_by_another(open, source));
                 findings.extend(unread_text(&announcement.findings));
                 if self.holds(Rule::VisitsAreTracked) {
-                    findings.extend(unstored_parties(open, &manifest));
+                    findings.extend(unstored(open, &manifest));
                 }
                 let mut new = findings.iter().filter(|one| !open.findings.contains(one));
                 let contradicts = self.holds(Rule::ReleasesAreGated) && new.clone().any(needs_review);
@@ -284,8 +284,9 @@ impl Ledger {
         }
         // The gate-out of a transfer can be reported after the arrival at its destination.
         if let Some(case) = open
-            && let Some(moved_at) = case.visit.transferred_at
-            && latest.is_some_and(|at| at <= moved_at)
+            && let Some((moved_at, origin)) = &case.visit.transferred
+            && gate == origin.as_str()
+            && self.now.millis_since(*moved_at) <= super::ANSWERS_KEPT_MS
         {
             return Decision::nothing_new(Answer::Moving { inspection: case.no });
         }
@@ -300,11 +301,22 @@ impl Ledger {
     /// An empty container that returns to a terminal opens no visit, and neither does a discharge that is reported after the exit.
     pub(super) fn needs_no_visit(&self, announcement: &Announcement) -> bool {
         let (equipment, manifest) = (&announcement.equipment, &announcement.manifest);
-        let needless = match manifest.routing().arrived {
-            None => false,
-            Some(ArrivalMode::GateIn) => manifest.empty && !self.is_wanted(equipment),
-            Some(ArrivalMode::Discharge) => self.recent_departure(equipment).is_some(),
+        let routing = manifest.routing();
+        let is_of_last_visit = |departed: &PackedManifest| match (&departed.routing.inbound, &routing.inbound) {
+            (Some(earlier), Some(call)) => earlier.may_be(call),
+            _ => departed.routing.outbound.is_none(),
         };
+        let needless = match routing.arrived {
+            None => return false,
+            Some(ArrivalMode::GateIn) => manifest.empty,
+            Some(ArrivalMode::Discharge) => {
+                let departed = self
+                    .recent_departure(equipment)
+                    .and(self.departures.manifests.get(equipment));
+                departed.is_some_and(is_of_last_visit)
+            }
+        };
+        let needless = needless && !self.is_wanted(equipment);
         needless && DocumentKind::of(manifest) == DocumentKind::Plan && !announcement.findings.iter().any(needs_review)
     }
 

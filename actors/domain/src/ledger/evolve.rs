@@ -68,15 +68,16 @@ impl Ledger {
         let ruled = matches!(event, Event::Adjudicated { .. } | Event::Ruled { .. });
         let emergency = matches!(event, Event::Ruled { first: None, .. }) && self.holds(Rule::ReleasesAreGated);
         self.note_late(spot, no, &event);
-        let mut first_find = None;
+        let may_add_bills = matches!(event, Event::Amended { .. } | Event::Moved { .. });
+        let mut find = None;
         self.cases.change(no, |case| {
             let has_find = |case: &Inspection| case.stage == Stage::Seized || case.targeting.found() == Some(true);
             let before = has_find(case);
             case.follow(spot, by, event);
-            first_find = (!before && has_find(case)).then(|| case.clone());
+            find = ((!before || may_add_bills) && has_find(case)).then(|| (case.clone(), !before));
         });
-        if let Some(case) = first_find {
-            self.note_find(spot, &case);
+        if let Some((case, is_new)) = find {
+            self.note_find(spot, &case, is_new);
         }
         if measured {
             self.raise_radiation_alarm(spot, no);

@@ -17,6 +17,7 @@ use crate::freight::manifest::packed::PackedManifest;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::visit::Agency;
 
 /// Guards and cameras of one gate report the same exit within this time, milliseconds of log time. A container that goes out later
 /// has been in the port again.
@@ -75,11 +76,17 @@ pub(super) fn is_free(ledger: &Ledger, case: &Inspection) -> bool {
         true,
         match case.stage {
             Stage::Released | Stage::Observed => ledger.release_gate(case).is_empty() || case.is_simulated(),
-            Stage::Seized => true,
+            Stage::Seized => other_agency(case).is_none(),
             Stage::UnderReview | Stage::Held => case.is_simulated(),
             _ => false,
         }
     )
+}
+
+/// An agency other than customs that has a hold on a container.
+fn other_agency(case: &Inspection) -> Option<Agency> {
+    let mut agencies = case.visit.stops.iter().map(|stop| stop.key.agency);
+    agencies.find(|agency| *agency != Agency::Customs)
 }
 
 impl Ledger {
@@ -110,6 +117,10 @@ impl Ledger {
                 case.stage
             );
             return Err(Refusal::new(RefusalReason::WrongStage, "inspection", why));
+        }
+        if let Some(agency) = other_agency(case) {
+            let why = format!("{no} has a {agency} hold; that agency has to lift it before the container is removed");
+            return Err(Refusal::new(RefusalReason::ControlOutstanding, "inspection", why));
         }
         if self.removals.contains_key(&no) {
             return Decision::nothing_new(Answer::Done);

@@ -117,8 +117,12 @@ impl Ledger {
                 .then_some("a contradicting document"),
             _ => None,
         };
-        let has_left =
-            || case.left_unreleased() || (case.passes.0 == 0 && self.recent_departure(&case.equipment).is_some());
+        let has_left = || {
+            case.left_unreleased()
+                || (case.passes.0 == 0
+                    && self.departures.manifests.contains_key(&case.equipment)
+                    && self.recent_departure(&case.equipment).is_some())
+        };
         if let Some(what) = what.filter(|_| !case.is_simulated() && has_left()) {
             self.raise_late(spot, no, &case.equipment.clone(), what);
         }

@@ -67,6 +67,10 @@ impl Ledger {
         let mut undo = None;
         if let Some(event) = first {
             undo = Some((self.clone(), leaves.next()));
+            if let Some(alarm) = self.foreign_closure(&event, report.as_ref(), principal) {
+                self.carry_out(by.clone(), Decision::event(alarm), leaves);
+                self.take_number();
+            }
             if let refused @ Outcome::Refused(_) = self.carry_out(by.clone(), Decision::event(event), leaves) {
                 return refused;
             }
@@ -127,6 +131,19 @@ impl Ledger {
         Some(self.superseded(open))
     }
 
+    /// The alarm about a visit that another terminal's document ends: the container may still be where it was.
+    fn foreign_closure(&self, first: &Event, report: Option<&Report>, by: &Principal) -> Option<Event> {
+        let case = self.cases.get(first.closes()?)?;
+        let (equipment, no, from) = (&case.equipment, case.no, &case.terminal);
+        let to = report?.terminal.as_ref().filter(|to| *to != from)?;
+        Some(Event::AlarmRaised {
+            alarm: AlarmKey::Exit(equipment.clone()),
+            detail: format!(
+                "{by} announced a later visit of {equipment} at {to}; {from} never reported the end of {no}"
+            ),
+        })
+    }
+
     /// What a request says about the container's way, whether or not its declaration is stored.
     fn report(&self, body: &ExternalBody) -> Option<Report> {
         let (manifest, announcement) = match body {
@@ -144,6 +161,7 @@ impl Ledger {
             is_plan: DocumentKind::of(manifest) == DocumentKind::Plan,
             terminal: announcement.map(|one| one.terminal.clone()),
             ready_at: announcement.and_then(|one| one.ready_at),
+            may_be_late: true,
             rolled: open.is_some_and(|(open, one)| self.journey(open, one) == Journey::Rolled),
         })
     }

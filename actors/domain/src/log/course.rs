@@ -92,6 +92,10 @@ impl Inspection {
             self.attention.facts = Some(facts);
             return;
         }
+        if visit::is_routine(&event) {
+            self.attention.facts = Some(facts);
+            return self.follow_visit(spot, by, event);
+        }
         self.attention.facts = None;
         let awaited = self.attention.awaited.take().filter(|one| spot.at < one.ends());
         match event {

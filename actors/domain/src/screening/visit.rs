@@ -204,8 +204,8 @@ pub struct Visit {
     pub(crate) reported: Option<Arc<Routing>>,
     /// Its arrival; none while it is expected, and in ports that report none.
     pub arrival: Option<Arrival>,
-    /// When it last arrived under a permit.
-    pub(crate) transferred_at: Option<Timestamp>,
+    /// When it last arrived under a permit, and from where.
+    pub(crate) transferred: Option<(Timestamp, TerminalId)>,
     /// Its permit to move, until it has arrived.
     pub permit: Option<Arc<Permit>>,
     /// The stops that apply to it.
@@ -218,7 +218,7 @@ pub struct Visit {
     pub closure: Option<Arc<Closure>>,
 }
 
-canonical!(struct Visit { reported, arrival, transferred_at, permit, stops, related_find, collectors, closure });
+canonical!(struct Visit { reported, arrival, transferred, permit, stops, related_find, collectors, closure });
 
 impl Visit {
     /// The permit under which the container is on its way, or may leave at this time.
@@ -240,6 +240,7 @@ impl Inspection {
         routing.fill_gaps(&self.manifest.routing());
         if let (Some(inbound), Some(outbound)) = (&routing.inbound, &routing.outbound)
             && !inbound.may_be(outbound)
+            && routing.direction != Some(Direction::RemainingOnBoard)
         {
             routing.direction = Some(Direction::Transhipment);
         }
@@ -248,6 +249,7 @@ impl Inspection {
 
     /// Whether a terminal, a gate, a lane or an examiner has had the container.
     pub(crate) fn was_seen(&self) -> bool {
-        self.visit.arrival.is_some() || self.passes.0 > 0 || self.targeting.found().is_some() || self.left_unreleased()
+        let moved = self.visit.arrival.is_some() || self.visit.is_in_transit();
+        moved || self.passes.0 > 0 || self.targeting.found().is_some() || self.left_unreleased()
     }
 }

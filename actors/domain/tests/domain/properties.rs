@@ -378,8 +378,8 @@ proptest! {
                     findings: &case.findings,
                 });
                 prop_assert_eq!(&derived, &verdict.without_outstanding());
-                let left = case.findings.iter().any(|one| one.code.as_str() == "LEFT_UNRELEASED");
-                prop_assert_eq!(derived != *verdict, left && derived.tier == Tier::Release, "the release gate");
+                let open = case.findings.iter().any(|one| matches!(one.code.as_str(), "LEFT_UNRELEASED" | "TEXT_UNREAD"));
+                prop_assert_eq!(derived != *verdict, open && derived.tier == Tier::Release, "the release gate");
                 if verdict.tier == Tier::Release {
                     for chart in auditor.charts().adrift() {
                         let rests = case.evidence_at(evidence).iter().any(|one| {

@@ -257,6 +257,11 @@ fn a_later_voyage_opens_a_new_visit_with_a_new_draw_if_the_departure_was_never_r
                 second.no
             ),
         }
+        assert_eq!(
+            alarms(&port).len(),
+            usize::from(terminal != "north"),
+            "another terminal ended it"
+        );
         let closed = port.rebuilt(first.no);
         assert_eq!(
             (closed.stage, closed.visit.closure.as_deref()),
@@ -288,6 +293,97 @@ fn another_voyage_takes_no_container_out_of_its_controls() {
     // Coming in through the gate shows that it has been outside.
     send(&mut port, BOX, gate_in());
     assert_eq!((port.case(BOX).no, alarms(&port)), (held, vec![format!("exit:{BOX}")]));
+    port.check();
+}
+
+#[test]
+fn neither_a_partners_manifest_nor_another_terminals_gate_ends_a_visit() {
+    let mut port = selective();
+    send(&mut port, BOX, manifest("1"));
+    send(&mut port, BOX, discharge("1"));
+    let no = port.case(BOX).no;
+    assert_eq!(port.ledger.scopes_of(&declaration(BOX, "south", gate_in())).len(), 2);
+    let mut partners = manifest("X7");
+    let reference = MessageReference::write(&["M"], "PARTNER", Some("X7"));
+    partners.document.as_mut().unwrap().reference = Some(reference.into());
+    send(&mut port, BOX, partners);
+    assert_eq!(port.case(BOX).no, no);
+    port.check();
+}
+
+#[test]
+fn a_discharge_from_another_vessel_right_after_a_departure_opens_a_visit() {
+    let mut port = selective();
+    send(&mut port, BOX, manifest("1"));
+    port.depart(BOX).unwrap();
+    assert_eq!(send_at(&mut port, BOX, "south", discharge("2")), Stage::Profiled);
+}
+
+#[test]
+fn a_move_is_watched_despite_a_late_discharge_report_and_closing_it_raises_an_alarm() {
+    let mut port = selective();
+    send(&mut port, BOX, manifest("1"));
+    port.refer(BOX, Channel::Scan).unwrap();
+    permit(&mut port, false).unwrap();
+    exit(&mut port, Collector::default()).unwrap();
+    send(&mut port, BOX, discharge("1"));
+    assert!(port.case(BOX).visit.is_in_transit());
+    close(&mut port).unwrap();
+    assert_eq!(alarms(&port), [format!("alone:{BOX}")]);
+    port.check();
+}
+
+#[test]
+fn a_bill_that_follows_a_find_stops_its_containers_and_a_seizure_ends_no_other_agencys_hold() {
+    let mut port = selective();
+    send(&mut port, SECOND, manifest("1"));
+    send(&mut port, BOX, cuscar("no bill", COFFEE, 12));
+    port.refer(BOX, Channel::Examination).unwrap();
+    port.examine(BOX, true).unwrap();
+    port.rule(BOX, Ruling::Seize).unwrap();
+    send(&mut port, BOX, manifest("1"));
+    assert_eq!(gate(&port, SECOND), [Blocker::RelatedFind]);
+    place(&mut port, "eva", &stop(Agency::Police, BOX)).unwrap();
+    let (inspection, reason) = (port.case(BOX).no, "to the depot".to_owned());
+    let removal = port.external("ben", ExternalBody::AuthorizeRemoval { inspection, reason });
+    assert_eq!(
+        (removal, port.depart(BOX)),
+        (Err(RefusalReason::ControlOutstanding), Err(RefusalReason::NotReleased))
+    );
+    port.check();
+}
+
+#[test]
+fn a_pending_ruling_outlasts_a_discharge_and_unread_text_in_an_unchanged_amendment_counts() {
+    let mut port = selective();
+    send(&mut port, BOX, manifest("1"));
+    let amend = ExternalBody::Amend {
+        equipment: id(BOX),
+        amendment: Default::default(),
+        declaration: Some(manifest("1").into()),
+        replaces: None,
+        findings: vec![Finding::new(
+            FindingCode::TextUnread,
+            "FTX",
+            "segment 7 was not screened",
+        )],
+    };
+    port.external("tos", amend).unwrap();
+    assert_eq!(gate(&port, BOX), [Blocker::UnreadText]);
+    port.refer(BOX, Channel::Examination).unwrap();
+    port.examine(BOX, true).unwrap();
+    let release = ExternalBody::Decide {
+        inspection: port.case(BOX).no,
+        ruling: Ruling::Release,
+        reason: "a permitted quantity".to_owned(),
+        facts: port.case(BOX).facts(),
+        alone: false,
+        salt: [7; 16],
+    };
+    assert_eq!(port.external("ana", release.clone()), Ok(Answer::AwaitsOfficer));
+    send(&mut port, BOX, discharge("1"));
+    port.external("ben", release).unwrap();
+    assert_eq!(port.stage(BOX), Stage::Released);
     port.check();
 }
 

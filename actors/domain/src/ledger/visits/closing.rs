@@ -48,7 +48,7 @@ impl Ledger {
             return Some("It is called up or in a lane; retry when that has ended.".to_owned());
         }
         let blocker = self.release_gate(case).into_iter().find(|one| match one {
-            Blocker::Seizure => self.awaits_removal_order(case),
+            Blocker::Seizure => self.awaits_removal_order(case) || !is_free(self, case),
             other => matches!(other, Blocker::Find | Blocker::Radiation),
         })?;
         Some(format!("{} {}", blocker.description(), blocker.next_step()))
@@ -70,12 +70,19 @@ impl Ledger {
             self.carry_selection(no, spot.at);
         } else if real {
             self.end_holds(&case.equipment);
+            if *closure == Closure::LaterVisit {
+                // Its gate-out may only be late.
+                self.departures.manifests.remove(&case.equipment);
+                self.departures.add(case.equipment.clone(), no, spot.at);
+            }
         }
+        let is_stopped =
+            case.targeting.is_on_hold() || !case.visit.stops.is_empty() || case.open_hits().next().is_some();
         // The container may still be in the port, and one officer has ended what stopped it.
         if let (Closure::Officer(reason), Actor::External { principal, .. }) = (closure, by)
             && real
             && !cleared
-            && case.was_seen()
+            && (case.was_seen() || is_stopped)
             && !case.left_unreleased()
         {
             let what = format!("{principal} closed {no} while it was {}, because {reason}", case.stage);

@@ -3,11 +3,12 @@
 use crate::base::finding::is_exercise;
 use crate::base::version::Rule;
 use crate::freight::declarations::declares_goods;
-use crate::freight::document::DocumentKind;
+use crate::freight::document::{DocumentKind, MessageReference};
 use crate::freight::manifest::Announcement;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::routing::{ArrivalMode, Direction, Routing, VesselCall};
 use crate::ledger::Ledger;
+use crate::ledger::announcements::reference;
 use crate::ledger::documents::{is_of_another_voyage, rolled};
 use crate::screening::inspection::Inspection;
 
@@ -32,7 +33,7 @@ impl Ledger {
         let exercise = open.is_simulated() || is_exercise(&announcement.findings);
         if !self.holds(Rule::VisitsAreTracked) || exercise || new.is_empty() {
             Journey::Same
-        } else if self.may_be_superseded(open) && self.comes_again(open, manifest, &new) {
+        } else if self.may_be_superseded(open) && self.comes_again(open, announcement, &new) {
             Journey::Later
         } else if rolled(open, manifest).is_some() {
             Journey::Rolled
@@ -41,16 +42,19 @@ impl Ledger {
         }
     }
 
-    fn comes_again(&self, open: &Inspection, manifest: &PackedManifest, new: &Routing) -> bool {
+    fn comes_again(&self, open: &Inspection, announcement: &Announcement, new: &Routing) -> bool {
+        let manifest = &announcement.manifest;
         let (known, arrival) = (open.routing(), open.visit.arrival);
         let expected = known.call().and_then(|call| call.arrives_at.or(call.departs_at));
         let dated = arrival.map(|one| one.at).or(expected);
         let since = dated.unwrap_or(open.ready_at).max(open.announced_at);
         let long_ago = self.now.millis_since(since) > STAY_MS;
+        let discharged = arrival.is_some_and(|one| one.mode == ArrivalMode::Discharge);
         match (new.arrived, &new.inbound) {
             (Some(ArrivalMode::GateIn), _) => {
-                let discharged = arrival.is_some_and(|one| one.mode == ArrivalMode::Discharge);
-                let was_here = discharged || (long_ago && (arrival.is_some() || known.inbound.is_some()));
+                // A mistyped number at another terminal's gate must not end a visit.
+                let was_here = (discharged && announcement.terminal == open.terminal)
+                    || (long_ago && (arrival.is_some() || known.inbound.is_some()));
                 was_here && open.visit.valid_permit(self.now).is_none()
             }
             // A terminal that reports discharges would have reported the first one, unless that was due long ago.
@@ -64,17 +68,17 @@ impl Ledger {
             (Some(ArrivalMode::Discharge), None) => arrival.is_some() && long_ago,
             (_, None) => {
                 let turned = (known.direction, new.direction) == (Some(Direction::Import), Some(Direction::Export));
-                turned && long_ago && declares_goods(manifest) && !manifest.same_cargo(&open.manifest)
+                turned && (long_ago || discharged) && declares_goods(manifest) && !manifest.same_cargo(&open.manifest)
             }
         }
     }
 }
 
-/// Carriers that share a vessel number its voyage differently, so numbers are compared only within one kind of document, or
+/// Carriers that share a vessel number its voyage differently, so numbers are compared only for one sender, or
 /// once the known call is `over`.
 fn is_other_call(open: &Inspection, known: &Routing, manifest: &PackedManifest, call: &VesselCall, over: bool) -> bool {
     let declarations = open.each_declaration().iter();
-    let declared = Vec::from_iter(declarations.filter_map(|one| Some((DocumentKind::of(one), one.routing().inbound?))));
+    let declared = Vec::from_iter(declarations.filter_map(|one| Some((one, one.routing().inbound?))));
     let reported = known.inbound.iter().chain(&known.outbound);
     let calls = Vec::from_iter(declared.iter().map(|(_, one)| one).chain(reported));
     if calls.is_empty() {
@@ -82,7 +86,18 @@ fn is_other_call(open: &Inspection, known: &Routing, manifest: &PackedManifest, 
         return is_of_another_voyage(open, manifest)
             || (over && declares_goods(manifest) && !manifest.same_cargo(&open.manifest));
     }
-    let same_kind = declared.iter().any(|(kind, _)| *kind == DocumentKind::of(manifest));
+    let same_sender = declared.iter().any(|(one, _)| have_one_sender(one, manifest));
     let other_vessel = calls.iter().all(|one| one.same_vessel(call) == Some(false));
-    calls.iter().all(|one| !one.may_be(call)) && (same_kind || other_vessel || over)
+    calls.iter().all(|one| !one.may_be(call)) && (same_sender || other_vessel || over)
+}
+
+/// Lists and plain announcements come from the terminal. Declarations come from many traders.
+fn have_one_sender(one: &PackedManifest, other: &PackedManifest) -> bool {
+    let kind = DocumentKind::of(one);
+    let messages = [one, other].map(|manifest| reference(manifest).and_then(MessageReference::read));
+    kind == DocumentKind::of(other)
+        && match messages {
+            [Some(one), Some(other)] => one.same_sender(other),
+            _ => kind != DocumentKind::Declaration || (one.document.is_none() && other.document.is_none()),
+        }
 }

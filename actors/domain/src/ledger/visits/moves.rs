@@ -27,6 +27,8 @@ pub(super) struct Report {
     pub(super) terminal: Option<TerminalId>,
     pub(super) ready_at: Option<Timestamp>,
     pub(super) rolled: bool,
+    /// It is a document, which may come hours after the move that it reports.
+    pub(super) may_be_late: bool,
 }
 
 impl Ledger {
@@ -53,6 +55,7 @@ impl Ledger {
             terminal: Some(terminal),
             ready_at: None,
             rolled: false,
+            may_be_late: false,
         };
         Ok(Decision {
             event: self.moved(case, &report),
@@ -78,9 +81,10 @@ impl Ledger {
             .arrived
             .filter(|mode| match (elsewhere, case.visit.arrival) {
                 (Some(_), _) => transferred,
+                (None, _) if in_transit => *mode == ArrivalMode::GateIn && !report.may_be_late,
                 (None, None) => true,
                 // A late discharge report says nothing about a container that has been through a gate since.
-                (None, Some(earlier)) => *mode == ArrivalMode::GateIn && (in_transit || earlier.mode != *mode),
+                (None, Some(earlier)) => *mode == ArrivalMode::GateIn && earlier.mode != *mode,
             });
         let rolled = report.rolled && !case.was_seen();
         let ready_at = match arrived {
@@ -243,7 +247,8 @@ fn news(case: &Inspection, report: &Report) -> Option<Routing> {
             call.departs_at = stated.departs_at.or(known.departs_at);
         }
     }
-    if known.direction == Some(Direction::Transhipment) {
+    // The first follows from the calls, and the second is a finding.
+    if known.direction == Some(Direction::Transhipment) || new.direction == Some(Direction::RemainingOnBoard) {
         new.direction = None;
     }
     new.bills.retain(|bill| !known.has_bill(&bill.number));

@@ -162,9 +162,10 @@ impl Ledger {
         self.stops.unsettled.extend(cases.map(|case| case.no));
     }
 
-    /// Registers the first find or seizure of an inspection on its bills.
-    pub(in crate::ledger) fn note_find(&mut self, spot: Spot, case: &Inspection) {
-        let bills = case.routing().bills;
+    /// Registers the first find or seizure of an inspection on its bills, or an earlier one on the bills that have none yet.
+    pub(in crate::ledger) fn note_find(&mut self, spot: Spot, case: &Inspection, is_new: bool) {
+        let mut bills = case.routing().bills;
+        bills.retain(|bill| is_new || !self.stops.finds.contains_key(&bill.number));
         if !self.holds(Rule::VisitsAreTracked) || case.is_simulated() || bills.is_empty() {
             return;
         }

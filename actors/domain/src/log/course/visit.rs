@@ -8,6 +8,20 @@ use crate::log::event::{Actor, Event};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::visit::{Arrival, Permit, RelatedFind};
 
+/// Whether an event changes nothing that a ruling rests on, so that a pending one stays.
+pub(super) fn is_routine(event: &Event) -> bool {
+    match event {
+        Event::Moved { routing, .. } => routing
+            .as_ref()
+            .is_none_or(|new| new.bills.is_empty() && new.direction.is_none()),
+        Event::MovePermitted { .. }
+        | Event::PermitCancelled { .. }
+        | Event::MoveStarted { .. }
+        | Event::Collected { .. } => true,
+        _ => false,
+    }
+}
+
 impl Inspection {
     /// Other events change nothing.
     pub(super) fn follow_visit(&mut self, spot: Spot, by: &Actor, event: Event) {
@@ -107,7 +121,9 @@ impl Inspection {
     /// An arrival uses the permit up, or turns it into one for the way back. One that precedes the move leaves it as it is.
     fn end_transit(&mut self, spot: Spot, at_destination: bool) {
         let used = self.visit.permit.take_if(|one| at_destination || one.left_at.is_some());
-        self.visit.transferred_at = used.as_ref().map(|_| spot.at).or(self.visit.transferred_at);
+        if used.is_some() && at_destination {
+            self.visit.transferred = Some((spot.at, self.terminal.clone()));
+        }
         if let Some(permit) = used.filter(|one| one.returns && at_destination) {
             self.visit.permit = Some(Arc::new(Permit {
                 destination: self.terminal.clone(),
