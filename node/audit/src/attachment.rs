@@ -139,6 +139,8 @@ impl Attachment {
             | Event::Amended { .. }
             | Event::Selected { .. }
             | Event::HoldPlaced { .. }
+            | Event::StopPlaced { .. }
+            | Event::Collected { .. }
             | Event::ExaminationRecorded { .. }
             | Event::PhotoAdded { .. }
             | Event::NoteAdded { .. } => {

@@ -157,6 +157,7 @@ impl<'a> Checker<'a> {
             {
                 note("A seized container left, and nobody had authorized its removal")
             }
+            Event::VisitClosed { cleared: false, .. } => note("A visit was closed without a release"),
             Event::Restored { .. } => {
                 note("The cluster was restored from a backup; entries after that backup are lost")
             }

@@ -130,7 +130,7 @@ impl Tally {
                 self.rulings += 1;
                 self.four_eyes += u64::from(first.is_some());
             }
-            Event::Approved { .. } => self.four_eyes += 1,
+            Event::Approved { .. } | Event::StopLifted { .. } => self.four_eyes += 1,
             Event::ExaminationRecorded { .. } => self.examinations += 1,
             _ => {}
         }

@@ -4,6 +4,7 @@
 
 use std::ops::Range;
 
+use portcullis_domain::manifest::PartyDetails;
 use unicode_normalization::char::decompose_compatible;
 
 /// A shorter normalised name, in bytes, is not looked for in text: it would match ordinary words.
@@ -25,8 +26,10 @@ fn fold(c: char, out: &mut String) {
     });
 }
 
-/// The form in which two spellings of a name are equal. A name without letters or digits is only trimmed.
+/// The form in which two spellings of a name are equal. A name without letters or digits is only trimmed. A party's
+/// address and country are no part of its name.
 pub fn normalize(name: &str) -> String {
+    let name = PartyDetails::of(name).name;
     let mut folded = String::with_capacity(name.len());
     name.chars().for_each(|c| fold(c, &mut folded));
     if folded.is_empty() {
@@ -94,6 +97,16 @@ mod tests {
         assert_ne!(normalize("Muller SA"), normalize("Muller Ltd"));
         assert_ne!(normalize("王伟"), normalize("王薇"));
         assert_ne!(normalize("--"), normalize("?"));
+    }
+
+    #[test]
+    fn a_party_is_the_same_trader_with_and_without_its_address() {
+        let (name, address, country) = ("Ana Núñez", "1 Quay Road", "ES");
+        let value = PartyDetails { name, address, country }.to_value();
+        assert_eq!(normalize(&value), normalize("ANA NUNEZ"));
+        assert_eq!(redact("ask Ana Nunez", &[(&value, "[buyer]")]), "ask [buyer]");
+        let record = crate::Record::new(crate::Kind::of_code(26).unwrap(), [1; 16], value.as_bytes());
+        assert_eq!(record.subject().as_deref(), Some(name));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::fmt;
 
 use portcullis_domain::codec::{self, Canonical as _};
 use portcullis_domain::id::Digest;
-use portcullis_domain::manifest::PartyRole;
+use portcullis_domain::manifest::{PartyDetails, PartyRole};
 
 use crate::error::Error;
 
@@ -16,7 +16,7 @@ pub const CONTENT_MAX: usize = 128 << 20;
 /// What a record holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// The name of a party in a declaration.
+    /// A party of a declaration, or a collector: its name, and perhaps its address and country. See [`PartyDetails`].
     Party(PartyRole),
     /// A watch-list hit.
     Hit,
@@ -40,7 +40,7 @@ pub enum Kind {
     ShareKey,
 }
 
-const CODES: [(u8, Kind); 15] = [
+const CODES: [(u8, Kind); 25] = [
     (1, Kind::Hit),
     (2, Kind::Note),
     (3, Kind::Photo),
@@ -56,6 +56,16 @@ const CODES: [(u8, Kind); 15] = [
     (19, Kind::Party(PartyRole::Declarant)),
     (20, Kind::Party(PartyRole::Agent)),
     (21, Kind::Party(PartyRole::Carrier)),
+    (22, Kind::Party(PartyRole::Consignor)),
+    (23, Kind::Party(PartyRole::Consignee)),
+    (24, Kind::Party(PartyRole::Notify)),
+    (25, Kind::Party(PartyRole::Manufacturer)),
+    (26, Kind::Party(PartyRole::Buyer)),
+    (27, Kind::Party(PartyRole::Seller)),
+    (28, Kind::Party(PartyRole::Other)),
+    (29, Kind::Party(PartyRole::Haulier)),
+    (30, Kind::Party(PartyRole::Driver)),
+    (31, Kind::Party(PartyRole::Vehicle)),
 ];
 
 impl Kind {
@@ -183,10 +193,14 @@ impl Record {
         self.bytes
     }
 
-    /// The party or container that a party record or a hit is about.
+    /// The name of the party or container that a party record or a hit is about.
     pub fn subject(&self) -> Option<String> {
         match self.kind {
-            Kind::Party(_) => Some(String::from_utf8_lossy(self.content()).into_owned()),
+            Kind::Party(_) => Some(
+                PartyDetails::of(&String::from_utf8_lossy(self.content()))
+                    .name
+                    .to_owned(),
+            ),
             _ => self.hit_parts().map(|(name, _, _)| name),
         }
     }

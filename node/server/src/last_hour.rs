@@ -149,7 +149,9 @@ impl Counted {
                     *self.scanned.entry((leaf.at.0 / MINUTE_MS, lane)).or_default() += 1;
                 }
             }
-            Event::Departed { inspection, .. } | Event::Withdrawn { inspection, .. } => {
+            Event::Departed { inspection, .. }
+            | Event::Withdrawn { inspection, .. }
+            | Event::VisitClosed { inspection, .. } => {
                 self.exercises.remove(inspection);
                 self.queued.remove(inspection);
                 self.called_up.remove(inspection);

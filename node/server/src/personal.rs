@@ -3,6 +3,7 @@
 //! A record is durable on a quorum before a command refers to it. Each node follows the log to link records to inspections and
 //! to erase them (`follow`), and fetches those that it lacks (`upkeep`). `docs/adr/personal-data.md` explains the design.
 
+mod commitments;
 mod expiry;
 mod follow;
 mod parties;
@@ -15,7 +16,7 @@ mod upkeep;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use portcullis_config::NodeConfig;
@@ -32,6 +33,7 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
+use self::commitments::InFlight;
 pub(crate) use self::expiry::erasures;
 pub(crate) use self::parties::NamedParty;
 use self::peers::Peers;
@@ -39,6 +41,7 @@ use self::replica::Replica;
 pub(crate) use self::sealing::Target;
 pub(crate) use self::serve::ReplicaService;
 use crate::heartbeat::Heartbeats;
+use crate::selector::Lists;
 use crate::tasks::supervise;
 
 /// The reason of an error after which the call can be retried.
@@ -59,6 +62,10 @@ struct Shared {
     call: Duration,
     /// Records that this node stored for a command that may still be in flight, each until a time.
     pins: Mutex<BTreeMap<Digest, Instant>>,
+    /// The parties of the commands that this node has sealed and not answered yet.
+    in_flight: Mutex<InFlight>,
+    /// The watch lists that collectors are checked against.
+    lists: OnceLock<Lists>,
     /// When a history last waited for the replica.
     history_synced: Mutex<Option<Instant>>,
     /// How many log entries the replica has applied, and the most that a query has waited for.
@@ -94,6 +101,8 @@ impl PersonalData {
             peers: Peers::new(cluster, consensus.clone(), Arc::clone(connector), heartbeats.clone()),
             call: config.limits.call,
             pins: Mutex::default(),
+            in_flight: Mutex::default(),
+            lists: OnceLock::new(),
             history_synced: Mutex::default(),
             consumed: watch::Sender::new(0),
             awaited: watch::Sender::new(0),
@@ -111,6 +120,11 @@ impl PersonalData {
             stop.run_until_cancelled(personal.keep_purged()).await;
         });
         personal
+    }
+
+    /// Sets the watch lists, which are loaded from this store and so start after it. Until then collectors count as unscreened.
+    pub(crate) fn screen_collectors_with(&self, lists: Lists) {
+        let _ = self.0.lists.set(lists);
     }
 
     /// Stores a record on a quorum and returns its commitment. It is deleted unless a log entry refers to it within a minute.

@@ -116,6 +116,8 @@ pub fn encode_role(role: Role) -> pb::Role {
         Role::Monitor => pb::Role::Monitor,
         Role::Observer => pb::Role::Observer,
         Role::PrivacyOfficer => pb::Role::PrivacyOfficer,
+        Role::FoodSafety => pb::Role::FoodSafety,
+        Role::Police => pb::Role::Police,
     }
 }
 

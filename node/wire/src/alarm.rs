@@ -49,9 +49,7 @@ pub fn encode_alarms(ledger: &Ledger, with_shelved: bool, audience: Audience) ->
 
 /// Writes one alarm as it is `now`.
 pub fn encode_alarm(key: &AlarmKey, alarm: &Alarm, now: Timestamp, audience: Audience) -> pb::Alarm {
-    // An emergency release names the gate entries that it overrides.
-    let names_entries = matches!(key, AlarmKey::Alone(_)) && alarm.detail.contains(", overriding ");
-    let withheld = audience != Audience::Customs && (names_entries || is_confidential_alarm(key));
+    let withheld = audience != Audience::Customs && is_confidential_alarm(key);
     let text = |text: &str| if withheld { WITHHELD_TEXT } else { text }.to_owned();
     let response = |said: &Response| pb::AlarmResponse {
         by: said.by.to_string(),
@@ -118,7 +116,12 @@ mod tests {
             None
         );
 
-        for name in ["list:ofac", "draw:changed"] {
+        for name in [
+            "list:ofac",
+            "draw:changed",
+            "alone:MSKU1234565",
+            "collector:MSKU1234565",
+        ] {
             let texts = |audience| {
                 let shown = encode_alarm(&name.parse().unwrap(), &alarm, Timestamp(15), audience);
                 [

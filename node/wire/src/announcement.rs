@@ -4,13 +4,14 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{DETAIL_MAX, Exercise, is_exercise};
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{
-    Amount, Announcement, Document, FINDINGS_MAX, GOODS_ITEMS_MAX, GoodsItem, Manifest, PARTIES_MAX, Party, PartyRole,
-    Personal, SEALS_MAX, TEXT_MAX,
+    Amount, Announcement, Document, FINDINGS_MAX, GOODS_ITEMS_MAX, GoodsItem, Manifest, PARTIES_MAX, Party,
+    PartyDetails, PartyRole, Personal, SEALS_MAX, TEXT_MAX,
 };
 use portcullis_proto::v1 as pb;
 use prost::bytes::Bytes;
 
 use crate::invalid::{self, InvalidField, Within};
+use crate::routing::{decode_routing, encode_routing};
 use crate::vocabulary::{decode_finding, encode_finding};
 
 /// Reads an announcement. `salt` is random, from whoever takes it in; each party gets its own salt, made from it, so
@@ -127,6 +128,7 @@ pub(crate) fn decode_manifest(manifest: pb::Manifest, salt: &[u8; 16]) -> Result
             number += 1;
             decode_party(party, salt_of(salt, number))
         })?,
+        routing: decode_routing(manifest.routing.unwrap_or_default()).within("routing")?,
     })
 }
 
@@ -151,6 +153,7 @@ pub(crate) fn encode_manifest(manifest: &Manifest, open: bool) -> pb::Manifest {
         dispatch_country: manifest.dispatch_country.to_string(),
         seals: manifest.seals.iter().map(ToString::to_string).collect(),
         parties: manifest.parties.iter().map(|party| encode_party(party, open)).collect(),
+        routing: encode_routing(&manifest.routing),
     }
 }
 
@@ -229,6 +232,16 @@ fn decode_role(value: i32) -> Result<PartyRole, InvalidField> {
         pb::PartyRole::Declarant => Some(PartyRole::Declarant),
         pb::PartyRole::Agent => Some(PartyRole::Agent),
         pb::PartyRole::Carrier => Some(PartyRole::Carrier),
+        pb::PartyRole::Consignor => Some(PartyRole::Consignor),
+        pb::PartyRole::Consignee => Some(PartyRole::Consignee),
+        pb::PartyRole::Notify => Some(PartyRole::Notify),
+        pb::PartyRole::Manufacturer => Some(PartyRole::Manufacturer),
+        pb::PartyRole::Buyer => Some(PartyRole::Buyer),
+        pb::PartyRole::Seller => Some(PartyRole::Seller),
+        pb::PartyRole::Other => Some(PartyRole::Other),
+        pb::PartyRole::Haulier => Some(PartyRole::Haulier),
+        pb::PartyRole::Driver => Some(PartyRole::Driver),
+        pb::PartyRole::Vehicle => Some(PartyRole::Vehicle),
     })
 }
 
@@ -240,6 +253,16 @@ pub fn encode_role(role: PartyRole) -> pb::PartyRole {
         PartyRole::Declarant => pb::PartyRole::Declarant,
         PartyRole::Agent => pb::PartyRole::Agent,
         PartyRole::Carrier => pb::PartyRole::Carrier,
+        PartyRole::Consignor => pb::PartyRole::Consignor,
+        PartyRole::Consignee => pb::PartyRole::Consignee,
+        PartyRole::Notify => pb::PartyRole::Notify,
+        PartyRole::Manufacturer => pb::PartyRole::Manufacturer,
+        PartyRole::Buyer => pb::PartyRole::Buyer,
+        PartyRole::Seller => pb::PartyRole::Seller,
+        PartyRole::Other => pb::PartyRole::Other,
+        PartyRole::Haulier => pb::PartyRole::Haulier,
+        PartyRole::Driver => pb::PartyRole::Driver,
+        PartyRole::Vehicle => pb::PartyRole::Vehicle,
     }
 }
 
@@ -250,7 +273,17 @@ fn decode_party(party: pb::Party, salt: [u8; 16]) -> Result<Party, InvalidField>
         None => Err(InvalidField::missing("value")),
         Some(Identity::Value(value)) if value.is_empty() => Err(InvalidField::missing("value")),
         Some(Identity::Value(value)) => {
-            let value = invalid::text("value", value, TEXT_MAX)?;
+            let name: String = invalid::text("value", value, TEXT_MAX)?;
+            let address: String = invalid::text("address", party.address, TEXT_MAX)?;
+            let country = party.country.to_ascii_uppercase();
+            if !matches!(country.as_bytes(), [] | [b'A'..=b'Z', b'A'..=b'Z']) {
+                return Err(InvalidField::new(
+                    "country",
+                    "expected a two-letter country code, such as CN",
+                ));
+            }
+            let (name, address, country) = (name.as_str(), address.as_str(), country.as_str());
+            let value = PartyDetails { name, address, country }.to_value();
             Ok(Party {
                 role,
                 identity: Personal::Open { salt, value },
@@ -263,10 +296,14 @@ fn decode_party(party: pb::Party, salt: [u8; 16]) -> Result<Party, InvalidField>
     }
 }
 
-fn encode_party(party: &Party, open: bool) -> pb::Party {
+pub(crate) fn encode_party(party: &Party, open: bool) -> pb::Party {
     use pb::party::Identity;
+    let mut details = PartyDetails::default();
     let identity = match &party.identity {
-        Personal::Open { value, .. } if open => Identity::Value(value.clone()),
+        Personal::Open { value, .. } if open => {
+            details = PartyDetails::of(value);
+            Identity::Value(details.name.to_owned())
+        }
         other => match other.sealed() {
             Personal::Sealed(digest) => Identity::SealedSha256(encode_digest(&digest)),
             // Sealing gives a sealed value; a name that is not sealed is never shown.
@@ -276,10 +313,12 @@ fn encode_party(party: &Party, open: bool) -> pb::Party {
     pb::Party {
         role: encode_role(party.role) as i32,
         identity: Some(identity),
+        address: details.address.to_owned(),
+        country: details.country.to_owned(),
     }
 }
 
-fn salt_of(salt: &[u8; 16], number: u32) -> [u8; 16] {
+pub(crate) fn salt_of(salt: &[u8; 16], number: u32) -> [u8; 16] {
     let mut bytes = b"portcullis.salt.v1\0".to_vec();
     bytes.extend_from_slice(salt);
     bytes.extend_from_slice(&number.to_be_bytes());
@@ -340,6 +379,17 @@ mod tests {
         }
     }
 
+    #[test]
+    fn an_address_is_sealed_with_the_name_and_reads_back() {
+        let mut sent = encode_announcement(&samples::announcement());
+        let party = &mut sent.manifest.as_mut().unwrap().parties[0];
+        (party.address, party.country) = ("1 Quay Road".to_owned(), "NL".to_owned());
+        party.set_role(pb::PartyRole::Consignee);
+        let read = decode_announcement(sent.clone(), &SALT).unwrap();
+        assert_eq!(encode_announcement(&read), sent);
+        assert!(!format!("{:?}", encode_sealed_announcement(&read)).contains("Quay"));
+    }
+
     type Spoil = fn(&mut pb::Announcement);
 
     #[test]
@@ -347,7 +397,13 @@ mod tests {
         fn manifest(a: &mut pb::Announcement) -> &mut pb::Manifest {
             a.manifest.as_mut().unwrap()
         }
-        let cases: [(&str, Spoil); 22] = [
+        let cases: [(&str, Spoil); 24] = [
+            ("manifest.parties[0].country", |a| {
+                manifest(a).parties[0].country = "NLD".into()
+            }),
+            ("manifest.parties[0].address", |a| {
+                manifest(a).parties[0].address = "x".repeat(513)
+            }),
             ("equipment_id", |a| a.equipment_id.clear()),
             ("equipment_id", |a| a.equipment_id = "MSKU\u{7}123".into()),
             ("equipment_id", |a| a.equipment_id = "ABCDEFGHIJKLMNOPQR".into()),

@@ -29,7 +29,7 @@ pub enum Disclosure {
     Whole,
     /// Everything but a policy's selection rates and thresholds, or an alarm's text.
     Redacted,
-    /// Kind, container, clearance, channel and sensors.
+    /// Kind, container, clearance, and where the container has to go or who took it. No actor, reason or screening result.
     PublicFields,
     /// Container and clearance.
     Clearance,
@@ -63,11 +63,22 @@ impl Audience {
             _ if self == Self::Customs => Disclosure::Whole,
             E::Selected { .. }
             | E::Observed { .. }
+            | E::MovePermitted { .. }
+            | E::PermitCancelled { .. }
+            | E::Collected { .. }
+            | E::VisitClosed { .. }
             | E::HoldPlaced {
                 inspection: Some(_), ..
             } => Disclosure::PublicFields,
             E::Approved { .. } | E::ExaminationRecorded { .. } if event.clearance().is_some() => Disclosure::Clearance,
+            E::StopApplied { .. } | E::RelatedFindNoted { .. } | E::StopRemoved { released: true, .. } => {
+                Disclosure::Clearance
+            }
             E::RuleAdded { .. }
+            | E::StopPlaced { .. }
+            | E::StopLiftRequested { .. }
+            | E::StopLifted { .. }
+            | E::StopRemoved { .. }
             | E::RuleRetired { .. }
             | E::ListImported { .. }
             | E::ListRemoved { .. }
@@ -125,6 +136,8 @@ impl Audience {
             | E::EvidenceAfterConclusion { .. }
             | E::Adjudicated { .. }
             | E::Departed { .. }
+            | E::Moved { .. }
+            | E::MoveStarted { .. }
             | E::Amended { .. }
             | E::Withdrawn { .. }
             | E::Disputed { .. }
@@ -178,6 +191,8 @@ pub(crate) fn is_confidential_alarm(alarm: &AlarmKey) -> bool {
             | AlarmKey::Fairness
             | AlarmKey::Rollout(_)
             | AlarmKey::Late(_)
+            | AlarmKey::Alone(_)
+            | AlarmKey::Collector(_)
     )
 }
 
@@ -329,11 +344,42 @@ mod tests {
     }
 
     #[test]
+    fn logistics_learns_of_permits_and_clearances_but_no_agency_officer_reason_find_or_listing() {
+        let mut kinds = Vec::new();
+        for event in samples::visit_events() {
+            let shown = entry(Audience::Logistics, event.clone());
+            let public = shown.event.unwrap();
+            let text = format!("{public:?}");
+            for part in [
+                SECRET,
+                "Police",
+                "MAEU123",
+                "person/ben",
+                "ofac",
+                "unscreened: true",
+                samples::PARTY,
+            ] {
+                assert!(!text.contains(part), "{text}");
+            }
+            assert_eq!(public.may_leave, event.clearance());
+            assert_eq!(
+                (shown.leaf.is_empty(), public.actor.is_none()),
+                (public.redacted(), public.redacted())
+            );
+            kinds.push(public.kind);
+        }
+        let expected = "routing_changed arrived move_permitted permit_cancelled move_started collected visit_closed withheld \
+                        withheld withheld clearance_changed withheld clearance_changed clearance_changed";
+        assert_eq!(kinds.join(" "), expected);
+    }
+
+    #[test]
     fn other_events_are_the_same_for_everybody() {
         let targeting = [
             samples::targeting_events(),
             samples::candidate_events(),
             crate::webhook::tests::events(),
+            samples::visit_events().split_off(2),
         ]
         .concat();
         let confidential = Vec::from_iter(targeting.iter().map(Event::kind));
@@ -365,6 +411,17 @@ mod tests {
     fn only_these_roles_are_kept_from_targeting() {
         let others = Role::ALL.iter().filter(|role| !Audience::CUSTOMS_ROLES.contains(role));
         let others: Vec<_> = others.map(|role| role.as_str()).collect();
-        assert_eq!(others, ["operator", "system", "device", "monitor", "observer"]);
+        assert_eq!(
+            others,
+            [
+                "operator",
+                "system",
+                "device",
+                "monitor",
+                "observer",
+                "food-safety",
+                "police"
+            ]
+        );
     }
 }

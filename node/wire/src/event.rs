@@ -8,12 +8,14 @@ mod drill;
 mod examination;
 mod lane;
 mod log_key;
+mod movement;
 mod policy;
 mod privacy;
 mod retention;
 mod rollout;
 mod ruling;
 mod scan;
+mod stop;
 mod targeting;
 mod visit;
 
@@ -55,7 +57,9 @@ pub fn encode_event_for(audience: Audience, entry: EntryNo, leaf: &Leaf) -> pb::
     match audience.disclosure(&leaf.event) {
         Disclosure::Withheld | Disclosure::Clearance => outline,
         Disclosure::PublicFields => pb::Event {
-            details: targeting::encode_public_details(&leaf.event).or_else(|| scan::encode_public_details(&leaf.event)),
+            details: targeting::encode_public_details(&leaf.event)
+                .or_else(|| scan::encode_public_details(&leaf.event))
+                .or_else(|| movement::encode_details(&leaf.event, audience)),
             ..outline
         },
         disclosure @ (Disclosure::Whole | Disclosure::Redacted) => pb::Event {
@@ -79,6 +83,8 @@ fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<pb:
         events_in!(Lane) => lane::encode_details(event),
         events_in!(Policy) => policy::encode_details(event, audience),
         events_in!(Visit) => visit::encode_details(event),
+        events_in!(Movement) => movement::encode_details(event, audience),
+        events_in!(Stop) => stop::encode_details(event),
         events_in!(Scan) => scan::encode_details(entry, leaf),
         events_in!(Ruling) => ruling::encode_details(event),
         events_in!(Alarm) => alarm::encode_details(event, audience),

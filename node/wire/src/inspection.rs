@@ -21,6 +21,7 @@ use portcullis_proto::v1 as pb;
 use crate::announcement::{encode_digest, encode_exercise, encode_manifest};
 use crate::audience::Audience;
 use crate::selection::{encode_channel, encode_examination_result, encode_sensors};
+use crate::visit::encode_visit;
 use crate::vocabulary::{
     encode_ability, encode_custom_family, encode_family, encode_finding, encode_modality, encode_ruling,
     encode_sensor_kind, encode_stage, encode_tier, encode_weights,
@@ -158,9 +159,10 @@ pub fn encode_inspection_for(
             .map_or(0, |channel| encode_channel(channel).into()),
         required_sensor_kinds: custom.into_iter().map(encode_sensor_kind).collect(),
         required_sensors: encode_sensors(built_in),
-        on_hold: inspection.targeting.hold.is_some(),
+        on_hold: inspection.targeting.hold.is_some() || !inspection.visit.stops.is_empty(),
         examination: encode_examination_result(inspection, audience).into(),
         release_gate: Vec::new(),
+        visit: encode_visit(audience, inspection, view),
     }
 }
 

@@ -230,6 +230,16 @@ fn role(role: PartyRole) -> &'static str {
         PartyRole::Declarant => "declarant",
         PartyRole::Agent => "agent",
         PartyRole::Carrier => "carrier",
+        PartyRole::Consignor => "consignor",
+        PartyRole::Consignee => "consignee",
+        PartyRole::Notify => "notify",
+        PartyRole::Manufacturer => "manufacturer",
+        PartyRole::Buyer => "buyer",
+        PartyRole::Seller => "seller",
+        PartyRole::Other => "other",
+        PartyRole::Haulier => "haulier",
+        PartyRole::Driver => "driver",
+        PartyRole::Vehicle => "vehicle",
     }
 }
 

@@ -152,9 +152,10 @@ impl Reader {
         self.knows_of_alarm(key).then_some(shown)
     }
 
-    /// The name of a `late:` alarm would tell a terminal that customs is after a container that has left.
+    /// The name of a `late:` alarm would tell a terminal that customs is after a container that has left, and that of a `collector:`
+    /// alarm that a driver is on a watch list.
     fn knows_of_alarm(&self, key: &AlarmKey) -> bool {
-        !self.is_restricted() || !matches!(key, AlarmKey::Late(_))
+        !self.is_restricted() || !matches!(key, AlarmKey::Late(_) | AlarmKey::Collector(_))
     }
 
     /// The texts of other alarms can name containers of any terminal.
@@ -162,7 +163,7 @@ impl Reader {
         use AlarmKey as A;
         let about_one_container = matches!(
             key,
-            A::Exit(_) | A::Alone(_) | A::Radiation(_) | A::Manifest(_) | A::Storage(_)
+            A::Exit(_) | A::Alone(_) | A::Radiation(_) | A::Manifest(_) | A::Storage(_) | A::Transit(_)
         );
         let about_equipment = matches!(
             key,

@@ -4,6 +4,7 @@
 mod golden_events;
 mod rollout;
 mod targeting;
+mod visit;
 
 use std::time::Duration;
 
@@ -39,6 +40,7 @@ use portcullis_domain::retention::{DeletionRule, Fate};
 use self::golden_events::golden_events;
 pub(crate) use self::rollout::{candidate_events, observing_events};
 pub(crate) use self::targeting::{SECRET, examined, selective_policy, targeting_events};
+pub(crate) use self::visit::visit_events;
 use crate::context::Context;
 use crate::device::Hello;
 use crate::heartbeat::{Heartbeat, LogPoint, NodeLoad};
@@ -141,6 +143,7 @@ pub(crate) fn announcement() -> Announcement {
                     value: PARTY.to_owned(),
                 },
             }],
+            routing: Default::default(),
         }
         .into(),
         findings: vec![finding()],
@@ -744,6 +747,7 @@ pub(crate) fn concluded(policy: &Policy) -> Inspection {
         second_look: None,
         rollout: Default::default(),
         targeting: portcullis_domain::selection::Targeting::default(),
+        visit: Default::default(),
     }
 }
 
@@ -757,6 +761,7 @@ pub(crate) fn events() -> Vec<Event> {
         observing_events(),
         candidate_events(),
         crate::webhook::tests::events(),
+        visit_events(),
     ]
     .concat()
 }

@@ -6,11 +6,14 @@ use portcullis_domain::equipment::EQUIPMENT_ID_MAX;
 use portcullis_domain::id::{ClusterId, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::{GoodsItem, TEXT_MAX};
+use portcullis_domain::routing::{NAME_MAX, search_key};
 use portcullis_domain::search::{Disposition, Query};
 use portcullis_proto::v1 as pb;
 
 use crate::inspection::{InspectionView, encode_inspection};
 use crate::invalid::{self, InvalidField};
+use crate::routing::decode_direction;
+use crate::stop::decode_bill;
 use crate::token::{Conditions, decode_page_token};
 use crate::vocabulary::decode_tier;
 use crate::watch::Unusable;
@@ -22,13 +25,14 @@ const WORDS_MAX: usize = 16;
 const PAGE_DEFAULT: usize = 50;
 const PAGE_MAX: usize = 500;
 
-const OUTCOMES: [(pb::InspectionOutcome, Disposition); 6] = [
+const OUTCOMES: [(pb::InspectionOutcome, Disposition); 7] = [
     (pb::InspectionOutcome::Pending, Disposition::Pending),
     (pb::InspectionOutcome::Held, Disposition::Held),
     (pb::InspectionOutcome::Released, Disposition::Released),
     (pb::InspectionOutcome::Seized, Disposition::Seized),
     (pb::InspectionOutcome::Withdrawn, Disposition::Withdrawn),
     (pb::InspectionOutcome::Observed, Disposition::Observed),
+    (pb::InspectionOutcome::Closed, Disposition::Closed),
 ];
 
 /// A valid search request.
@@ -52,6 +56,14 @@ pub fn decode_search(request: pb::SearchInspectionsRequest, cluster: ClusterId) 
         goods: words(&request.goods)?,
         hs_codes: invalid::list("hs_codes", request.hs_codes, VALUES_MAX, hs_code)?,
         origins: invalid::list("origins", request.origins, VALUES_MAX, origin)?,
+        bill: (!request.bill.is_empty())
+            .then(|| decode_bill(&request.bill))
+            .transpose()?,
+        vessel: name("vessel", request.vessel)?,
+        voyage: name("voyage", request.voyage)?,
+        directions: invalid::list("directions", request.directions, VALUES_MAX, |one| {
+            decode_direction("", one)
+        })?,
         since: request.since_ms.map(Timestamp),
         until: request.until_ms.map(Timestamp),
         tiers: invalid::list("tiers", request.tiers, VALUES_MAX, |tier| decode_tier("", tier))?,
@@ -65,7 +77,7 @@ pub fn decode_search(request: pb::SearchInspectionsRequest, cluster: ClusterId) 
     {
         return Err(InvalidField::new("until_ms", "the end of the date range must be after its start").into());
     }
-    let conditions = Conditions::of(&[
+    let mut conditions = vec![
         vec!["search".to_owned(), query.container.clone()],
         query.goods.clone(),
         query.hs_codes.clone(),
@@ -74,19 +86,38 @@ pub fn decode_search(request: pb::SearchInspectionsRequest, cluster: ClusterId) 
         query.until.iter().map(|at| at.0.to_string()).collect(),
         query.tiers.iter().map(|tier| tier.as_str().to_owned()).collect(),
         query.dispositions.iter().map(|one| one.as_str().to_owned()).collect(),
-    ]);
+    ];
+    let bill = query.bill.as_ref().map(ToString::to_string).unwrap_or_default();
+    let mut routing = vec![bill, query.vessel.clone(), query.voyage.clone()];
+    routing.extend(query.directions.iter().map(|one| one.as_str().to_owned()));
+    // Without these, nodes of older releases accept the token too.
+    if routing.iter().any(|one| !one.is_empty()) {
+        conditions.push(routing);
+    }
+    let conditions = Conditions::of(&conditions);
     if !request.page_token.is_empty() {
         query.before = Some(decode_page_token(&request.page_token, cluster, conditions)?);
     }
-    let page_size = match request.page_size as usize {
-        0 => PAGE_DEFAULT,
-        size => size.min(PAGE_MAX),
-    };
     Ok(Search {
         query,
-        page_size,
+        page_size: page_size(request.page_size),
         conditions,
     })
+}
+
+pub(crate) fn page_size(wanted: u32) -> usize {
+    match wanted as usize {
+        0 => PAGE_DEFAULT,
+        size => size.min(PAGE_MAX),
+    }
+}
+
+/// A vessel or voyage. Punctuation alone would match every container.
+fn name(field: &str, text: String) -> Result<String, InvalidField> {
+    match !text.is_empty() && search_key(&text).is_empty() {
+        true => Err(InvalidField::new(field, "give at least one letter or digit")),
+        false => invalid::text(field, text, NAME_MAX),
+    }
 }
 
 fn container(text: &str) -> Result<String, InvalidField> {

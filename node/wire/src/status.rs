@@ -105,6 +105,7 @@ fn kind(reason: RefusalReason) -> Kind {
         | R::Reserved
         | R::DrillNotNow
         | R::OwnRuling
+        | R::OtherAgency
         | R::CaseChanged
         | R::RolloutRunning
         | R::CheckpointUnmet

@@ -8,7 +8,7 @@ use portcullis_proto::v1::submit_result::Result as Reply;
 use tonic::Status;
 
 use crate::invalid::InvalidField;
-use crate::{status, write};
+use crate::{status, visit, write};
 
 /// The kind of a submitted write, which determines its result message.
 #[derive(Debug, Clone, Copy)]
@@ -28,7 +28,7 @@ pub enum Kind {
 }
 
 /// Reads the write at `index` of a batch. `ruling_salt` is passed to [`write::decode_adjudicate`]; `new_salt` is called once for an
-/// announcement or an amendment, and must return random bytes.
+/// announcement, an amendment or an exit, and must return random bytes.
 ///
 /// # Errors
 /// Names the first invalid field by its path in the batch.
@@ -55,7 +55,7 @@ pub fn decode_submission(
             write::decode_withdraw_announcement(request).map(|command| (Kind::Withdraw, command))
         }
         Some(Command::RecordExit(request)) => {
-            write::decode_record_exit(request).map(|command| (Kind::RecordExit, command))
+            visit::decode_exit(request, &new_salt()).map(|command| (Kind::RecordExit, command))
         }
         None => Err(InvalidField::missing("command")),
     };

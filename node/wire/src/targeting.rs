@@ -11,6 +11,7 @@ use prost::bytes::Bytes;
 
 use crate::invalid::InvalidField;
 use crate::selection::{decode_channel, encode_channel, encode_sensor_list};
+use crate::stop::encode_lift_request;
 use crate::vocabulary::{decode_modality, encode_stage};
 
 /// The longest reason of a rule or a hold, and the longest instructions, in bytes.
@@ -127,6 +128,9 @@ pub fn encode_hold(
         placed_by: hold.by.to_string(),
         placed_at_ms: hold.at.0,
         entry: hold.entry.0,
+        agency: pb::Agency::Customs.into(),
+        bill: String::new(),
+        lift_request: None,
     }
 }
 
@@ -147,9 +151,16 @@ pub fn encode_pending_approvals(ledger: &Ledger) -> Vec<pb::PendingApproval> {
             reason: request.reason.clone(),
             entry: request.entry.0,
             expires_at_ms: request.ends.0,
+            agency: match action {
+                Action::LiftHold { .. } => pb::Agency::Customs.into(),
+                _ => pb::Agency::Unspecified.into(),
+            },
+            bill: String::new(),
         }
     });
     let mut approvals: Vec<_> = approvals.collect();
-    approvals.sort_by_key(|approval| approval.entry);
+    approvals.extend(ledger.stops().filter_map(|record| encode_lift_request(ledger, record)));
+    // All requests wait equally long.
+    approvals.sort_by_key(|approval| (approval.expires_at_ms, approval.entry));
     approvals
 }

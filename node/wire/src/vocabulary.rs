@@ -143,6 +143,7 @@ pub fn encode_stage(stage: Stage) -> pb::Stage {
         Stage::Departed => pb::Stage::Departed,
         Stage::Withdrawn => pb::Stage::Withdrawn,
         Stage::Observed => pb::Stage::Observed,
+        Stage::Closed => pb::Stage::Closed,
     }
 }
 

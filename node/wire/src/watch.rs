@@ -95,9 +95,23 @@ impl WatchFilter {
         self.matches_outline(&event.kind, &subjects, event.may_leave.is_some(), equipment_of)
     }
 
+    /// Whether a terminal's version of an event may match although the event does not: a move between terminals sets the clearance
+    /// for both, and whatever ends a permit is `permit_cancelled` for its destination.
+    pub fn may_match_at_terminal(&self, event: &Event) -> bool {
+        match event {
+            Event::Amended { amendment, .. } | Event::Moved { amendment, .. } if amendment.terminal.is_some() => true,
+            Event::MovePermitted { .. } | Event::Moved { .. } => self.wants_kind("permit_cancelled"),
+            _ => event.closes().is_some() && self.wants_kind("permit_cancelled"),
+        }
+    }
+
+    fn wants_kind(&self, kind: &str) -> bool {
+        self.kinds.is_empty() || self.kinds.contains(kind)
+    }
+
     /// Whether it passes every hold and release of the containers that it asks for.
     pub fn follows_clearance(&self) -> bool {
-        self.kinds.is_empty() || self.kinds.contains(CLEARANCE_CHANGED)
+        self.wants_kind(CLEARANCE_CHANGED)
     }
 
     fn matches_outline(
@@ -107,7 +121,7 @@ impl WatchFilter {
         sets_clearance: bool,
         equipment_of: impl Fn(InspectionNo) -> Option<EquipmentId>,
     ) -> bool {
-        let kind = self.kinds.is_empty() || self.kinds.contains(kind) || (sets_clearance && self.follows_clearance());
+        let kind = self.wants_kind(kind) || (sets_clearance && self.follows_clearance());
         let lane = self.lanes.is_empty() || subjects.lane.is_some_and(|lane| self.lanes.contains(&lane));
         let inspection = self.inspections.is_empty()
             || subjects
@@ -263,11 +277,12 @@ pub fn decode_list(request: pb::ListInspectionsRequest, cluster: ClusterId) -> R
     })?
     .into_iter()
     .collect();
-    let closed = [pb::Stage::Departed, pb::Stage::Withdrawn].map(|stage| stages.contains(&(stage as i32)));
+    let closed =
+        [pb::Stage::Departed, pb::Stage::Withdrawn, pb::Stage::Closed].map(|stage| stages.contains(&(stage as i32)));
     let open_ones = stages.len() > closed.iter().filter(|asked| **asked).count();
     let closed = closed.contains(&true);
     if closed && open_ones {
-        let why = "DEPARTED and WITHDRAWN cannot be requested together with other stages; list them separately";
+        let why = "DEPARTED, WITHDRAWN and CLOSED cannot be requested together with other stages; list them separately";
         return Err(InvalidField::new("stages", why).into());
     }
     let terminal = match request.terminal.as_str() {
@@ -519,6 +534,7 @@ mod tests {
         assert_eq!(list(&[]), Ok(false));
         assert_eq!(list(&[pb::Stage::Held, pb::Stage::Queued]), Ok(false));
         assert_eq!(list(&[pb::Stage::Departed]), Ok(true));
+        assert_eq!(list(&[pb::Stage::Closed, pb::Stage::Withdrawn]), Ok(true));
         let mixed = list(&[pb::Stage::Held, pb::Stage::Departed]);
         assert!(matches!(mixed, Err(Unusable::Field(invalid)) if invalid.field == "stages"));
     }

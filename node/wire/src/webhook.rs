@@ -17,7 +17,14 @@ use crate::watch::decode_kinds;
 
 const SECRET_PREFIX: &str = "whsec_";
 /// The kinds of events that can release a container.
-const RELEASING_KINDS: [&str; 5] = ["adjudicated", "approved", "concluded", "ruled", "selected"];
+const RELEASING_KINDS: [&str; 6] = [
+    "adjudicated",
+    "agency_hold_removed",
+    "approved",
+    "concluded",
+    "ruled",
+    "selected",
+];
 
 /// The HMAC key of a webhook. `Debug` leaves it out.
 #[derive(Clone, PartialEq, Eq)]
@@ -76,6 +83,11 @@ pub fn decode_target(target: Option<pb::WebhookTarget>) -> Result<Target, Invali
             let why = format!(
                 "{kind} can release a container; add {CLEARANCE_CHANGED}, so that the receiver also gets a later hold"
             );
+            return Err(InvalidField::new("kinds", why));
+        }
+        if has("move_permitted") && !(has("permit_cancelled") && has(CLEARANCE_CHANGED)) {
+            let why =
+                format!("add permit_cancelled and {CLEARANCE_CHANGED}, so that the receiver learns when a permit ends");
             return Err(InvalidField::new("kinds", why));
         }
         let named = Some(target.subscriber.as_str()).filter(|name| !name.is_empty());
@@ -232,7 +244,8 @@ pub(crate) mod tests {
                 Event::Selected { stage, .. } => *stage = Stage::Released,
                 _ => {}
             }
-            if event.clearance() == Some(true) {
+            // A move only hands a release over, and a receiver that would miss the next hold does not get it.
+            if event.clearance() == Some(true) && !matches!(event, Event::Moved { .. }) {
                 assert_eq!(target(&[event.kind()]).unwrap_err().field, "target.kinds");
                 assert!(target(&[event.kind(), CLEARANCE_CHANGED]).is_ok());
                 releasing.push(event.kind());
@@ -242,6 +255,8 @@ pub(crate) mod tests {
         releasing.dedup();
         assert_eq!(releasing, RELEASING_KINDS);
         assert!(target(&["departed"]).is_ok());
+        assert!(target(&["move_permitted", "permit_cancelled"]).is_err());
+        assert!(target(&["move_permitted", "permit_cancelled", CLEARANCE_CHANGED]).is_ok());
         assert!(target(&["webhooks_advanced"]).is_err() && target(&["released"]).is_err());
     }
 

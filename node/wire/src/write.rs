@@ -12,6 +12,7 @@ use crate::announcement::{decode_announcement, decode_equipment, decode_manifest
 use crate::context::decode_context;
 use crate::invalid::{self, InvalidField, Within};
 use crate::lane::decode_lane_spec;
+use crate::visit::decode_exit;
 use crate::vocabulary::{decode_finding, decode_ruling, encode_finding, encode_stage};
 
 /// Reads a request to announce. `salt` is random, from whoever takes it in.
@@ -116,16 +117,20 @@ pub fn decode_withdraw_announcement(request: pb::WithdrawAnnouncementRequest) ->
     }))
 }
 
-/// Reads what a gate saw.
+/// Reads an exit that names nobody. Names need the salt of [`decode_exit`].
 ///
 /// # Errors
 /// Names the first field that cannot be.
 pub fn decode_record_exit(request: pb::RecordExitRequest) -> Result<ExternalCommand, InvalidField> {
-    let context = decode_context(request.context)?;
-    Ok(context.command(ExternalBody::RecordExit {
-        equipment: decode_equipment("equipment_id", &request.equipment_id)?,
-        gate: invalid::text("gate", request.gate, TEXT_MAX)?,
-    }))
+    let named = [
+        ("haulier", &request.haulier),
+        ("plate", &request.plate),
+        ("driver", &request.driver),
+    ];
+    match named.iter().find(|(_, name)| !name.is_empty()) {
+        Some((field, _)) => Err(InvalidField::new(*field, "a name needs a salt; use visit::decode_exit")),
+        None => decode_exit(request, &[0; 16]),
+    }
 }
 
 /// Reads a report from the gate.
@@ -200,7 +205,7 @@ pub fn encode_announce(applied: &Applied) -> pb::AnnounceResponse {
     let (inspection, known) = applied.answer.announced().unwrap_or((InspectionNo(0), false));
     let (stage, findings) = stage_and_findings(&applied.answer);
     let unchanged: &[AnnouncedField] = match &applied.answer {
-        Answer::Announced { unchanged, .. } => unchanged,
+        Answer::Announced { unchanged, .. } | Answer::Amended { unchanged, .. } => unchanged,
         _ => &[],
     };
     pb::AnnounceResponse {
@@ -228,18 +233,20 @@ pub fn encode_amend_announcement(applied: &Applied) -> pb::AmendAnnouncementResp
 pub fn encode_record_exit(applied: &Applied) -> pb::RecordExitResponse {
     let (inspection, was_free) = match applied.answer {
         Answer::Exit { inspection, free } => (inspection, free),
+        Answer::Moving { inspection } => (Some(inspection), false),
         _ => (None, false),
     };
     pb::RecordExitResponse {
         applied: Some(encode_applied(applied)),
         was_free,
         inspection: inspection.map(|inspection| inspection.0),
+        moving: matches!(applied.answer, Answer::Moving { .. }),
     }
 }
 
 fn stage_and_findings(answer: &Answer) -> (i32, Vec<pb::Finding>) {
     match answer {
-        Answer::Announced { stage, findings, .. } => (
+        Answer::Announced { stage, findings, .. } | Answer::Amended { stage, findings, .. } => (
             encode_stage(*stage).into(),
             findings.iter().map(encode_finding).collect(),
         ),

@@ -78,10 +78,7 @@ impl Courses {
                 batch.puts.push((numbered(time_prefix(leaf.at), *entry), Vec::new()));
             }
             let opens = matches!(leaf.event, Event::Announced { .. });
-            let closes = matches!(
-                leaf.event,
-                Event::Departed { .. } | Event::Withdrawn { .. } | Event::ReadingsDeleted { .. }
-            );
+            let closes = leaf.event.closes().is_some() || matches!(leaf.event, Event::ReadingsDeleted { .. });
             let subjects = leaf.event.subjects();
             for inspection in subjects.inspections {
                 let no = inspection.0;

@@ -1,12 +1,13 @@
 //! Which role may call which method: the one table. A method of the contract without a row fails a test, and is for nobody but nodes.
 
 use portcullis_domain::access::Role::{
-    self, Administrator, Analyst, Auditor, Monitor, Observer, Officer, Operator, PrivacyOfficer, SeniorOfficer, System,
-    Viewer,
+    self, Administrator, Analyst, Auditor, FoodSafety, Monitor, Observer, Officer, Operator, Police, PrivacyOfficer,
+    SeniorOfficer, System, Viewer,
 };
-use portcullis_domain::command::{ExternalBody, RolloutCommand, TargetingCommand, WebhookCommand};
+use portcullis_domain::command::{ExternalBody, RolloutCommand, TargetingCommand, VisitCommand, WebhookCommand};
 use portcullis_domain::sharing::ChangeKind;
 use portcullis_domain::targeting::Action;
+use portcullis_domain::visit::Agency;
 
 /// Who may call a method.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -70,7 +71,10 @@ const LOG_READERS: &[Role] = &[
 ];
 const JUDGES: &[Role] = &[Officer, SeniorOfficer];
 /// Who may know why containers are selected, and read names and notes.
-const CUSTOMS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor];
+pub(crate) const CUSTOMS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor];
+/// Who places and lifts holds, and who lists them. The handlers limit each agency to its own.
+const HOLDERS: &[Role] = &[Officer, SeniorOfficer, FoodSafety, Police];
+const HOLD_READERS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor, FoodSafety, Police];
 /// Who maintains rules and watch lists.
 const TARGETERS: &[Role] = &[Analyst, SeniorOfficer];
 const NAME_READERS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor, PrivacyOfficer];
@@ -259,14 +263,21 @@ pub const METHODS: &[(&str, Who)] = &[
     ("TargetingService/AddRule", Who::Roles(TARGETERS)),
     ("TargetingService/GetSelection", Who::Roles(CUSTOMS)),
     ("TargetingService/GetSelectionStatus", Who::Roles(CUSTOMS)),
-    ("TargetingService/LiftHold", Who::Roles(JUDGES)),
-    ("TargetingService/ListApprovals", Who::Roles(CUSTOMS)),
-    ("TargetingService/ListHolds", Who::Roles(CUSTOMS)),
+    ("TargetingService/LiftHold", Who::Roles(HOLDERS)),
+    ("TargetingService/ListApprovals", Who::Roles(HOLD_READERS)),
+    ("TargetingService/ListHolds", Who::Roles(HOLD_READERS)),
     ("TargetingService/ListRules", Who::Roles(CUSTOMS)),
-    ("TargetingService/PlaceHold", Who::Roles(JUDGES)),
+    ("TargetingService/PlaceHold", Who::Roles(HOLDERS)),
     ("TargetingService/RetireRule", Who::Roles(TARGETERS)),
     ("TargetingService/TestRule", Who::Roles(CUSTOMS)),
     ("TargetingService/WaiveSelection", Who::Roles(JUDGES)),
+    ("VisitService/CancelPermit", Who::Roles(JUDGES)),
+    ("VisitService/CloseVisit", Who::Roles(JUDGES)),
+    ("VisitService/GetBill", Who::Roles(READERS)),
+    ("VisitService/GetVesselCall", Who::Roles(READERS)),
+    ("VisitService/ListVesselCalls", Who::Roles(READERS)),
+    ("VisitService/PermitMove", Who::Roles(JUDGES)),
+    ("VisitService/RecordArrival", Who::Roles(GATES)),
     ("WatchlistService/CheckName", Who::Roles(CUSTOMS)),
     ("WatchlistService/DismissHit", Who::Roles(JUDGES)),
     ("WatchlistService/ImportWatchlist", Who::Roles(TARGETERS)),
@@ -364,6 +375,15 @@ pub fn who(path: &str) -> Option<Who> {
     Some(METHODS[row].1)
 }
 
+/// The roles that place and lift an agency's holds.
+pub(crate) fn roles_of(agency: Agency) -> &'static [Role] {
+    match agency {
+        Agency::Customs => JUDGES,
+        Agency::FoodSafety => &[FoodSafety],
+        Agency::Police => &[Police],
+    }
+}
+
 /// Who may ask for a command, by the method that it comes from.
 pub fn of_command(body: &ExternalBody) -> Who {
     let method = match body {
@@ -375,6 +395,16 @@ pub fn of_command(body: &ExternalBody) -> Who {
         ExternalBody::Reserve { .. } => "InspectionService/ReserveInspection",
         ExternalBody::ReportDeparture { .. } => "InspectionService/ReportDeparture",
         ExternalBody::RecordExit { .. } => "InspectionService/RecordExit",
+        ExternalBody::Visit(command) => match command {
+            VisitCommand::RecordArrival { .. } => "VisitService/RecordArrival",
+            VisitCommand::RecordExit { .. } => "InspectionService/RecordExit",
+            VisitCommand::PermitMove { .. } => "VisitService/PermitMove",
+            VisitCommand::CancelPermit { .. } => "VisitService/CancelPermit",
+            VisitCommand::Close { .. } => "VisitService/CloseVisit",
+            VisitCommand::PlaceStop { key, .. } | VisitCommand::LiftStop { key, .. } => {
+                return Who::Roles(roles_of(key.agency));
+            }
+        },
         ExternalBody::OpenLane { .. } | ExternalBody::SwitchLane { open: true, .. } => "LaneService/OpenLane",
         ExternalBody::CloseLane { .. } | ExternalBody::SwitchLane { open: false, .. } => "LaneService/CloseLane",
         ExternalBody::DefineLane(_) => "LaneService/DefineLane",
@@ -424,11 +454,11 @@ pub fn of_command(body: &ExternalBody) -> Who {
             TargetingCommand::RetireRule { .. } => "TargetingService/RetireRule",
             TargetingCommand::ImportList(_) => "WatchlistService/ImportWatchlist",
             TargetingCommand::RemoveList { .. } => "WatchlistService/RemoveWatchlist",
-            TargetingCommand::PlaceHold { .. } => "TargetingService/PlaceHold",
+            TargetingCommand::PlaceHold { .. } => return Who::Roles(roles_of(Agency::Customs)),
             TargetingCommand::Refer { .. } => "ExaminationService/ReferInspection",
             TargetingCommand::Approve { action, .. } => match action {
                 Action::Waive { .. } => "TargetingService/WaiveSelection",
-                Action::LiftHold { .. } => "TargetingService/LiftHold",
+                Action::LiftHold { .. } => return Who::Roles(roles_of(Agency::Customs)),
                 Action::ReverseSeizure { .. } => "ExaminationService/ReverseSeizure",
                 Action::DismissHit { .. } => "WatchlistService/DismissHit",
             },
@@ -512,6 +542,30 @@ mod tests {
             let used = |who: Who| matches!(who, Who::Roles(roles) if roles.contains(role));
             assert!(METHODS.iter().any(|(_, who)| used(*who)), "{role}");
         }
+    }
+
+    #[test]
+    fn another_agency_calls_only_the_methods_of_holds_and_commands_only_its_own() {
+        use portcullis_domain::id::Digest;
+        use portcullis_domain::visit::{StopKey, StopTarget};
+        for role in [FoodSafety, Police] {
+            let allowed = METHODS
+                .iter()
+                .filter(|(_, who)| matches!(who, Who::Roles(roles) if roles.contains(&role)));
+            let allowed = Vec::from_iter(allowed.map(|(method, _)| method.trim_start_matches("TargetingService/")));
+            assert_eq!(allowed, ["LiftHold", "ListApprovals", "ListHolds", "PlaceHold"]);
+        }
+        let (equipment, note) = ("MSKU1234565".parse().unwrap(), Digest([1; 32]));
+        let key = StopKey {
+            target: StopTarget::Bill("B1".parse().unwrap()),
+            agency: Agency::Police,
+        };
+        assert_eq!(
+            of_command(&ExternalBody::Visit(VisitCommand::PlaceStop { key, note })),
+            Who::Roles(&[Police])
+        );
+        let customs = ExternalBody::Targeting(TargetingCommand::PlaceHold { equipment, note });
+        assert_eq!(of_command(&customs), Who::Roles(JUDGES));
     }
 
     #[test]

@@ -27,7 +27,7 @@ use std::time::Duration;
 
 use portcullis_consensus::Consensus;
 use portcullis_domain::access::{Name, NameKind, Role};
-use portcullis_domain::command::{ExternalBody, ExternalCommand};
+use portcullis_domain::command::{ExternalBody, ExternalCommand, VisitCommand};
 use portcullis_domain::id::{DeviceId, Digest, LABEL_MAX, LaneId, NodeId, Principal};
 use portcullis_domain::ledger::{Ledger, Scope};
 use portcullis_domain::outcome::{Refusal, RefusalReason};
@@ -333,6 +333,9 @@ impl Access {
             ExternalBody::Amend { equipment, .. } | ExternalBody::Withdraw { equipment, .. } => {
                 (equipment, "is not announced")
             }
+            ExternalBody::Visit(VisitCommand::RecordArrival {
+                equipment, terminal, ..
+            }) if self.reader_named(ledger, name).covers(terminal) => (equipment, "is not announced"),
             ExternalBody::ReportDeparture { equipment } => (equipment, "is not in the port"),
             _ => return None,
         };

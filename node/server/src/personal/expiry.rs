@@ -60,6 +60,7 @@ fn in_force(ledger: &Ledger) -> BTreeSet<Digest> {
     rules
         .chain(lists)
         .chain(holds)
+        .chain(ledger.stops().map(|record| record.stop.note))
         .chain(ledger.webhooks().secrets())
         .chain(ledger.shares().map(|(_, share)| share.terms.secret))
         .chain(ledger.draw_key().map(|key| key.secret))

@@ -6,12 +6,13 @@ use anyhow::Context as _;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Event;
 use portcullis_domain::finding::is_exercise;
-use portcullis_domain::id::InspectionNo;
+use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Ruling;
-use portcullis_domain::manifest::{Party, Personal};
+use portcullis_domain::manifest::{Party, PartyRole, Personal};
 use portcullis_domain::sharing::ChangeKind;
 use portcullis_domain::targeting::Action;
 use portcullis_domain::version::Rule;
+use portcullis_domain::visit::{StopKey, StopTarget};
 use portcullis_domain::webhook::WebhookChange;
 use portcullis_personal::{Change, Cursor, Store};
 use tokio::time::timeout;
@@ -171,7 +172,30 @@ fn changes_of(event: &Event) -> Vec<Change> {
                 .chain(unlinked.map(|(_, id)| standing(*id, format!("document/{id}"), None)))
                 .collect()
         }
-        Event::Departed { inspection, .. } => vec![Change::Departed(*inspection)],
+        Event::Departed { inspection, .. } | Event::VisitClosed { inspection, .. } => {
+            vec![Change::Departed(*inspection)]
+        }
+        Event::Collected {
+            inspection: Some(no),
+            equipment,
+            ..
+        } if !records.is_empty() => vec![visit(no, equipment, false)],
+        Event::Collected { .. } => {
+            let unlinked = |(_, id): &(_, Digest)| standing(*id, format!("collector/{id}"), None);
+            records.iter().map(unlinked).collect()
+        }
+        Event::StopPlaced { key, note } => vec![standing(*note, owner_of(key), None)],
+        Event::StopLifted { key, .. } => vec![Change::Ended(owner_of(key))],
+        Event::StopApplied {
+            inspection,
+            equipment,
+            stop,
+        } => {
+            vec![
+                visit(inspection, equipment, false),
+                Change::Linked(*inspection, stop.note),
+            ]
+        }
         Event::Withdrawn { inspection, .. } => vec![Change::Withdrawn(*inspection)],
         Event::HoldPlaced {
             inspection,
@@ -213,15 +237,81 @@ fn changes_of(event: &Event) -> Vec<Change> {
     changes
 }
 
-/// A declaration gives a party's number and name as exactly two adjacent entries of one role.
+/// Names a stop as the owner of its note. Stores keep the name, so it must not change.
+fn owner_of(key: &StopKey) -> String {
+    match &key.target {
+        StopTarget::Container(equipment) => format!("stop/{}/{equipment}", key.agency),
+        StopTarget::Bill(number) => format!("stop/{}/bill/{number}", key.agency),
+    }
+}
+
+/// A declaration gives a party's number and name as exactly two adjacent entries of one role. Two notify or other parties are
+/// different people as often as not, and an erasure must not reach the wrong one.
 fn pairs(parties: &[Party]) -> Vec<Change> {
     let runs = parties.chunk_by(|one, next| one.role == next.role);
     let pair = |run: &[Party]| match run {
-        [one, other] => match (one.identity.sealed(), other.identity.sealed()) {
-            (Personal::Sealed(one), Personal::Sealed(other)) => Some(Change::Paired(one, other)),
-            _ => None,
-        },
+        [one, other] if !matches!(one.role, PartyRole::Notify | PartyRole::Other) => {
+            match (one.identity.sealed(), other.identity.sealed()) {
+                (Personal::Sealed(one), Personal::Sealed(other)) => Some(Change::Paired(one, other)),
+                _ => None,
+            }
+        }
         _ => None,
     };
     runs.filter_map(pair).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use portcullis_domain::visit::{Agency, Collector};
+
+    use super::*;
+
+    #[test]
+    fn a_collector_is_kept_with_its_inspection_or_else_by_itself() {
+        let id = Digest([1; 32]);
+        let collected = |inspection| {
+            let (role, identity) = (PartyRole::Driver, Personal::Sealed(id));
+            changes_of(&Event::Collected {
+                inspection,
+                equipment: "MSKU1234565".parse().unwrap(),
+                collector: Arc::new(Collector {
+                    parties: vec![Party { role, identity }],
+                    ..Collector::default()
+                }),
+            })
+        };
+        let no = InspectionNo(4);
+        assert!(
+            matches!(collected(Some(no))[..], [Change::Visit { .. }, Change::Linked(of, record)] if (of, record) == (no, id))
+        );
+        assert!(matches!(collected(None)[..], [Change::Standing { id: record, .. }] if record == id));
+    }
+
+    #[test]
+    fn the_note_of_a_stop_stands_until_that_agency_lifts_it() {
+        let key = |agency| StopKey {
+            target: StopTarget::Bill("B1".parse().unwrap()),
+            agency,
+        };
+        let note = Digest([1; 32]);
+        let placed = changes_of(&Event::StopPlaced {
+            key: key(Agency::Police),
+            note,
+        });
+        let [Change::Standing { owner, .. }] = &placed[..] else {
+            panic!("{placed:?}")
+        };
+        for (agency, ends) in [(Agency::Police, true), (Agency::Customs, false)] {
+            let (first, reason) = ("person/ben".parse().unwrap(), String::new());
+            let lifted = changes_of(&Event::StopLifted {
+                key: key(agency),
+                first,
+                reason,
+            });
+            assert_eq!(lifted == [Change::Ended(owner.clone())], ends);
+        }
+    }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::manifest::{PartyRole, Personal};
+use portcullis_domain::manifest::{PartyDetails, PartyRole, Personal};
 use portcullis_domain::selection::History;
 use portcullis_personal::Record;
 use tokio::time::Instant;
@@ -24,22 +24,29 @@ pub(crate) struct NamedParty {
     pub(crate) role: PartyRole,
     /// The commitment in the manifest.
     pub(crate) id: Digest,
-    /// UTF-8.
+    /// UTF-8: the name, and perhaps an address and a country, as `PartyDetails` splits them.
     pub(crate) name: Lookup,
 }
 
 impl PersonalData {
     /// The parties of an inspection, in the order of its declarations.
     pub(crate) async fn parties(&self, case: &Inspection) -> Result<Vec<NamedParty>, Status> {
-        self.find_parties(case).await.map(|(parties, _)| parties)
+        self.find_parties(case, false).await.map(|(parties, _)| parties)
+    }
+
+    /// The same, followed by those who collected its container.
+    pub(crate) async fn parties_and_collectors(&self, case: &Inspection) -> Result<Vec<NamedParty>, Status> {
+        self.find_parties(case, true).await.map(|(parties, _)| parties)
     }
 
     /// Also returns whether every node that was asked has responded.
-    async fn find_parties(&self, case: &Inspection) -> Result<(Vec<NamedParty>, bool), Status> {
+    async fn find_parties(&self, case: &Inspection, with_collectors: bool) -> Result<(Vec<NamedParty>, bool), Status> {
         // Names from before cluster version 3 are in the ledger while their inspection is open.
         let old = self.0.consensus.peek(|ledger| ledger.personal(case.no).to_vec());
         let (mut parties, mut responded) = (Vec::new(), true);
-        for party in case.each_declaration().iter().flat_map(|one| &one.parties) {
+        let collectors = case.visit.collectors.iter().filter(|_| with_collectors);
+        let declared = case.each_declaration().iter().flat_map(|one| &one.parties);
+        for party in declared.chain(collectors.flat_map(|one| &one.parties)) {
             let sealed = party.identity.sealed();
             let Personal::Sealed(id) = sealed else { continue };
             let name = old.iter().find_map(|old| match &old.identity {
@@ -65,7 +72,7 @@ impl PersonalData {
 
     /// Every name that an inspection has or had. Fails if one may be on a node that does not respond.
     pub(super) async fn names_to_redact(&self, case: &Inspection) -> Result<Vec<NamedParty>, Status> {
-        let (mut parties, responded) = self.find_parties(case).await.map_err(not_applied)?;
+        let (mut parties, responded) = self.find_parties(case, true).await.map_err(not_applied)?;
         if !responded && parties.iter().any(|party| party.name == Lookup::Missing) {
             return Err(not_stored(format!(
                 "the reason cannot be checked for names, because the parties of {} are on no node that responds; start the \
@@ -139,8 +146,19 @@ pub(super) fn redacted(parties: &[NamedParty], text: &str) -> String {
             PartyRole::Declarant => "[declarant]",
             PartyRole::Agent => "[agent]",
             PartyRole::Carrier => "[carrier]",
+            PartyRole::Consignor => "[consignor]",
+            PartyRole::Consignee => "[consignee]",
+            PartyRole::Notify => "[notify party]",
+            PartyRole::Manufacturer => "[manufacturer]",
+            PartyRole::Buyer => "[buyer]",
+            PartyRole::Seller => "[seller]",
+            PartyRole::Other => "[party]",
+            PartyRole::Haulier => "[haulier]",
+            PartyRole::Driver => "[driver]",
+            PartyRole::Vehicle => "[vehicle]",
         };
-        Some((std::str::from_utf8(name).ok()?, placeholder))
+        let details = PartyDetails::of(std::str::from_utf8(name).ok()?);
+        Some([(details.name, placeholder), (details.address, "[address]")])
     });
-    portcullis_personal::redact(text, &named.collect::<Vec<_>>())
+    portcullis_personal::redact(text, &named.flatten().collect::<Vec<_>>())
 }

@@ -5,20 +5,23 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use portcullis_consensus::Consistency;
-use portcullis_domain::command::{DocumentCommand, ExternalBody, ExternalCommand};
+use portcullis_domain::command::{DocumentCommand, ExternalBody, ExternalCommand, VisitCommand};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::manifest::{Manifest, Personal};
+use portcullis_domain::manifest::{PartyDetails, Personal};
 use portcullis_domain::outcome::{Refusal, RefusalReason};
 use portcullis_domain::packed::PackedManifest;
-use portcullis_personal::{Kind, Lookup, Record};
+use portcullis_domain::version::Rule;
+use portcullis_domain::visit::Collector;
+use portcullis_personal::{Kind, Record};
 use portcullis_wire::status;
 use tokio::time::timeout;
 use tonic::Status;
 
+use super::commitments::{Known, simplify};
 use super::parties::redacted;
-use super::{NamedParty, PersonalData, is_enabled, no_quorum, not_applied, not_stored};
+use super::{PersonalData, is_enabled, no_quorum, not_applied, not_stored};
 use crate::closed;
 
 /// The result of sealing some commands.
@@ -27,6 +30,8 @@ pub(crate) struct Sealed<'a> {
     personal: &'a PersonalData,
     /// The records that were stored for them.
     pinned: Vec<Digest>,
+    /// The containers whose parties it has put among those in flight.
+    containers: Vec<EquipmentId>,
     /// Why they could not be sealed, and the positions of those that needed it.
     failure: Option<(Status, Vec<usize>)>,
 }
@@ -51,6 +56,15 @@ impl Sealed<'_> {
     }
 }
 
+impl Drop for Sealed<'_> {
+    fn drop(&mut self) {
+        if !self.containers.is_empty() {
+            let mut in_flight = self.personal.0.in_flight.lock().unwrap_or_else(PoisonError::into_inner);
+            self.containers.iter().for_each(|equipment| in_flight.leave(equipment));
+        }
+    }
+}
+
 /// How a command names its inspection.
 pub(crate) enum Target<'a> {
     Number(InspectionNo),
@@ -59,11 +73,18 @@ pub(crate) enum Target<'a> {
 
 /// The part of a command that can hold a name.
 enum Sensitive<'a> {
-    Parties(&'a EquipmentId, &'a mut PackedManifest),
+    Parties {
+        equipment: &'a EquipmentId,
+        manifest: &'a mut PackedManifest,
+        /// It is an amendment, and so no repetition of an earlier declaration.
+        amends: bool,
+    },
+    Collector(&'a mut Collector),
     Reason(Target<'a>, &'a mut String),
 }
 
 fn sensitive(body: &mut ExternalBody) -> Option<Sensitive<'_>> {
+    let amends = matches!(body, ExternalBody::Amend { .. });
     let (equipment, manifest) = match body {
         ExternalBody::Announce(announcement)
         | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => {
@@ -77,16 +98,30 @@ fn sensitive(body: &mut ExternalBody) -> Option<Sensitive<'_>> {
         }
         ExternalBody::Adjudicate { inspection, reason, .. }
         | ExternalBody::Decide { inspection, reason, .. }
-        | ExternalBody::AuthorizeRemoval { inspection, reason } => {
+        | ExternalBody::AuthorizeRemoval { inspection, reason }
+        | ExternalBody::Visit(
+            VisitCommand::PermitMove { inspection, reason, .. }
+            | VisitCommand::CancelPermit { inspection, reason }
+            | VisitCommand::Close { inspection, reason },
+        ) => {
             return Some(Sensitive::Reason(Target::Number(*inspection), reason));
+        }
+        ExternalBody::Visit(VisitCommand::RecordExit { collector, .. })
+        | ExternalBody::Document(DocumentCommand::GateOut { collector, .. }) => {
+            return (!collector.parties.is_empty()).then_some(Sensitive::Collector(collector));
         }
         _ => return None,
     };
-    (!manifest.parties.is_empty()).then_some(Sensitive::Parties(equipment, manifest))
+    (!manifest.parties.is_empty()).then_some(Sensitive::Parties {
+        equipment,
+        manifest,
+        amends,
+    })
 }
 
 impl PersonalData {
-    /// Replaces parties by commitments whose records are durable on a quorum, in one round, and redacts reasons.
+    /// Replaces parties by commitments whose records are durable on a quorum, in one round, and redacts reasons. Collectors
+    /// are screened first. Every command from outside passes through here.
     pub(crate) async fn seal(&self, commands: &mut [&mut ExternalCommand], within: Duration) -> Sealed<'_> {
         let found = commands.iter_mut().enumerate();
         let found = found.filter_map(|(at, command)| Some((at, sensitive(&mut command.body)?)));
@@ -94,38 +129,68 @@ impl PersonalData {
         let mut sealed = Sealed {
             personal: self,
             pinned: Vec::new(),
+            containers: Vec::new(),
             failure: None,
         };
         if !parts.is_empty() {
-            let result = timeout(within, Box::pin(self.seal_parts(parts, &mut sealed.pinned))).await;
+            let result = timeout(within, Box::pin(self.seal_parts(parts, &mut sealed))).await;
             let result = result.unwrap_or_else(|_| Err(no_quorum("the personal data was not stored in time")));
             sealed.failure = result.err().map(|status| (status, affected));
         }
         sealed
     }
 
-    async fn seal_parts(&self, parts: Vec<Sensitive<'_>>, pinned: &mut Vec<Digest>) -> Result<(), Status> {
-        let has_parties = parts.iter().any(|part| matches!(part, Sensitive::Parties(..)));
-        if has_parties {
+    async fn seal_parts(&self, mut parts: Vec<Sensitive<'_>>, sealed: &mut Sealed<'_>) -> Result<(), Status> {
+        let consensus = &self.0.consensus;
+        if parts.iter().any(|part| !matches!(part, Sensitive::Reason(..))) {
+            // A node that is behind would miss the commitments of a container that was just announced, or drop addresses.
+            if consensus.peek(is_enabled) {
+                let read = consensus.read(Consistency::Lease).await;
+                read.map_err(|error| no_quorum(&error.to_string()))?;
+            }
             self.learn_version().await?;
         }
-        if !self.0.consensus.peek(is_enabled) {
+        if !consensus.peek(|ledger| ledger.holds(Rule::VisitsAreTracked)) {
+            for part in &mut parts {
+                match part {
+                    Sensitive::Parties { manifest, .. } => simplify(manifest),
+                    // The command is refused, unless the upgrade finishes first.
+                    Sensitive::Collector(collector) => (collector.parties, collector.unscreened) = (Vec::new(), true),
+                    Sensitive::Reason(..) => {}
+                }
+            }
+        }
+        if !consensus.peek(is_enabled) {
             return Ok(());
         }
         let mut records = Vec::new();
         // The parties of each container, including those of earlier commands among these.
-        let mut known: BTreeMap<&EquipmentId, Vec<NamedParty>> = BTreeMap::new();
+        let mut known: BTreeMap<&EquipmentId, Known> = BTreeMap::new();
         for part in parts {
             match part {
-                Sensitive::Parties(equipment, manifest) => {
-                    if !known.contains_key(equipment) {
+                Sensitive::Parties {
+                    equipment,
+                    manifest,
+                    amends,
+                } => {
+                    let first = !known.contains_key(equipment);
+                    if first {
                         known.insert(equipment, self.reusable(equipment, &mut records).await?);
                     }
-                    seal_manifest(manifest, known.entry(equipment).or_default(), &mut records);
+                    let mut in_flight = self.0.in_flight.lock().unwrap_or_else(PoisonError::into_inner);
+                    if first {
+                        in_flight.join(equipment);
+                        sealed.containers.push(equipment.clone());
+                    }
+                    let known = known.entry(equipment).or_default();
+                    known.seal(manifest, amends, in_flight.records(equipment), &mut records);
                 }
+                Sensitive::Collector(collector) => self.seal_collector(collector, &mut records),
                 Sensitive::Reason(target, reason) => {
                     let mut parties = match &target {
-                        Target::Container(equipment) => known.get(*equipment).cloned().unwrap_or_default(),
+                        Target::Container(equipment) => {
+                            known.get(*equipment).map(|one| one.parties.clone()).unwrap_or_default()
+                        }
                         Target::Number(_) => Vec::new(),
                     };
                     if let Some(case) = self.inspection(&target).await? {
@@ -136,10 +201,31 @@ impl PersonalData {
             }
         }
         if !records.is_empty() {
-            pinned.extend(records.iter().map(|record| record.id()));
+            sealed.pinned.extend(records.iter().map(|record| record.id()));
             self.store(records).await?;
         }
         Ok(())
+    }
+
+    fn seal_collector(&self, collector: &mut Collector, records: &mut Vec<Arc<Record>>) {
+        let names = Vec::from_iter(collector.parties.iter().filter_map(|party| match &party.identity {
+            Personal::Open { value, .. } => Some(PartyDetails::of(value).name),
+            Personal::Sealed(_) => None,
+        }));
+        if names.is_empty() {
+            return;
+        }
+        let view = self.0.consensus.view();
+        let screened = self.0.lists.get().map(|lists| lists.screen_names(&view.ledger, &names));
+        (collector.listed_on, collector.unscreened) = screened.unwrap_or((Vec::new(), true));
+        for party in &mut collector.parties {
+            if let Personal::Open { value, .. } = &party.identity {
+                // A salt of its own: equal names must not share a record, whoever made the command.
+                let record = Record::new(Kind::Party(party.role), rand::random(), value.as_bytes());
+                party.identity = Personal::Sealed(record.id());
+                records.push(Arc::new(record));
+            }
+        }
     }
 
     /// A node that is behind must not take the cluster for an older one: it would put names into the Raft log.
@@ -162,21 +248,20 @@ impl PersonalData {
     }
 
     /// The parties of a container's open inspection. Those from before cluster version 3 get records now.
-    async fn reusable(
-        &self,
-        equipment: &EquipmentId,
-        records: &mut Vec<Arc<Record>>,
-    ) -> Result<Vec<NamedParty>, Status> {
+    async fn reusable(&self, equipment: &EquipmentId, records: &mut Vec<Arc<Record>>) -> Result<Known, Status> {
         let consensus = &self.0.consensus;
         let Some(open) = consensus.peek(|ledger| ledger.open_inspection(equipment).cloned()) else {
-            return Ok(Vec::new());
+            return Ok(Known::default());
         };
         for party in consensus.peek(|ledger| ledger.personal(open.no).to_vec()) {
             if let Personal::Open { salt, value } = party.identity {
                 records.push(Arc::new(Record::new(Kind::Party(party.role), salt, value.as_bytes())));
             }
         }
-        self.parties(&open).await.map_err(not_applied)
+        Ok(Known {
+            parties: self.parties(&open).await.map_err(not_applied)?,
+            declarations: open.each_declaration().to_vec(),
+        })
     }
 
     /// Like [`Self::redact`], for an inspection that may be closed or unknown.
@@ -218,27 +303,4 @@ impl PersonalData {
         let closed = closed::read(consensus, InspectionNo(no)).await.map_err(not_stored)?;
         Ok(closed.map(|(case, _)| Arc::new(case)))
     }
-}
-
-/// An unchanged party keeps its commitment, because the ledger compares commitments.
-fn seal_manifest(packed: &mut PackedManifest, known: &mut Vec<NamedParty>, records: &mut Vec<Arc<Record>>) {
-    let mut manifest = Manifest::clone(packed);
-    for party in &mut manifest.parties {
-        let Personal::Open { salt, value } = &party.identity else {
-            continue;
-        };
-        let name = Lookup::Found(value.clone().into_bytes());
-        let same = known
-            .iter()
-            .find(|known| known.role == party.role && known.name == name);
-        let id = same.map(|same| same.id).unwrap_or_else(|| {
-            let record = Record::new(Kind::Party(party.role), *salt, value.as_bytes());
-            let (role, id) = (party.role, record.id());
-            records.push(Arc::new(record));
-            known.push(NamedParty { role, id, name });
-            id
-        });
-        party.identity = Personal::Sealed(id);
-    }
-    *packed = manifest.into();
 }

@@ -35,6 +35,7 @@ use portcullis_proto::v1::rollout_service_server::RolloutServiceServer;
 use portcullis_proto::v1::search_service_server::SearchServiceServer;
 use portcullis_proto::v1::sharing_service_server::SharingServiceServer;
 use portcullis_proto::v1::targeting_service_server::TargetingServiceServer;
+use portcullis_proto::v1::visit_service_server::VisitServiceServer;
 use portcullis_proto::v1::watchlist_service_server::WatchlistServiceServer;
 use portcullis_proto::v1::webhook_service_server::WebhookServiceServer;
 use tokio::sync::watch;
@@ -120,6 +121,7 @@ pub(super) fn serve(
         .add_service(public!(SearchServiceServer))
         .add_service(public!(SharingServiceServer))
         .add_service(public!(TargetingServiceServer))
+        .add_service(public!(VisitServiceServer))
         .add_service(public!(WatchlistServiceServer))
         .add_service(public!(ExaminationServiceServer))
         .add_service(public!(AuditServiceServer))
@@ -190,13 +192,14 @@ async fn nothing(headers: HeaderMap) -> axum::response::Response {
 }
 
 /// Services that answer by themselves on a node that hears nobody.
-const ALONE: [&str; 6] = [
+const ALONE: [&str; 7] = [
     ClusterServiceServer::<Gateway>::NAME,
     LogServiceServer::<Gateway>::NAME,
     ReadingServiceServer::<Gateway>::NAME,
     ReportServiceServer::<Gateway>::NAME,
     SearchServiceServer::<Gateway>::NAME,
     TargetingServiceServer::<Gateway>::NAME,
+    VisitServiceServer::<Gateway>::NAME,
 ];
 /// The node as a whole, and services that are of little use without a majority.
 const TOGETHER: [&str; 17] = [

@@ -1,22 +1,35 @@
-//! Holds on containers.
+//! Holds on containers and bills of lading, of customs and of other agencies.
 
-use portcullis_domain::command::{ExternalBody, TargetingCommand};
+use portcullis_domain::command::{ExternalBody, TargetingCommand, VisitCommand};
 use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::outcome::Answer;
+use portcullis_domain::ledger::{Ledger, StopRecord};
+use portcullis_domain::outcome::{Answer, Refusal, RefusalReason};
 use portcullis_domain::selection::Hold;
 use portcullis_domain::targeting::Action;
+use portcullis_domain::visit::{Agency, StopKey, StopTarget};
 use portcullis_proto::v1 as pb;
-use portcullis_wire::announcement::decode_equipment;
 use portcullis_wire::context::decode_context;
-use portcullis_wire::targeting::{check_note, encode_hold};
+use portcullis_wire::status;
+use portcullis_wire::stop::{
+    decode_agency, decode_bill, decode_position, decode_stop_key, encode_position, encode_stop_record,
+};
+use portcullis_wire::targeting::{check_note, encode_hold, encode_pending_approvals};
 use portcullis_wire::write::encode_applied;
 use tonic::Status;
 
 use super::targeting::{PAGE, invalid};
 use super::{Asked, Core, Viewed};
-use crate::personal::Kind;
-use crate::personal::Target;
+use crate::access::Caller;
+use crate::access::methods::{CUSTOMS, roles_of};
+use crate::personal::{Kind, Target};
+
+/// Customs' hold on a container orders an examination. Every other hold is a stop, which only prevents the release.
+enum AnyHold<'a> {
+    Customs(&'a EquipmentId, &'a Hold),
+    Stop(&'a StopRecord),
+}
 
 impl Core {
     pub(super) async fn place_hold(
@@ -25,12 +38,22 @@ impl Core {
         request: pb::PlaceHoldRequest,
     ) -> Result<pb::PlaceHoldResponse, Status> {
         let context = decode_context(request.context).map_err(invalid)?;
-        let equipment = decode_equipment("equipment_id", &request.equipment_id).map_err(invalid)?;
+        let key = decode_stop_key(&request.equipment_id, &request.bill, request.agency).map_err(invalid)?;
         check_note("reason", &request.reason, true).map_err(invalid)?;
+        self.check_agency(&asked.caller, key.agency)?;
         let Viewed { view, .. } = self.view(pb::Consistency::Quorum.into(), asked).await?;
-        let inspection = view.ledger.open_inspection(&equipment).map(|case| case.no.0);
+        let inspection = match &key.target {
+            StopTarget::Container(equipment) => view.ledger.open_inspection(equipment).map(|case| case.no.0),
+            StopTarget::Bill(_) => None,
+        };
         let note = self.personal.put(Kind::Note, request.reason.into_bytes()).await?;
-        let body = ExternalBody::Targeting(TargetingCommand::PlaceHold { equipment, note });
+        let body = match key {
+            StopKey {
+                target: StopTarget::Container(equipment),
+                agency: Agency::Customs,
+            } => ExternalBody::Targeting(TargetingCommand::PlaceHold { equipment, note }),
+            key => ExternalBody::Visit(VisitCommand::PlaceStop { key, note }),
+        };
         let applied = self.write(context.command(body), asked).await?;
         Ok(pb::PlaceHoldResponse {
             applied: Some(encode_applied(&applied)),
@@ -43,24 +66,48 @@ impl Core {
         asked: &Asked,
         request: pb::ListHoldsRequest,
     ) -> Result<pb::ListHoldsResponse, Status> {
-        let after = match request.after.as_str() {
-            "" => None,
-            after => Some(decode_equipment("after", after).map_err(invalid)?),
-        };
-        let Viewed { view, read_point } = self.view(request.consistency, asked).await?;
-        let wanted = view
-            .ledger
-            .container_holds()
-            .skip_while(|(equipment, _)| Some(*equipment) <= after.as_ref());
-        let wanted: Vec<_> = wanted.take(PAGE + 1).collect();
-        let mut holds = Vec::new();
-        for (equipment, hold) in wanted.iter().take(PAGE) {
-            let case = view.ledger.open_inspection(equipment).map(AsRef::as_ref);
-            holds.push(self.hold_with_note(equipment, hold, case).await?);
+        let after = decode_position(&request.after).map_err(invalid)?;
+        let bill = (!request.bill.is_empty()).then(|| decode_bill(&request.bill).map(StopTarget::Bill));
+        let bill = bill.transpose().map_err(invalid)?;
+        let mut agencies = self.readable_agencies(&asked.caller);
+        if let Some(only) = decode_agency(request.agency).map_err(invalid)? {
+            if !agencies.contains(&only) {
+                self.check_agency(&asked.caller, only)?;
+            }
+            agencies = vec![only];
         }
+        let Viewed { view, read_point } = self.view(request.consistency, asked).await?;
+        let ledger = &view.ledger;
+        let customs = ledger.container_holds().map(|(equipment, hold)| {
+            let (target, agency) = (StopTarget::Container(equipment.clone()), Agency::Customs);
+            (StopKey { target, agency }, AnyHold::Customs(equipment, hold))
+        });
+        let stops = ledger.stops().map(|one| (one.stop.key.clone(), AnyHold::Stop(one)));
+        let mut wanted = Vec::from_iter(customs.chain(stops).filter(|(key, _)| {
+            let on_bill = bill.as_ref().is_none_or(|bill| *bill == key.target);
+            on_bill && Some(&key.target) > after.as_ref() && agencies.contains(&key.agency)
+        }));
+        wanted.sort_by(|(one, _), (other, _)| one.cmp(other));
+        let page = &wanted[..page_length(&Vec::from_iter(wanted.iter().map(|(key, _)| &key.target)))];
+        let (mut holds, approvals) = (Vec::new(), encode_pending_approvals(ledger));
+        for (_, hold) in page {
+            holds.push(match hold {
+                AnyHold::Stop(record) => self.stop_with_note(ledger, record).await?,
+                AnyHold::Customs(equipment, hold) => {
+                    let case = ledger.open_inspection(equipment).map(AsRef::as_ref);
+                    let mut hold = self.hold_with_note(equipment, hold, case).await?;
+                    let lifts =
+                        |one: &&pb::PendingApproval| one.agency == hold.agency && one.equipment_id == hold.equipment_id;
+                    hold.lift_request = approvals.iter().find(lifts).cloned();
+                    hold
+                }
+            });
+        }
+        let last = page.last().filter(|_| page.len() < wanted.len());
         Ok(pb::ListHoldsResponse {
             holds,
-            more: wanted.len() > PAGE,
+            more: last.is_some(),
+            next_after: last.map(|(key, _)| encode_position(&key.target)).unwrap_or_default(),
             read_point: Some(read_point),
         })
     }
@@ -71,21 +118,64 @@ impl Core {
         request: pb::LiftHoldRequest,
     ) -> Result<pb::LiftHoldResponse, Status> {
         let context = decode_context(request.context).map_err(invalid)?;
-        let equipment = decode_equipment("equipment_id", &request.equipment_id).map_err(invalid)?;
-        let reason = self
-            .personal
-            .redact_about(Target::Container(&equipment), &request.reason)
-            .await?;
-        let body = ExternalBody::Targeting(TargetingCommand::Approve {
-            action: Action::LiftHold { equipment },
-            reason,
-            closed: None,
-        });
+        let key = decode_stop_key(&request.equipment_id, &request.bill, request.agency).map_err(invalid)?;
+        self.check_agency(&asked.caller, key.agency)?;
+        let mut reason = request.reason;
+        match &key.target {
+            StopTarget::Container(equipment) => {
+                reason = self
+                    .personal
+                    .redact_about(Target::Container(equipment), &reason)
+                    .await?;
+            }
+            StopTarget::Bill(_) => {
+                let view = self.consensus.view();
+                let open = view.ledger.inspections_from(InspectionNo(0));
+                for case in Vec::from_iter(open.filter(|case| case.visit.stops.iter().any(|stop| stop.key == key))) {
+                    reason = self.personal.redact(case, &reason).await?;
+                }
+            }
+        }
+        let body = match key {
+            StopKey {
+                target: StopTarget::Container(equipment),
+                agency: Agency::Customs,
+            } => ExternalBody::Targeting(TargetingCommand::Approve {
+                action: Action::LiftHold { equipment },
+                reason,
+                closed: None,
+            }),
+            key => ExternalBody::Visit(VisitCommand::LiftStop { key, reason }),
+        };
         let applied = self.write(context.command(body), asked).await?;
         Ok(pb::LiftHoldResponse {
             applied: Some(encode_applied(&applied)),
             awaits_officer: applied.answer == Answer::AwaitsOfficer,
         })
+    }
+
+    /// Refuses a caller of another agency before its note is stored.
+    fn check_agency(&self, caller: &Caller, agency: Agency) -> Result<(), Status> {
+        let roles = roles_of(agency);
+        if self.access.has_role(caller, roles) {
+            return Ok(());
+        }
+        let why = format!(
+            "{agency} holds need the role {}; name your own agency (`--agency`)",
+            roles[0]
+        );
+        Err(status::refused(&Refusal::new(
+            RefusalReason::OtherAgency,
+            "agency",
+            why,
+        )))
+    }
+
+    /// Customs and nodes read every agency's holds, and other agencies their own.
+    pub(super) fn readable_agencies(&self, caller: &Caller) -> Vec<Agency> {
+        let all = caller.proved().is_none() || self.access.has_role(caller, CUSTOMS);
+        let readable = |agency: &Agency| all || self.access.has_role(caller, roles_of(*agency));
+        Agency::ALL.into_iter().filter(readable).collect()
     }
 
     /// A hold with its note from the store.
@@ -97,5 +187,42 @@ impl Core {
     ) -> Result<pb::ContainerHold, Status> {
         let reason = self.personal.text(Some(hold.note)).await?;
         Ok(encode_hold(equipment, hold, case, reason))
+    }
+
+    /// The same for a hold on a bill, or of another agency.
+    pub(super) async fn stop_with_note(
+        &self,
+        ledger: &Ledger,
+        record: &StopRecord,
+    ) -> Result<pb::ContainerHold, Status> {
+        let reason = self.personal.text(Some(record.stop.note)).await?;
+        Ok(encode_stop_record(ledger, record, reason))
+    }
+}
+
+/// How many of these sorted holds make a page. It never splits a target, and ends on a bill only after a page of bills: older
+/// clients continue after the last container.
+fn page_length(targets: &[&StopTarget]) -> usize {
+    let containers = targets.partition_point(|target| matches!(target, StopTarget::Container(_)));
+    let last = if containers > PAGE { PAGE } else { containers + PAGE } - 1;
+    targets
+        .get(last)
+        .map_or(targets.len(), |last| targets.partition_point(|target| target <= last))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_page_of_holds_keeps_a_target_together_and_does_not_end_among_a_few_bills() {
+        let length = |containers: usize, agencies: usize, bills: usize| {
+            let container = |at| StopTarget::Container(format!("MSKU{:07}", at / agencies).parse().unwrap());
+            let bill = |at| StopTarget::Bill(format!("B{at:04}").parse().unwrap());
+            let all = Vec::from_iter((0..containers * agencies).map(container).chain((0..bills).map(bill)));
+            page_length(&Vec::from_iter(&all))
+        };
+        assert_eq!([length(0, 1, 0), length(150, 1, 5), length(50, 3, 0)], [0, 100, 102]);
+        assert_eq!([length(99, 1, 50), length(1, 1, 150)], [149, 101]);
     }
 }

@@ -293,7 +293,7 @@ impl InspectionService for Gateway {
         request: Request<pb::RecordExitRequest>,
     ) -> Result<Response<pb::RecordExitResponse>, Status> {
         let asked = Asked::of(&self.core, &request);
-        let command = portcullis_wire::write::decode_record_exit(request.into_inner())
+        let command = portcullis_wire::visit::decode_exit(request.into_inner(), &rand::random())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
         let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(portcullis_wire::write::encode_record_exit(&applied)))

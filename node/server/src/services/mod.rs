@@ -41,6 +41,7 @@ mod submit;
 mod targeting;
 mod traces;
 mod trying;
+mod visits;
 mod watch;
 mod watchlists;
 mod webhooks;
@@ -170,6 +171,7 @@ impl Gateway {
             &parts.config.partners,
             &parts.stop,
         );
+        personal.screen_collectors_with(lists.clone());
         let webhooks = crate::webhooks::Webhooks::start(
             parts.cluster,
             &parts.config,

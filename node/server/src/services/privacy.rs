@@ -8,7 +8,7 @@ use portcullis_consensus::View;
 use portcullis_domain::command::{ExternalBody, TargetingCommand};
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::manifest::TEXT_MAX;
+use portcullis_domain::manifest::{PartyDetails, TEXT_MAX};
 use portcullis_domain::privacy::PrivacyRetention;
 use portcullis_domain::version::Rule;
 use portcullis_personal::Trader;
@@ -38,7 +38,7 @@ impl PrivacyService for Gateway {
         let Viewed { view, read_point } = core.view(request.consistency, &asked).await?;
         let case = open_or_closed(core, &view, InspectionNo(request.inspection)).await?;
         core.personal.caught_up(view.log_size).await?;
-        let parties = core.personal.parties(&case).await?;
+        let parties = core.personal.parties_and_collectors(&case).await?;
         let equipment_id = case.equipment.to_string();
         self.access_log
             .record_look(&asked.caller, "parties", case.no.0, equipment_id.clone())
@@ -233,9 +233,12 @@ fn encode_party(party: NamedParty) -> pb::NamedParty {
         Lookup::Erased => (pb::PersonalDataState::Erased, String::new()),
         Lookup::Missing => (pb::PersonalDataState::Unavailable, String::new()),
     };
+    let details = PartyDetails::of(&name);
     pb::NamedParty {
         role: encode_role(party.role).into(),
-        name,
+        name: details.name.to_owned(),
+        address: details.address.to_owned(),
+        country: details.country.to_owned(),
         state: state.into(),
         commitment: party.id.0.to_vec().into(),
     }

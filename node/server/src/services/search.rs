@@ -38,7 +38,7 @@ pub(super) struct Queries {
 }
 
 impl Queries {
-    async fn search(
+    pub(super) async fn search(
         &self,
         asked: &Asked,
         request: pb::SearchInspectionsRequest,

@@ -9,9 +9,11 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Answer, RefusalReason};
 use portcullis_domain::selection::{Ground, Selection};
 use portcullis_domain::targeting::Action;
+use portcullis_domain::visit::Agency;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::context::decode_context;
 use portcullis_wire::selection_record::{encode_selection, encode_selection_status};
+use portcullis_wire::stop::encode_agency;
 use portcullis_wire::targeting::encode_pending_approvals;
 use portcullis_wire::vocabulary::encode_stage;
 use portcullis_wire::write::encode_applied;
@@ -128,8 +130,15 @@ impl Core {
         request: pb::ListApprovalsRequest,
     ) -> Result<pb::ListApprovalsResponse, Status> {
         let Viewed { view, read_point } = self.view(request.consistency, asked).await?;
+        let (mut approvals, agencies) = (
+            encode_pending_approvals(&view.ledger),
+            self.readable_agencies(&asked.caller),
+        );
+        if !agencies.contains(&Agency::Customs) {
+            approvals.retain(|one| agencies.iter().any(|own| encode_agency(*own) == one.agency()));
+        }
         Ok(pb::ListApprovalsResponse {
-            approvals: encode_pending_approvals(&view.ledger),
+            approvals,
             read_point: Some(read_point),
         })
     }

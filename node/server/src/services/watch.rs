@@ -173,8 +173,8 @@ impl Watcher {
         let reader = self.core.reader(&self.caller);
         let visits = &self.visits;
         let container = |no: InspectionNo| visits.get(&no).cloned();
-        // Spares the encoding of most unwanted events. An amendment can gain a clearance, by moving the container.
-        let may_match = matches!(leaf.event, Event::Amended { .. })
+        // Spares the encoding of most unwanted events.
+        let may_match = self.filter.may_match_at_terminal(&leaf.event)
             || self.filter.matches(&leaf.event, reader.audience(), container);
         if !may_match {
             return Ok(None);

@@ -74,10 +74,16 @@ impl Projection for Journeys {
             Event::Adjudicated { inspection, .. }
             | Event::Ruled { inspection, .. }
             | Event::Departed { inspection, .. }
+            | Event::VisitClosed { inspection, .. }
                 if consensus.leads() =>
             {
-                if traces.keeps(*inspection, matches!(leaf.event, Event::Departed { .. }))
-                    && let Some(span) = traces.later(*inspection, entry, leaf)
+                if traces.keeps(
+                    *inspection,
+                    matches!(
+                        leaf.event,
+                        Event::Departed { .. } | Event::VisitClosed { cleared: true, .. }
+                    ),
+                ) && let Some(span) = traces.later(*inspection, entry, leaf)
                 {
                     collector.send(span);
                 }

@@ -288,7 +288,8 @@ impl Counted {
                     self.turn.add(since(times.announced), trace);
                 }
             }
-            Event::Withdrawn { inspection, .. } => {
+            // The time of an unreported departure is unknown, so it is no turn time.
+            Event::Withdrawn { inspection, .. } | Event::VisitClosed { inspection, .. } => {
                 self.exercises.remove(inspection);
                 self.open.remove(inspection);
             }

@@ -160,6 +160,7 @@ impl Traces {
                 ("decide", vec![("portcullis.ruling", ruling.as_str().to_owned())])
             }
             Event::Departed { .. } => ("depart", Vec::new()),
+            Event::VisitClosed { .. } => ("close", Vec::new()),
             _ => return None,
         };
         let mut span = self.step(no, name, entry);

@@ -160,6 +160,15 @@ impl Worker {
                 let case = ledger.inspection(no);
                 case.is_some_and(|case| case.stage == Stage::Released && reader.covers(&case.terminal))
             });
+        let void_permit = match &leaf.event {
+            Event::MovePermitted { inspection, .. } => {
+                let permit = ledger
+                    .inspection(*inspection)
+                    .and_then(|case| case.visit.valid_permit(ledger.now()));
+                permit.is_none_or(|permit| permit.at > leaf.at)
+            }
+            _ => false,
+        };
         drop(view);
         let event = self.custody.encode(&reader, entry, leaf).await;
         let mut event = event.map_err(|error| format!("the terminal of entry {entry} cannot be read: {error}"))?;
@@ -171,7 +180,7 @@ impl Worker {
         event.may_leave = event
             .may_leave
             .filter(|released| !released || self.filter.follows_clearance());
-        let superseded = event.may_leave == Some(true) && !still_released;
+        let superseded = (event.may_leave == Some(true) && !still_released) || (void_permit && event.details.is_some());
         // Evidence after the conclusion withdraws a release, and names only the inspection.
         if let (Some(_), "", Some(no)) = (event.may_leave, event.equipment_id.as_str(), event.inspections.first()) {
             let found = Box::pin(closed::read(&shared.consensus, InspectionNo(*no))).await;
@@ -198,8 +207,7 @@ fn may_be_wanted(filter: &WatchFilter, event: &Event, audience: Audience) -> boo
         Event::WebhooksAdvanced { .. } => false,
         // The receiver may have acted on events that the backup lacks.
         Event::Restored { .. } => true,
-        // It sets the clearance for the terminals that it moves the container between.
-        Event::Amended { amendment, .. } if amendment.terminal.is_some() => true,
+        _ if filter.may_match_at_terminal(event) => true,
         _ => audience.disclosure(event) != Disclosure::Withheld && filter.matches(event, audience, |_| None),
     }
 }

@@ -79,6 +79,7 @@ fn encode_status(status: Status) -> pb::headline::Status {
         Status::Departed => To::Departed,
         Status::Withdrawn => To::Withdrawn,
         Status::Observed => To::Observed,
+        Status::Closed => To::Closed,
     }
 }
 
@@ -89,6 +90,7 @@ fn encode_control(control: Control) -> pb::headline::Control {
         Control::Examination => To::Examination,
         Control::DocumentCheck => To::DocumentCheck,
         Control::Found => To::Found,
+        Control::RelatedFind => To::RelatedFind,
         Control::NothingFound => To::NothingFound,
         Control::Referred => To::Referred,
         Control::GoodsChanged => To::GoodsChanged,

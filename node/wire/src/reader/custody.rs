@@ -1,6 +1,5 @@
 //! Which terminal had a container at an entry of the log.
 
-use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Event;
 use portcullis_domain::id::{EntryNo, TerminalId};
@@ -9,19 +8,7 @@ use super::Reader;
 
 /// The container that an event names, as its subject or in the name of an alarm.
 pub fn container_of(event: &Event) -> Option<EquipmentId> {
-    let (Event::AlarmRaised { alarm, .. }
-    | Event::AlarmCleared { alarm }
-    | Event::AlarmAcknowledged { alarm, .. }
-    | Event::AlarmShelved { alarm, .. }) = event
-    else {
-        return event.subjects().equipment;
-    };
-    match alarm {
-        AlarmKey::Late(container) | AlarmKey::Manifest(container) | AlarmKey::Storage(container) => {
-            Some(container.clone())
-        }
-        _ => event.subjects().equipment,
-    }
+    event.subjects().equipment
 }
 
 /// How a container relates to a reader's terminals at one entry.
@@ -38,6 +25,10 @@ pub enum Custody {
     },
     /// The entry moves it to another terminal.
     MovedOut,
+    /// It is at another terminal, and has a permit to move to one of them.
+    Expected,
+    /// The entry ends that permit without an arrival.
+    NoLongerExpected,
 }
 
 /// The terminal and clearance of one inspection, from its events.
@@ -46,6 +37,11 @@ pub struct Whereabouts {
     terminal: TerminalId,
     /// The entry of the last move, and the terminal before it.
     moved: Option<(EntryNo, TerminalId)>,
+    /// The destination of its permit to move, and whether that covers the way back.
+    permit: Option<(TerminalId, bool)>,
+    /// The entry that last cancelled or replaced a permit, and its destination.
+    cancelled: Option<(EntryNo, TerminalId)>,
+    in_transit: bool,
     may_leave: bool,
     closed: bool,
 }
@@ -59,6 +55,9 @@ impl Whereabouts {
         Some(Self {
             terminal: announcement.terminal.clone(),
             moved: None,
+            permit: None,
+            cancelled: None,
+            in_transit: false,
             may_leave: false,
             closed: false,
         })
@@ -66,16 +65,54 @@ impl Whereabouts {
 
     /// Applies the next event of the inspection. Applying the last one again changes nothing.
     pub fn follow(&mut self, entry: EntryNo, event: &Event) {
-        if let Event::Amended { amendment, .. } = event
+        self.follow_permit(entry, event);
+        if let Event::Amended { amendment, .. } | Event::Moved { amendment, .. } = event
             && let Some(to) = amendment.terminal.as_ref().filter(|to| **to != self.terminal)
         {
             self.moved = Some((entry, std::mem::replace(&mut self.terminal, to.clone())));
         }
         self.may_leave = event.clearance().unwrap_or(self.may_leave);
-        self.closed |= matches!(event, Event::Departed { .. } | Event::Withdrawn { .. });
+        self.closed |= event.closes().is_some();
     }
 
-    /// Whether the container has departed or was withdrawn.
+    fn follow_permit(&mut self, entry: EntryNo, event: &Event) {
+        let ended = match event {
+            Event::MovePermitted {
+                destination, returns, ..
+            } => {
+                let former = self.permit.replace((destination.clone(), *returns));
+                former.filter(|(former, _)| former != destination)
+            }
+            Event::MoveStarted { .. } => {
+                self.in_transit = true;
+                None
+            }
+            Event::Moved {
+                amendment,
+                arrived: Some(_),
+                ..
+            } => match &amendment.terminal {
+                Some(to) if *to == self.terminal => None,
+                Some(_) => {
+                    self.in_transit = false;
+                    let returns = self.permit.take().is_some_and(|(_, returns)| returns);
+                    self.permit = returns.then(|| (self.terminal.clone(), false));
+                    None
+                }
+                // It has turned back.
+                None if std::mem::take(&mut self.in_transit) => self.permit.take(),
+                None => None,
+            },
+            Event::PermitCancelled { .. } => self.permit.take(),
+            _ if event.closes().is_some() => self.permit.take(),
+            _ => None,
+        };
+        if let Some((destination, _)) = ended {
+            self.cancelled = Some((entry, destination));
+        }
+    }
+
+    /// Whether its visit has ended.
     pub fn is_closed(&self) -> bool {
         self.closed
     }
@@ -88,7 +125,11 @@ impl Whereabouts {
         };
         match (reader.covers(before), reader.covers(&self.terminal)) {
             (true, true) => Custody::Own,
-            (false, false) => Custody::Foreign,
+            (false, false) => match (&self.permit, &self.cancelled) {
+                (Some((to, _)), _) if reader.covers(to) => Custody::Expected,
+                (_, Some((at, to))) if *at == entry && reader.covers(to) => Custody::NoLongerExpected,
+                _ => Custody::Foreign,
+            },
             (true, false) => Custody::MovedOut,
             (false, true) => Custody::MovedIn {
                 may_leave: self.may_leave,

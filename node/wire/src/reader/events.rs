@@ -22,7 +22,12 @@ impl Reader {
         }
         let names_containers = !shown.inspections.is_empty() || container_of(&leaf.event).is_some();
         if self.terminals.is_some() && names_containers {
-            let known = Vec::from_iter(custody.iter().filter(|(_, custody)| *custody != Custody::Foreign));
+            let of_permit = matches!(leaf.event, Event::MovePermitted { .. } | Event::MoveStarted { .. });
+            let known = Vec::from_iter(custody.iter().filter(|(_, custody)| match custody {
+                Custody::Foreign => false,
+                Custody::Expected => of_permit,
+                _ => true,
+            }));
             let named = shown.inspections.len();
             shown.inspections.retain(|no| known.iter().any(|(own, _)| own.0 == *no));
             match known.first() {
@@ -30,6 +35,11 @@ impl Reader {
                 // The terminal gets no later hold, so no release may stand.
                 Some((_, Custody::MovedOut)) => {
                     shown.may_leave = Some(false);
+                    return outline(shown);
+                }
+                Some((_, Custody::Expected)) => (shown.actor, shown.redacted) = (None, Some(true)),
+                Some((_, Custody::NoLongerExpected)) => {
+                    (shown.kind, shown.may_leave) = ("permit_cancelled".to_owned(), None);
                     return outline(shown);
                 }
                 Some((_, Custody::MovedIn { may_leave })) => {
@@ -59,7 +69,7 @@ impl Reader {
             events_in!(Cluster) | events_in!(Lane) | events_in!(LogKey) | events_in!(Visit) => shown,
             E::Enqueued { .. } | E::Assigned { .. } | E::PassStarted { .. } | E::Aborted { .. } => shown,
             // The audience gets only their public fields.
-            E::Selected { .. } | E::Observed { .. } | E::HoldPlaced { .. } => shown,
+            E::Selected { .. } | E::Observed { .. } | E::HoldPlaced { .. } | events_in!(Movement) => shown,
             events_in!(Scan) | events_in!(Ruling) if !self.status_only => shown,
             E::Concluded { verdict, .. } => decision_only(shown, "tier", verdict.tier.as_str()),
             E::Adjudicated { ruling, .. } | E::Ruled { ruling, .. } => decision_only(shown, "ruling", ruling.as_str()),

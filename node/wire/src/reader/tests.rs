@@ -66,7 +66,17 @@ fn only_reading_roles_widen_what_a_terminal_reads() {
 #[test]
 fn no_event_names_a_foreign_container_and_every_clearance_of_an_own_one_arrives() {
     for reader in [terminal("T1"), reader(&[(Role::Operator, Some("T1"))])] {
-        let alarms = ["exit", "alone", "radiation", "late", "manifest", "storage"].map(|kind| Event::AlarmCleared {
+        let alarms = [
+            "exit",
+            "alone",
+            "radiation",
+            "late",
+            "manifest",
+            "storage",
+            "transit",
+            "collector",
+        ]
+        .map(|kind| Event::AlarmCleared {
             alarm: format!("{kind}:{}", samples::equipment()).parse().unwrap(),
         });
         for event in samples::events().into_iter().chain(alarms) {
@@ -148,4 +158,64 @@ fn a_move_revokes_the_release_at_the_former_terminal_and_hands_it_to_the_new_one
     assert_eq!(clearances(2, &moved), [Some(false), Some(true), None]);
     assert_eq!(clearances(2, &moved), [Some(false), Some(true), None], "a retry");
     assert_eq!(clearances(3, &ruling(Ruling::Hold)), [None, Some(false), None]);
+}
+
+#[test]
+fn the_destination_of_a_permit_expects_the_container_and_gets_its_clearance_on_arrival() {
+    let mut announcement = samples::announcement();
+    announcement.terminal = "T1".parse().unwrap();
+    let announced = Event::Announced {
+        inspection: NO,
+        announcement,
+        findings: Vec::new(),
+    };
+    let sample = |kind: &str| {
+        samples::visit_events()
+            .into_iter()
+            .find(|one| one.kind() == kind)
+            .unwrap()
+    };
+    let mut arrived = sample("arrived");
+    if let Event::Moved { amendment, .. } = &mut arrived {
+        amendment.terminal = Some("T2".parse().unwrap());
+    }
+    let mut whereabouts = Whereabouts::announced(&announced).unwrap();
+    let course = [
+        (sample("move_permitted"), ["move_permitted", "move_permitted"]),
+        (sample("permit_cancelled"), ["permit_cancelled", "permit_cancelled"]),
+        (sample("routing_changed"), ["routing_changed", ""]),
+        (sample("move_permitted"), ["move_permitted", "move_permitted"]),
+        (sample("collected"), ["collected", ""]),
+        (sample("move_started"), ["move_started", "move_started"]),
+        (sample("agency_hold_applied"), ["clearance_changed false", ""]),
+        (arrived, ["arrived false", "arrived false"]),
+        (ruling(Ruling::Release), ["", "adjudicated true"]),
+        (sample("move_started"), ["move_started", "move_started"]),
+        (sample("visit_closed"), ["permit_cancelled", "visit_closed false"]),
+    ];
+    for (entry, (event, [first, second])) in (1..).map(EntryNo).zip(course) {
+        // A retry applies an event twice.
+        for _ in 0..2 {
+            whereabouts.follow(entry, &event);
+            let told = ["T1", "T2", "T3"].map(terminal).map(|reader| {
+                let public = shown(&reader, &event, whereabouts.custody(&reader, entry));
+                assert!(!format!("{public:?}").contains(SECRET));
+                match public.may_leave {
+                    Some(may_leave) => format!("{} {may_leave}", public.kind),
+                    None => public.kind.replace(WITHHELD, ""),
+                }
+            });
+            assert_eq!(told, [first, second, ""], "{entry}");
+        }
+    }
+    assert!(whereabouts.is_closed());
+}
+
+#[test]
+fn a_terminal_does_not_learn_that_a_collector_raised_an_alarm() {
+    let key = AlarmKey::Collector(samples::equipment());
+    assert_eq!(terminal("T1").redact_alarm(&key, pb::Alarm::default()), None);
+    let cleared = Event::AlarmCleared { alarm: key };
+    let public = terminal("T1").encode_event(EntryNo(3), &leaf(cleared), &[(NO, Custody::Own)]);
+    assert_eq!(public.kind, WITHHELD);
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use portcullis_consensus::View;
 use portcullis_domain::command::{ExternalBody, TargetingCommand};
 use portcullis_domain::id::{Digest, InspectionNo, RequestId};
+use portcullis_domain::manifest::PartyDetails;
 use portcullis_personal::{Linked, Record, Store, redact};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::announcement::encode_role;
@@ -124,12 +125,21 @@ fn encode_record(record: &Record, linked: &Linked, legal_hold: bool) -> pb::Pers
             (Encoded::Unspecified, None, String::new())
         }
     };
+    let details = match role {
+        Some(_) => PartyDetails::of(&text),
+        None => PartyDetails {
+            name: &text,
+            ..PartyDetails::default()
+        },
+    };
     pb::PersonalRecord {
         kind: kind.into(),
         commitment: linked.id.0.to_vec().into(),
         inspections: linked.inspections.iter().map(|no| no.0).collect(),
         role,
-        text,
+        text: details.name.to_owned(),
+        address: details.address.to_owned(),
+        country: details.country.to_owned(),
         size_bytes: record.content().len() as u64,
         legal_hold,
     }

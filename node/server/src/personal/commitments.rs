@@ -1,0 +1,202 @@
+//! Chooses the commitment of each declared party. An unchanged party keeps its commitment, because the ledger compares commitments
+//! and sends a container to review if a repeated declaration seems to name somebody new.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::id::Digest;
+use portcullis_domain::manifest::{Manifest, PartyDetails, PartyRole, Personal};
+use portcullis_domain::packed::PackedManifest;
+use portcullis_domain::version::Version;
+use portcullis_personal::{Kind, Lookup, Record};
+
+use super::NamedParty;
+
+/// The new party records of the commands that are being proposed, by container, with the number of requests that use them.
+#[derive(Default)]
+pub(super) struct InFlight(BTreeMap<EquipmentId, (usize, Vec<Arc<Record>>)>);
+
+impl InFlight {
+    pub(super) fn join(&mut self, equipment: &EquipmentId) {
+        self.0.entry(equipment.clone()).or_default().0 += 1;
+    }
+
+    /// The records of a container that the caller has joined.
+    pub(super) fn records(&mut self, equipment: &EquipmentId) -> &mut Vec<Arc<Record>> {
+        &mut self.0.entry(equipment.clone()).or_default().1
+    }
+
+    pub(super) fn leave(&mut self, equipment: &EquipmentId) {
+        match self.0.get_mut(equipment) {
+            Some((users, _)) if *users > 1 => *users -= 1,
+            _ => drop(self.0.remove(equipment)),
+        }
+    }
+}
+
+/// What one request knows about the parties of a container.
+#[derive(Default)]
+pub(super) struct Known {
+    /// Those of its open inspection, and those that the request has sealed.
+    pub(super) parties: Vec<NamedParty>,
+    /// The declarations of its open inspection.
+    pub(super) declarations: Vec<PackedManifest>,
+}
+
+impl Known {
+    /// Seals the parties of a manifest, and adds the records that have to be stored to `records`.
+    pub(super) fn seal(
+        &mut self,
+        packed: &mut PackedManifest,
+        amends: bool,
+        in_flight: &mut Vec<Arc<Record>>,
+        records: &mut Vec<Arc<Record>>,
+    ) {
+        let mut manifest = Manifest::clone(packed);
+        let repeated = if amends { Vec::new() } else { self.repeated(packed) };
+        for party in &mut manifest.parties {
+            let Personal::Open { salt, value } = &party.identity else {
+                continue;
+            };
+            let (role, kind, name) = (party.role, Kind::Party(party.role), PartyDetails::of(value).name);
+            let same = self.parties.iter().find(|known| is(known, role, value));
+            let older = || {
+                repeated
+                    .iter()
+                    .find(|known| is(known, role.in_words_of(Version::V3), name))
+            };
+            let id = same.or_else(older).map(|known| known.id).unwrap_or_else(|| {
+                let shared = in_flight
+                    .iter()
+                    .find(|one| one.kind() == kind && one.content() == value.as_bytes());
+                let record = shared.cloned().unwrap_or_else(|| {
+                    let record = Arc::new(Record::new(kind, *salt, value.as_bytes()));
+                    in_flight.push(Arc::clone(&record));
+                    record
+                });
+                // Also a shared one: the other request may fail to store it.
+                let (id, name) = (record.id(), Lookup::Found(value.clone().into_bytes()));
+                records.push(record);
+                self.parties.push(NamedParty { role, id, name });
+                id
+            });
+            party.identity = Personal::Sealed(id);
+        }
+        *packed = manifest.into();
+    }
+
+    /// The parties of the stored copy of this very document, if it may date from before cluster version 4 and so lack addresses
+    /// and newer roles. Any other document gets new records, so that its addresses are not lost.
+    fn repeated(&self, new: &Manifest) -> Vec<NamedParty> {
+        let reference = |one: &Manifest| one.document.as_ref().and_then(|document| document.reference.clone());
+        let is_copy = |old: &&PackedManifest| {
+            old.routing.is_empty() && reference(old) == reference(new) && old.goods == new.goods
+        };
+        let parties = self.declarations.iter().filter(is_copy).flat_map(|old| &old.parties);
+        let ids: Vec<Digest> = Vec::from_iter(parties.filter_map(|party| match party.identity.sealed() {
+            Personal::Sealed(id) => Some(id),
+            Personal::Open { .. } => None,
+        }));
+        self.parties
+            .iter()
+            .filter(|one| ids.contains(&one.id))
+            .cloned()
+            .collect()
+    }
+}
+
+fn is(known: &NamedParty, role: PartyRole, value: &str) -> bool {
+    known.role == role && matches!(&known.name, Lookup::Found(name) if name == value.as_bytes())
+}
+
+/// Reduces parties to what nodes before cluster version 4 can store: a name, and one of their roles.
+pub(super) fn simplify(packed: &mut PackedManifest) {
+    let mut manifest = Manifest::clone(packed);
+    for party in &mut manifest.parties {
+        party.role = party.role.in_words_of(Version::V3);
+        if let Personal::Open { value, .. } = &mut party.identity {
+            value.truncate(PartyDetails::of(value).name.len());
+        }
+    }
+    *packed = manifest.into();
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::manifest::{GoodsItem, Party};
+
+    use super::*;
+
+    fn declared(salt: u8, address: &str) -> PackedManifest {
+        let (name, country) = ("Nordlicht GmbH", "");
+        let (salt, value) = ([salt; 16], PartyDetails { name, address, country }.to_value());
+        let (role, identity) = (PartyRole::Consignee, Personal::Open { salt, value });
+        let parties = vec![Party { role, identity }];
+        Manifest {
+            parties,
+            ..Manifest::default()
+        }
+        .into()
+    }
+
+    /// The commitment, and the records to store.
+    fn seal(
+        known: &mut Known,
+        manifest: &mut PackedManifest,
+        amends: bool,
+        in_flight: &mut Vec<Arc<Record>>,
+    ) -> (Personal, Vec<Arc<Record>>) {
+        let mut records = Vec::new();
+        known.seal(manifest, amends, in_flight, &mut records);
+        (manifest.parties[0].identity.clone(), records)
+    }
+
+    #[test]
+    fn a_duplicate_in_one_batch_or_in_flight_keeps_the_commitment_and_another_address_does_not() {
+        let (mut in_flight, equipment) = (InFlight::default(), "MSKU1234565".parse().unwrap());
+        let (batch, other) = (&mut Known::default(), &mut Known::default());
+        in_flight.join(&equipment);
+        in_flight.join(&equipment);
+        let shared = in_flight.records(&equipment);
+        let (first, records) = seal(batch, &mut declared(1, "Quay 1"), false, shared);
+        assert_eq!(
+            seal(batch, &mut declared(2, "Quay 1"), false, shared),
+            (first.clone(), Vec::new())
+        );
+        assert_eq!(
+            seal(other, &mut declared(3, "Quay 1"), false, shared),
+            (first.clone(), records)
+        );
+        assert_ne!(seal(batch, &mut declared(4, "Quay 2"), false, shared).0, first);
+        for left in [1, 0] {
+            in_flight.leave(&equipment);
+            assert_eq!(in_flight.0.len(), left);
+        }
+    }
+
+    #[test]
+    fn only_a_copy_of_a_declaration_from_before_version_4_reuses_its_bare_name() {
+        let (mut stored, mut before) = (declared(1, "Quay 1"), Known::default());
+        simplify(&mut stored);
+        let (old, records) = seal(&mut before, &mut stored, false, &mut Vec::new());
+        assert_eq!(
+            (records[0].kind(), records[0].content()),
+            (Kind::Party(PartyRole::Importer), &b"Nordlicht GmbH"[..])
+        );
+        let reuses = |mut manifest, amends| {
+            let (parties, declarations) = (before.parties.clone(), vec![stored.clone()]);
+            seal(
+                &mut Known { parties, declarations },
+                &mut manifest,
+                amends,
+                &mut Vec::new(),
+            )
+            .0 == old
+        };
+        let mut other = Manifest::clone(&declared(2, "Quay 1"));
+        other.goods.push(GoodsItem::default());
+        assert!(reuses(declared(2, "Quay 1"), false));
+        assert!(!reuses(declared(2, "Quay 1"), true) && !reuses(other.into(), false));
+    }
+}

@@ -1,0 +1,200 @@
+//! The visit service: arrivals, permits to move, closing, vessel calls and bills of lading.
+
+use portcullis_actors::block_in_place;
+use portcullis_domain::calls::{Call, calls};
+use portcullis_domain::command::ExternalCommand;
+use portcullis_domain::id::InspectionNo;
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::outcome::{Applied, RefusalReason};
+use portcullis_domain::visit::StopTarget;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::visit_service_server::VisitService;
+use portcullis_wire::calls::{CallFilter, decode_call_page, encode_container, encode_summary};
+use portcullis_wire::inspection::InspectionView;
+use portcullis_wire::reader::Reader;
+use portcullis_wire::stop::decode_bill;
+use portcullis_wire::token::encode_page_token;
+use portcullis_wire::visit::{decode_cancel_permit, decode_close_visit, decode_permit_move, decode_record_arrival};
+use portcullis_wire::write::encode_applied;
+use portcullis_wire::{InvalidField, status};
+use tonic::{Request, Response, Status};
+
+use super::inspections::fitting;
+use super::targeting::invalid;
+use super::{Asked, Core, Gateway, Viewed, absent};
+use crate::access::methods::CUSTOMS;
+
+/// The most calls in one response, and the most that an error names.
+const CALLS_MAX: usize = 1000;
+const NAMED_MAX: usize = 5;
+
+#[tonic::async_trait]
+impl VisitService for Gateway {
+    async fn record_arrival(
+        &self,
+        request: Request<pb::RecordArrivalRequest>,
+    ) -> Result<Response<pb::RecordArrivalResponse>, Status> {
+        let applied = self.core.decode_and_write(request, decode_record_arrival).await?;
+        Ok(Response::new(pb::RecordArrivalResponse {
+            applied: Some(encode_applied(&applied)),
+            inspection: applied.answer.announced().map_or(0, |(no, _)| no.0),
+        }))
+    }
+
+    async fn permit_move(
+        &self,
+        request: Request<pb::PermitMoveRequest>,
+    ) -> Result<Response<pb::PermitMoveResponse>, Status> {
+        let applied = self.core.decode_and_write(request, decode_permit_move).await?;
+        let applied = Some(encode_applied(&applied));
+        Ok(Response::new(pb::PermitMoveResponse { applied }))
+    }
+
+    async fn cancel_permit(
+        &self,
+        request: Request<pb::CancelPermitRequest>,
+    ) -> Result<Response<pb::CancelPermitResponse>, Status> {
+        let applied = self.core.decode_and_write(request, decode_cancel_permit).await?;
+        let applied = Some(encode_applied(&applied));
+        Ok(Response::new(pb::CancelPermitResponse { applied }))
+    }
+
+    async fn close_visit(
+        &self,
+        request: Request<pb::CloseVisitRequest>,
+    ) -> Result<Response<pb::CloseVisitResponse>, Status> {
+        let applied = self.core.decode_and_write(request, decode_close_visit).await?;
+        let applied = Some(encode_applied(&applied));
+        Ok(Response::new(pb::CloseVisitResponse { applied }))
+    }
+
+    async fn list_vessel_calls(
+        &self,
+        request: Request<pb::ListVesselCallsRequest>,
+    ) -> Result<Response<pb::ListVesselCallsResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let request = request.into_inner();
+        let filter = CallFilter::decode(&request.vessel, &request.terminal).map_err(invalid)?;
+        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
+        let found = visible_calls(&view.ledger, &self.core.reader(&asked.caller), &filter);
+        Ok(Response::new(pb::ListVesselCallsResponse {
+            calls: found.iter().take(CALLS_MAX).map(encode_summary).collect(),
+            truncated: found.len() > CALLS_MAX,
+            read_point: Some(read_point),
+        }))
+    }
+
+    async fn get_vessel_call(
+        &self,
+        request: Request<pb::GetVesselCallRequest>,
+    ) -> Result<Response<pb::GetVesselCallResponse>, Status> {
+        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
+        let request = request.into_inner();
+        let page = decode_call_page(&request, core.cluster).map_err(|why| status::unusable("page_token", &why))?;
+        let Viewed { view, read_point } = core.view(request.consistency, &asked).await?;
+        let (ledger, reader) = (&view.ledger, core.reader(&asked.caller));
+        let found = visible_calls(ledger, &reader, &page.filter);
+        let (call, now) = (only_call(&found, &request.vessel)?, core.now(ledger));
+        let rest = &call.containers[call
+            .containers
+            .partition_point(|one| Some(one.inspection) <= page.after)..];
+        let mut containers = Vec::from_iter(rest.iter().take(page.size).filter_map(|one| {
+            let shown =
+                reader.encode_inspection(ledger, now, ledger.inspection(one.inspection)?, InspectionView::Basic);
+            Some(encode_container(one, shown))
+        }));
+        containers.truncate(fitting(&containers));
+        let last = rest[..containers.len()]
+            .last()
+            .filter(|_| containers.len() < rest.len());
+        let next = last.map(|last| encode_page_token(core.cluster, last.inspection, page.conditions));
+        Ok(Response::new(pb::GetVesselCallResponse {
+            call: Some(encode_summary(call)),
+            containers,
+            next_page_token: next.unwrap_or_default(),
+            read_point: Some(read_point),
+        }))
+    }
+
+    async fn get_bill(&self, request: Request<pb::GetBillRequest>) -> Result<Response<pb::GetBillResponse>, Status> {
+        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
+        let request = request.into_inner();
+        let bill = decode_bill(&request.bill).map_err(invalid)?;
+        let search = pb::SearchInspectionsRequest {
+            bill: request.bill,
+            page_size: u32::MAX,
+            page_token: request.page_token,
+            consistency: request.consistency,
+            ..Default::default()
+        };
+        let found = self.queries.search(&asked, search).await?;
+        let (view, reader) = (core.consensus.view(), core.reader(&asked.caller));
+        let ledger = &view.ledger;
+        let mut response = pb::GetBillResponse {
+            bill: bill.to_string(),
+            next_page_token: found.next_page_token,
+            read_point: found.read_point,
+            ..Default::default()
+        };
+        for mut result in found.results {
+            let no = InspectionNo(result.inspection.as_ref().map_or(0, |one| one.number));
+            match ledger.inspection(no) {
+                Some(case) if reader.covers(&case.terminal) => {
+                    let shown = reader.encode_inspection(ledger, core.now(ledger), case, InspectionView::Basic);
+                    result.inspection = Some(shown);
+                    response.in_port.push(result);
+                }
+                // It has just moved to another terminal.
+                Some(_) => {}
+                None => response.left.push(result),
+            }
+        }
+        if core.access.has_role(&asked.caller, CUSTOMS) {
+            let target = StopTarget::Bill(bill);
+            for record in Vec::from_iter(ledger.stops().filter(|one| one.stop.key.target == target)) {
+                response.holds.push(core.stop_with_note(ledger, record).await?);
+            }
+        }
+        self.access_log
+            .record_look(&asked.caller, "list", 0, format!("bill {}", response.bill))
+            .await?;
+        Ok(Response::new(response))
+    }
+}
+
+impl Core {
+    async fn decode_and_write<T>(
+        &self,
+        request: Request<T>,
+        decode: fn(T) -> Result<ExternalCommand, InvalidField>,
+    ) -> Result<Applied, Status> {
+        let asked = Asked::of(self, &request);
+        self.write(decode(request.into_inner()).map_err(invalid)?, &asked).await
+    }
+}
+
+/// Calls are made from the reader's own containers, so that neither counts nor times tell it of others.
+fn visible_calls(ledger: &Ledger, reader: &Reader, filter: &CallFilter) -> Vec<Call> {
+    let wanted = |case: &Inspection| filter.terminal.as_ref().is_none_or(|only| *only == case.terminal);
+    block_in_place(|| filter.select(calls(ledger, |case| reader.covers(&case.terminal) && wanted(case))))
+}
+
+fn only_call<'a>(found: &'a [Call], text: &str) -> Result<&'a Call, Status> {
+    match found {
+        [call] => Ok(call),
+        [] => {
+            let why = format!("no open inspection is on a call of {text:?}; see `vessel ls`");
+            Err(absent(RefusalReason::UnknownInspection, "vessel", why))
+        }
+        _ => {
+            let name = |one: &Call| format!("{} at {} ({})", one.call, one.terminal, encode_summary(one).id);
+            let names = Vec::from_iter(found.iter().take(NAMED_MAX).map(name)).join(", ");
+            let why = format!(
+                "{} calls match, such as {names}; add the voyage or the terminal, or give the id",
+                found.len()
+            );
+            Err(invalid(InvalidField::new("vessel", why)))
+        }
+    }
+}

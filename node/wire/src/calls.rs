@@ -1,0 +1,181 @@
+//! Vessel calls with their containers.
+
+use portcullis_domain::calls::{Call, CallContainer, Progress};
+use portcullis_domain::id::{ClusterId, InspectionNo, TerminalId};
+use portcullis_domain::routing::{NAME_MAX, search_key};
+use portcullis_proto::v1 as pb;
+
+use crate::invalid::{self, InvalidField};
+use crate::routing::encode_call;
+use crate::search::page_size;
+use crate::token::{Conditions, decode_page_token};
+use crate::watch::Unusable;
+
+const DAY_MS: u64 = 24 * 3600 * 1000;
+
+/// Which calls a request wants.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CallFilter {
+    vessel: String,
+    /// Only this terminal.
+    pub terminal: Option<TerminalId>,
+}
+
+impl CallFilter {
+    /// Reads the fields `vessel` and `terminal`, which may be empty.
+    ///
+    /// # Errors
+    /// Names the invalid field.
+    pub fn decode(vessel: &str, terminal: &str) -> Result<Self, InvalidField> {
+        if !vessel.is_empty() && search_key(vessel).is_empty() {
+            return Err(InvalidField::new(
+                "vessel",
+                "give letters or digits of a vessel or voyage",
+            ));
+        }
+        let terminal = (!terminal.is_empty()).then(|| invalid::parse("terminal", terminal));
+        Ok(Self {
+            vessel: invalid::text("vessel", vessel.to_owned(), 4 * NAME_MAX)?,
+            terminal: terminal.transpose()?,
+        })
+    }
+
+    /// The call with this id, or else those that the text names.
+    pub fn select(&self, mut calls: Vec<Call>) -> Vec<Call> {
+        match calls.iter().position(|call| id(call) == self.vessel) {
+            Some(at) => vec![calls.swap_remove(at)],
+            None => calls.into_iter().filter(|call| call.matches(&self.vessel)).collect(),
+        }
+    }
+}
+
+/// A valid request for one call.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CallPage {
+    /// Which call.
+    pub filter: CallFilter,
+    /// The last inspection of the previous page.
+    pub after: Option<InspectionNo>,
+    /// The most containers.
+    pub size: usize,
+    /// What its page tokens are valid for.
+    pub conditions: Conditions,
+}
+
+/// Validates a request for one call.
+///
+/// # Errors
+/// Names the field, or says what is wrong with the page token.
+pub fn decode_call_page(request: &pb::GetVesselCallRequest, cluster: ClusterId) -> Result<CallPage, Unusable> {
+    if request.vessel.is_empty() {
+        return Err(InvalidField::missing("vessel").into());
+    }
+    let conditions = Conditions::of(&[vec![
+        "call".to_owned(),
+        request.vessel.clone(),
+        request.terminal.clone(),
+    ]]);
+    let after = (!request.page_token.is_empty()).then(|| decode_page_token(&request.page_token, cluster, conditions));
+    Ok(CallPage {
+        filter: CallFilter::decode(&request.vessel, &request.terminal)?,
+        after: after.transpose()?,
+        size: page_size(request.page_size),
+        conditions,
+    })
+}
+
+/// Tells a call from all others. Calls without a voyage number differ by their day of arrival.
+fn id(one: &Call) -> String {
+    let call = &one.call;
+    let voyage = match (call.voyage_key(), call.arrives_at) {
+        (key, Some(at)) if key.is_empty() => format!("day{}", at.0 / DAY_MS),
+        (key, _) => key,
+    };
+    let [name, number] = [&call.vessel_name, &call.vessel_id].map(|text| search_key(text));
+    format!("{name}.{number}.{voyage}.{}", one.terminal)
+}
+
+/// Writes a call with its counts.
+pub fn encode_summary(call: &Call) -> pb::VesselCallSummary {
+    let mut summary = pb::VesselCallSummary {
+        call: Some(encode_call(&call.call)),
+        terminal: call.terminal.to_string(),
+        id: id(call),
+        ..Default::default()
+    };
+    for container in &call.containers {
+        summary.containers += 1;
+        summary.expected += u32::from(container.expected);
+        *match container.progress {
+            Progress::WithoutManifest => &mut summary.without_manifest,
+            Progress::Screening => &mut summary.screening,
+            Progress::Selected => &mut summary.selected,
+            Progress::Held => &mut summary.held,
+            Progress::Released => &mut summary.released,
+        } += 1;
+    }
+    summary
+}
+
+/// Writes a container of a call, with its inspection as the reader may know it.
+pub fn encode_container(container: &CallContainer, inspection: pb::Inspection) -> pb::CallContainer {
+    let progress = match container.progress {
+        Progress::WithoutManifest => pb::CallProgress::WithoutManifest,
+        Progress::Screening => pb::CallProgress::Screening,
+        Progress::Selected => pb::CallProgress::Selected,
+        Progress::Held => pb::CallProgress::Held,
+        Progress::Released => pb::CallProgress::Released,
+    };
+    pb::CallContainer {
+        inspection: Some(inspection),
+        outbound: container.outbound,
+        expected: container.expected,
+        progress: progress.into(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::routing::VesselCall;
+
+    use super::*;
+
+    fn call(voyage: &str, terminal: &str) -> Call {
+        let container = |(no, progress)| CallContainer {
+            inspection: InspectionNo(no),
+            outbound: false,
+            expected: no == 1,
+            progress,
+        };
+        let progress = [Progress::WithoutManifest, Progress::Held, Progress::Held];
+        Call {
+            call: VesselCall {
+                vessel_name: "Nordic Star".into(),
+                voyage: voyage.into(),
+                ..VesselCall::default()
+            },
+            terminal: terminal.parse().unwrap(),
+            containers: (1..).zip(progress).map(container).collect(),
+        }
+    }
+
+    #[test]
+    fn an_id_selects_one_call_and_a_name_all_of_that_vessel() {
+        let calls = vec![call("1W", "T1"), call("1W", "T2"), call("2W", "T1")];
+        let select = |text: &str| CallFilter::decode(text, "").unwrap().select(calls.clone());
+        assert_eq!(
+            (select("").len(), select("nordic").len(), select("2w").len()),
+            (3, 3, 1)
+        );
+        let summary = encode_summary(&calls[1]);
+        assert_eq!(select(&summary.id), [calls[1].clone()]);
+        let counts = (
+            summary.containers,
+            summary.expected,
+            summary.without_manifest,
+            summary.held,
+        );
+        assert_eq!(counts, (3, 1, 1, 2));
+        assert_eq!(CallFilter::decode("--", "").unwrap_err().field, "vessel");
+    }
+}

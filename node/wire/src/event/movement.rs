@@ -1,0 +1,87 @@
+//! The details of events about arrivals, permits to move, collectors and closed visits.
+
+use portcullis_domain::event::{Event, events_outside};
+use portcullis_proto::v1::event::{self as of, Details};
+
+use crate::audience::Audience;
+use crate::routing::{encode_arrival, encode_routing};
+use crate::visit::{encode_closure, encode_collector};
+
+/// The fields that an audience may know; none for an event of another area.
+pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Details> {
+    let for_customs = |reason: &String| match audience {
+        Audience::Customs => reason.clone(),
+        Audience::Logistics => String::new(),
+    };
+    Some(match event {
+        Event::Moved {
+            inspection,
+            equipment,
+            amendment,
+            routing,
+            arrived,
+            released: _,
+        } => Details::Moved(of::Moved {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            terminal: amendment.terminal.as_ref().map(ToString::to_string),
+            ready_at_ms: amendment.ready_at.map(|at| at.0),
+            routing: routing.as_deref().and_then(encode_routing),
+            arrived: encode_arrival(*arrived).into(),
+        }),
+        Event::MovePermitted {
+            inspection,
+            equipment,
+            destination,
+            within_ms,
+            returns,
+            reason,
+        } => Details::MovePermitted(of::MovePermitted {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            destination: destination.to_string(),
+            within_ms: *within_ms,
+            returns: *returns,
+            reason: for_customs(reason),
+        }),
+        Event::PermitCancelled {
+            inspection,
+            equipment,
+            reason,
+        } => Details::PermitCancelled(of::PermitCancelled {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            reason: for_customs(reason),
+        }),
+        Event::MoveStarted {
+            inspection,
+            equipment,
+            gate,
+        } => Details::MoveStarted(of::MoveStarted {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            gate: gate.clone(),
+        }),
+        Event::Collected {
+            inspection,
+            equipment,
+            collector,
+        } => Details::Collected(of::Collected {
+            inspection: inspection.map(|no| no.0),
+            equipment_id: equipment.to_string(),
+            collector: Some(encode_collector(audience, collector)),
+        }),
+        Event::VisitClosed {
+            inspection,
+            equipment,
+            closure,
+            cleared,
+        } => Details::VisitClosed(of::VisitClosed {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            closure: Some(encode_closure(audience, closure)),
+            cleared: *cleared,
+        }),
+        events_outside!(Movement) => return None,
+    })
+}

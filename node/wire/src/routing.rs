@@ -1,0 +1,150 @@
+//! A container's direction, vessel calls, ports and bills of lading.
+
+use portcullis_domain::routing::{ArrivalMode, BILLS_MAX, Bill, Direction, NAME_MAX, Routing, VesselCall, search_key};
+use portcullis_proto::v1 as pb;
+
+use crate::invalid::{self, InvalidField, Within as _};
+
+/// Reads a routing. Only a report of an arrival may say that the container has arrived.
+pub(crate) fn decode_routing(routing: pb::Routing) -> Result<Routing, InvalidField> {
+    if routing.arrived != 0 {
+        let why = "it is output only; report an arrival with RecordArrival";
+        return Err(InvalidField::new("arrived", why));
+    }
+    let direction = (routing.direction != 0).then(|| decode_direction("direction", routing.direction));
+    Ok(Routing {
+        direction: direction.transpose()?,
+        inbound: routing.inbound.map(decode_call).transpose().within("inbound")?,
+        outbound: routing.outbound.map(decode_call).transpose().within("outbound")?,
+        loading_port: invalid::text("loading_port", routing.loading_port, NAME_MAX)?,
+        discharge_port: invalid::text("discharge_port", routing.discharge_port, NAME_MAX)?,
+        bills: invalid::list("bills", routing.bills, BILLS_MAX, |bill| {
+            Ok(Bill {
+                number: invalid::parse("number", &bill.number)?,
+                house: bill.house,
+            })
+        })?,
+        arrived: None,
+        full: routing.full,
+    })
+}
+
+fn decode_call(call: pb::VesselCall) -> Result<VesselCall, InvalidField> {
+    // A call without any of them would match every other call.
+    let names = [&call.vessel_id, &call.vessel_name, &call.voyage];
+    if names.iter().all(|name| search_key(name).is_empty()) {
+        let why = "a call needs vessel_id, vessel_name or voyage; leave it out if none is known";
+        return Err(InvalidField::new("vessel_name", why));
+    }
+    let time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::time(field, ms)).transpose();
+    Ok(VesselCall {
+        vessel_id: invalid::text("vessel_id", call.vessel_id, NAME_MAX)?,
+        vessel_name: invalid::text("vessel_name", call.vessel_name, NAME_MAX)?,
+        voyage: invalid::text("voyage", call.voyage, NAME_MAX)?,
+        arrives_at: time("arrives_at_ms", call.arrives_at_ms)?,
+        departs_at: time("departs_at_ms", call.departs_at_ms)?,
+    })
+}
+
+/// Writes a routing; none if it says nothing.
+pub(crate) fn encode_routing(routing: &Routing) -> Option<pb::Routing> {
+    let bill = |bill: &Bill| pb::Bill {
+        number: bill.number.to_string(),
+        house: bill.house,
+    };
+    (!routing.is_empty()).then(|| pb::Routing {
+        direction: routing.direction.map_or(0, |one| encode_direction(one).into()),
+        inbound: routing.inbound.as_ref().map(encode_call),
+        outbound: routing.outbound.as_ref().map(encode_call),
+        loading_port: routing.loading_port.to_string(),
+        discharge_port: routing.discharge_port.to_string(),
+        bills: routing.bills.iter().map(bill).collect(),
+        arrived: encode_arrival(routing.arrived).into(),
+        full: routing.full,
+    })
+}
+
+pub(crate) fn encode_call(call: &VesselCall) -> pb::VesselCall {
+    pb::VesselCall {
+        vessel_id: call.vessel_id.to_string(),
+        vessel_name: call.vessel_name.to_string(),
+        voyage: call.voyage.to_string(),
+        arrives_at_ms: call.arrives_at.map(|at| at.0),
+        departs_at_ms: call.departs_at.map(|at| at.0),
+    }
+}
+
+pub(crate) fn decode_direction(field: &str, value: i32) -> Result<Direction, InvalidField> {
+    invalid::known(field, value, |word: pb::Direction| {
+        Direction::ALL.into_iter().find(|one| encode_direction(*one) == word)
+    })
+}
+
+/// Writes a direction.
+pub fn encode_direction(direction: Direction) -> pb::Direction {
+    match direction {
+        Direction::Import => pb::Direction::Import,
+        Direction::Export => pb::Direction::Export,
+        Direction::Transhipment => pb::Direction::Transhipment,
+        Direction::RemainingOnBoard => pb::Direction::RemainingOnBoard,
+    }
+}
+
+pub(crate) fn encode_arrival(mode: Option<ArrivalMode>) -> pb::ArrivalMode {
+    match mode {
+        None => pb::ArrivalMode::Unspecified,
+        Some(ArrivalMode::Discharge) => pb::ArrivalMode::Discharge,
+        Some(ArrivalMode::GateIn) => pb::ArrivalMode::GateIn,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn sent() -> pb::Routing {
+        pb::Routing {
+            direction: pb::Direction::Import.into(),
+            inbound: Some(pb::VesselCall {
+                vessel_name: "Nordic Star".to_owned(),
+                voyage: "042W".to_owned(),
+                arrives_at_ms: Some(1_800_000_000_000),
+                ..Default::default()
+            }),
+            loading_port: "ECGYE".to_owned(),
+            bills: vec![pb::Bill {
+                number: "MAEU123".to_owned(),
+                house: true,
+            }],
+            full: true,
+            ..Default::default()
+        }
+    }
+
+    #[test]
+    fn a_routing_reads_back_and_an_empty_one_is_left_out() {
+        assert_eq!(encode_routing(&decode_routing(sent()).unwrap()), Some(sent()));
+        assert_eq!(encode_routing(&Routing::default()), None);
+    }
+
+    #[test]
+    fn each_bad_field_is_named_and_a_caller_cannot_claim_an_arrival() {
+        type Spoil = fn(&mut pb::Routing);
+        let cases: [(&str, Spoil); 7] = [
+            ("arrived", |one| one.set_arrived(pb::ArrivalMode::Discharge)),
+            ("direction", |one| one.direction = 9),
+            ("outbound.vessel_name", |one| one.outbound = Some(Default::default())),
+            ("inbound.arrives_at_ms", |one| {
+                one.inbound.as_mut().unwrap().arrives_at_ms = Some(1_800_000_000);
+            }),
+            ("loading_port", |one| one.loading_port = "x".repeat(NAME_MAX + 1)),
+            ("bills[0].number", |one| one.bills[0].number = " - ".to_owned()),
+            ("bills", |one| one.bills = vec![one.bills[0].clone(); BILLS_MAX + 1]),
+        ];
+        for (field, spoil) in cases {
+            let mut routing = sent();
+            spoil(&mut routing);
+            assert_eq!(decode_routing(routing).unwrap_err().field, field);
+        }
+    }
+}

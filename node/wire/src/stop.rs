@@ -1,0 +1,153 @@
+//! Holds on bills of lading, and those of other agencies than customs.
+
+use portcullis_domain::ledger::{Ledger, StopRecord};
+use portcullis_domain::routing::BillNo;
+use portcullis_domain::visit::{Agency, Stop, StopKey, StopTarget};
+use portcullis_proto::v1 as pb;
+
+use crate::announcement::decode_equipment;
+use crate::invalid::{self, InvalidField};
+use crate::vocabulary::encode_stage;
+
+/// Precedes a bill's number in the position of a page of holds. No container number has a colon.
+const BILL: &str = "bill:";
+
+/// Reads the field `agency`; none if it is unspecified.
+///
+/// # Errors
+/// When it is not known.
+pub fn decode_agency(value: i32) -> Result<Option<Agency>, InvalidField> {
+    let find = |word: pb::Agency| Agency::ALL.into_iter().find(|one| encode_agency(*one) == word);
+    (value != 0).then(|| invalid::known("agency", value, find)).transpose()
+}
+
+/// Writes an agency.
+pub fn encode_agency(agency: Agency) -> pb::Agency {
+    match agency {
+        Agency::Customs => pb::Agency::Customs,
+        Agency::FoodSafety => pb::Agency::FoodSafety,
+        Agency::Police => pb::Agency::Police,
+    }
+}
+
+/// Reads the field `bill`.
+///
+/// # Errors
+/// When it has no letter or digit, or is too long.
+pub fn decode_bill(text: &str) -> Result<BillNo, InvalidField> {
+    invalid::parse("bill", text)
+}
+
+/// Reads which hold a request is about.
+///
+/// # Errors
+/// Unless it names either a container or a bill, and a known agency or none.
+pub fn decode_stop_key(equipment_id: &str, bill: &str, agency: i32) -> Result<StopKey, InvalidField> {
+    let target = match (equipment_id, bill) {
+        (_, "") => StopTarget::Container(decode_equipment("equipment_id", equipment_id)?),
+        ("", _) => StopTarget::Bill(decode_bill(bill)?),
+        _ => return Err(InvalidField::new("bill", "give a container or a bill, not both")),
+    };
+    let agency = decode_agency(agency)?.unwrap_or(Agency::Customs);
+    Ok(StopKey { target, agency })
+}
+
+/// Reads the field `after` of a request for holds; none for the first page.
+///
+/// # Errors
+/// When it is neither a container nor from [`encode_position`].
+pub fn decode_position(after: &str) -> Result<Option<StopTarget>, InvalidField> {
+    Ok(match after.strip_prefix(BILL) {
+        Some(bill) => Some(StopTarget::Bill(invalid::parse("after", bill)?)),
+        None if after.is_empty() => None,
+        None => Some(StopTarget::Container(decode_equipment("after", after)?)),
+    })
+}
+
+/// Writes the end of a page of holds.
+pub fn encode_position(last: &StopTarget) -> String {
+    match last {
+        StopTarget::Container(equipment) => equipment.to_string(),
+        StopTarget::Bill(number) => format!("{BILL}{number}"),
+    }
+}
+
+pub(crate) fn encode_stop_key(key: &StopKey) -> pb::AgencyHold {
+    let (equipment_id, bill) = match &key.target {
+        StopTarget::Container(equipment) => (equipment.to_string(), String::new()),
+        StopTarget::Bill(number) => (String::new(), number.to_string()),
+    };
+    pb::AgencyHold {
+        agency: encode_agency(key.agency).into(),
+        equipment_id,
+        bill,
+        ..Default::default()
+    }
+}
+
+pub(crate) fn encode_stop(stop: &Stop) -> pb::AgencyHold {
+    pb::AgencyHold {
+        placed_by: stop.by.to_string(),
+        placed_at_ms: stop.at.0,
+        ..encode_stop_key(&stop.key)
+    }
+}
+
+/// Writes a hold in force, with its reason from the personal data store.
+pub fn encode_stop_record(ledger: &Ledger, record: &StopRecord, reason: String) -> pb::ContainerHold {
+    let hold = encode_stop(&record.stop);
+    let case = match &record.stop.key.target {
+        StopTarget::Container(equipment) => ledger.open_inspection(equipment),
+        StopTarget::Bill(_) => None,
+    };
+    pb::ContainerHold {
+        equipment_id: hold.equipment_id,
+        inspection: case.map(|case| case.no.0),
+        stage: case.map_or(0, |case| encode_stage(case.stage).into()),
+        reason,
+        placed_by: hold.placed_by,
+        placed_at_ms: hold.placed_at_ms,
+        entry: 0,
+        agency: hold.agency,
+        bill: hold.bill,
+        lift_request: encode_lift_request(ledger, record),
+    }
+}
+
+/// The request to lift a hold, unless it has expired.
+pub(crate) fn encode_lift_request(ledger: &Ledger, record: &StopRecord) -> Option<pb::PendingApproval> {
+    let request = record.lift.as_ref().filter(|request| ledger.now() < request.ends)?;
+    let hold = encode_stop_key(&record.stop.key);
+    Some(pb::PendingApproval {
+        action: "lift_hold".to_owned(),
+        equipment_id: hold.equipment_id,
+        requested_by: request.by.to_string(),
+        reason: request.reason.clone(),
+        expires_at_ms: request.ends.0,
+        agency: hold.agency,
+        bill: hold.bill,
+        ..Default::default()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_hold_is_on_a_container_or_on_a_bill_and_is_customs_by_default() {
+        let key = |container, bill, agency| match decode_stop_key(container, bill, agency) {
+            Ok(key) => {
+                let position = decode_position(&encode_position(&key.target));
+                assert_eq!(position, Ok(Some(key.target.clone())));
+                key.to_string()
+            }
+            Err(invalid) => invalid.field,
+        };
+        assert_eq!(key("MSKU1234565", "", 0), "customs hold on MSKU1234565");
+        assert_eq!(key("", "maeu 12-3", 3), "police hold on bill MAEU123");
+        assert_eq!(key("MSKU1234565", "MAEU123", 0), "bill");
+        assert_eq!(key("", "", 0), "equipment_id");
+        assert_eq!(key("", "MAEU123", 9), "agency");
+    }
+}

@@ -1,0 +1,260 @@
+//! Visits: arrivals, permits to move, collectors and closures.
+
+use portcullis_domain::command::{ExternalBody, ExternalCommand, VisitCommand};
+use portcullis_domain::id::InspectionNo;
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal, TEXT_MAX};
+use portcullis_domain::routing::ArrivalMode;
+use portcullis_domain::visit::{Closure, Collector, IdentityCheck, PERMIT_VALID_MS, Permit, RelatedFind};
+use portcullis_proto::v1 as pb;
+
+use crate::announcement::{decode_equipment, encode_party, salt_of};
+use crate::audience::Audience;
+use crate::context::decode_context;
+use crate::inspection::InspectionView;
+use crate::invalid::{self, InvalidField};
+use crate::routing::{encode_arrival, encode_routing};
+use crate::stop::encode_stop;
+
+/// The most bills in the basic view of an inspection.
+const BASIC_BILLS: usize = 10;
+
+/// Reads the report of a discharge or gate-in.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_record_arrival(request: pb::RecordArrivalRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    Ok(context.command(ExternalBody::Visit(VisitCommand::RecordArrival {
+        equipment: decode_equipment("equipment_id", &request.equipment_id)?,
+        terminal: invalid::parse("terminal", &request.terminal)?,
+        mode: invalid::known("mode", request.mode, |mode| match mode {
+            pb::ArrivalMode::Unspecified => None,
+            pb::ArrivalMode::Discharge => Some(ArrivalMode::Discharge),
+            pb::ArrivalMode::GateIn => Some(ArrivalMode::GateIn),
+        })?,
+    })))
+}
+
+/// Reads a permit to move.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_permit_move(request: pb::PermitMoveRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    Ok(context.command(ExternalBody::Visit(VisitCommand::PermitMove {
+        inspection: InspectionNo(invalid::positive("inspection", request.inspection)?),
+        destination: invalid::parse("destination", &request.destination)?,
+        within_ms: invalid::positive("within_ms", request.within_ms)?,
+        returns: request.returns,
+        reason: invalid::reason(request.reason)?,
+    })))
+}
+
+/// Reads the cancellation of a permit.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_cancel_permit(request: pb::CancelPermitRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    Ok(context.command(ExternalBody::Visit(VisitCommand::CancelPermit {
+        inspection: InspectionNo(invalid::positive("inspection", request.inspection)?),
+        reason: invalid::reason(request.reason)?,
+    })))
+}
+
+/// Reads the closing of a visit.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_close_visit(request: pb::CloseVisitRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    Ok(context.command(ExternalBody::Visit(VisitCommand::Close {
+        inspection: InspectionNo(invalid::positive("inspection", request.inspection)?),
+        reason: invalid::reason(request.reason)?,
+    })))
+}
+
+/// Reads an exit with its collector. Without one it is the command of every cluster version. `salt` is random.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_exit(request: pb::RecordExitRequest, salt: &[u8; 16]) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    let equipment = decode_equipment("equipment_id", &request.equipment_id)?;
+    let gate = invalid::text("gate", request.gate, TEXT_MAX)?;
+    let mut collector = Collector::default();
+    let named = [
+        ("haulier", PartyRole::Haulier, request.haulier),
+        ("driver", PartyRole::Driver, request.driver),
+        ("plate", PartyRole::Vehicle, request.plate),
+    ];
+    for (number, (field, role, name)) in (1..).zip(named) {
+        let name: String = invalid::text(field, name, TEXT_MAX)?;
+        if !name.trim().is_empty() {
+            let details = PartyDetails {
+                name: &name,
+                ..PartyDetails::default()
+            };
+            let (salt, value) = (salt_of(salt, number), details.to_value());
+            let identity = Personal::Open { salt, value };
+            collector.parties.push(Party { role, identity });
+        }
+    }
+    if request.identity_check != 0 {
+        collector.identity_check = invalid::known("identity_check", request.identity_check, |check| match check {
+            pb::IdentityCheck::Unspecified => None,
+            pb::IdentityCheck::Passed => Some(IdentityCheck::Passed),
+            pb::IdentityCheck::Failed => Some(IdentityCheck::Failed),
+        })?;
+    }
+    Ok(context.command(match collector == Collector::default() {
+        true => ExternalBody::RecordExit { equipment, gate },
+        false => ExternalBody::Visit(VisitCommand::RecordExit {
+            equipment,
+            gate,
+            collector,
+        }),
+    }))
+}
+
+/// Writes as much of a visit as an audience may know; none if nothing is known.
+pub(crate) fn encode_visit(audience: Audience, case: &Inspection, view: InspectionView) -> Option<pb::Visit> {
+    let (visit, customs) = (&case.visit, audience == Audience::Customs);
+    let mut routing = case.routing();
+    if view == InspectionView::Basic {
+        routing.bills.sort_by_key(|bill| bill.house);
+        routing.bills.truncate(BASIC_BILLS);
+    }
+    let permit = |permit: &Permit| pb::Permit {
+        destination: permit.destination.to_string(),
+        within_ms: permit.within_ms,
+        returns: permit.returns,
+        by: if customs { permit.by.to_string() } else { String::new() },
+        issued_at_ms: permit.at.0,
+        left_at_ms: permit.left_at.map(|at| at.0),
+        due_at_ms: permit.due_at().map(|at| at.0),
+        expires_at_ms: permit.at.plus_millis(PERMIT_VALID_MS).0,
+    };
+    let find = |find: &RelatedFind| pb::RelatedFind {
+        inspection: find.inspection.0,
+        bill: find.bill.to_string(),
+        reviewed: find.reviewed.is_some(),
+    };
+    let stops = visit.stops.iter().filter(|_| customs);
+    let shown = pb::Visit {
+        routing: encode_routing(&routing),
+        arrival: encode_arrival(visit.arrival.map(|one| one.mode)).into(),
+        arrived_at_ms: visit.arrival.map(|one| one.at.0),
+        permit: visit.permit.as_deref().filter(|_| case.is_open()).map(permit),
+        holds: stops.map(|stop| encode_stop(stop)).collect(),
+        related_find: visit.related_find.as_deref().filter(|_| customs).map(find),
+        collectors: Vec::from_iter(visit.collectors.iter().map(|one| encode_collector(audience, one))),
+        closure: visit.closure.as_deref().map(|one| encode_closure(audience, one)),
+    };
+    (shown != pb::Visit::default()).then_some(shown)
+}
+
+/// Names are sealed, and only customs gets the result of their screening.
+pub(crate) fn encode_collector(audience: Audience, collector: &Collector) -> pb::Collector {
+    let customs = audience == Audience::Customs;
+    let check = match collector.identity_check {
+        IdentityCheck::NotReported => pb::IdentityCheck::Unspecified,
+        IdentityCheck::Passed => pb::IdentityCheck::Passed,
+        IdentityCheck::Failed => pb::IdentityCheck::Failed,
+    };
+    let lists = collector.listed_on.iter().filter(|_| customs);
+    pb::Collector {
+        parties: collector.parties.iter().map(|one| encode_party(one, false)).collect(),
+        identity_check: check.into(),
+        listed_on: lists.map(ToString::to_string).collect(),
+        unscreened: customs && collector.unscreened,
+    }
+}
+
+pub(crate) fn encode_closure(audience: Audience, closure: &Closure) -> pb::Closure {
+    pb::Closure {
+        later_visit: *closure == Closure::LaterVisit,
+        reason: match closure {
+            Closure::Officer(reason) if audience == Audience::Customs => reason.clone(),
+            _ => String::new(),
+        },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::event::Event;
+    use portcullis_domain::id::Timestamp;
+    use portcullis_domain::policy::Policy;
+
+    use super::*;
+    use crate::context::encode_context;
+    use crate::inspection::encode_inspection_for;
+    use crate::samples::{self, SECRET};
+
+    #[test]
+    fn only_an_exit_with_a_collector_needs_the_new_command() {
+        let exit = |driver: &str, identity_check| {
+            let request = pb::RecordExitRequest {
+                context: Some(encode_context(&samples::context())),
+                equipment_id: samples::equipment().to_string(),
+                driver: driver.to_owned(),
+                identity_check,
+                ..Default::default()
+            };
+            decode_exit(request, &[7; 16]).map(|command| match command.body {
+                ExternalBody::Visit(VisitCommand::RecordExit { collector, .. }) => {
+                    Some((collector.parties.first().map(|one| one.role), collector.identity_check))
+                }
+                _ => None,
+            })
+        };
+        assert_eq!(exit(" ", 0), Ok(None));
+        assert_eq!(exit("", 2), Ok(Some((None, IdentityCheck::Failed))));
+        assert_eq!(
+            exit("Ana", 1),
+            Ok(Some((Some(PartyRole::Driver), IdentityCheck::Passed)))
+        );
+        assert_eq!(exit("Ana", 7).unwrap_err().field, "identity_check");
+        assert_eq!(exit(&"a".repeat(TEXT_MAX + 1), 0).unwrap_err().field, "driver");
+    }
+
+    #[test]
+    fn logistics_learns_of_a_hold_but_not_its_agency_a_find_a_listing_or_a_reason() {
+        let mut case = samples::concluded(&Policy::first());
+        for event in samples::visit_events() {
+            match event {
+                Event::StopApplied { stop, .. } => case.visit.stops.push(stop),
+                Event::Collected { collector, .. } => case.visit.collectors.push(collector),
+                Event::VisitClosed { closure, .. } => case.visit.closure = Some(closure.into()),
+                Event::RelatedFindNoted { find, bill, .. } => {
+                    let (inspection, reviewed) = (find, None);
+                    case.visit.related_find = Some(
+                        RelatedFind {
+                            inspection,
+                            bill,
+                            reviewed,
+                        }
+                        .into(),
+                    );
+                }
+                _ => {}
+            }
+        }
+        for (audience, told) in [(Audience::Customs, true), (Audience::Logistics, false)] {
+            let shown = encode_inspection_for(audience, &case, None, InspectionView::Full, Timestamp(0));
+            assert!(shown.on_hold);
+            let visit = shown.visit.unwrap();
+            let collector = &visit.collectors[0];
+            let known = [
+                !visit.holds.is_empty(),
+                visit.related_find.is_some(),
+                !collector.listed_on.is_empty(),
+                collector.unscreened,
+                visit.closure.unwrap().reason == SECRET,
+            ];
+            assert_eq!(known, [told; 5]);
+        }
+    }
+}
