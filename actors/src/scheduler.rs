@@ -179,7 +179,7 @@ impl SchedulerActor {
             .filter(|no| {
                 ledger
                     .inspection(*no)
-                    .is_some_and(|case| !ledger.awaits_selection(case))
+                    .is_some_and(|case| case.terminal == self.terminal && !ledger.awaits_selection(case))
             })
             .filter(|no| !pending.contains(&SchedulerTicket::Enqueue(*no)))
             .collect();
@@ -205,6 +205,8 @@ impl SchedulerActor {
         let waiting = queued
             .iter()
             .filter_map(|no| ledger.inspection(*no))
+            // Only the new terminal's scheduler is woken when a container moves.
+            .filter(|case| case.terminal == self.terminal)
             .filter(|case| case.stage == Stage::Queued && case.passes.0 < policy.passes_max)
             .filter(|case| {
                 !pending

@@ -1,4 +1,4 @@
-//! The fact row of an inspection: what reports need of it, in about 120 bytes and without a trader's name or free text.
+//! The fact row of an inspection: what reports need of it, in about 140 bytes and without a trader's name or free text.
 
 mod encoding;
 mod timeline;
@@ -9,6 +9,7 @@ use portcullis_domain::id::{InspectionNo, Principal, SourceId, TerminalId, Times
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::policy::Tier;
+use portcullis_domain::routing::{Direction, VesselCall, search_key};
 use portcullis_domain::selection::{CERTAIN_PPM, Channel, Ground, Selection};
 
 pub use timeline::{Timeline, Tracked};
@@ -32,6 +33,10 @@ pub struct Facts {
     pub origin: Option<Country>,
     /// The country of dispatch.
     pub dispatch: Option<Country>,
+    /// Its direction, if a document states it.
+    pub direction: Option<Direction>,
+    /// The vessel and voyage that bring it, or else take it away, such as `NORDIC STAR 42W`; empty if unknown.
+    pub call: String,
     /// The four-digit HS heading of the main goods item; the chapter is `heading / 100`.
     pub heading: Option<u16>,
     /// What is wrong with its documents.
@@ -155,6 +160,8 @@ impl Facts {
             timeline: Timeline::new(announced_at),
             origin: None,
             dispatch: None,
+            direction: None,
+            call: String::new(),
             heading: None,
             defects: Defects::default(),
             manifest_risk: 0,
@@ -178,6 +185,7 @@ impl Facts {
         let selection = case.targeting.selection.as_deref();
         let mut grounds = selection.iter().flat_map(|one| &one.grounds);
         let weighed = case.manifest_evidence().and_then(|evidence| evidence.total());
+        let routing = case.routing();
         let rulings = case.adjudications.iter().zip(&tracked.proposals);
         Self {
             no: case.no,
@@ -188,6 +196,8 @@ impl Facts {
             timeline,
             origin: main.and_then(|item| Country::new(&item.origin)),
             dispatch: Country::new(&manifest.dispatch_country),
+            direction: routing.direction,
+            call: routing.call().map(call_label).unwrap_or_default(),
             heading: main.and_then(|item| item.commodity_code.get(..4)?.parse().ok()),
             defects: Defects::of(case, manifest),
             manifest_risk: weighed.and_then(|step| step.weights.0.into_iter().max()).unwrap_or(0),
@@ -314,6 +324,16 @@ impl Selected {
     }
 }
 
+/// Without case and punctuation, so that most spellings of a call are equal and none is a formula in a spreadsheet.
+fn call_label(call: &VesselCall) -> String {
+    let vessel = match call.vessel_name.is_empty() {
+        true => &call.vessel_id,
+        false => &call.vessel_name,
+    };
+    let words = vessel.split_whitespace().map(search_key).chain([call.voyage_key()]);
+    Vec::from_iter(words.filter(|word| !word.is_empty())).join(" ")
+}
+
 /// What the system proposes to an officer now; none once the container was examined.
 fn proposal(case: &Inspection) -> Option<Tier> {
     let tier = case
@@ -325,7 +345,7 @@ fn proposal(case: &Inspection) -> Option<Tier> {
         controls if controls.review => Tier::Review,
         _ => Tier::Release,
     });
-    // A contradiction, an unreleased exit or late evidence leads to review.
+    // A contradiction, an unreleased exit, late evidence or a find on its bill leads to review.
     let reopened = case.findings.iter().any(|finding| {
         use FindingCode::{EvidenceAfterConclusion, GoodsDiffer, GoodsLate, LeftUnreleased, PlanDiffers};
         matches!(
@@ -333,6 +353,8 @@ fn proposal(case: &Inspection) -> Option<Tier> {
             GoodsDiffer | GoodsLate | PlanDiffers | LeftUnreleased | EvidenceAfterConclusion
         )
     });
+    let related = case.visit.related_find.as_ref();
+    let reopened = reopened || related.is_some_and(|find| find.reviewed.is_none());
     let proposed = tier.max(required).max(reopened.then_some(Tier::Review));
     proposed.filter(|_| case.targeting.examinations.is_empty())
 }

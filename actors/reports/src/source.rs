@@ -69,6 +69,7 @@ pub fn is_administrative(event: &Event) -> bool {
         | Event::DocumentStored(_)
         | Event::WebhooksAdvanced { .. }
         | Event::ShareQueried { .. }
+        | Event::Collected { .. }
         | Event::DrillMarked { .. }
         | Event::ShadowCompared { .. } => false,
         Event::Placed { key, .. } => matches!(key, ActorKey::Lane(_)),

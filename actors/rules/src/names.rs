@@ -16,9 +16,14 @@ pub struct FieldInfo {
 }
 
 /// The lists: name, type and description.
-pub(crate) const LISTS: [(&str, &str, &str); 3] = [
+pub(crate) const LISTS: [(&str, &str, &str); 4] = [
     ("goods", "list(item)", "Goods items of all declarations."),
     ("seals", "list(string)", "Seal numbers as declared."),
+    (
+        "bills",
+        "list(string)",
+        "Numbers of its master and house bills of lading; case and punctuation are ignored.",
+    ),
     (
         "findings",
         "list(string)",

@@ -4,6 +4,7 @@ use cel::common::ast::{
     CallExpr, ComprehensionExpr, Expr as Cel, IdedExpr as Node, LiteralValue, SelectExpr, SourceInfo, operators,
 };
 use portcullis_domain::finding::FindingCode;
+use portcullis_domain::routing::{BillNo, Direction};
 use portcullis_domain::targeting::{
     BinaryOp, Condition, DEPTH_MAX, Expr, Field, InvalidCondition, Quantifier, Type, UnaryOp, VISIBLE_FINDINGS,
 };
@@ -144,6 +145,7 @@ impl Translator<'_> {
         match name {
             "goods" => "`goods` is a list; use `goods.exists(g, ...)`, `goods.all(g, ...)` or `size(goods)`".to_owned(),
             "seals" => "`seals` is a list; use `\"NUMBER\" in seals` or `size(seals)`".to_owned(),
+            "bills" => "`bills` is a list; use `\"NUMBER\" in bills`".to_owned(),
             "findings" => "`findings` is a list; use `\"CODE\" in findings`".to_owned(),
             "container" => "`container` needs a field, as in `container.number`".to_owned(),
             _ if self.variable == Some(name) => format!("`{name}` needs a field, as in `{name}.hs_code`"),
@@ -238,45 +240,60 @@ impl Translator<'_> {
         }
         let is_equality = matches!(op, BinaryOp::Equal | BinaryOp::NotEqual);
         if is_equality || allowed == [Type::String] {
-            self.check_literal(&left, right_node)?;
+            self.check_literal(&left, right_node, is_equality)?;
         }
         if is_equality {
-            self.check_literal(&right, left_node)?;
+            self.check_literal(&right, left_node, true)?;
         }
         Ok((Expr::Binary(op, Box::new(left), Box::new(right)), result))
     }
 
-    /// Refuses a string literal with characters that `subject` never contains: such a test would silently never match.
-    fn check_literal(&self, subject: &Expr, literal: &Node) -> Result<(), CompileError> {
+    /// Refuses a string literal that `subject` never equals, or never contains unless it is compared as a `whole`: such a test would
+    /// silently never match.
+    fn check_literal(&self, subject: &Expr, literal: &Node, whole: bool) -> Result<(), CompileError> {
         let Cel::Literal(LiteralValue::String(text)) = &literal.expr else {
             return Ok(());
         };
-        let (allowed, form): (fn(char) -> bool, _) = match subject {
-            Expr::Unary(UnaryOp::LowerAscii, _) => (|c| !c.is_ascii_uppercase(), "has no capital letters"),
-            Expr::Field(Field::HsCode) => (|c| c.is_ascii_digit(), "has only digits"),
+        let text = text.inner();
+        let only = |allowed: fn(char) -> bool| text.chars().all(allowed);
+        let is_key = only(|c| c.is_ascii_uppercase() || c.is_ascii_digit() || !c.is_ascii());
+        let (possible, form) = match subject {
+            Expr::Unary(UnaryOp::LowerAscii, _) => (only(|c| !c.is_ascii_uppercase()), "has no capital letters"),
+            Expr::Field(Field::HsCode) => (only(|c| c.is_ascii_digit()), "has only digits"),
+            Expr::Field(Field::Direction) => (
+                (Direction::ALL.iter()).any(|one| one.as_str() == text || (!whole && one.as_str().contains(text))),
+                "is \"import\", \"export\", \"transhipment\" or \"remaining_on_board\"",
+            ),
+            Expr::Field(Field::Vessel) => (only(|c| !c.is_ascii_lowercase()), "is in capital letters"),
+            Expr::Field(Field::VesselId | Field::Voyage) => (is_key, "has only capital letters and digits"),
+            Expr::Field(Field::LoadingPort | Field::DischargePort) => (
+                is_key && (!whole || text.len() == 5),
+                "is a UN/LOCODE of five capital letters or digits, such as \"ECGYE\"; test a country with `startsWith`",
+            ),
             Expr::Field(Field::Owner | Field::DispatchCountry | Field::Origin | Field::Currency) => {
-                (|c| c.is_ascii_uppercase(), "has only capital letters")
+                (only(|c| c.is_ascii_uppercase()), "has only capital letters")
             }
             Expr::Field(Field::Number | Field::SizeType) => (
-                |c| c.is_ascii_uppercase() || c.is_ascii_digit(),
+                only(|c| c.is_ascii_uppercase() || c.is_ascii_digit()),
                 "has only capital letters and digits",
             ),
             _ => return Ok(()),
         };
-        if text.inner().chars().all(allowed) {
+        if possible {
             return Ok(());
         }
         let subject = match subject {
             Expr::Field(field) => format!("`{}`", self.spelling(*field)),
             _ => "the result of `lowerAscii`".to_owned(),
         };
-        let message = format!("{:?} can never match: {subject} {form}", text.inner());
+        let message = format!("{text:?} can never match: {subject} {form}");
         Err(self.error(literal, message))
     }
 
     fn membership(&self, value_node: &Node, list: &Node) -> Typed {
         let elements = match (&list.expr, identifier(list)) {
             (_, Some("seals")) => return self.unary(UnaryOp::InSeals, value_node, "`in seals`"),
+            (_, Some("bills")) => return self.in_bills(value_node),
             (_, Some("findings")) => return Ok((Expr::Finding(self.finding(value_node)?), Type::Bool)),
             (_, Some(other)) => return Err(self.error(list, self.bare_name(other))),
             (Cel::List(list), _) if !list.elements.is_empty() => &list.elements,
@@ -297,7 +314,7 @@ impl Translator<'_> {
                 }
                 (Expr::Int(number), _) => ints.push(number),
                 (Expr::String(text), _) => {
-                    self.check_literal(&value, element)?;
+                    self.check_literal(&value, element, true)?;
                     strings.push(text);
                 }
                 _ => return Err(self.error(element, "a list can hold only integer or string literals")),
@@ -308,6 +325,15 @@ impl Translator<'_> {
             _ => Expr::InStrings(Box::new(value), ascending(strings)),
         };
         Ok((expr, Type::Bool))
+    }
+
+    fn in_bills(&self, node: &Node) -> Typed {
+        if let Cel::Literal(LiteralValue::String(text)) = &node.expr
+            && let Err(invalid) = BillNo::new(text.inner())
+        {
+            return Err(self.error(node, format!("this can never match: {invalid}")));
+        }
+        self.unary(UnaryOp::InBills, node, "`in bills`")
     }
 
     fn finding(&self, node: &Node) -> Result<FindingCode, CompileError> {

@@ -476,5 +476,6 @@ fn declare(noise: &mut Noise, cargo: Cargo, size: &Size, load: &DeclaredLoad) ->
         dispatch_country: load.origin.into(),
         seals,
         parties,
+        ..Manifest::default()
     }
 }

@@ -215,7 +215,7 @@ impl<L: Log> Run<'_, L> {
             let leaf = leaves.get(&entry).map(|leaf| (entry, leaf.clone()));
             mentions.entry(inspection).or_default().extend(leaf);
         }
-        let mut derived: [Vec<Row>; 5] = Default::default();
+        let mut derived: [Vec<Row>; TABLES.len()] = Default::default();
         for leaves in mentions.values() {
             let leaves = leaves
                 .iter()

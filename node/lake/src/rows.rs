@@ -1,6 +1,6 @@
 //! The rows of one inspection in every table, as a pure function of its log entries.
 //!
-//! No column holds a person's name, or text that a person or a document supplied: only numbers, times, codes and identifiers.
+//! No column holds a person's name, or free text: only numbers, times, codes, identifiers and the names of vessels.
 
 use portcullis_domain::event::{Actor, Event, Leaf};
 use portcullis_domain::evidence::{Evidence, ThreatFamily, Weights};
@@ -8,13 +8,15 @@ use portcullis_domain::examination::{Examination, ExaminationRecord};
 use portcullis_domain::fusion::{Reason, Verdict};
 use portcullis_domain::id::{Digest, EntryNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, RecordedEvidence, Ruling, Stage};
+use portcullis_domain::routing::{Routing, VesselCall, search_key};
 use portcullis_domain::selection::{Ground, Selection};
+use portcullis_domain::visit::Closure;
 use portcullis_reports::facts::{Country, Due, Facts, Tracked};
 
 use crate::table::{Row, Table, Value, table};
 
 /// The tables with rows about inspections, in the order of [`of`].
-pub(crate) const TABLES: [&Table; 5] = [&INSPECTIONS, &EVIDENCE, &SELECTIONS, &DECISIONS, &OUTCOMES];
+pub(crate) const TABLES: [&Table; 6] = [&INSPECTIONS, &EVIDENCE, &SELECTIONS, &DECISIONS, &OUTCOMES, &VISITS];
 
 /// What a row is about.
 #[derive(Clone, Copy)]
@@ -26,7 +28,7 @@ struct Key<'a> {
 }
 
 /// The rows for all entries about an inspection, ascending. None for an exercise, or without the announcement.
-pub(crate) fn of(port: &str, leaves: impl IntoIterator<Item = (u64, Leaf)>) -> Option<[Vec<Row>; 5]> {
+pub(crate) fn of(port: &str, leaves: impl IntoIterator<Item = (u64, Leaf)>) -> Option<[Vec<Row>; TABLES.len()]> {
     let mut leaves = leaves.into_iter();
     let (first, leaf) = leaves.next()?;
     let mut tracked = Tracked::open(EntryNo(first), leaf)?;
@@ -63,12 +65,15 @@ pub(crate) fn of(port: &str, leaves: impl IntoIterator<Item = (u64, Leaf)>) -> O
         let next = records.get(at + 1).map(|next| &**next);
         outcome_row(key(record.entry, record.at), record, &record.examination, next)
     });
+    let routing = case.routing();
+    let is_known = !routing.is_empty() || case.visit.arrival.is_some() || case.visit.closure.is_some();
     Some([
         vec![inspection_row(port, case, &facts, entries)],
         evidence.collect(),
         selections.collect(),
         decisions,
         outcomes.collect(),
+        Vec::from_iter(is_known.then(|| visit_row(port, case, &routing))),
     ])
 }
 
@@ -88,7 +93,7 @@ table! {
         concluded_at: Time = case.conclusion.as_ref().map(|one| one.at);
         held_at: Time = facts.timeline.stopped_at;
         released_at: Time = facts.timeline.released_at;
-        departed_at: Time = case.departed_at;
+        departed_at: Time = case.departed_at.filter(|_| case.visit.closure.is_none());
         lane: Int = facts.timeline.lane.map(|lane| lane.0);
         passes: Int = facts.timeline.passes;
         lane_ms: Int = facts.timeline.lane_ms;
@@ -198,6 +203,50 @@ table! {
     }
 }
 
+table! {
+    VISITS = "visits", fn visit_row(port: &str, case: &Inspection, routing: &Routing) {
+        port: Text = port;
+        inspection: Int = case.no.0;
+        direction: Text = routing.direction.map(|one| one.as_str());
+        inbound_vessel: Text = routing.inbound.as_ref().and_then(vessel);
+        inbound_vessel_id: Text = routing.inbound.as_ref().and_then(|call| code(&call.vessel_id));
+        inbound_voyage: Text = routing.inbound.as_ref().and_then(|call| code(&call.voyage_key()));
+        inbound_at: Time = routing.inbound.as_ref().and_then(|call| call.arrives_at);
+        outbound_vessel: Text = routing.outbound.as_ref().and_then(vessel);
+        outbound_vessel_id: Text = routing.outbound.as_ref().and_then(|call| code(&call.vessel_id));
+        outbound_voyage: Text = routing.outbound.as_ref().and_then(|call| code(&call.voyage_key()));
+        outbound_at: Time = routing.outbound.as_ref().and_then(|call| call.departs_at);
+        loading_port: Text = code(&routing.loading_port);
+        discharge_port: Text = code(&routing.discharge_port);
+        master_bills: Texts = bills(routing, false);
+        house_bills: Texts = bills(routing, true);
+        arrival: Text = case.visit.arrival.map(|one| one.mode.as_str());
+        arrived_at: Time = case.visit.arrival.map(|one| one.at);
+        closure: Text = case.visit.closure.as_deref().map(closure);
+    }
+}
+
+fn code(text: &str) -> Option<String> {
+    Some(search_key(text)).filter(|key| !key.is_empty())
+}
+
+fn vessel(call: &VesselCall) -> Option<String> {
+    let words = Vec::from_iter(call.vessel_name.split_whitespace().filter_map(code));
+    (!words.is_empty()).then(|| words.join(" "))
+}
+
+fn bills(routing: &Routing, house: bool) -> Value {
+    let bills = routing.bills.iter().filter(|bill| bill.house == house);
+    Value::set(bills.map(|bill| bill.number.as_str()))
+}
+
+fn closure(closure: &Closure) -> &'static str {
+    match closure {
+        Closure::Officer(_) => "officer",
+        Closure::LaterVisit => "later_visit",
+    }
+}
+
 /// What the engine or an officer decided.
 #[derive(Default)]
 struct Decision {
@@ -235,7 +284,14 @@ impl Decision {
                 (decision.ruling, decision.four_eyes) = (Some(*ruling), first.is_some())
             }
             Event::Approved { action, .. } => (decision.kind, decision.four_eyes) = (action.kind(), true),
-            Event::HoldPlaced { .. } | Event::RemovalAuthorized { .. } => {}
+            Event::RelatedFindNoted { .. } => decision.automatic = true,
+            Event::VisitClosed { closure, .. } => decision.automatic = *closure == Closure::LaterVisit,
+            Event::HoldPlaced { .. }
+            | Event::RemovalAuthorized { .. }
+            | Event::StopApplied { .. }
+            | Event::StopRemoved { .. }
+            | Event::MovePermitted { .. }
+            | Event::PermitCancelled { .. } => {}
             _ => return None,
         }
         Some(decision)

@@ -15,9 +15,11 @@ use portcullis_domain::id::{ClusterId, CommandNo, Digest, InspectionNo, Timestam
 use portcullis_domain::inspection::Ruling;
 use portcullis_domain::manifest::{Announcement, Manifest};
 use portcullis_domain::policy::Policy;
+use portcullis_domain::routing::{ArrivalMode, Bill, Direction, Routing, VesselCall};
+use portcullis_domain::visit::Closure;
 
 use crate::cursor::PORTS;
-use crate::rows::{INSPECTIONS, OUTCOMES, TABLES};
+use crate::rows::{INSPECTIONS, OUTCOMES, TABLES, VISITS};
 use crate::table::{Row, Table, Value};
 use crate::{ExportError, Lake, LakeError, Log, Options, Summary, export, format};
 
@@ -232,6 +234,55 @@ async fn a_correction_after_departure_replaces_the_row_and_exercises_have_none()
             table.name
         );
     }
+}
+
+#[tokio::test]
+async fn a_visit_has_its_call_and_bills_and_a_closure_is_no_departure() {
+    let mut port = Port::new(1);
+    let (inspection, equipment) = (port.announce(Vec::new()), || "MSKU1234565".parse().unwrap());
+    port.announce(Vec::new());
+    let routing = Routing {
+        direction: Some(Direction::Import),
+        inbound: Some(VesselCall {
+            vessel_name: "Nordic Star".into(),
+            voyage: "042-w".into(),
+            ..VesselCall::default()
+        }),
+        bills: vec![Bill {
+            number: "h-7".parse().unwrap(),
+            house: true,
+        }],
+        ..Routing::default()
+    };
+    port.push(Event::Moved {
+        inspection,
+        equipment: equipment(),
+        amendment: Default::default(),
+        routing: Some(routing.into()),
+        arrived: Some(ArrivalMode::Discharge),
+        released: false,
+    });
+    port.push(Event::VisitClosed {
+        inspection,
+        equipment: equipment(),
+        closure: Closure::Officer(SECRET.to_owned()),
+        cleared: true,
+    });
+    let lake = Memory::of(&port).await;
+    for (column, value) in [
+        ("direction", "import".into()),
+        ("inbound_vessel", "NORDIC STAR".into()),
+        ("inbound_voyage", "42W".into()),
+        ("outbound_vessel", Value::Null),
+        ("house_bills", Value::set(["H7"])),
+        ("master_bills", Value::List(vec![])),
+        ("arrival", "discharge".into()),
+        ("closure", "officer".into()),
+    ] {
+        assert_eq!(lake.column(&VISITS, column).await, [value], "{column}");
+    }
+    assert_eq!(lake.column(&INSPECTIONS, "stage").await[0], Value::from("departed"));
+    assert_eq!(lake.column(&INSPECTIONS, "departed_at").await[0], Value::Null);
 }
 
 #[tokio::test]

@@ -16,6 +16,8 @@ pub(crate) fn encode(case: &Inspection) -> Vec<u8> {
     case.attention.put(&mut bytes);
     case.second_look.put(&mut bytes);
     case.targeting.put(&mut bytes);
+    case.rollout.observed.put(&mut bytes);
+    case.visit.put(&mut bytes);
     let digest = Digest::of(&bytes);
     bytes.extend(&digest.0[..CHECKSUM]);
     bytes
@@ -35,5 +37,7 @@ fn take(from: &mut Reader<'_>) -> Result<Inspection, CodecError> {
     case.attention = Canonical::take(from)?;
     case.second_look = Canonical::take(from)?;
     case.targeting = Canonical::take(from)?;
+    case.rollout.observed = Canonical::take(from)?;
+    case.visit = Canonical::take(from)?;
     Ok(case)
 }

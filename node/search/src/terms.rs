@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use portcullis_domain::id::TerminalId;
 use portcullis_domain::inspection::Inspection;
+use portcullis_domain::routing::{VesselCall, search_key};
 use portcullis_domain::search::{Disposition, Query};
 
 /// A shorter word matches whole words only: as a prefix it would merge a large part of the index.
@@ -15,7 +16,8 @@ const PREFIX_MIN: usize = 3;
 pub(crate) struct Terms {
     /// The goods descriptions.
     pub(crate) goods: String,
-    /// The container number as trigrams, and one tagged term for each code, origin, tier, disposition, terminal and examination.
+    /// The container number and the vessels' names as trigrams, and one tagged term for each code, origin, tier, disposition,
+    /// terminal, examination, bill, vessel id, voyage and direction.
     pub(crate) codes: String,
 }
 
@@ -29,6 +31,14 @@ impl Terms {
         codes.push(term(DISPOSITION, Disposition::of(case).as_str()));
         codes.extend(case.targeting.found().map(|_| EXAMINED.to_owned()));
         codes.push(terminal_term(&case.terminal));
+        let routing = case.routing();
+        codes.extend(routing.bills.iter().map(|bill| key(BILL, bill.number.as_str())));
+        codes.extend(routing.direction.map(|one| term(DIRECTION, one.as_str())));
+        for call in routing.inbound.iter().chain(&routing.outbound) {
+            codes.extend(name_grams(&call.vessel_name));
+            codes.extend((!call.vessel_id.is_empty()).then(|| vessel_id_term(&call.vessel_id)));
+            codes.extend((!call.voyage.is_empty()).then(|| key(VOYAGE, &call.voyage_key())));
+        }
         let goods: Vec<String> = items().map(|item| segmented(&item.description)).collect();
         Self {
             goods: goods.join(" "),
@@ -45,6 +55,39 @@ const TIER: &str = "0t";
 const DISPOSITION: &str = "0d";
 const EXAMINED: &str = "0e";
 const TERMINAL: &str = "0m";
+const BILL: &str = "0b";
+const DIRECTION: &str = "0r";
+const VESSEL_NAME: &str = "0n";
+const VESSEL_ID: &str = "0i";
+const VOYAGE: &str = "0v";
+
+/// Like [`term`], for a name or number in any script.
+fn key(tag: &str, text: &str) -> String {
+    let kept = text.chars().filter(|sign| sign.is_alphanumeric());
+    tag.chars().chain(kept).collect()
+}
+
+fn vessel_id_term(id: &str) -> String {
+    key(VESSEL_ID, search_key(id).trim_start_matches("IMO"))
+}
+
+/// The three characters from each position of a name. The last two terms are shorter, so that any short part is a prefix of one.
+fn name_grams(name: &str) -> Vec<String> {
+    let signs = Vec::from_iter(name.chars().filter(|sign| sign.is_alphanumeric()));
+    let gram = |at| VESSEL_NAME.chars().chain(signs[at..].iter().copied().take(3)).collect();
+    (0..signs.len()).map(gram).collect()
+}
+
+/// Matches a part of a vessel's name, or its whole id.
+fn vessel_condition(text: &str) -> String {
+    let id = vessel_id_term(text);
+    let name = match name_grams(text).as_slice() {
+        [] => String::new(),
+        [short] | [short, _] => format!(" OR \"{short}\"*"),
+        [whole @ .., _, _] => format!(" OR \"{}\"", whole.join(" ")),
+    };
+    format!("codes:(\"{id}\"{name})")
+}
 
 /// With the name as digits, because the tokenizer would merge `T-1`, `T1` and `t1`.
 fn terminal_term(terminal: &TerminalId) -> String {
@@ -70,7 +113,15 @@ pub(crate) fn examined(query: &Query) -> String {
 /// The FTS5 expression of a query; `None` if it has no condition but dates. Users' text appears in quoted strings only.
 pub(crate) fn expression(query: &Query) -> Option<String> {
     let container = (!query.container.is_empty()).then(|| trigrams(&query.container).join(" "));
+    let call = (!query.voyage.is_empty()).then(|| VesselCall {
+        voyage: query.voyage.as_str().into(),
+        ..VesselCall::default()
+    });
     let conditions = [
+        any(query.bill.iter().map(|bill| key(BILL, bill.as_str())), ""),
+        (!query.vessel.is_empty()).then(|| vessel_condition(&query.vessel)),
+        any(call.map(|call| key(VOYAGE, &call.voyage_key())), ""),
+        any(query.directions.iter().map(|one| term(DIRECTION, one.as_str())), ""),
         any(container, ""),
         any(query.hs_codes.iter().map(|code| term(HS_CODE, code)), "*"),
         any(query.origins.iter().map(|origin| term(ORIGIN, origin)), ""),

@@ -11,7 +11,9 @@ use portcullis_domain::id::{ClusterId, CommandNo, EntryNo, InspectionNo, Princip
 use portcullis_domain::inspection::{Inspection, Ruling};
 use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest};
 use portcullis_domain::rebuilding::rebuild;
+use portcullis_domain::routing::{Bill, Direction, Routing, VesselCall};
 use portcullis_domain::search::{Disposition, Query};
+use portcullis_domain::visit::Closure;
 use portcullis_reports::period::Period;
 use portcullis_reports::simulation::{Scenario, write_log};
 use portcullis_reports::source::{MemorySource, Source};
@@ -265,6 +267,100 @@ fn goods_match_in_any_case_and_script_and_query_syntax_stays_text() {
         };
         let numbers: Vec<u64> = found(&index, &query).unwrap().iter().map(|case| case.no.0).collect();
         assert_eq!(numbers, expected, "{word}");
+    }
+}
+
+#[test]
+fn bills_vessels_voyages_and_directions_follow_reports_amendments_and_closures() {
+    let call = |id: &str, name: &str, voyage: &str| {
+        Some(VesselCall {
+            vessel_id: id.into(),
+            vessel_name: name.into(),
+            voyage: voyage.into(),
+            ..VesselCall::default()
+        })
+    };
+    let import = |bill: &str| Manifest {
+        routing: Routing {
+            direction: Some(Direction::Import),
+            inbound: call("9000003", "Nordic Star", "042W"),
+            bills: vec![Bill {
+                number: bill.parse().unwrap(),
+                house: false,
+            }],
+            ..Routing::default()
+        },
+        ..manifest("09", "coffee", "BR")
+    };
+    let mut log = Log::default();
+    let [amended, moved] = ["ABCU1", "ABCU2"].map(|container| log.announce(0, container, import("MAEU 1")));
+    log.announce(0, "ABCU3", Manifest::default());
+    let onward = Routing {
+        outbound: call("OXAB2", "Süderoog", "7"),
+        ..Routing::default()
+    };
+    for event in [
+        Event::Amended {
+            inspection: amended,
+            equipment: "ABCU1".parse().unwrap(),
+            amendment: Amendment::default(),
+            declaration: Some(import("MAEU 12").into()),
+            replaces: Some(0),
+            findings: Vec::new(),
+            reopened: false,
+        },
+        Event::Moved {
+            inspection: moved,
+            equipment: "ABCU2".parse().unwrap(),
+            amendment: Amendment::default(),
+            routing: Some(onward.into()),
+            arrived: None,
+            released: false,
+        },
+        Event::VisitClosed {
+            inspection: moved,
+            equipment: "ABCU2".parse().unwrap(),
+            closure: Closure::LaterVisit,
+            cleared: false,
+        },
+    ] {
+        log.push(1, event);
+    }
+    let cases: [(&str, &str, &[u64]); 17] = [
+        ("bill", "maeu-1", &[2]),
+        ("bill", "MAEU12", &[1]),
+        ("vessel", "dic st", &[2, 1]),
+        ("vessel", "ar", &[2, 1]),
+        ("vessel", "SÜDER", &[2]),
+        ("vessel", "IMO 9000003", &[2, 1]),
+        ("vessel", "oxab2", &[2]),
+        ("vessel", "900000", &[]),
+        ("vessel", "star süd", &[]),
+        ("vessel", "\" OR *", &[2, 1]),
+        ("vessel", "\"*", &[]),
+        ("voyage", "42-w", &[2, 1]),
+        ("voyage", "007", &[2]),
+        ("voyage", "42", &[]),
+        ("direction", "import", &[1]),
+        ("direction", "transhipment", &[2]),
+        ("closed", "", &[2]),
+    ];
+    for batch in [1, 100] {
+        let directory = tempfile::tempdir().unwrap();
+        let index = log.indexed(directory.path(), batch);
+        assert_eq!(found(&index, &Query::default()).unwrap(), log.inspections());
+        for (field, text, expected) in cases {
+            let mut query = Query::default();
+            match field {
+                "bill" => query.bill = text.parse().ok(),
+                "vessel" => query.vessel = text.to_owned(),
+                "voyage" => query.voyage = text.to_owned(),
+                "direction" => query.directions = vec![text.parse().unwrap()],
+                _ => query.dispositions = vec![Disposition::Closed],
+            }
+            let numbers: Vec<u64> = found(&index, &query).unwrap().iter().map(|case| case.no.0).collect();
+            assert_eq!(numbers, expected, "{field} {text}");
+        }
     }
 }
 

@@ -21,7 +21,7 @@ macro_rules! fields {
 fields! {
     Facts {
         no, announced_at, terminal, source, stage, timeline, origin, dispatch, heading, defects, manifest_risk, selection,
-        selected_by_risk, tier, sensors, rulings, examination
+        selected_by_risk, tier, sensors, rulings, examination, direction, call
     }
     Timeline {
         ready_at, rescheduled, queued_at, pass_at, lane, lane_ms, passes, stopped_at, released_at, seized, observed, changed_at

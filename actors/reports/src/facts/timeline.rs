@@ -13,7 +13,7 @@ use super::{Facts, proposal};
 pub struct Timeline {
     /// Its arrival as far as the port knows: the announced ready time, and no earlier than the announcement.
     pub ready_at: Timestamp,
-    /// If an amendment changed that: the time as first announced, and when it was last changed.
+    /// If an amendment, a rolled booking or an early arrival changed that: the time as first announced, and when it was last changed.
     pub rescheduled: Option<(Timestamp, Timestamp)>,
     /// When it first waited for a lane, or was claimed by one.
     pub queued_at: Option<Timestamp>,
@@ -29,7 +29,7 @@ pub struct Timeline {
     pub stopped_at: Option<Timestamp>,
     /// When it was released; none if that was revoked, or if it left without a release.
     pub released_at: Option<Timestamp>,
-    /// It is seized, or left as seized.
+    /// It is seized, or its visit ended as seized.
     pub seized: bool,
     /// An observe-only lane concluded it.
     pub observed: bool,
@@ -74,7 +74,7 @@ impl Timeline {
         self.changed_at = at;
         if to != Stage::Departed {
             self.released_at = (to == Stage::Released).then_some(at);
-            self.seized = to == Stage::Seized;
+            self.seized = to == Stage::Seized || (to == Stage::Closed && self.seized);
         }
         match to {
             Stage::Queued | Stage::Assigned { .. } => self.queued_at = self.queued_at.or(Some(at)),
@@ -118,7 +118,7 @@ impl Tracked {
     pub fn advance(&mut self, entry: EntryNo, leaf: Leaf) {
         let (before, at) = (self.case.stage, leaf.at);
         // Not the inspection's own ready time, which a no-show moves as well.
-        if let Event::Amended { amendment, .. } = &leaf.event
+        if let Event::Amended { amendment, .. } | Event::Moved { amendment, .. } = &leaf.event
             && let Some(ready_at) = amendment.ready_at
             && self.timeline.passes == 0
         {
@@ -142,5 +142,26 @@ impl Tracked {
     /// Its fact row; none for an exercise.
     pub fn facts(&self) -> Option<Facts> {
         (!self.case.is_simulated()).then(|| Facts::of(self))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn after(stages: &[Stage]) -> (Option<Timestamp>, bool) {
+        let mut timeline = Timeline::new(Timestamp(0));
+        for (at, pair) in (1..).zip(stages.windows(2)) {
+            timeline.change(pair[0], pair[1], Timestamp(at));
+        }
+        (timeline.released_at, timeline.seized)
+    }
+
+    #[test]
+    fn a_closure_keeps_a_seizure_and_moves_no_release() {
+        use Stage::{Closed, Departed, Held, Released, Seized};
+        assert_eq!(after(&[Held, Seized, Closed]), (None, true));
+        assert_eq!(after(&[Held, Released, Closed]), (None, false));
+        assert_eq!(after(&[Held, Released, Departed]), (Some(Timestamp(1)), false));
     }
 }

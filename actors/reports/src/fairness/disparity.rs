@@ -96,10 +96,12 @@ impl Treatment {
             Self::FalseHolds => (times.released_at.is_some() && !suspect).then(|| facts.is_held_for_cause()),
             // Among containers that have had less time, only the fast ones would be known.
             Self::Delayed if suspect || times.observed || now.millis_since(times.ready_at) < DELAY_MS => None,
-            Self::Delayed => facts
-                .release_ms()
-                .map(|ms| ms > DELAY_MS)
-                .or((facts.stage != Stage::Departed).then_some(true)),
+            Self::Delayed => {
+                facts
+                    .release_ms()
+                    .map(|ms| ms > DELAY_MS)
+                    .or((!matches!(facts.stage, Stage::Departed | Stage::Closed)).then_some(true))
+            }
             Self::Finds => facts.found(),
         }
     }

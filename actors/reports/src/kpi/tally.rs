@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use portcullis_domain::evidence::{Ability, Modality};
-use portcullis_domain::id::{LaneId, SourceId, Timestamp};
+use portcullis_domain::id::{InspectionNo, LaneId, SourceId, Timestamp};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::policy::Tier;
+use portcullis_domain::routing::Direction;
 use portcullis_domain::selection::Channel;
 
 use super::misses::Misses;
@@ -37,6 +38,9 @@ pub(super) struct Tally {
     /// First passes by their hour.
     pub(super) hours: BTreeMap<u64, u64>,
     pub(super) lanes: BTreeMap<LaneId, LaneWork>,
+    pub(super) directions: BTreeMap<Option<Direction>, Traffic>,
+    /// By [`Facts::call`], with the number of the latest inspection.
+    pub(super) calls: BTreeMap<String, (InspectionNo, Traffic)>,
     pub(super) sources: BTreeMap<SourceId, Quality>,
     /// Pieces of evidence that were clear, degraded and shielded.
     pub(super) sensors: BTreeMap<Modality, [u64; 3]>,
@@ -50,6 +54,13 @@ pub(super) struct Volume {
     pub(super) found: u64,
 }
 
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Traffic {
+    pub(super) volume: Volume,
+    pub(super) held: u64,
+    pub(super) released: u64,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Counts {
     pub(super) withdrawn: u64,
@@ -61,6 +72,7 @@ pub(super) struct Counts {
     pub(super) held: u64,
     pub(super) released: u64,
     pub(super) seized: u64,
+    pub(super) closed: u64,
     pub(super) open: u64,
 }
 
@@ -95,6 +107,14 @@ impl Volume {
             events: self.found,
             total: self.examined,
         }
+    }
+}
+
+impl Traffic {
+    fn add(&mut self, facts: &Facts) {
+        self.volume.add(facts);
+        self.held += u64::from(facts.is_held_for_cause());
+        self.released += u64::from(facts.timeline.released_at.is_some());
     }
 }
 
@@ -137,6 +157,8 @@ impl Tally {
             days: BTreeMap::new(),
             hours: BTreeMap::new(),
             lanes: BTreeMap::new(),
+            directions: BTreeMap::new(),
+            calls: BTreeMap::new(),
             sources: BTreeMap::new(),
             sensors: BTreeMap::new(),
         }
@@ -153,6 +175,13 @@ impl Tally {
         }
         self.volume.add(facts);
         self.days.entry(facts.announced_at.0 / DAY_MS).or_default().add(facts);
+        self.directions.entry(facts.direction).or_default().add(facts);
+        if !facts.call.is_empty() {
+            let call = self.calls.entry(facts.call.clone());
+            let (latest, traffic) = call.or_insert((facts.no, Traffic::default()));
+            *latest = facts.no.max(*latest);
+            traffic.add(facts);
+        }
         self.counts.add(facts);
         self.misses.add(facts, !self.scope.whole_port);
         self.add_outcomes(facts);
@@ -250,7 +279,9 @@ impl Counts {
         self.held += u64::from(facts.is_held_for_cause());
         self.released += u64::from(times.released_at.is_some());
         self.seized += u64::from(times.seized);
-        self.open += u64::from(!facts.is_decided() && !matches!(facts.stage, Stage::Departed | Stage::Observed));
+        self.closed += u64::from(facts.stage == Stage::Closed);
+        let over = matches!(facts.stage, Stage::Departed | Stage::Observed | Stage::Closed);
+        self.open += u64::from(!facts.is_decided() && !over);
     }
 }
 

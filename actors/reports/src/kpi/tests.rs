@@ -6,6 +6,7 @@ use portcullis_domain::id::{BootId, CommandNo, EntryNo, Epoch, LaneId, NodeId};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
 use portcullis_domain::placement::ActorKey;
+use portcullis_domain::routing::Direction;
 use portcullis_domain::selection::Channel;
 
 use super::*;
@@ -136,6 +137,37 @@ fn counts_are_those_of_the_simulation_and_every_share_has_a_definition_counts_an
     let fewer = ask(&source, &[], None, None).unwrap();
     assert_eq!(fewer.cell("counts", "containers", "value"), Some(&Cell::Count(29_993)));
     assert_eq!(fewer.cell("daily", "2026-03-01", "containers"), Some(&Cell::Count(993)));
+}
+
+#[test]
+fn directions_and_the_latest_calls_have_rows_and_a_closed_visit_keeps_its_find() {
+    let mut source = port();
+    let before = ask(&source, &[], None, None).unwrap();
+    for (at, facts) in source.rows.values_mut().take(303).enumerate() {
+        (facts.direction, facts.call) = (Some(Direction::Export), format!("STAR {}", at / 3));
+    }
+    let found = source.rows.values_mut().find(|facts| facts.found() == Some(true));
+    found.unwrap().stage = Stage::Closed;
+    let document = ask(&source, &[], None, None).unwrap();
+    for (section, row, column, count) in [
+        ("directions", "export", "containers", Some(303)),
+        ("directions", "unknown", "containers", Some(29_697)),
+        ("calls", "STAR 100", "containers", Some(3)),
+        ("calls", "STAR 0", "containers", None),
+        ("counts", "closed", "value", Some(1)),
+    ] {
+        assert_eq!(
+            document.cell(section, row, column),
+            count.map(Cell::Count).as_ref(),
+            "{row}"
+        );
+    }
+    for row in ["containers", "scanned", "found"] {
+        assert_eq!(
+            document.cell("counts", row, "value"),
+            before.cell("counts", row, "value")
+        );
+    }
 }
 
 #[test]

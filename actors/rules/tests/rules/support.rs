@@ -5,6 +5,7 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{CommandNo, Epoch, InspectionNo, PassNo, SourceId, TerminalId, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::manifest::{Amount, GoodsItem, Manifest};
+use portcullis_domain::routing::{Bill, Direction, Routing, VesselCall};
 use portcullis_domain::ruling::Attention;
 use portcullis_domain::selection::Targeting;
 
@@ -35,6 +36,7 @@ pub(crate) fn inspection(manifest: Manifest) -> Inspection {
         second_look: None,
         rollout: Default::default(),
         targeting: Targeting::default(),
+        visit: Default::default(),
     }
 }
 
@@ -65,6 +67,22 @@ pub(crate) fn batteries() -> Inspection {
         size_type: "45G1".into(),
         dispatch_country: "SG".into(),
         seals: vec!["SL1".into()],
+        routing: Routing {
+            direction: Some(Direction::Import),
+            inbound: Some(VesselCall {
+                vessel_id: "9000003".into(),
+                vessel_name: "Nordic Star".into(),
+                voyage: "042-w".into(),
+                ..VesselCall::default()
+            }),
+            loading_port: "SGSIN".into(),
+            discharge_port: "DEHAM".into(),
+            bills: Vec::from([("MAEU123", false), ("H7", true)].map(|(number, house)| Bill {
+                number: number.parse().unwrap(),
+                house,
+            })),
+            ..Routing::default()
+        },
         ..Manifest::default()
     })
 }

@@ -1,16 +1,21 @@
-//! The sections that break one scope down by day, lane, source or sensor.
+//! The sections that break one scope down by day, lane, source, sensor, direction or vessel call.
+
+use std::cmp::Reverse;
 
 use portcullis_domain::id::Timestamp;
+use portcullis_domain::routing::Direction;
 
 use super::{AVAILABILITY, FALSE_ALARMS, HIT_RATE, chart, section};
 use crate::document::{Cell, ChartKind, Column, Measure, Row, Section, Unit};
 use crate::kpi::lanes::availability;
-use crate::kpi::tally::{LaneWork, Tally, Volume};
+use crate::kpi::tally::{LaneWork, Tally, Traffic, Volume};
 use crate::period::{DAY_MS, Date, HOUR_MS};
 use crate::stats::Rate;
 
 /// Days without a container get a row, unless there would be more rows than this.
 const DAYS_FILLED_MAX: u64 = 1000;
+/// The most vessel calls that get a row.
+const CALLS_MAX: usize = 100;
 
 pub(super) fn daily(tally: &Tally) -> Section {
     let days: Vec<u64> = match tally.days.keys().next().zip(tally.days.keys().next_back()) {
@@ -151,4 +156,61 @@ pub(super) fn sensors(tally: &Tally) -> Section {
         rows: rows.collect(),
         ..section("sensors", "Data quality by sensor", "Sensor", &[])
     }
+}
+
+pub(super) fn directions(tally: &Tally) -> Section {
+    let rows = tally.directions.iter().map(|(direction, traffic)| {
+        let id = direction.map_or("unknown", Direction::as_str);
+        Row::new(id, id.replace('_', " "), traffic_cells(traffic))
+    });
+    Section {
+        columns: traffic_columns(),
+        rows: rows.collect(),
+        ..section("directions", "By direction", "Direction", &[])
+    }
+}
+
+pub(super) fn calls(tally: &Tally) -> Section {
+    let mut calls = Vec::from_iter(&tally.calls);
+    calls.sort_unstable_by_key(|(_, (latest, _))| Reverse(*latest));
+    let mut note =
+        "A container counts for the call that brings it, or else for the one that takes it away. Those without a call are left out."
+            .to_owned();
+    if calls.len() > CALLS_MAX {
+        let all = calls.len();
+        note += &format!(" These are the latest {CALLS_MAX} of {all} calls; choose a shorter period for the others.");
+    }
+    let rows = calls.into_iter().take(CALLS_MAX);
+    Section {
+        columns: traffic_columns(),
+        rows: Vec::from_iter(rows.map(|(call, (_, traffic))| Row::new(call, call, traffic_cells(traffic)))),
+        ..section("calls", "By vessel call", "Vessel and voyage", &[&note])
+    }
+}
+
+fn traffic_columns() -> Vec<Column> {
+    vec![
+        Column::new("containers", "Containers", ""),
+        Column::new("scanned", "Scanned", ""),
+        Column::new(
+            "held",
+            "Held",
+            "Under review or held, and not only because of the random draw.",
+        ),
+        Column::new("examined", "Examined", ""),
+        Column::new("found", "With a find", ""),
+        Column::new("released", "Released", ""),
+    ]
+}
+
+fn traffic_cells(&Traffic { volume, held, released }: &Traffic) -> Vec<Cell> {
+    let counts = [
+        volume.containers,
+        volume.scanned,
+        held,
+        volume.examined,
+        volume.found,
+        released,
+    ];
+    counts.map(Cell::Count).to_vec()
 }

@@ -319,6 +319,12 @@ pub(super) fn counts(tallies: &[Tally]) -> Section {
         "Announced and withdrawn. No other row counts them.",
         &|t| t.counts.withdrawn,
     );
+    table.count(
+        "closed",
+        "Closed unreleased",
+        "The visit was closed without a release or a departure. Its scans, finds and seizure count in the other rows.",
+        &|t| t.counts.closed,
+    );
     for channel in Channel::ALL {
         let (id, title) = (
             format!("channel_{}", channel.as_str()),

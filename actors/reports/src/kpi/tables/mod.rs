@@ -3,7 +3,7 @@
 mod breakdowns;
 mod metrics;
 
-use self::breakdowns::{daily, lanes, sensors, sources};
+use self::breakdowns::{calls, daily, directions, lanes, sensors, sources};
 use self::metrics::{costs, counts, misses, outcomes, throughput, times};
 use super::costs::CostRates;
 use super::tally::Tally;
@@ -39,7 +39,7 @@ pub(super) fn sections(tallies: &[Tally], rates: Option<&CostRates>) -> Vec<Sect
         costs(tallies, rates),
         counts(tallies),
     ];
-    for table in [daily, lanes, sources, sensors] {
+    for table in [daily, lanes, sources, sensors, directions, calls] {
         for (tally, suffix) in tallies.iter().zip(["", "_compared"]) {
             let mut section = table(tally);
             section.id.push_str(suffix);
