@@ -24,6 +24,9 @@ pub enum RecordingError {
     /// It has no pass.
     #[error("the record has no measurement of a vehicle, only backgrounds or calibrations; use it as the background")]
     NoPass,
+    /// It has the passes of several vehicles.
+    #[error("the record has {0} passes, by its start times and occupancy flags; export only that of this container")]
+    SeveralPasses(usize),
     /// It has no background.
     #[error("the record has no counts that can serve as a background")]
     NoBackground,
@@ -65,9 +68,12 @@ impl Recording {
     /// Reads a pass, with the background that its file has, if any.
     ///
     /// # Errors
-    /// When the bytes are no N42 record of a pass that a portal could send.
+    /// When the bytes are no N42 record of a single pass that a portal could send.
     pub fn read(bytes: &[u8]) -> Result<Self, RecordingError> {
         let (document, record) = document(bytes)?;
+        if let passes @ 2.. = record.passes() {
+            return Err(RecordingError::SeveralPasses(passes));
+        }
         let samples = samples(&record, |class| {
             matches!(class, SampleClass::Foreground | SampleClass::Unspecified)
         });

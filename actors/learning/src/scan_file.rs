@@ -3,6 +3,8 @@
 //! Grey is taken as proportional to transmission. A file states neither the open-beam level nor the pixel size: the first is
 //! measured in the air around the vehicle, the second follows from the located container and its nominal size.
 
+mod overlays;
+mod pages;
 mod scale;
 
 use std::borrow::Cow;
@@ -12,9 +14,14 @@ use flate2::read::MultiGzDecoder;
 use image::{DynamicImage, ImageDecoder, ImageFormat, ImageReader, Limits};
 use portcullis_detectors::file_type;
 use portcullis_detectors::radiography::ENDPOINTS_KEV;
+use portcullis_domain::finding::Finding;
+use portcullis_domain::id::Digest;
 use portcullis_domain::reading::{
-    EnergyImage, ImageStrip, RowRange, STRIP_ROWS_MAX, STRIP_SAMPLES_MAX, TRANSMISSION_FULL,
+    EnergyImage, ImageStrip, ReadingContent, RowRange, STRIP_ROWS_MAX, STRIP_SAMPLES_MAX, SourceDocument,
+    TRANSMISSION_FULL,
 };
+
+use self::overlays::Edge;
 
 /// The largest file, after decompression, and the most memory for its pixels.
 pub const BYTES_MAX: u64 = 256 << 20;
@@ -29,10 +36,6 @@ const STRIPS: u32 = 30;
 const ENDPOINT_KEV: u32 = 6_000;
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
-/// A pixel is coloured if its channels differ by more than this, of 65,535; JPEG's chroma noise stays below it.
-const COLOURED: u16 = 6_000;
-/// With a larger share of coloured pixels, colour is more than an annotation.
-const COLOURED_SHARE_MAX: f64 = 0.05;
 /// At least this share of an image is air.
 const AIR_SHARE_MIN: f64 = 0.005;
 /// Air is no darker than this share of the brightest air; the walls of an empty container are.
@@ -54,16 +57,23 @@ pub enum ScanError {
     /// A side is too short or too long for a scan.
     #[error("the image has {0} x {1} pixels; export the scan with {SIDE:?} pixels along each side")]
     Size(u32, u32),
+    /// The file has further pages or frames, or another image is appended to it.
+    #[error("the file has more than one page, frame or image; export each scan as a file of its own")]
+    SeveralImages,
     /// The image is in false colour.
-    #[error("the image is in false colour, which does not show transmission; export it as greyscale")]
+    #[error(
+        "the image is in false colour, which does not show transmission, or has a coloured bar; export the scan alone, as greyscale"
+    )]
     FalseColour,
     /// Air is dark.
-    #[error("the image is inverted or blank: the air above the vehicle is dark; export it with air as white")]
+    #[error(
+        "the image is inverted or blank: the air above the vehicle is dark; export it with air as white, and without caption bars"
+    )]
     Inverted,
     /// The pixel size cannot be derived.
     #[error(
-        "no container was found in the image, so its pixel size is unknown; provide a side view, or specify the \
-         pixel size"
+        "no container was found in the image, so its pixel size is unknown; provide a side view without caption \
+         bars or borders, or specify the pixel size"
     )]
     NoContainer,
     /// The pixel size cannot be derived from a part of the container.
@@ -121,32 +131,59 @@ pub struct Scan {
     pub pixels: Vec<u16>,
     /// Pixels of the file along each side of a pixel here: 1 unless the image is too large for strips.
     binning: u32,
+    /// Rows here that were cut off above the first.
+    rows_cut: u32,
+    /// The file, if something in it was not read as transmission.
+    document: Option<SourceDocument>,
 }
 
 impl Scan {
     /// Reads a TIFF, PNG, JPEG or PGM file of 8 or 16 bits, which may be gzipped.
     ///
     /// # Errors
-    /// When the file is of another type, damaged or too large, or its grey values are not transmission.
+    /// When the file is of another type, damaged or too large, has several images, or its grey values are not transmission.
     pub fn read(bytes: &[u8]) -> Result<Self, ScanError> {
-        let image = decode(&decompress(bytes)?)?;
+        let mut findings = Vec::new();
+        let image = decode(&decompress(bytes)?, &mut findings)?;
         let mut scan = Self {
             width: image.width(),
             height: image.height(),
-            pixels: grey(image)?,
+            pixels: overlays::grey(image, &mut findings)?,
             binning: 1,
+            rows_cut: 0,
+            document: None,
         }
         .binned();
+        scan.cut_bar(Edge::Top, &mut findings);
         let open = open_beam(&scan.pixels);
         let top_fifth = &scan.pixels[..scan.pixels.len() / 5];
         if top_fifth.iter().filter(|pixel| **pixel <= open / 4).count() * 4 > top_fifth.len() * 3 {
             return Err(ScanError::Inverted);
         }
+        // Only now: the air around an inverted vehicle looks like a border.
+        for edge in [Edge::Bottom, Edge::Left, Edge::Right] {
+            scan.cut_bar(edge, &mut findings);
+        }
+        let open = if findings.is_empty() {
+            open
+        } else {
+            open_beam(&scan.pixels)
+        };
+        scan.document = (!findings.is_empty()).then(|| SourceDocument {
+            digest: Digest::of(bytes),
+            format: "image".to_owned(),
+            findings,
+        });
         let gain = f64::from(TRANSMISSION_FULL) / f64::from(open);
         for pixel in &mut scan.pixels {
             *pixel = (f64::from(*pixel) * gain + 0.5) as u16;
         }
         Ok(scan)
+    }
+
+    /// The reading that precedes the strips, if parts of the file were cut off, interpolated or not read. It names them.
+    pub fn prelude(&self) -> Vec<ReadingContent> {
+        Vec::from_iter(self.document.clone().map(ReadingContent::SourceDocument))
     }
 
     /// The image as a scanner would send it.
@@ -185,15 +222,15 @@ impl Scan {
             });
         }
         let container_rows = geometry.container_rows.map(|rows| RowRange {
-            first: rows.first / self.binning,
-            end: rows.end / self.binning,
+            first: (rows.first / self.binning).saturating_sub(self.rows_cut),
+            end: (rows.end / self.binning).saturating_sub(self.rows_cut),
         });
         if container_rows.is_some_and(|rows| rows.first >= rows.end || rows.end > self.height) {
             return Err(ScanError::Geometry {
                 field: "container_rows",
                 why: format!(
                     "specify a range within the {} rows of the image",
-                    self.height * self.binning
+                    (self.rows_cut + self.height) * self.binning
                 ),
             });
         }
@@ -245,6 +282,7 @@ impl Scan {
             height,
             pixels,
             binning,
+            ..self
         }
     }
 }
@@ -265,7 +303,7 @@ fn decompress(bytes: &[u8]) -> Result<Cow<'_, [u8]>, ScanError> {
     Ok(plain)
 }
 
-fn decode(bytes: &[u8]) -> Result<DynamicImage, ScanError> {
+fn decode(bytes: &[u8], findings: &mut Vec<Finding>) -> Result<DynamicImage, ScanError> {
     let format = match image::guess_format(bytes) {
         Ok(format @ (ImageFormat::Tiff | ImageFormat::Png | ImageFormat::Jpeg | ImageFormat::Pnm)) => format,
         _ => return Err(ScanError::OtherType(file_type::name_of(bytes))),
@@ -276,7 +314,8 @@ fn decode(bytes: &[u8]) -> Result<DynamicImage, ScanError> {
     };
     let mut limits = Limits::default();
     limits.max_alloc = Some(BYTES_MAX);
-    let mut reader = ImageReader::with_format(Cursor::new(bytes), format);
+    let mut cursor = Cursor::new(bytes);
+    let mut reader = ImageReader::with_format(&mut cursor, format);
     reader.limits(limits);
     let mut decoder = reader.into_decoder().map_err(failed)?;
     let (width, height) = decoder.dimensions();
@@ -288,31 +327,9 @@ fn decode(bytes: &[u8]) -> Result<DynamicImage, ScanError> {
     }
     let orientation = decoder.orientation().map_err(failed)?;
     let mut image = DynamicImage::from_decoder(decoder).map_err(failed)?;
+    findings.extend(pages::account(bytes, format, cursor.position() as usize)?);
     image.apply_orientation(orientation);
     Ok(image)
-}
-
-/// The grey values, row after row, on a scale of 16 bits.
-fn grey(image: DynamicImage) -> Result<Vec<u16>, ScanError> {
-    if !image.color().has_color() {
-        return Ok(image.into_luma16().into_raw());
-    }
-    let mut coloured = 0_usize;
-    let pixels: Vec<u16> = image
-        .into_rgb16()
-        .pixels()
-        .map(|pixel| {
-            let mut channels = pixel.0;
-            channels.sort_unstable();
-            coloured += usize::from(channels[2] - channels[0] > COLOURED);
-            // The median keeps the grey levels of the file, which a mean would fill in with chroma noise.
-            channels[1]
-        })
-        .collect();
-    if coloured as f64 > COLOURED_SHARE_MAX * pixels.len() as f64 {
-        return Err(ScanError::FalseColour);
-    }
-    Ok(pixels)
 }
 
 /// The grey value of air: the median of the brightest pixels. At least 1.

@@ -73,12 +73,21 @@ pub(crate) fn read(descriptor: MessageDescriptor, text: &[u8]) -> Result<Vec<u8>
     let tracked = serde_path_to_error::Deserializer::new(&mut parser, &mut track);
     let message = DynamicMessage::deserialize(descriptor, tracked).and_then(|message| parser.end().map(|()| message));
     message.map(|message| message.encode_to_vec()).map_err(|error| {
+        let cause = error.to_string();
         if !error.is_data() {
-            return invalid("", &format!("the body is not valid JSON: {error}"));
+            let advice = match cause.starts_with("control character") {
+                true => "; remove the line breaks from base64, and write those in other strings as \\n",
+                false => "",
+            };
+            return invalid("", &format!("the body is not valid JSON: {cause}{advice}"));
         }
+        let advice = match cause.starts_with("invalid base64") {
+            true => "send plain base64, and remove its line breaks and spaces, for example with `tr -d '\\r\\n '`",
+            false => "/openapi.json describes the request",
+        };
         let field = track.path().to_string();
         let field = field.trim_end_matches(['.', '?']);
-        invalid(field, &format!("{error}; /openapi.json describes the request"))
+        invalid(field, &format!("{cause}; {advice}"))
     })
 }
 

@@ -168,6 +168,14 @@ async fn a_bad_request_is_refused_with_its_cause() {
         ),
         (br#"{"announcement":{"equipmnt":"x"}}"#, "equipmnt"),
         (br#"{"announcement":"#, "not valid JSON"),
+        (
+            br#"{"announcement":{"manifest":{"document":{"sha256":"AAAA\nAAAA\n"}}}}"#,
+            "remove its line breaks",
+        ),
+        (
+            b"{\"announcement\":{\"manifest\":{\"document\":{\"sha256\":\"AAAA\r\nAAAA\"}}}}",
+            "remove the line breaks",
+        ),
         (b"{} {}", "not valid JSON"),
         (b"\xff\xfe{\0}\0", "UTF-16"),
         (b"{\"a\":\"\xe4\"}", "not UTF-8 at byte 6"),

@@ -15,6 +15,8 @@ use crate::failure::Failure;
 
 /// An image as a scanner would send it.
 pub(super) struct Image {
+    /// Names what was cut off, interpolated or not read.
+    pub(super) prelude: Vec<ReadingContent>,
     pub(super) strips: Vec<ReadingContent>,
     /// The size and type that the scale of the image rests on, if none was given.
     pub(super) assumed: Option<&'static str>,
@@ -65,6 +67,7 @@ pub(super) fn image(file: &Path, size_type: &str, pixel: Option<PixelSize>) -> R
         .strips(&geometry)
         .map_err(|error| files::failure(file, chain(&error)).next("check --size-type, or give --pixel-size"))?;
     Ok(Image {
+        prelude: scan.prelude(),
         strips: strips.into_iter().map(ReadingContent::ImageStrip).collect(),
         assumed: scan.size_type_assumed(&geometry),
     })

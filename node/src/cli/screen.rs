@@ -162,7 +162,8 @@ impl Inputs {
         }
         if let Some(file) = &args.image {
             let image = recordings::image(file, &inputs.given.manifest.size_type, args.pixel_size)?;
-            inputs.given.sensors.push((Modality::Radiography, image.strips));
+            let readings = image.prelude.into_iter().chain(image.strips).collect();
+            inputs.given.sensors.push((Modality::Radiography, readings));
             inputs.facts.push(("image", file.display().to_string()));
             inputs.size_type_assumed = image.assumed;
             let assumed = image

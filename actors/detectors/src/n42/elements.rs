@@ -99,6 +99,13 @@ pub(super) fn start_time(element: &Element<'_>, names: &[&str], notes: &mut Note
     }
 }
 
+/// A start time without a zone, as if it were UTC.
+pub(super) fn local_start_time(element: &Element<'_>, names: &[&str]) -> Option<i64> {
+    let text = names.iter().find_map(|name| element.child(name))?.trimmed();
+    let is_local = values::time_ms(text) == Ok(None);
+    is_local.then(|| values::time_ms(&format!("{text}Z")).ok()?)?
+}
+
 /// Whether runs of zeros are counted. Either edition's attribute is taken in either form.
 pub(super) fn compression(data: &Element<'_>, own: &str, other: &str, notes: &mut Notes) -> Result<bool, N42Error> {
     let value = data.attribute(own).or_else(|| {

@@ -12,7 +12,7 @@ use portcullis_domain::reading::DetectorDescription;
 use super::calibration::Scale;
 use super::description::{self, Resolution};
 use super::deviations::Deviations;
-use super::elements::{Around, compression, flag_value, start_time};
+use super::elements::{Around, compression, flag_value, local_start_time, start_time};
 use super::notes::Notes;
 use super::samples::{Interval, Key, Samples, Share, channel_text};
 use super::windows::Windows;
@@ -45,6 +45,7 @@ struct Context {
     position: usize,
     number: Option<u32>,
     start_ms: Option<i64>,
+    local_start_ms: Option<i64>,
     own_start: bool,
     around: Around,
     occupied: Option<bool>,
@@ -162,6 +163,7 @@ pub(super) fn read<'e>(
                 position,
                 number: None,
                 start_ms: None,
+                local_start_ms: None,
                 own_start: false,
                 around: Around::default(),
                 occupied: None,
@@ -294,6 +296,7 @@ fn context(element: &Element<'_>, above: &Context, notes: &mut Notes) -> Context
             }),
         }
     }
+    here.local_start_ms = local_start_time(element, &["StartTime", "StartDateTime"]).or(here.local_start_ms);
     if let Some(start) = start_time(element, &["StartTime", "StartDateTime"], notes) {
         here.start_ms = Some(start);
         here.own_start = true;
@@ -515,6 +518,7 @@ fn interval(element: &Element<'_>, here: &Context, notes: &mut Notes) -> Interva
         position: here.position,
         class: class(element, notes),
         start_ms: here.start_ms,
+        local_start_ms: here.local_start_ms,
         own_start: here.own_start,
         real_time_us: here.around.real_us,
         occupied: here.occupied,

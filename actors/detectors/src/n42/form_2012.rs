@@ -7,7 +7,7 @@ use portcullis_domain::reading::DetectorDescription;
 
 use super::calibration::Scale;
 use super::description::{self, Resolution};
-use super::elements::{Around, compression, flag_value, start_time};
+use super::elements::{Around, compression, flag_value, local_start_time, start_time};
 use super::notes::Notes;
 use super::samples::{Interval, Key, Samples, Share, channel_text};
 use super::windows::Windows;
@@ -159,6 +159,7 @@ fn read_measurement<'e>(
         position,
         class: class(measurement, notes),
         start_ms: start_time(measurement, &["StartDateTime", "StartTime"], notes),
+        local_start_ms: local_start_time(measurement, &["StartDateTime", "StartTime"]),
         own_start: true,
         real_time_us: around.real_us,
         occupied: measurement

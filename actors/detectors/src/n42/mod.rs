@@ -16,6 +16,7 @@ mod join;
 mod notes;
 mod once;
 mod packed;
+mod passes;
 mod samples;
 mod schema;
 mod values;
@@ -136,6 +137,8 @@ pub struct Sample {
     pub class: SampleClass,
     /// When it began, milliseconds since 1970 UTC; unknown without a time zone.
     pub start_ms: Option<i64>,
+    /// A start time without a zone, read as if it were UTC: good only for comparing the samples of one record.
+    pub local_start_ms: Option<i64>,
     /// Length of the sample, microseconds, if stated for the sample as a whole.
     pub real_time_us: Option<u64>,
     /// The occupancy flag. See [`FindingCode::OccupancyUnusable`] before using it.
@@ -257,9 +260,15 @@ pub fn read_with(bytes: &[u8], spectra: Spectra) -> Result<RadiationRecord, N42E
 }
 
 fn read_record(bytes: &[u8], spectra: Spectra) -> Result<RadiationRecord, N42Error> {
-    let source = Source::decode(bytes, &Limits::READING)?;
+    let content = without_padding(bytes);
+    let source = Source::decode(content, &Limits::READING)?;
     let document = source.parse_joined(&Limits::READING)?;
     let mut notes = Notes::new(document.findings);
+    if content.len() < bytes.len() {
+        notes.add(FindingCode::ValueSpelling, "padding", || {
+            format!("{} bytes of padding follow the record", bytes.len() - content.len())
+        });
+    }
     let mut samples = Samples::new(spectra);
     let (form, records) = records(&document.root, &document.further, &mut notes)?;
     let namespace = match form {
@@ -298,6 +307,7 @@ fn read_record(bytes: &[u8], spectra: Spectra) -> Result<RadiationRecord, N42Err
             "the document id is empty or missing".to_owned()
         });
     }
+    passes::report(&samples, &records, &mut notes);
     schema::report_unused(form, &records, &mut notes);
     Ok(RadiationRecord {
         form,
@@ -307,6 +317,15 @@ fn read_record(bytes: &[u8], spectra: Spectra) -> Result<RadiationRecord, N42Err
         samples,
         findings: notes.finish(),
     })
+}
+
+/// Instruments fill the last block of a file with zeros, or with the end-of-file mark of DOS.
+fn without_padding(bytes: &[u8]) -> &[u8] {
+    let end = bytes.iter().rposition(|byte| !matches!(byte, 0 | 0x1a));
+    let end = end.map_or(bytes.len(), |last| last + 1);
+    // In little-endian UTF-16 the last character ends with a zero.
+    let is_wide = matches!(bytes, [0xff, 0xfe, ..] | [_, 0, ..]);
+    bytes.get(..end + usize::from(is_wide && end % 2 == 1)).unwrap_or(bytes)
 }
 
 /// The records of a document, which belong together and are read as one: the root, what it wraps as an envelope, what stands within

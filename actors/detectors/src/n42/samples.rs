@@ -33,6 +33,7 @@ pub(super) struct Interval {
     pub(super) position: usize,
     pub(super) class: SampleClass,
     pub(super) start_ms: Option<i64>,
+    pub(super) local_start_ms: Option<i64>,
     /// The start is said of this very interval, and not of a longer one around it.
     pub(super) own_start: bool,
     pub(super) real_time_us: Option<u64>,
@@ -513,6 +514,7 @@ impl<'e> Samples<'e> {
             number: open.number,
             class: open.interval.class,
             start_ms: open.interval.start_ms,
+            local_start_ms: open.interval.local_start_ms,
             real_time_us: open.interval.real_time_us,
             occupied: open.interval.occupied,
             detectors: open.shares.into_iter().map(|share| share.sample).collect(),

@@ -115,11 +115,12 @@ pub fn evaluate_with(
 
 pub(crate) fn readings(folder: &Path, label: &Label) -> Result<(Modality, Vec<ReadingContent>), Unreadable> {
     if label.kind == Kind::Image {
-        let strips = parse(folder, &label.file, |bytes| Scan::read(bytes)?.strips(&label.geometry))?;
-        return Ok((
-            Modality::Radiography,
-            strips.into_iter().map(ReadingContent::ImageStrip).collect(),
-        ));
+        let (strips, mut readings) = parse(folder, &label.file, |bytes| {
+            let scan = Scan::read(bytes)?;
+            scan.strips(&label.geometry).map(|strips| (strips, scan.prelude()))
+        })?;
+        readings.extend(strips.into_iter().map(ReadingContent::ImageStrip));
+        return Ok((Modality::Radiography, readings));
     }
     let mut recording = parse(folder, &label.file, Recording::read)?;
     if let Some(background) = &label.background {

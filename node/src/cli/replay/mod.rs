@@ -177,7 +177,7 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
         ));
         parts.push(Part {
             device,
-            prelude: Vec::new(),
+            prelude: image.prelude,
             samples: image.strips,
         });
     }

@@ -1,0 +1,219 @@
+//! Signs that a record holds more than one vehicle: pauses between its samples, several occupancies, or several items.
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::finding::FindingCode;
+
+use super::notes::Notes;
+use super::{RadiationRecord, Sample, SampleClass};
+use crate::xml::Element;
+
+/// A longer pause between two samples is reported, milliseconds. Start times are often whole seconds.
+const PAUSE_REPORTED_MS: i64 = 2_000;
+/// A longer one ends a pass.
+const PAUSE_MAX_MS: i64 = 60_000;
+/// A lane that is unoccupied for longer has another vehicle afterwards. The gap behind a tractor is shorter.
+const VACANT_MAX_MS: i64 = 5_000;
+
+/// The first sample after an interruption.
+struct Break {
+    sample: u32,
+    /// The times leave no doubt that another pass begins.
+    certain: bool,
+}
+
+impl RadiationRecord {
+    /// How many passes its start times and occupancy flags show; at least 1. A doubtful interruption is a finding instead.
+    pub fn passes(&self) -> usize {
+        1 + breaks(&self.samples).iter().filter(|one| one.certain).count()
+    }
+}
+
+pub(super) fn report(samples: &[Sample], records: &[&Element<'_>], notes: &mut Notes) {
+    for Break { sample, .. } in breaks(samples) {
+        notes.add(FindingCode::SampleGap, "passes", || {
+            format!("the pass is interrupted before sample {sample}, so the record may hold several vehicles")
+        });
+    }
+    let all = || records.iter().flat_map(|record| record.all());
+    let occupancies = all().filter_map(|element| match element.name {
+        "OccupancyNumber" => Some(element.trimmed()),
+        _ => element.attribute("OccupancyNumber"),
+    });
+    let items = all().filter(|element| element.name == "RadItemInformation");
+    for (field, count) in [
+        ("OccupancyNumber", BTreeSet::from_iter(occupancies).len()),
+        ("RadItemInformation", items.count()),
+    ] {
+        if count > 1 {
+            notes.add(FindingCode::SampleGap, field, || {
+                format!("the record names {count} vehicles or items, which were read as one pass")
+            });
+        }
+    }
+}
+
+fn breaks(samples: &[Sample]) -> Vec<Break> {
+    let start = |sample: &Sample| sample.start_ms.or(sample.local_start_ms);
+    let is_of_pass = |sample: &Sample| matches!(sample.class, SampleClass::Foreground | SampleClass::Unspecified);
+    let mut ordered = Vec::from_iter(samples);
+    let timed = samples.iter().all(|one| start(one).is_some() || !is_of_pass(one));
+    if timed {
+        ordered.sort_by_key(|sample| start(sample));
+    }
+    let mut breaks = Vec::new();
+    // The start and end of the latest sample of a pass, and the end of the latest occupied one.
+    let (mut latest, mut occupied_until) = (None::<(i64, i64)>, None);
+    let (mut begun, mut was_occupied, mut vacated, mut background_between) = (false, false, false, false);
+    for sample in ordered {
+        vacated |= was_occupied && sample.occupied == Some(false);
+        if !is_of_pass(sample) {
+            background_between |= begun && !timed && sample.class == SampleClass::Background;
+            continue;
+        }
+        let since = |end: Option<i64>| {
+            start(sample)
+                .zip(end)
+                .map_or(0, |(start, end)| start.saturating_sub(end))
+        };
+        let pause = since(latest.map(|(_, end)| end));
+        let occupied = sample.occupied == Some(true);
+        let returned = occupied && vacated;
+        if pause > PAUSE_REPORTED_MS || returned || background_between {
+            // Unoccupied samples are no pass of their own.
+            let paused = pause > PAUSE_MAX_MS && sample.occupied != Some(false) && (was_occupied || !occupied);
+            let vacant = returned && since(occupied_until) > VACANT_MAX_MS;
+            breaks.push(Break {
+                sample: sample.number,
+                certain: timed && (paused || vacant),
+            });
+        }
+        if let Some(start) = start(sample) {
+            let longest = sample
+                .detectors
+                .iter()
+                .filter_map(|one| one.real_time_us.or(one.live_time_us))
+                .max();
+            let length = (sample.real_time_us.or(longest).unwrap_or(0) / 1_000).cast_signed();
+            let end = match latest {
+                // Samples that inherit one start time follow each other.
+                Some((same, end)) if same == start => end.saturating_add(length),
+                Some((_, end)) if timed => end.max(start.saturating_add(length)),
+                _ => start.saturating_add(length),
+            };
+            latest = Some((start, end));
+        }
+        if occupied {
+            (was_occupied, vacated, occupied_until) = (true, false, latest.map(|(_, end)| end));
+        }
+        (begun, background_between) = (true, false);
+    }
+    breaks
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
+    use super::super::read;
+
+    /// Samples of one second: when each starts, and whether the lane is occupied.
+    fn record(samples: &[(u32, bool)], form_2006: bool, zone: Option<&str>, flags: bool) -> String {
+        let sample = |&(second, occupied): &(u32, bool)| {
+            let (start, flag) = match form_2006 {
+                true => ("StartTime", "Occupied"),
+                false => ("StartDateTime", "OccupancyIndicator"),
+            };
+            let clock = format!("{:02}:{:02}:{:02}", second / 3600, second / 60 % 60, second % 60);
+            let time = zone.map(|zone| format!("<{start}>2026-05-04T{clock}{zone}</{start}>"));
+            let flag = flags.then(|| format!("<{flag}>{occupied}</{flag}>"));
+            let head = time.unwrap_or_default() + &flag.unwrap_or_default();
+            match form_2006 {
+                true => format!(
+                    "<DetectorData>{head}<SampleRealTime>PT1S</SampleRealTime><DetectorMeasurement Detector='g' \
+                     DetectorType='Gamma'><SpectrumMeasurement><Spectrum><LiveTime>PT1S</LiveTime><ChannelData>1 2 {second}\
+                     </ChannelData></Spectrum></SpectrumMeasurement></DetectorMeasurement></DetectorData>"
+                ),
+                false => format!(
+                    "<RadMeasurement id='m{second}'><MeasurementClassCode>Foreground</MeasurementClassCode>{head}\
+                     <RealTimeDuration>PT1S</RealTimeDuration><Spectrum radDetectorInformationReference='g'>\
+                     <LiveTimeDuration>PT1S</LiveTimeDuration><ChannelData>1 2 {second}</ChannelData></Spectrum></RadMeasurement>"
+                ),
+            }
+        };
+        let body = String::from_iter(samples.iter().map(sample));
+        match form_2006 {
+            true => format!("<N42InstrumentData><Measurement>{body}</Measurement></N42InstrumentData>"),
+            false => format!("<RadInstrumentData>{body}</RadInstrumentData>"),
+        }
+    }
+
+    /// The passes, and whether a finding doubts that there is only one.
+    fn judged(bytes: impl AsRef<[u8]>) -> (usize, bool) {
+        let record = read(bytes.as_ref()).unwrap();
+        let reported = record.findings.iter().any(|one| one.detail.contains("vehicles"));
+        (record.passes(), reported)
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(57), ..ProptestConfig::default() })]
+
+        #[test]
+        fn a_planted_second_pass_is_counted_or_reported(
+            lengths in (1..8_u32, 1..8_u32),
+            pause in prop_oneof![3..60_u32, 61..50_000_u32],
+            zone in prop::sample::select(vec![Some("Z"), Some("+02:00"), Some(""), None]),
+            (form_2006, flags, reversed) in any::<(bool, bool, bool)>(),
+        ) {
+            let flags = flags || zone.is_none();
+            let pass = |from: u32, length: u32| Vec::from_iter((0..length + 2).map(|at| (from + at, (1..=length).contains(&at))));
+            let mut passes = [pass(0, lengths.0), pass(lengths.0 + 2 + pause, lengths.1)];
+            prop_assert_eq!(judged(record(&passes[0], form_2006, zone, flags)), (1, false));
+            passes.rotate_left(reversed.into());
+            let certain = zone.is_some() && pause > if flags { 3 } else { 60 };
+            let expected = (1 + usize::from(certain), true);
+            prop_assert_eq!(judged(record(&passes.concat(), form_2006, zone, flags)), expected);
+        }
+    }
+
+    #[test]
+    fn two_vehicles_hours_apart_are_two_passes_and_real_records_are_one() {
+        for (file, expected) in [
+            ("faults-0.3/50-two-vehicles.n42", (2, true)),
+            ("n42/passthrough.n42", (1, false)),
+            ("n42/Q8910_Helicopter.N42", (1, false)),
+            ("n42/U235_Unshielded_6000.n42", (1, false)),
+        ] {
+            if let Some(bytes) = crate::test_data::load(file) {
+                assert_eq!(judged(bytes), expected, "{file}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_flickering_flag_and_several_named_items_are_reported_only() {
+        let flickering = record(&[(0, true), (1, false), (2, true)], true, Some("Z"), true);
+        assert_eq!(judged(flickering), (1, true));
+        let items = "<RadItemInformation id='a'/><RadItemInformation id='b'/><RadMeasurement ";
+        let named = record(&[(0, true)], false, None, false).replace("<RadMeasurement ", items);
+        assert_eq!(judged(named), (1, true));
+    }
+
+    #[test]
+    fn padding_after_a_record_is_ignored_in_every_encoding_but_nothing_behind_it_is() {
+        let text = record(&[(0, true), (1, true)], false, Some("Z"), true);
+        let utf16 = |unit: fn(u16) -> [u8; 2]| Vec::from_iter(format!("\u{feff}{text}").encode_utf16().flat_map(unit));
+        for bytes in [
+            text.clone().into_bytes(),
+            utf16(u16::to_le_bytes),
+            utf16(u16::to_be_bytes),
+        ] {
+            for padding in [&[0][..], &[0; 512], &[0x1a; 3]] {
+                let padded = read(&[&bytes, padding].concat()).unwrap();
+                assert_eq!(padded.samples, read(&bytes).unwrap().samples);
+            }
+        }
+        assert!(read(format!("{text}\0\0{text}\0").as_bytes()).is_err());
+    }
+}

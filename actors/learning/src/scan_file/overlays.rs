@@ -1,0 +1,164 @@
+//! What a workstation draws on a scan: coloured marks and caption bars. Whatever is removed is named in a finding.
+
+use image::DynamicImage;
+use portcullis_domain::finding::{Finding, FindingCode};
+
+use super::{AIR_SPREAD, Scan, ScanError, open_beam};
+
+/// A pixel is coloured if its channels differ by more than this, of 65,535; JPEG's chroma noise stays below it.
+const COLOURED: u16 = 6_000;
+/// With a larger share of coloured pixels, colour is more than an annotation.
+const COLOURED_SHARE_MAX: f64 = 0.05;
+/// The widest coloured line that is interpolated, in pixels.
+const LINE_MAX: usize = 6;
+/// The thinnest bar, and the least air next to one, in pixels.
+const BAR_MIN: usize = 4;
+
+/// An edge of the image.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Edge {
+    Top,
+    Bottom,
+    Left,
+    Right,
+}
+
+/// The grey values, row after row, on a scale of 16 bits.
+pub(super) fn grey(image: DynamicImage, findings: &mut Vec<Finding>) -> Result<Vec<u16>, ScanError> {
+    if has_varying_alpha(&image) {
+        let detail = "the alpha channel was not read; if it holds a second energy, export that as a file of its own";
+        findings.push(Finding::new(FindingCode::ElementUnused, "alpha", detail));
+    }
+    if !image.color().has_color() {
+        return Ok(image.into_luma16().into_raw());
+    }
+    let width = image.width() as usize;
+    let (mut pixels, coloured): (Vec<u16>, Vec<bool>) = image
+        .into_rgb16()
+        .pixels()
+        .map(|pixel| {
+            let mut channels = pixel.0;
+            channels.sort_unstable();
+            let coloured = channels[2] - channels[0] > COLOURED;
+            // The median keeps the grey levels of the file, which a mean would fill in with chroma noise. A coloured area may
+            // cover anything, so it is as dark as it can be.
+            (channels[usize::from(!coloured)], coloured)
+        })
+        .unzip();
+    let marked = || (0..coloured.len()).filter(|at| coloured[*at]);
+    let count = marked().count();
+    if count as f64 > COLOURED_SHARE_MAX * pixels.len() as f64 {
+        return Err(ScanError::FalseColour);
+    }
+    let (mut left, mut right, mut solid) = (width, 0, 0);
+    for at in marked() {
+        (left, right) = (left.min(at % width), right.max(at % width));
+        match across_line(&pixels, &coloured, width, at) {
+            Some(value) => pixels[at] = value,
+            None => solid += 1,
+        }
+    }
+    if let Some((first, last)) = marked().next().zip(marked().next_back()) {
+        let (top, bottom) = (first / width, last / width);
+        let detail = format!(
+            "coloured marks cover {count} pixels in columns {left} to {right}, rows {top} to {bottom}: {} in lines were \
+             interpolated, {solid} in areas count as dense; export the scan without marks",
+            count - solid
+        );
+        findings.push(Finding::new(FindingCode::ValueUnreadable, "colour", detail));
+    }
+    Ok(pixels)
+}
+
+fn has_varying_alpha(image: &DynamicImage) -> bool {
+    let varies = || {
+        let pixels = image.to_luma_alpha8();
+        pixels.pixels().any(|pixel| pixel[1] != pixels[(0, 0)][1])
+    };
+    image.color().has_alpha() && varies()
+}
+
+/// The value between the nearest grey pixels on opposite sides; none if they are more than [`LINE_MAX`] apart in every direction.
+fn across_line(pixels: &[u16], coloured: &[bool], width: usize, at: usize) -> Option<u16> {
+    let nearest = |right: isize, down: isize| {
+        (1..=LINE_MAX).find_map(|steps| {
+            let column = (at % width).checked_add_signed(right * steps.cast_signed())?;
+            let row = (at / width).checked_add_signed(down * steps.cast_signed())?;
+            let other = row * width + column;
+            (column < width && !*coloured.get(other)?).then(|| (steps, usize::from(pixels[other])))
+        })
+    };
+    let spans = [(1, 0), (0, 1), (1, 1), (1, -1)]
+        .into_iter()
+        .filter_map(|(right, down)| {
+            let ((before, one), (after, other)) = (nearest(-right, -down)?, nearest(right, down)?);
+            Some((before + after, (one * after + other * before) / (before + after)))
+        });
+    let (span, value) = spans.min_by_key(|(span, _)| *span)?;
+    (span <= LINE_MAX + 1).then_some(value as u16)
+}
+
+impl Scan {
+    /// Cuts off a band of one grey level that runs along a whole edge, and at the sides has text. It must border on air: one that
+    /// touches the vehicle may be a part of it.
+    pub(super) fn cut_bar(&mut self, edge: Edge, findings: &mut Vec<Finding>) {
+        let Some(thickness) = self.bar(edge) else { return };
+        let (width, height) = (self.width as usize, self.height as usize);
+        let (columns, rows, name) = match edge {
+            Edge::Top => (0..width, thickness..height, "top"),
+            Edge::Bottom => (0..width, 0..height - thickness, "bottom"),
+            Edge::Left => (thickness..width, 0..height, "left"),
+            Edge::Right => (0..width - thickness, 0..height, "right"),
+        };
+        (self.width, self.height) = (columns.len() as u32, rows.len() as u32);
+        self.rows_cut += rows.start as u32;
+        let kept = rows.flat_map(|row| &self.pixels[row * width..][columns.clone()]);
+        self.pixels = kept.copied().collect();
+        let pixels = thickness * self.binning as usize;
+        let detail = format!("a caption bar or border of {pixels} pixels at the {name} was cut off and not screened");
+        findings.push(Finding::new(FindingCode::ElementUnused, format!("{name} edge"), detail));
+    }
+
+    fn bar(&self, edge: Edge) -> Option<usize> {
+        let (width, height) = (self.width as usize, self.height as usize);
+        let (lines, length) = match edge {
+            Edge::Top | Edge::Bottom => (height, width),
+            Edge::Left | Edge::Right => (width, height),
+        };
+        let line = |depth: usize| {
+            (0..length).map(move |along| match edge {
+                Edge::Top => self.pixels[depth * width + along],
+                Edge::Bottom => self.pixels[(height - 1 - depth) * width + along],
+                Edge::Left => self.pixels[along * width + depth],
+                Edge::Right => self.pixels[along * width + width - 1 - depth],
+            })
+        };
+        if lines < 4 * BAR_MIN || length == 0 {
+            return None;
+        }
+        // Some lines from the middle, which no bar reaches.
+        let middle = (lines / 4..lines * 3 / 4).step_by(lines.div_ceil(64));
+        let air = open_beam(&Vec::from_iter(middle.flat_map(line)));
+        let share = |depth: usize, level: u16, tolerance: u16| {
+            line(depth).filter(|pixel| pixel.abs_diff(level) <= tolerance).count() as f64 / length as f64
+        };
+        let mut outermost = Vec::from_iter(line(0));
+        let level = *outermost.select_nth_unstable(length / 2).1;
+        let (flat, like_air) = (air / 32, ((1.0 - AIR_SPREAD) * f64::from(air)) as u16);
+        if level.abs_diff(air) <= 2 * like_air {
+            return None;
+        }
+        // Text covers less than two thirds of a line, and leaves some lines free.
+        let thickness = (0..=lines / 4).find(|depth| share(*depth, level, flat) < 1.0 / 3.0)?;
+        let has_margin = (0..thickness).any(|depth| share(depth, level, flat) > 0.98);
+        // Scanners pad their images at the sides, which does no harm.
+        let has_text = (0..thickness.saturating_sub(BAR_MIN)).any(|depth| share(depth, level, air / 4) < 0.98);
+        if matches!(edge, Edge::Left | Edge::Right) && !has_text {
+            return None;
+        }
+        // Wheels stand on the bottom edge.
+        let air_min = if edge == Edge::Bottom { 0.5 } else { 0.85 };
+        let borders_air = (1..=BAR_MIN).all(|beyond| share(thickness + beyond, air, like_air) >= air_min);
+        (thickness >= BAR_MIN && has_margin && borders_air).then_some(thickness)
+    }
+}

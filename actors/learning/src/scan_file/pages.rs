@@ -1,0 +1,156 @@
+//! What an image file holds besides its first image, which is all that the decoders read.
+
+use image::ImageFormat;
+use portcullis_domain::finding::{Finding, FindingCode};
+
+use super::ScanError;
+
+const PNG_MAGIC: &[u8] = b"\x89PNG\r\n\x1a\n";
+const JPEG_MAGIC: &[u8] = b"\xff\xd8\xff";
+/// A TIFF file with more directories than this is not followed further.
+const DIRECTORIES_MAX: usize = 64;
+
+/// Refuses a file with a further page, frame or appended image, and reports other unread content. The decoder has read the file
+/// up to `decoded`.
+pub(super) fn account(bytes: &[u8], format: ImageFormat, decoded: usize) -> Result<Option<Finding>, ScanError> {
+    let end = match format {
+        ImageFormat::Tiff => return tiff(bytes),
+        ImageFormat::Png => png_end(bytes)?,
+        ImageFormat::Jpeg => jpeg_end(bytes),
+        _ => decoded,
+    };
+    let rest = bytes.get(end..).unwrap_or_default();
+    if rest.iter().all(|byte| *byte == 0 || byte.is_ascii_whitespace()) {
+        return Ok(None);
+    }
+    let is_pnm = matches!(rest.trim_ascii_start(), [b'P', b'1'..=b'7', ..]);
+    if is_pnm || has_image(rest) || rest.windows(JPEG_MAGIC.len()).any(|one| one == JPEG_MAGIC) {
+        return Err(ScanError::SeveralImages);
+    }
+    let detail = format!("{} bytes after the image were not read", rest.len());
+    Ok(Some(Finding::new(FindingCode::ElementUnused, "file", detail)))
+}
+
+/// Whether a PNG or TIFF file starts anywhere. Their beginnings are too long to occur in pixels by chance.
+fn has_image(bytes: &[u8]) -> bool {
+    (0..bytes.len()).map(|at| &bytes[at..]).any(|rest| {
+        let first_tag = |tiff: Tiff<'_>| tiff.number(tiff.first()?.checked_add(tiff.count_size())?, 2);
+        rest.starts_with(PNG_MAGIC) || matches!(Tiff::of(rest).and_then(first_tag), Some(254..=256))
+    })
+}
+
+fn png_end(bytes: &[u8]) -> Result<usize, ScanError> {
+    let mut at = PNG_MAGIC.len();
+    while let Some(&[a, b, c, d, ref kind @ ..]) = bytes.get(at..).and_then(<[u8]>::first_chunk::<8>) {
+        at = at
+            .saturating_add(u32::from_be_bytes([a, b, c, d]) as usize)
+            .saturating_add(12);
+        match kind {
+            b"fdAT" => return Err(ScanError::SeveralImages),
+            b"IEND" => break,
+            _ => {}
+        }
+    }
+    Ok(at)
+}
+
+/// Segments are skipped by their length, because one may hold a thumbnail with an end marker of its own.
+fn jpeg_end(bytes: &[u8]) -> usize {
+    let mut at = 2;
+    loop {
+        at += match bytes.get(at..).unwrap_or_default() {
+            [] => return at,
+            [0xff, 0xd9, ..] => return at + 2,
+            [0xff, 0xd8, ..] => return at,
+            [0xff, 0xc0..=0xcf | 0xda..=0xfe, high, low, ..] => 2 + usize::from(u16::from_be_bytes([*high, *low])),
+            _ => 1,
+        };
+    }
+}
+
+fn tiff(bytes: &[u8]) -> Result<Option<Finding>, ScanError> {
+    let Some(tiff) = Tiff::of(bytes) else { return Ok(None) };
+    let mut directories = Vec::from_iter(tiff.first());
+    let mut read = 0;
+    while let Some(&at) = directories.get(read) {
+        // A directory that cannot be read may be a page of a file that was cut short.
+        let (is_preview, further) = tiff.directory(at).ok_or(ScanError::SeveralImages)?;
+        directories.extend(further);
+        if directories.len() > DIRECTORIES_MAX || (directories.len() > 1 && is_preview == (read == 0)) {
+            return Err(ScanError::SeveralImages);
+        }
+        read += 1;
+    }
+    if has_image(&bytes[1..]) {
+        return Err(ScanError::SeveralImages);
+    }
+    Ok((read > 1).then(|| {
+        let detail = format!("pages that are marked as previews were not read: {}", read - 1);
+        Finding::new(FindingCode::ElementUnused, "pages", detail)
+    }))
+}
+
+#[derive(Clone, Copy)]
+struct Tiff<'a> {
+    bytes: &'a [u8],
+    little_endian: bool,
+    /// Bytes of an offset: 4, or 8 in BigTIFF.
+    wide: usize,
+}
+
+impl<'a> Tiff<'a> {
+    const SUBFILE_TYPE: usize = 254;
+    const SUB_DIRECTORIES: usize = 330;
+
+    fn of(bytes: &'a [u8]) -> Option<Self> {
+        let (little_endian, version) = match bytes {
+            [b'I', b'I', version @ (42 | 43), 0, ..] => (true, version),
+            [b'M', b'M', 0, version @ (42 | 43), ..] => (false, version),
+            _ => return None,
+        };
+        let wide = if *version == 42 { 4 } else { 8 };
+        Some(Self {
+            bytes,
+            little_endian,
+            wide,
+        })
+    }
+
+    fn number(self, at: usize, size: usize) -> Option<usize> {
+        let digits = self.bytes.get(at..)?.get(..size)?.iter();
+        let push = |number: u64, byte: &u8| number << 8 | u64::from(*byte);
+        let number = match self.little_endian {
+            true => digits.rev().fold(0, push),
+            false => digits.fold(0, push),
+        };
+        number.try_into().ok()
+    }
+
+    fn first(self) -> Option<usize> {
+        self.number(self.wide, self.wide)
+    }
+
+    fn count_size(self) -> usize {
+        if self.wide == 4 { 2 } else { 8 }
+    }
+
+    /// Whether the directory is of a reduced copy of another image, and the directories that it points to.
+    fn directory(self, at: usize) -> Option<(bool, Vec<usize>)> {
+        let count = self.number(at, self.count_size())?;
+        let (mut entry, mut is_preview, mut further) = (at + self.count_size(), false, Vec::new());
+        for _ in 0..count {
+            let value = entry + 4 + self.wide;
+            match self.number(entry, 2)? {
+                Self::SUBFILE_TYPE => is_preview = self.number(value, 4)? & 1 == 1,
+                // Several are not followed.
+                Self::SUB_DIRECTORIES if self.number(entry + 4, self.wide)? > 1 => return None,
+                Self::SUB_DIRECTORIES => further.push(self.number(value, self.wide)?),
+                _ => {}
+            }
+            entry = value + self.wide;
+        }
+        further.extend(self.number(entry, self.wide));
+        further.retain(|offset| *offset != 0);
+        Some((is_preview, further))
+    }
+}

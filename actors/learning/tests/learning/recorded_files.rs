@@ -1,0 +1,177 @@
+//! Every page, mark and pass of a recorded file is judged, refused or reported.
+
+use std::io::Cursor;
+use std::path::Path;
+
+use image::{DynamicImage, GrayImage, ImageFormat, Luma, Rgb, RgbImage};
+use portcullis_detectors::LearnedModels;
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::policy::{Policy, Tier};
+use portcullis_domain::reading::ReadingContent;
+use portcullis_learning::recording::{Recording, RecordingError};
+use portcullis_learning::scan_file::{Geometry, Scan, ScanError};
+use portcullis_learning::screening::{Given, screen};
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+
+const HONEST: &[u8] = include_bytes!("../../../../docs/samples/honest.png");
+const HIDDEN: &[u8] = include_bytes!("../../../../docs/samples/hidden.png");
+
+fn fault(name: &str) -> Option<Vec<u8>> {
+    let folder = std::env::var_os("PORTCULLIS_TEST_DATA");
+    let found = folder.and_then(|folder| std::fs::read(Path::new(&folder).join("faults-0.3").join(name)).ok());
+    if found.is_none() {
+        portcullis_test_support::Missing::OutsideData.skip(format_args!("faults-0.3/{name}"));
+    }
+    found
+}
+
+fn encoded(image: impl Into<DynamicImage>, format: ImageFormat) -> Vec<u8> {
+    let mut bytes = Cursor::new(Vec::new());
+    image.into().write_to(&mut bytes, format).unwrap();
+    bytes.into_inner()
+}
+
+fn decoded(bytes: &[u8]) -> DynamicImage {
+    image::load_from_memory(bytes).unwrap()
+}
+
+/// The tier, and the details of all findings.
+fn screened(bytes: &[u8]) -> (Tier, String) {
+    let scan = Scan::read(bytes).unwrap();
+    let geometry = Geometry {
+        size_type: Some("45G1".to_owned()),
+        ..Geometry::default()
+    };
+    let mut readings = scan.prelude();
+    readings.extend(
+        scan.strips(&geometry)
+            .unwrap()
+            .into_iter()
+            .map(ReadingContent::ImageStrip),
+    );
+    let mut given = Given {
+        sensors: vec![(Modality::Radiography, readings)],
+        ..Given::default()
+    };
+    given.manifest.size_type = "45G1".into();
+    let result = screen(&Policy::first(), &LearnedModels::none(), &given, Timestamp(1));
+    (result.verdict.tier, format!("{:?}", result.evidence[0].findings))
+}
+
+#[test]
+fn a_second_page_and_a_second_vehicle_are_refused() {
+    if let Some(bytes) = fault("41-two-pages.tif") {
+        assert_eq!(Scan::read(&bytes), Err(ScanError::SeveralImages));
+    }
+    if let Some(bytes) = fault("50-two-vehicles.n42") {
+        assert!(matches!(Recording::read(&bytes), Err(RecordingError::SeveralPasses(2))));
+    }
+}
+
+#[test]
+fn a_record_that_is_padded_with_zeros_is_read() {
+    let record = include_bytes!("../../../../docs/samples/caesium.n42").as_slice();
+    let padded = Recording::read(&[record, &[0; 100]].concat()).unwrap();
+    assert_eq!(padded.samples, Recording::read(record).unwrap().samples);
+}
+
+#[test]
+fn a_coloured_frame_is_named_and_neither_raises_nor_hides_an_alarm() {
+    for (sample, expected) in [(HONEST, false), (HIDDEN, true)] {
+        let mut image = decoded(sample).into_rgb8();
+        for (x, y, pixel) in image.enumerate_pixels_mut() {
+            let within =
+                |margin: u32| (700 + margin..=790 - margin).contains(&x) && (100 + margin..=170 - margin).contains(&y);
+            if within(0) && !within(2) {
+                *pixel = Rgb([255, 0, 0]);
+            }
+        }
+        let (tier, findings) = screened(&encoded(image, ImageFormat::Png));
+        assert_eq!(tier != Tier::Release, expected, "{findings}");
+        assert!(findings.contains("columns 700 to 790, rows 100 to 170"), "{findings}");
+    }
+}
+
+#[test]
+fn a_coloured_area_cannot_cover_a_threat() {
+    let plain = decoded(HIDDEN).into_rgb8();
+    let covered = RgbImage::from_fn(plain.width(), plain.height(), |x, y| {
+        match (730..770).contains(&x) && (108..156).contains(&y) {
+            true => Rgb([255, 255, 0]),
+            false => plain[(x, y)],
+        }
+    });
+    let (tier, findings) = screened(&encoded(covered, ImageFormat::Png));
+    assert!(
+        tier != Tier::Release && findings.contains("count as dense"),
+        "{findings}"
+    );
+}
+
+#[test]
+fn a_caption_bar_at_any_edge_is_cut_off_and_named() {
+    let (plain, original) = (decoded(HIDDEN).into_luma8(), Scan::read(HIDDEN).unwrap());
+    assert_eq!(original.prelude(), []);
+    for (left, top, wider, higher, level, edge) in [
+        (0, 30, 0, 30, 0, "top"),
+        (0, 0, 0, 24, 90, "bottom"),
+        (50, 0, 50, 0, 0, "left"),
+        (0, 0, 50, 0, 128, "right"),
+    ] {
+        let is_text = |x: u32, y: u32| (8..16).contains(&(x % 50)) && (8..16).contains(&(y % 28));
+        let mut image = GrayImage::from_fn(plain.width() + wider, plain.height() + higher, |x, y| {
+            Luma([if is_text(x, y) { 255 } else { level }])
+        });
+        image::imageops::replace(&mut image, &plain, left, top);
+        let scan = Scan::read(&encoded(image, ImageFormat::Png)).unwrap();
+        assert!(scan.pixels == original.pixels, "{edge}");
+        assert!(format!("{:?}", scan.prelude()).contains(&format!("at the {edge} was cut off")));
+    }
+    if let Some(bytes) = fault("43-caption-bar.png") {
+        let (tier, findings) = screened(&bytes);
+        assert!(tier != Tier::Release && findings.contains("caption bar"), "{findings}");
+    }
+}
+
+/// Links a copy of the first directory as a second page, with this subfile type.
+fn with_second_page(tiff: &[u8], subfile_type: u8) -> Vec<u8> {
+    let first = u32::from_le_bytes(tiff[4..8].try_into().unwrap()) as usize;
+    let next = first + 2 + 12 * usize::from(tiff[first]);
+    let mut bytes = tiff.to_vec();
+    bytes[next..next + 4].copy_from_slice(&(tiff.len() as u32).to_le_bytes());
+    bytes.extend([tiff[first] + 1, 0, 254, 0, 4, 0, 1, 0, 0, 0, subfile_type, 0, 0, 0]);
+    bytes.extend(&tiff[first + 2..next + 4]);
+    bytes
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 64, rng_seed: RngSeed::Fixed(57), ..ProptestConfig::default() })]
+
+    #[test]
+    fn a_planted_second_image_is_refused_or_reported(
+        (width, height) in (32..70_u32, 32..70_u32),
+        format in prop::sample::select(vec![ImageFormat::Tiff, ImageFormat::Png, ImageFormat::Jpeg, ImageFormat::Pnm]),
+        padding in 0..3_usize,
+    ) {
+        let image = GrayImage::from_fn(width, height, |x, y| Luma([255 - ((x * 7 + y * 13) % 8) as u8]));
+        let file = encoded(image, format);
+        prop_assert_eq!(Scan::read(&file).unwrap().prelude(), []);
+        let is_refused = |bytes: &[u8]| Scan::read(bytes) == Err(ScanError::SeveralImages);
+        let is_reported = |bytes: &[u8]| Scan::read(bytes).is_ok_and(|scan| !scan.prelude().is_empty());
+        let appended = [&file[..], &vec![0; padding], &file].concat();
+        prop_assert!(is_refused(&appended) || (padding > 0 && is_reported(&appended)));
+        if format == ImageFormat::Tiff {
+            prop_assert!(is_refused(&with_second_page(&file, 0)) && is_refused(&with_second_page(&file, 2)));
+            prop_assert!(is_reported(&with_second_page(&file, 1)));
+        } else {
+            prop_assert!(is_reported(&[&file[..], b"vendor data"].concat()));
+        }
+        if format == ImageFormat::Png {
+            let (body, end) = file.split_at(file.len() - 12);
+            let frame = b"\0\0\0\x04fdAT\0\0\0\x01\0\0\0\0";
+            prop_assert!(Scan::read(&[body, frame, end].concat()).is_err());
+        }
+    }
+}
