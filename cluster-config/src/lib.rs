@@ -51,6 +51,7 @@ pub use reference::reference;
 pub use schema::archive::ArchiveSection;
 pub use schema::cluster::{ClusterSection, Peer};
 pub use schema::costs::CostsSection;
+pub use schema::goods::GoodsSection;
 pub use schema::limits::LimitsSection;
 pub use schema::liveness::LivenessSection;
 pub use schema::log::{LogFormat, LogSection};

@@ -9,6 +9,7 @@ use crate::peer_address::PeerAddress;
 use crate::schema::archive::ArchiveSection;
 use crate::schema::cluster::{ClusterSection, Peer};
 use crate::schema::costs::CostsSection;
+use crate::schema::goods::GoodsSection;
 use crate::schema::limits::LimitsSection;
 use crate::schema::liveness::LivenessSection;
 use crate::schema::log::LogSection;
@@ -59,6 +60,8 @@ pub struct NodeConfig {
     pub shifts: ShiftsSection,
     /// When a visit is overdue.
     pub visits: VisitsSection,
+    /// How goods descriptions are checked.
+    pub goods: GoodsSection,
     /// Where webhooks may deliver.
     pub webhooks: WebhooksSection,
     /// The servers of external algorithms.

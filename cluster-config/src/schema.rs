@@ -7,6 +7,7 @@ pub(crate) mod archive;
 pub(crate) mod clock;
 pub(crate) mod cluster;
 pub(crate) mod costs;
+pub(crate) mod goods;
 pub(crate) mod lanes;
 pub(crate) mod limits;
 pub(crate) mod liveness;
@@ -45,6 +46,7 @@ pub(crate) static FILE: Table = Table {
         table("costs", &costs::COSTS),
         table("shifts", &shifts::SHIFTS),
         table("visits", &visits::VISITS),
+        table("goods", &goods::GOODS),
         table("webhooks", &webhooks::WEBHOOKS),
         list("model_servers", &model_servers::MODEL_SERVERS, "no external algorithms"),
         list("partners", &partners::PARTNERS, "no partners"),

@@ -9,6 +9,7 @@ use crate::schema::archive::ArchiveShape;
 use crate::schema::clock::ClockShape;
 use crate::schema::cluster::ClusterShape;
 use crate::schema::costs::CostsSection;
+use crate::schema::goods::GoodsSection;
 use crate::schema::lanes::LaneShape;
 use crate::schema::limits::LimitsShape;
 use crate::schema::liveness::LivenessShape;
@@ -58,6 +59,8 @@ pub(crate) struct Shape {
     pub(crate) shifts: ShiftsSection,
     #[serde(skip_serializing_if = "VisitsSection::is_default")]
     pub(crate) visits: VisitsSection,
+    #[serde(skip_serializing_if = "GoodsSection::is_default")]
+    pub(crate) goods: GoodsSection,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) lanes: Vec<LaneShape>,
 }
@@ -104,6 +107,7 @@ impl From<&NodeConfig> for Shape {
             partners,
             shifts,
             visits,
+            goods,
             lanes,
         } = config;
         Self {
@@ -129,6 +133,7 @@ impl From<&NodeConfig> for Shape {
             partners: partners.clone(),
             shifts: *shifts,
             visits: *visits,
+            goods: goods.clone(),
             archive: archive.as_ref().map_or_else(ArchiveShape::default, ArchiveShape::from),
             lanes: lanes.iter().map(LaneShape::from).collect(),
         }

@@ -5,7 +5,8 @@ use crate::node_config::NodeConfig;
 use crate::origin::Setting;
 use crate::schema::login::LoginSection;
 use crate::schema::{
-    access, archive, clock, cluster, lanes, liveness, log, model_servers, node, partners, raft, shifts, tls, witnesses,
+    access, archive, clock, cluster, goods, lanes, liveness, log, model_servers, node, partners, raft, shifts, tls,
+    witnesses,
 };
 use crate::shape::Shape;
 use crate::validator::Validator;
@@ -40,6 +41,7 @@ pub(crate) fn validate(shape: Shape, settings: &[Setting]) -> Result<NodeConfig,
         validator.refuse(&key, why);
         Vec::new()
     });
+    goods::validate(&mut validator, &shape.goods);
     shifts::validate(&mut validator, &shape.shifts);
     if let Err((key, why)) = partners::check(&shape.partners) {
         validator.refuse(&key, why);
@@ -69,6 +71,7 @@ pub(crate) fn validate(shape: Shape, settings: &[Setting]) -> Result<NodeConfig,
             partners: shape.partners,
             shifts: shape.shifts,
             visits: shape.visits,
+            goods: shape.goods,
             lanes,
         }),
         _ => Err(validator.problems),

@@ -16,7 +16,7 @@
 //! - [`nqr`]: echoes of nuclear quadrupole resonance, for explosives
 //! - [`magnetometer`]: magnetic objects in a passing container, against what is declared
 //! - [`ocr`]: the container number read against the one announced
-//! - [`manifest`]: weighing a manifest, by learned models and by rules
+//! - [`manifest`]: weighing a manifest, by learned models and by rules; vague goods descriptions
 //! - [`risk`]: a declared goods item, by a model learned from past outcomes
 //! - [`LearnedModels`]: the models of all kinds that a policy names
 //!

@@ -130,3 +130,17 @@ fn what_no_file_can_say_is_written_as_near_as_possible_and_does_not_panic() {
     config.clock.speed = f64::NAN;
     assert!(to_toml(&config).contains("id = 9223372036854775807"));
 }
+
+#[test]
+fn vague_terms_are_kept_and_one_without_a_word_is_refused() {
+    let config = load(
+        "single-node.toml",
+        &[("PORTCULLIS_GOODS__VAGUE_TERMS", r#"["project cargo", "Stückgut"]"#)],
+    );
+    assert_eq!(again(&config).goods.vague_terms, ["project cargo", "Stückgut"]);
+    let problem = crate::common::problem_after_least("goods.vague_terms = [\"4711\"]\n");
+    assert!(
+        problem.contains("goods.vague_terms") && problem.contains("1 to 8 words"),
+        "{problem}"
+    );
+}

@@ -70,7 +70,7 @@ fn an_unknown_table_gets_the_nearest_table() {
     assert_eq!(
         problem_after_least("[raff]\nheartbeat_ms = 100\n"),
         "node.toml:3:2: raff: unknown table; did you mean raft? \
-         Valid keys in the file: cluster, node, raft, liveness, limits, clock, log, telemetry, tls, access, login, archive, costs, shifts, visits, webhooks, \
+         Valid keys in the file: cluster, node, raft, liveness, limits, clock, log, telemetry, tls, access, login, archive, costs, shifts, visits, goods, webhooks, \
          model_servers, partners, witnesses, lanes"
     );
 }

@@ -11,6 +11,7 @@ mod currency;
 mod inputs;
 mod learned;
 mod rules;
+mod vague;
 
 use std::sync::Arc;
 
@@ -29,6 +30,7 @@ use crate::risk::RiskModel;
 pub use inputs::declared_item;
 pub use learned::LEARNED_CAP;
 pub use rules::{Applied, CAP, applied};
+pub use vague::VagueGoods;
 
 /// Name and version of weighing by rules alone.
 const RULES_VERSION: &str = "manifest-rules/2";

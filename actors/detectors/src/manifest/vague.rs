@@ -1,0 +1,239 @@
+//! Goods descriptions that do not say what the goods are.
+//!
+//! The check gives a finding for officers and targeting rules. It adds no weight, so a port's list never changes evidence.
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::manifest::{GoodsItem, Manifest};
+
+/// Words for any goods, or for a whole branch of trade.
+const GENERIC: &str = "accessory accessories adapter adaptor agricultural aid apparatus apparel appliance art article artwork \
+    assorted assortment attached auto automotive baby baggage bathroom bazaar beauty belonging birthday business cargo catering \
+    chemical christmas cleaning clothes clothing collection commercial commodity component consignment consol consolidated \
+    consolidation construction consumable consumer content cosmetic courier craft dangerous decor decoration decorative default \
+    delivery dental description device diverse diy documentation domestic donation edible effect electric electrical electronic \
+    equipment eqpt everything fak fashion fitting fixing fluid food foodstuff freight gadget garment gear general generic gift \
+    good granule grocery groupage handicraft hardware hazardous hazmat health healthcare home homeware household houseware \
+    industrial ingredient instrument item kit kitchen line liquid luggage machine machinery mail material mechanical medical \
+    medication medicine merchandise misc miscellaneous mix mixed novelty object office order ornament other part perishable \
+    personal pharma pharmaceutical powder present private produce product promotional provision raw repair replacement retail \
+    return returned sample sanitary scrap shipment solid souvenir spare sport sporting stock stuff substance sundry supply \
+    technical test textile thing tool unknown unspecified various vehicle ware waste xmas \
+    diverses ersatzteile geschenk muster sammelgut teile waren divers marchandise pièce cadeau mercancía mercancia repuesto varios";
+
+/// Vague as a whole, although one of their words may name goods.
+const PHRASES: &str = "all kinds, car parts, car accessories, truck parts, motor parts, engine parts, fresh fruit, fruit products, \
+    animal products, live animals, live plants, printed matter, printed material, white goods, dry goods, dry cargo, \
+    bill of lading, packing list, load and count, load stow and count, not restricted, pet products, hair products";
+
+/// Words that qualify goods without naming any.
+const FILLER: &str = "according ambient an analysis and are as at brand by code contain containing declared details etc for free \
+    fresh from frozen hs hscode in including invoice is list manifest manufactured may na new no non none nos not of on only or \
+    per resale said sale see shipper stc tba tbc tbd the to type use used value with without \
+    adult boy children childrens girl kid lady ladies men mens unisex women womens \
+    big extra large long medium mini plus premium regular size small standard xl xs xxl \
+    beige black blue brown burgundy color colour dark gray green grey khaki light navy pink purple red white yellow \
+    cbm cl cm ft gr gram gross kg kgs kilo lb lbs liter litre ltr ml mm mt net one oz qty quantity three ton tonne total two \
+    weight year";
+
+/// Packaging, which is the goods only together with a material: `steel drums`.
+const PACKAGING: &str = "bag bale barrel bottle box bundle carton case colli container crate ctn drum each fcl ibc lcl lot pack \
+    package packaging packed packet pair pallet parcel pc pcs piece pkg plt pouch roll sack set skid stillage tub unit";
+
+const MATERIALS: &str = "iron leather metal plastic polyester rubber steel synthetic wood wooden";
+
+/// A finding names at most so many goods items.
+const ITEMS_NAMED: usize = 10;
+
+/// Finds goods descriptions in which nothing is left after vague terms, filler, quantities and packaging are removed.
+#[derive(Debug, Clone)]
+pub struct VagueGoods {
+    terms: BTreeSet<Vec<String>>,
+    /// The words of the longest term.
+    longest: usize,
+    packaging: BTreeSet<String>,
+    materials: BTreeSet<String>,
+}
+
+impl VagueGoods {
+    /// The built-in list with a port's own words and phrases. Case, punctuation, numbers and English plurals are ignored.
+    pub fn new(extra_terms: &[String]) -> Self {
+        let single = [GENERIC, FILLER, PACKAGING, MATERIALS].map(str::split_whitespace);
+        let all = single.into_iter().flatten().chain(PHRASES.split(','));
+        let terms: BTreeSet<_> = all.chain(extra_terms.iter().map(String::as_str)).map(words).collect();
+        Self {
+            longest: terms.iter().map(Vec::len).max().unwrap_or(0),
+            terms,
+            packaging: words(PACKAGING).into_iter().collect(),
+            materials: words(MATERIALS).into_iter().collect(),
+        }
+    }
+
+    /// One `GOODS_VAGUE` that names the vague items by position, or nothing. It never quotes a description.
+    pub fn findings(&self, manifest: &Manifest) -> Vec<Finding> {
+        let items = (1_usize..).zip(&manifest.goods);
+        let vague = items.filter(|(_, item)| !manifest.empty && self.is_vague_item(item));
+        let vague = Vec::from_iter(vague.map(|(position, _)| position.to_string()));
+        let which = match vague.as_slice() {
+            [] => return Vec::new(),
+            [one] => format!("item {one}"),
+            few if few.len() <= ITEMS_NAMED => format!("items {}", few.join(", ")),
+            many => format!(
+                "items {} and {} more",
+                many[..ITEMS_NAMED].join(", "),
+                many.len() - ITEMS_NAMED
+            ),
+        };
+        let detail = format!("the description of {which} does not say what the goods are; ask for a precise one");
+        vec![Finding::new(FindingCode::GoodsVague, "goods.description", detail)]
+    }
+
+    /// Some sources send codes instead of words.
+    fn is_vague_item(&self, item: &GoodsItem) -> bool {
+        match item.description.trim() {
+            "" => item.commodity_code.is_empty() && item.dangerous_goods.is_none(),
+            description => self.is_vague(description),
+        }
+    }
+
+    fn is_vague(&self, description: &str) -> bool {
+        let words = words(description);
+        // `steel drums` are goods, while `steel parts in drums` and `general cargo on wooden pallets` name none.
+        if let [.., material, packaging] = words.as_slice()
+            && self.materials.contains(material)
+            && self.packaging.contains(packaging)
+            && !words.iter().any(|word| ["in", "on"].contains(&word.as_str()))
+        {
+            return false;
+        }
+        let mut covered = 0;
+        (0..words.len()).all(|start| {
+            let mut ends = (start + 1..=words.len().min(start + self.longest)).rev();
+            let end = ends.find(|end| self.terms.contains(&words[start..*end]));
+            covered = covered.max(end.unwrap_or(0));
+            start < covered
+        })
+    }
+}
+
+/// In lower case and the singular, without numbers and single Latin letters.
+fn words(text: &str) -> Vec<String> {
+    let all = text.split(|sign: char| !sign.is_alphabetic());
+    let singular = |word: String| match (
+        word.strip_suffix("ies"),
+        word.strip_suffix("xes"),
+        word.strip_suffix('s'),
+    ) {
+        (Some(stem), ..) if stem.len() > 1 => format!("{stem}y"),
+        (_, Some(stem), _) => format!("{stem}x"),
+        (.., Some(stem)) if stem.len() > 2 && !stem.ends_with('s') => stem.to_owned(),
+        _ => word,
+    };
+    all.filter(|word| word.len() > 1)
+        .map(str::to_lowercase)
+        .map(singular)
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_data;
+
+    #[test]
+    fn a_description_is_vague_unless_something_specific_remains() {
+        let list = VagueGoods::new(&[]);
+        for vague in [
+            "General Cargo",
+            "S.T.C. 12 PALLETS OF SPARE PARTS, 1,200 KGS",
+            "said to contain: freight all kinds",
+            "used household goods & personal effects",
+            "CHEMICALS, N.O.S.",
+            "car parts in 40 boxes",
+            "machinery on wooden pallets",
+            "as per attached invoice 4711",
+            "---",
+        ] {
+            assert!(list.is_vague(vague), "{vague}");
+        }
+        for precise in [
+            "said to contain 300 bags of green coffee",
+            "spare parts: brake pads",
+            "washing machines",
+            "used cars",
+            "200 steel drums",
+            "oranges",
+            "茶",
+            "Шины",
+        ] {
+            assert!(!list.is_vague(precise), "{precise}");
+        }
+    }
+
+    #[test]
+    fn a_port_adds_words_and_phrases() {
+        let list = VagueGoods::new(&["Stückgut".to_owned(), "project load".to_owned()]);
+        assert!(list.is_vague("3 pallets STÜCKGUT") && list.is_vague("Project-Loads, various"));
+        assert!(
+            !list.is_vague("load cells") && !list.is_vague("project") && !VagueGoods::new(&[]).is_vague("Stückgut")
+        );
+    }
+
+    #[test]
+    fn one_finding_names_the_items_and_a_code_stands_in_for_missing_words() {
+        let item = |(description, code): (&str, &str)| GoodsItem {
+            description: description.into(),
+            commodity_code: code.into(),
+            ..GoodsItem::default()
+        };
+        let mut manifest = Manifest {
+            goods: [("tea", ""), ("gifts", "950300"), ("", "090111"), (" ", "")]
+                .map(item)
+                .into(),
+            ..Manifest::default()
+        };
+        let list = VagueGoods::new(&[]);
+        let [finding] = list.findings(&manifest).try_into().unwrap();
+        assert!(finding.code == FindingCode::GoodsVague && finding.detail.contains("items 2, 4 does"));
+        manifest.goods = vec![item(("parts", "")); 999];
+        assert!(list.findings(&manifest)[0].detail.contains("10 and 989 more"));
+        manifest.empty = true;
+        assert_eq!(list.findings(&manifest), []);
+    }
+
+    /// The list was written from descriptions with an even CRC-32.
+    fn is_held_out(description: &str) -> bool {
+        let shift = |crc: u32, _| (crc >> 1) ^ ((crc & 1) * 0xedb8_8320);
+        let bytes = description.trim().to_lowercase().into_bytes();
+        let crc = !(bytes.into_iter()).fold(!0, |crc, byte| (0..8).fold(crc ^ u32::from(byte), shift));
+        crc % 2 == 1
+    }
+
+    #[test]
+    fn held_out_descriptions_of_hmrc() {
+        let list = VagueGoods::new(&[]);
+        let flagged = |file: &str, has_codes: bool| {
+            let text = String::from_utf8(test_data::load(&format!("goods-hmrc/{file}"))?).unwrap();
+            let lines = text.trim_start_matches('\u{feff}').lines().skip(has_codes.into());
+            let cells = lines.map(|line| {
+                line.rsplit_once(',')
+                    .filter(|_| has_codes)
+                    .map_or(line, |(cell, _)| cell)
+            });
+            let unquoted = cells.map(
+                |cell| match cell.strip_prefix('"').and_then(|cell| cell.strip_suffix('"')) {
+                    Some(inner) => inner.replace("\"\"", "\""),
+                    None => cell.to_owned(),
+                },
+            );
+            let held_out = Vec::from_iter(unquoted.filter(|one| is_held_out(one)));
+            let count = held_out.iter().filter(|one| list.is_vague(one)).count();
+            println!("{file}: {count} of {} flagged", held_out.len());
+            Some(count as f64 / held_out.len() as f64)
+        };
+        if let Some((vague, precise)) = flagged("vague_terms.csv", false).zip(flagged("extra_references.csv", true)) {
+            assert!(vague > 0.1 && precise < 0.02, "{vague} {precise}");
+        }
+    }
+}

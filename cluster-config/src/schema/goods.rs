@@ -1,0 +1,46 @@
+//! `[goods]`: the port's own vague goods descriptions.
+
+use crate::macros::table;
+use crate::validator::Validator;
+
+const TERMS_MAX: usize = 10_000;
+const WORDS_MAX: usize = 8;
+
+table! {
+    pub(super) static GOODS = "[goods]",
+        "Checks of goods descriptions. The node that receives a declaration checks it, so this should be the same on every node.";
+
+    /// How goods descriptions are checked.
+    #[derive(Debug, Clone, PartialEq, Eq, Default)]
+    pub struct GoodsSection {
+        /// Words and phrases that count as vague, besides the built-in ones.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub vague_terms: Vec<String> {
+            Texts, Absent("only the built-in terms"),
+            "Words and phrases that do not say what goods are, such as `project cargo`. They extend the built-in list behind the \
+             finding `GOODS_VAGUE`. Up to 10,000 terms of up to 8 words.",
+        }
+    }
+}
+
+impl GoodsSection {
+    /// An empty table is not written, so that earlier releases can read the file.
+    pub(crate) fn is_default(&self) -> bool {
+        self.vague_terms.is_empty()
+    }
+}
+
+pub(crate) fn validate(validator: &mut Validator<'_>, goods: &GoodsSection) {
+    const KEY: &str = "goods.vague_terms";
+    if goods.vague_terms.len() > TERMS_MAX {
+        validator.refuse(KEY, format!("expected at most {TERMS_MAX} terms"));
+    }
+    let is_unusable = |term: &&String| {
+        let words = term.split(|sign: char| !sign.is_alphabetic());
+        !(1..=WORDS_MAX).contains(&words.filter(|word| word.len() > 1).count())
+    };
+    if let Some(term) = goods.vague_terms.iter().find(is_unusable) {
+        let why = format!("{term:?} must have 1 to {WORDS_MAX} words; numbers and single letters are always ignored");
+        validator.refuse(KEY, why);
+    }
+}
