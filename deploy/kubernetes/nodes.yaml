@@ -110,8 +110,9 @@ spec:
             httpGet: { path: /readyz, port: portcullis, scheme: HTTPS }
             periodSeconds: 5
           resources:
-            requests: { cpu: "1", memory: 512Mi }
-            limits: { memory: 2Gi }
+            # Enough to hold and to replace watch lists of 500,000 entries in all; see docs/watchlists.md.
+            requests: { cpu: "1", memory: 1Gi }
+            limits: { memory: 3Gi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

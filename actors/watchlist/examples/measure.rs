@@ -2,6 +2,7 @@
 //!
 //! - `measure names QUERIES LIST...` checks each line of QUERIES against the lists. It prints the hits on standard output,
 //!   and hit rates and timings on standard error.
+//! - `measure recall LIST` declares the primary name of each entry in several ways, and counts how often that entry is a hit.
 //! - `measure pairs FILE` scores labelled pairs: all of them, and each half of the split by row hash.
 
 #![allow(clippy::print_stdout, reason = "a command-line tool")]
@@ -9,17 +10,22 @@
 use std::error::Error;
 use std::time::Instant;
 
-use portcullis_watchlist::{DEFAULT_THRESHOLD, Index, evaluate_pairs, read_lists};
+use portcullis_watchlist::{
+    DEFAULT_THRESHOLD, Index, evaluate_pairs, memory_to_index, memory_to_read, read_list, read_lists,
+};
 use sha2::{Digest as _, Sha256};
 
 /// The number of queries that are also compared with every listed name.
 const VERIFIED: usize = 300;
+/// Above this many comparisons, fewer queries are.
+const COMPARISONS: usize = 1_000_000;
 
 fn main() -> Result<(), Box<dyn Error>> {
     match Vec::from_iter(std::env::args().skip(1)).as_slice() {
         [mode, file] if mode == "pairs" => pairs(file),
         [mode, queries, lists @ ..] if mode == "names" && !lists.is_empty() => names(queries, lists),
-        _ => Err("usage: measure names QUERIES LIST... | measure pairs FILE".into()),
+        [mode, list] if mode == "recall" => recall(list),
+        _ => Err("usage: measure names QUERIES LIST... | measure recall LIST | measure pairs FILE".into()),
     }
 }
 
@@ -40,6 +46,53 @@ fn pairs(path: &str) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
+fn recall(path: &str) -> Result<(), Box<dyn Error>> {
+    let index = Index::new(vec![read_list(&read(path)?)?]);
+    type Form = fn(&str) -> String;
+    let forms: [(&str, Form); 7] = [
+        ("lines of 35 characters", |name| {
+            let letters = Vec::from_iter(name.chars());
+            Vec::from_iter(letters.chunks(35).map(String::from_iter)).join("\n")
+        }),
+        ("one word on each line", |name| name.replace(' ', "\n")),
+        ("to the order of", |name| format!("TO THE ORDER OF {name}")),
+        ("c/o", |name| {
+            format!("Example Forwarding GmbH c/o {name}, 12 Dock Road, Hamburg")
+        }),
+        ("before an address", |name| format!("{name} 12 Dock Road Hamburg")),
+        ("between other words", |name| {
+            format!("goods held by {name} until further notice")
+        }),
+        ("cut at 35 characters", |name| name.chars().take(35).collect()),
+    ];
+    for (title, form) in forms {
+        // By half: names that the form changes, and those of them that are found.
+        let mut counts = [[0_u32; 2]; 2];
+        for entry in &index.lists()[0].entries {
+            let (name, declared) = (entry.caption(), form(entry.caption()));
+            if declared != name {
+                let hits = index.check_name(&declared, DEFAULT_THRESHOLD)?;
+                let half = &mut counts[usize::from(Sha256::digest(name)[0] & 1)];
+                half[0] += 1;
+                half[1] += u32::from(hits.iter().any(|hit| hit.entry.id == entry.id));
+            }
+        }
+        let [development, held_out] =
+            counts.map(|[all, found]| format!("{:.1} % of {all}", 100.0 * f64::from(found) / f64::from(all)));
+        println!("{title}: development {development}, held out {held_out}");
+    }
+    Ok(())
+}
+
+/// Resident and peak memory, where the kernel reports them.
+fn memory() -> String {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let lines = status
+        .lines()
+        .filter(|line| line.starts_with("VmRSS") || line.starts_with("VmHWM"));
+    Vec::from_iter(lines.flat_map(str::split_whitespace)).join(" ")
+}
+
 fn names(queries: &str, paths: &[String]) -> Result<(), Box<dyn Error>> {
     let contents = paths.iter().map(|path| read(path)).collect::<Result<Vec<_>, _>>()?;
     let files = Vec::from_iter(
@@ -50,7 +103,8 @@ fn names(queries: &str, paths: &[String]) -> Result<(), Box<dyn Error>> {
     );
     let start = Instant::now();
     let lists = read_lists(&files).map_err(|error| error.to_string())?;
-    eprintln!("read in {:.2?}", start.elapsed());
+    let estimate = contents.iter().map(|file| memory_to_read(file)).sum::<u64>() >> 10;
+    eprintln!("read in {:.2?}; estimate {estimate} kB; {}", start.elapsed(), memory());
     for (file, list) in &lists {
         let counts = (list.entries.len(), list.name_count(), list.identifier_count());
         eprintln!(
@@ -59,8 +113,18 @@ fn names(queries: &str, paths: &[String]) -> Result<(), Box<dyn Error>> {
         );
     }
     let start = Instant::now();
-    let index = Index::new(lists.into_iter().map(|(_, list)| list).collect());
-    eprintln!("indexed in {:.2?}", start.elapsed());
+    drop(contents);
+    let lists = Vec::from_iter(lists.into_iter().map(|(_, list)| list));
+    let (estimate, names) = (
+        memory_to_index(&lists) >> 10,
+        lists.iter().map(|list| list.name_count()).sum::<usize>(),
+    );
+    let index = Index::new(lists);
+    eprintln!(
+        "indexed in {:.2?}; estimate {estimate} kB; {}",
+        start.elapsed(),
+        memory()
+    );
 
     let queries = String::from_utf8(read(queries)?)?;
     let queries = Vec::from_iter(queries.lines().filter(|line| line.contains(char::is_alphanumeric)));
@@ -77,8 +141,9 @@ fn names(queries: &str, paths: &[String]) -> Result<(), Box<dyn Error>> {
     times.sort();
     let quantile = |percent: usize| times.get(times.len() * percent / 100).ok_or("the query file is empty");
     eprintln!(
-        "{} queries: median {:.2?}, p99 {:.2?}",
+        "{} queries: mean {:.2?}, median {:.2?}, p99 {:.2?}",
         times.len(),
+        times.iter().sum::<std::time::Duration>() / times.len().max(1) as u32,
         quantile(50)?,
         quantile(99)?
     );
@@ -89,7 +154,11 @@ fn names(queries: &str, paths: &[String]) -> Result<(), Box<dyn Error>> {
             100.0 * count as f64 / times.len() as f64
         );
     }
-    let sample = Vec::from_iter(queries.iter().step_by(queries.len().div_ceil(VERIFIED)));
+    let sample = Vec::from_iter(
+        queries
+            .iter()
+            .step_by(queries.len().div_ceil((COMPARISONS / names.max(1)).clamp(1, VERIFIED))),
+    );
     let start = Instant::now();
     for query in &sample {
         if index.check_name(query, 1)? != index.check_name_exhaustively(query, 1)? {

@@ -23,9 +23,22 @@ pub enum ListError {
     },
     /// The file is not in a supported format.
     #[error(
-        "the file is not a supported watch list: {0}; use an OFAC, UN, EU or OpenSanctions file, or a CSV or xlsx table with a Name, Vessel, IMO or Container column"
+        "the file is not a supported watch list: {0}; use an OFAC, UN, EU, UK, US Consolidated Screening List or OpenSanctions file, or a CSV or xlsx table with a Name, Vessel, IMO or Container column"
     )]
     Unsupported(String),
+    /// The file is another of a publisher's files than the one that is read.
+    #[error("this is {file}; {advice}")]
+    OtherFile {
+        /// What the file is.
+        file: &'static str,
+        /// What to import instead.
+        advice: &'static str,
+    },
+    /// Listed names would not be screened.
+    #[error(
+        "{0}; give columns of names the header Name or Aliases, and remove the others or give them the header Comment"
+    )]
+    UnreadNames(String),
     /// A row of a table is invalid.
     #[error("line {line}: {problem}")]
     Row {

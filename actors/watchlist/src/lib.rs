@@ -18,6 +18,7 @@ mod evaluate;
 mod index;
 mod list;
 mod matching;
+mod memory;
 mod read;
 
 pub use error::{FileError, ListError, QueryError};
@@ -29,4 +30,5 @@ pub use list::{
     suspicious_shrinkage,
 };
 pub use matching::{DEFAULT_THRESHOLD, MATCHER_VERSION, NameMatch, compare_names};
-pub use read::{read_list, read_lists};
+pub use memory::{memory_to_index, memory_to_read};
+pub use read::{read_list, read_lists, read_stored_lists};

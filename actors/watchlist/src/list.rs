@@ -16,6 +16,8 @@ pub const MAX_ENTRIES: usize = 500_000;
 pub const MAX_NAME_CHARS: usize = 1_000;
 /// A new version may lose this share of its entries, names or identifiers before it is suspicious.
 pub const MAX_SHRINK_PERCENT: usize = 10;
+/// The most addresses, and the most countries, that are kept of an entry.
+const MAX_DETAILS: usize = 10;
 /// The end of each warning that [`Watchlist::truncation_warning`] reports.
 pub(crate) const MAY_BE_TRUNCATED: &str = "may be truncated";
 
@@ -70,6 +72,12 @@ pub enum Format {
     EuCsv,
     /// OpenSanctions `targets.simple.csv`.
     OpenSanctionsCsv,
+    /// The UK Sanctions List as CSV.
+    UkCsv,
+    /// The UK Sanctions List as XML.
+    UkXml,
+    /// The US Consolidated Screening List as CSV.
+    UsScreeningCsv,
     /// A local list as CSV.
     PlainCsv,
     /// A local list as an Excel workbook.
@@ -85,6 +93,9 @@ impl fmt::Display for Format {
             Self::EuXml => "EU XML",
             Self::EuCsv => "EU CSV",
             Self::OpenSanctionsCsv => "OpenSanctions CSV",
+            Self::UkCsv => "UK CSV",
+            Self::UkXml => "UK XML",
+            Self::UsScreeningCsv => "US Consolidated Screening List CSV",
             Self::PlainCsv => "plain CSV",
             Self::PlainXlsx => "plain xlsx",
         })
@@ -104,6 +115,10 @@ pub struct Entry {
     pub identifiers: Vec<Identifier>,
     /// Sanctions programmes, or the reason for listing.
     pub programmes: Vec<String>,
+    /// Up to 10 addresses, for the reviewing officer. They are not matched.
+    pub addresses: Vec<String>,
+    /// Up to 10 countries of its addresses, nationalities or flags, as the list writes them.
+    pub countries: Vec<String>,
 }
 
 impl Entry {
@@ -121,6 +136,8 @@ impl Entry {
             names: Vec::new(),
             identifiers: Vec::new(),
             programmes: Vec::new(),
+            addresses: Vec::new(),
+            countries: Vec::new(),
         }
     }
 
@@ -141,6 +158,41 @@ impl Entry {
     pub(crate) fn add_programme(&mut self, text: &str) {
         if !text.trim().is_empty() {
             self.programmes.push(single_line(text));
+        }
+    }
+
+    /// Frees spare capacity, which is most of a small entry's memory.
+    pub(crate) fn shrink(&mut self) {
+        fn exact<T>(items: &mut Vec<T>) {
+            // An allocator may keep a block that shrinks in place.
+            if items.capacity() > items.len() {
+                let mut moved = Vec::with_capacity(items.len());
+                moved.append(items);
+                *items = moved;
+            }
+        }
+        exact(&mut self.names);
+        exact(&mut self.identifiers);
+        for texts in [&mut self.programmes, &mut self.addresses, &mut self.countries] {
+            exact(texts);
+        }
+    }
+
+    pub(crate) fn add_address<'t>(&mut self, parts: impl IntoIterator<Item = &'t str>) {
+        let parts = parts.into_iter().map(str::trim).filter(|part| !part.is_empty());
+        add_detail(&mut self.addresses, &Vec::from_iter(parts).join(", "));
+    }
+
+    pub(crate) fn add_country(&mut self, text: &str) {
+        add_detail(&mut self.countries, text);
+    }
+}
+
+fn add_detail(details: &mut Vec<String>, text: &str) {
+    if details.len() < MAX_DETAILS && text.contains(char::is_alphanumeric) && !text.eq_ignore_ascii_case("unknown") {
+        let text = single_line(&String::from_iter(text.chars().take(MAX_NAME_CHARS)));
+        if !details.contains(&text) {
+            details.push(text);
         }
     }
 }
@@ -213,10 +265,16 @@ pub struct ListedName {
 /// An identifier of an entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Identifier {
-    /// The kind of identifier. It is informative: matching compares values only.
+    /// The kind of identifier.
     pub kind: IdentifierKind,
     /// The value after [`normalize_identifier`].
     pub value: String,
+}
+
+impl fmt::Display for Identifier {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.kind, self.value)
+    }
 }
 
 /// The kind of an identifier.

@@ -5,16 +5,18 @@
 //! is not merely a shortened form.
 
 pub(crate) mod name;
+pub(crate) mod query;
 pub(crate) mod spelling;
 mod vocabulary;
 
 use serde::Serialize;
 
 use self::name::{MIN_PATTERN_LETTERS, Name, Role, Span, Word};
+use self::query::Query;
 use crate::list::{EntryKind, MAX_NAME_CHARS};
 
 /// Increases whenever a change can alter a score. Record it with every hit.
-pub const MATCHER_VERSION: u32 = 1;
+pub const MATCHER_VERSION: u32 = 2;
 /// The lowest score that counts as a hit by default.
 pub const DEFAULT_THRESHOLD: u8 = 70;
 
@@ -27,19 +29,14 @@ pub struct NameMatch {
     pub reason: String,
 }
 
-/// Compares a name with a listed name of the given kind.
+/// Compares a name, or a longer text that may contain one, with a listed name of the given kind.
 ///
 /// Returns `None` if the names are unrelated, or if one is longer than [`MAX_NAME_CHARS`].
 pub fn compare_names(query: &str, listed: &str, kind: EntryKind) -> Option<NameMatch> {
     if query.chars().count().max(listed.chars().count()) > MAX_NAME_CHARS {
         return None;
     }
-    let (query, listed) = (Name::parse(query), Name::parse(listed));
-    let comparison = compare(&query, &listed, kind, false)?;
-    Some(NameMatch {
-        score: comparison.score,
-        reason: comparison.reason(&query, &listed),
-    })
+    Query::parse(query).best_match(&Name::parse(listed), kind, false, 1)
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,6 +46,8 @@ enum Kind {
     Transliteration,
     Spelling,
     Shortened,
+    Abbreviated,
+    CutOff,
     Acronym,
     OnlyInQuery,
     OnlyInList,
@@ -68,12 +67,14 @@ struct Difference {
     cost: u32,
 }
 
-pub(crate) struct Comparison {
-    pub(crate) score: u8,
+struct Comparison {
+    score: u8,
+    /// The pairs of required words.
+    main: Vec<Difference>,
     differences: Vec<Difference>,
 }
 
-pub(crate) fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<Comparison> {
+fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<Comparison> {
     let is_business = |name: &Name| {
         name.words
             .iter()
@@ -90,13 +91,18 @@ pub(crate) fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) 
         .fold((0, 0), |(a, b), pair| (a | pair.query, b | pair.listed));
     let is_required = |pair: &&Difference| pair.query & query.required != 0 && pair.listed & listed.required != 0;
     let main = Vec::from_iter(pairs.iter().filter(is_required).copied());
+    let lost_end = cut_off(query, listed, in_query, in_list);
+    let (in_query, in_list) = lost_end.map_or((in_query, in_list), |end| (in_query | query.last(), in_list | end));
     let conflict = query.required & !in_query != 0 && listed.required & !in_list != 0;
-    if conflict || main.iter().all(|pair| pair.kind == Kind::Shortened) {
+    if conflict || (main.iter()).all(|pair| matches!(pair.kind, Kind::Shortened | Kind::Abbreviated)) {
         return None;
     }
 
     let mut differences = pairs;
     differences.retain(|pair| pair.kind != Kind::Same);
+    if lost_end.is_some() {
+        differences.retain(|pair| pair.query != query.last() || !is_beginning(query, listed, pair.listed));
+    }
     let mut add = |kind, query, listed, cost| {
         differences.push(Difference {
             kind,
@@ -105,6 +111,9 @@ pub(crate) fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) 
             cost,
         })
     };
+    if let Some(end) = lost_end {
+        add(Kind::CutOff, 0, end, 10);
+    }
     let mut extra_words = 0;
     for (name, paired, kind) in [
         (query, in_query, Kind::OnlyInQuery),
@@ -125,7 +134,7 @@ pub(crate) fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) 
         }
     }
     let unpaired = |wanted: fn(Role) -> bool| {
-        [(query, in_query), (listed, in_list)].map(|(name, paired)| with_role(name, wanted) & !paired)
+        [(query, in_query), (listed, in_list)].map(|(name, paired)| name.with_role(wanted) & !paired)
     };
     let numbers = unpaired(|role| role == Role::Number);
     match numbers {
@@ -155,9 +164,10 @@ pub(crate) fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) 
         add(Kind::Order, 0, 0, if personal { 1 } else { 5 });
     }
     let inexact = extra_words > 0
+        || lost_end.is_some()
         || numbers != [0, 0]
         || main.iter().any(|pair| !matches!(pair.kind, Kind::Same | Kind::Spacing));
-    let cost = evidence_cost(query, listed, &main, extra_words > 0);
+    let cost = evidence_cost(query, listed, &main, extra_words > 0 || lost_end.is_some());
     if inexact && cost > 0 {
         add(Kind::LittleEvidence, 0, 0, cost);
     }
@@ -168,12 +178,35 @@ pub(crate) fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) 
     let score = u8::try_from(100_u32.saturating_sub(lost))
         .ok()
         .filter(|score| *score > 0)?;
-    Some(Comparison { score, differences })
+    Some(Comparison {
+        score,
+        main,
+        differences,
+    })
 }
 
-fn with_role(name: &Name, wanted: fn(Role) -> bool) -> u32 {
-    let words = name.words.iter().enumerate().filter(|(_, word)| wanted(word.role));
-    words.fold(0, |set, (at, _)| set | 1 << at)
+/// If the query reads as the beginning of the listed name: the listed words that the end of its field has cut off.
+fn cut_off(query: &Name, listed: &Name, in_query: u32, in_list: u32) -> Option<u32> {
+    if !query.cut || query.required & !in_query & !query.last() != 0 {
+        return None;
+    }
+    let end = name::range((u32::BITS - in_list.leading_zeros()) as usize, listed.words.len());
+    let continues = match in_query & query.last() {
+        0 => is_beginning(query, listed, end),
+        paired => paired & query.required != 0,
+    };
+    let is_lost = end & listed.required != 0 || query.required & !in_query != 0;
+    (continues && is_lost).then_some(end)
+}
+
+/// Whether the last word of the query begins one of these listed words.
+fn is_beginning(query: &Name, listed: &Name, set: u32) -> bool {
+    let mut last = query.select(query.last());
+    last.any(|last| {
+        listed
+            .select(set)
+            .any(|word| word.written().starts_with(last.written()))
+    })
 }
 
 fn legal_forms_conflict(query: &Name, listed: &Name) -> bool {
@@ -197,8 +230,8 @@ fn extra_word_cost(word: &Word, personal: bool, pairs: usize) -> u32 {
     }
 }
 
-/// The additional cost of an inexact match that rests on few distinctive letters.
-fn evidence_cost(query: &Name, listed: &Name, pairs: &[Difference], has_extra_words: bool) -> u32 {
+/// The distinctive letters that two names share. A generic or abbreviated word counts as one.
+fn shared_letters(query: &Name, listed: &Name, pairs: &[Difference]) -> usize {
     let letters = |name: &Name, set: u32| -> usize {
         let weight = |word: &Word| {
             if word.role == Role::Distinctive {
@@ -209,11 +242,16 @@ fn evidence_cost(query: &Name, listed: &Name, pairs: &[Difference], has_extra_wo
         };
         name.select(set).map(weight).sum()
     };
-    let shared: usize = pairs
-        .iter()
-        .map(|pair| letters(query, pair.query).min(letters(listed, pair.listed)))
-        .sum();
-    match (shared, has_extra_words) {
+    let shared = pairs.iter().map(|pair| match pair.kind {
+        Kind::Abbreviated => 1,
+        _ => letters(query, pair.query).min(letters(listed, pair.listed)),
+    });
+    shared.sum()
+}
+
+/// The additional cost of an inexact match that rests on few distinctive letters.
+fn evidence_cost(query: &Name, listed: &Name, pairs: &[Difference], has_extra_words: bool) -> u32 {
+    match (shared_letters(query, listed, pairs), has_extra_words) {
         (0..=3, _) => 28,
         (4, _) | (5..=6, true) => 22,
         (5..=6, false) => 16,
@@ -262,6 +300,7 @@ fn pair_words(query: &Name, listed: &Name, personal: bool) -> Vec<Difference> {
     candidates
 }
 
+#[inline]
 fn relate_spans(a: &Span, b: &Span, personal: bool) -> Option<(Kind, u32)> {
     let same_consonants = a.unvowelled != b.unvowelled && a.consonants.is_some() && a.consonants == b.consonants;
     if a.pattern != b.pattern && !same_consonants {
@@ -311,14 +350,20 @@ fn relate_words(a: &Word, b: &Word, personal: bool) -> Option<(Kind, u32)> {
         (_, true) => 16,
         (_, false) => 22,
     });
+    // Lists spell their names out, so only the query's word can be the short one.
+    let abbreviated = (!personal && spelling::abbreviates(&a.text, &b.text)).then_some(match b.role {
+        Role::Generic => 8,
+        _ => 12,
+    });
     misspelt
         .map(|cost| (Kind::Spelling, cost))
         .or(shortened.map(|cost| (Kind::Shortened, cost)))
+        .or(abbreviated.map(|cost| (Kind::Abbreviated, cost)))
 }
 
 impl Comparison {
     /// Explains the score. Words are quoted in their normalised form, the query's first.
-    pub(crate) fn reason(&self, query: &Name, listed: &Name) -> String {
+    fn reason(&self, query: &Name, listed: &Name) -> String {
         if self.differences.is_empty() {
             return "same name after normalisation".to_owned();
         }
@@ -335,7 +380,8 @@ impl Comparison {
                 Kind::Same | Kind::Spacing => format!("{a} is {b} with different spacing"),
                 Kind::Transliteration => format!("{a} sounds like {b}"),
                 Kind::Spelling => format!("{a} is spelt {b} on the list"),
-                Kind::Shortened => format!("{a} and {b} match as an initial or abbreviation"),
+                Kind::Shortened | Kind::Abbreviated => format!("{a} and {b} match as an initial or abbreviation"),
+                Kind::CutOff => "the name fills its field and may be cut off".to_owned(),
                 Kind::Acronym => format!("{a} and {b} match by their initials"),
                 Kind::OnlyInQuery => format!("{a} is not in the listed name"),
                 Kind::OnlyInList => format!("the listed name also has {b}"),

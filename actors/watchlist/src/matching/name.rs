@@ -1,10 +1,12 @@
 //! Splits a name into normalised words and classifies them.
 
-use super::spelling::{Signature, consonant_hash, hash, is_vowel, pattern_hash, sound_key};
+use std::ops::Bound::{Included, Unbounded};
+
+use super::spelling::{Signature, Sounds, hash, is_vowel};
 use super::vocabulary::VOCABULARY;
 
 /// Later words are ignored. A set of words is a `u32` bit mask.
-const MAX_WORDS: usize = 32;
+pub(super) const MAX_WORDS: usize = 32;
 /// The most consecutive words that can match one word written without spaces.
 const MAX_JOINED: usize = 4;
 /// The most words in a legal form or acronym.
@@ -12,7 +14,7 @@ const MAX_PHRASE: usize = 6;
 /// The shortest word that can match another with different vowels.
 pub(super) const MIN_PATTERN_LETTERS: usize = 4;
 /// EDIFACT cuts party names after this many characters.
-const FIELD_WIDTH: usize = 35;
+const FIELD_WIDTHS: [usize; 2] = [35, 70];
 
 /// The function of a word in a name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,15 +31,29 @@ pub(crate) enum Role {
 pub(crate) struct Word {
     /// Lower-case ASCII letters or digits.
     pub(crate) text: String,
+    /// As it was written, if `text` is a synonym or a number.
+    written: Option<String>,
     pub(crate) signature: Signature,
     pub(crate) role: Role,
     /// An initial, a word followed by a full stop, or a word cut by a field width.
-    shortened: bool,
+    pub(crate) shortened: bool,
     /// Written in Arabic or Hebrew script, which omit most vowels.
-    unvowelled: bool,
+    pub(crate) unvowelled: bool,
+    /// It follows a comma, a line break or similar punctuation.
+    pub(super) after_break: bool,
+    /// It belongs to a phrase that introduces another party, such as "c/o".
+    pub(super) marker: bool,
 }
 
 impl Word {
+    pub(super) fn written(&self) -> &str {
+        self.written.as_deref().unwrap_or(&self.text)
+    }
+
+    pub(super) fn is_legal_form(&self) -> bool {
+        matches!(self.role, Role::LegalForm(_))
+    }
+
     /// Whether this word may stand for the other one.
     pub(super) fn shortens(&self, other: &Self) -> bool {
         self.shortened && other.text.starts_with(&self.text)
@@ -49,25 +65,25 @@ impl Word {
 pub(crate) struct Span {
     pub(crate) words: u32,
     pub(super) letters: usize,
-    pub(super) text: u64,
+    pub(crate) text: u64,
     pub(super) sound: u64,
     pub(super) pattern: u64,
     pub(super) consonants: Option<u64>,
     pub(super) unvowelled: bool,
     /// The span stands for the first letters of its words.
-    pub(super) acronym: bool,
+    pub(crate) acronym: bool,
 }
 
 impl Span {
-    fn new(words: u32, text: &str, unvowelled: bool, acronym: bool) -> Self {
-        let key = sound_key(text);
+    pub(crate) fn new(words: u32, text: &str, unvowelled: bool, acronym: bool) -> Self {
+        let sounds = Sounds::of(text);
         Self {
             words,
             letters: text.len(),
             text: hash(text.bytes()),
-            sound: hash(key.bytes()),
-            pattern: pattern_hash(&key),
-            consonants: consonant_hash(&key).filter(|_| !acronym),
+            sound: sounds.all,
+            pattern: sounds.pattern,
+            consonants: sounds.consonants.filter(|_| !acronym),
             unvowelled,
             acronym,
         }
@@ -78,7 +94,12 @@ impl Span {
         (!self.acronym && self.letters >= MIN_PATTERN_LETTERS).then_some(self.pattern)
     }
 
-    /// The keys under which a listed span is indexed. Spans that match without edits share a key with [`Self::query_keys`].
+    /// One key that all spans share which match this one without edits, unless one is an acronym.
+    pub(crate) fn coarse_key(&self) -> u64 {
+        self.consonants.unwrap_or(self.pattern)
+    }
+
+    /// The keys under which a listed word is indexed. Spans that match without edits share a key with [`Self::query_keys`].
     pub(crate) fn index_keys(&self) -> impl Iterator<Item = u64> + use<> {
         let unvowelled = self.consonants.filter(|_| self.unvowelled).map(|key| !key);
         [Some(self.sound), self.pattern_key(), self.consonants, unvowelled]
@@ -86,10 +107,13 @@ impl Span {
             .flatten()
     }
 
-    /// The keys to look up for a span of a query.
+    /// The keys to look up for a span of a query. Short words that are joined do not match by their vowel pattern.
     pub(crate) fn query_keys(&self) -> impl Iterator<Item = u64> + use<> {
         let consonants = self.consonants.map(|key| if self.unvowelled { key } else { !key });
-        [Some(self.sound), self.pattern_key(), consonants].into_iter().flatten()
+        let is_long = self.words.is_power_of_two() || self.letters >= 2 * MIN_PATTERN_LETTERS;
+        [Some(self.sound), self.pattern_key().filter(|_| is_long), consonants]
+            .into_iter()
+            .flatten()
     }
 }
 
@@ -100,46 +124,58 @@ pub(crate) struct Name {
     pub(crate) spans: Vec<Span>,
     /// The distinctive and generic words. One of two matching names has a partner for each of them.
     pub(crate) required: u32,
-    /// Some word may stand for a longer one.
-    pub(crate) has_shortened: bool,
+    /// The text is as long as a field, so it may have been cut off in or after its last word.
+    pub(crate) cut: bool,
 }
 
 impl Name {
     pub(crate) fn parse(text: &str) -> Self {
-        let mut words = classify(&tokens(text));
-        if (FIELD_WIDTH - 1..=FIELD_WIDTH).contains(&text.chars().count())
-            && let Some(last) = words.last_mut()
-        {
-            last.shortened = true;
-        }
+        let (mut words, cut) = words(text);
+        words.truncate(MAX_WORDS);
+        Self::of(words, cut)
+    }
+
+    pub(super) fn of(mut words: Vec<Word>, cut: bool) -> Self {
         let is_required = |word: &Word| matches!(word.role, Role::Distinctive | Role::Generic);
         // A name such as "The 88 Company" has to be matched on what it has.
         if !words.iter().any(is_required) {
             words.iter_mut().for_each(|word| word.role = Role::Distinctive);
         }
-        let required = words.iter().enumerate().filter(|(_, word)| is_required(word));
         Self {
-            has_shortened: required.clone().any(|(_, word)| word.shortened),
-            required: required.fold(0, |set, (at, _)| set | 1 << at),
+            required: set_of(&words, is_required),
             spans: spans(&words),
             words,
+            cut,
         }
     }
 
-    /// The words of this name and of the other that could pair as a shortened and a full form.
-    pub(crate) fn shortened_pairs(&self, other: &Self) -> (u32, u32) {
-        let mut sets = (0, 0);
-        for (i, a) in self.words.iter().enumerate() {
-            for (j, _) in other
-                .words
-                .iter()
-                .enumerate()
-                .filter(|(_, b)| a.shortens(b) || b.shortens(a))
-            {
-                sets = (sets.0 | 1 << i, sets.1 | 1 << j);
-            }
+    /// Consecutive words as a name of their own.
+    pub(super) fn part(&self, set: u32) -> Self {
+        let start = set.trailing_zeros();
+        let spans = self.spans.iter().filter(|span| span.words & !set == 0);
+        let shifted = |span: &Span| Span {
+            words: span.words >> start,
+            ..*span
+        };
+        Self {
+            words: self.select(set).cloned().collect(),
+            spans: spans.map(shifted).collect(),
+            required: (self.required & set) >> start,
+            cut: self.cut && set & self.last() != 0,
         }
-        sets
+    }
+
+    pub(crate) fn letters(&self, set: u32) -> usize {
+        self.select(set).map(|word| word.text.len()).sum()
+    }
+
+    /// The set of the last word.
+    pub(crate) fn last(&self) -> u32 {
+        self.words.len().checked_sub(1).map_or(0, |at| 1 << at)
+    }
+
+    pub(crate) fn with_role(&self, wanted: fn(Role) -> bool) -> u32 {
+        set_of(&self.words, |word| wanted(word.role))
     }
 
     /// The words of a set, in order.
@@ -152,15 +188,45 @@ impl Name {
     }
 }
 
+fn set_of(words: &[Word], wanted: impl Fn(&Word) -> bool) -> u32 {
+    let words = words.iter().enumerate().filter(|(_, word)| wanted(word));
+    words.fold(0, |set, (at, _)| set | 1 << at)
+}
+
+/// The set of the words from `start` up to, but without, `end`.
+pub(crate) fn range(start: usize, end: usize) -> u32 {
+    ((1_u64 << end) - (1_u64 << start)) as u32
+}
+
+/// All words of a text, and whether it may have been cut off.
+pub(super) fn words(text: &str) -> (Vec<Word>, bool) {
+    let length = text.chars().count();
+    let cut = FIELD_WIDTHS.iter().any(|width| (width - 1..=*width).contains(&length));
+    let mut words = classify(&tokens(text), cut);
+    if let Some(last) = words.last_mut() {
+        last.shortened |= cut;
+    }
+    (words, cut)
+}
+
 fn spans(words: &[Word]) -> Vec<Span> {
-    let mut spans = Vec::new();
+    let mut spans = Vec::with_capacity(4 * words.len());
+    let [mut joined, mut written, mut initials] = [const { String::new() }; 3];
     for start in 0..words.len() {
-        let (mut set, mut joined, mut initials) = (0, String::new(), String::new());
+        let mut set = 0;
+        joined.clear();
+        written.clear();
+        initials.clear();
         for (at, word) in words.iter().enumerate().skip(start).take(MAX_PHRASE) {
             set |= 1 << at;
             if at - start < MAX_JOINED {
                 joined.push_str(&word.text);
+                written.push_str(word.written());
                 spans.push(Span::new(set, &joined, word.unvowelled, false));
+                // A line break can leave a piece that reads as an abbreviation, as in "TECH NIKA".
+                if at > start && written != joined {
+                    spans.push(Span::new(set, &written, word.unvowelled, false));
+                }
             }
             let counts = |word: &Word| matches!(word.role, Role::Distinctive | Role::Generic);
             if counts(word) && counts(&words[start]) {
@@ -172,7 +238,6 @@ fn spans(words: &[Word]) -> Vec<Span> {
             }
         }
     }
-    spans.shrink_to_fit();
     spans
 }
 
@@ -180,15 +245,18 @@ struct Token {
     text: String,
     dotted: bool,
     unvowelled: bool,
+    after_break: bool,
+    marker: bool,
 }
 
 /// Transliterates to ASCII and splits at spaces and punctuation.
 fn tokens(name: &str) -> Vec<Token> {
     let mut tokens: Vec<Token> = Vec::new();
-    for chunk in name.split_whitespace() {
+    let mut after_break = false;
+    for chunk in name.split_inclusive(char::is_whitespace) {
         let unvowelled = chunk.contains(|c| matches!(c, '\u{590}'..='\u{6ff}'));
         let ascii = transliterate(chunk);
-        let mut after_letter = false;
+        let (mut after_letter, mut slashed) = (false, false);
         for piece in ascii.split_inclusive(|c: char| !c.is_ascii_alphanumeric()) {
             let dotted = piece.ends_with('.');
             let text = restore_letters(piece.trim_end_matches(|c: char| !c.is_ascii_alphanumeric()));
@@ -198,6 +266,8 @@ fn tokens(name: &str) -> Vec<Token> {
                 Some(last) if after_letter && is_letter => {
                     last.text.extend(text.iter().copied().map(char::from));
                     last.dotted = false;
+                    last.marker = slashed && VOCABULARY.is_slashed_marker(&last.text);
+                    after_break = false;
                 }
                 _ => tokens.extend(
                     text.chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit())
@@ -205,19 +275,45 @@ fn tokens(name: &str) -> Vec<Token> {
                             text: part.iter().copied().map(char::from).collect(),
                             dotted,
                             unvowelled,
+                            after_break: std::mem::take(&mut after_break),
+                            marker: false,
                         }),
                 ),
             }
-            after_letter = is_letter && piece.ends_with(['.', '/']);
+            slashed = piece.ends_with('/');
+            after_letter = is_letter && (dotted || slashed);
+            after_break |= piece == "-" || piece.ends_with([',', ';', ':', '/', '(', ')', '|', '\n', '\r', '\t']);
         }
     }
-    tokens.truncate(2 * MAX_WORDS);
+    mark_phrases(&mut tokens);
     tokens
+}
+
+fn mark_phrases(tokens: &mut [Token]) {
+    let mut joined = String::new();
+    for start in 0..tokens.len() {
+        joined.clear();
+        for end in start..tokens.len().min(start + MAX_PHRASE) {
+            joined.push_str(&tokens[end].text);
+            match VOCABULARY
+                .markers
+                .range::<str, _>((Included(&*joined), Unbounded))
+                .next()
+            {
+                Some(marker) if *marker == joined => tokens[start..=end].iter_mut().for_each(|one| one.marker = true),
+                Some(marker) if marker.starts_with(&joined) => {}
+                _ => break,
+            }
+        }
+    }
 }
 
 fn transliterate(chunk: &str) -> String {
     const CYRILLIC: &str = "авекмнорстухі";
     const LATIN: &str = "abekmhopctyxi";
+    if chunk.is_ascii() && !chunk.contains(['\'', '`']) {
+        return chunk.to_ascii_lowercase();
+    }
     let is_cyrillic = |c: &char| matches!(c, '\u{400}'..='\u{4ff}');
     let mostly_latin =
         chunk.chars().filter(char::is_ascii_alphabetic).count() > chunk.chars().filter(is_cyrillic).count();
@@ -252,34 +348,63 @@ fn restore_letters(word: &str) -> Vec<u8> {
     letters
 }
 
-fn classify(tokens: &[Token]) -> Vec<Word> {
+fn classify(tokens: &[Token], cut: bool) -> Vec<Word> {
     let mut words: Vec<Word> = Vec::new();
     let mut rest = tokens;
-    while let Some(token) = rest.first().filter(|_| words.len() < MAX_WORDS) {
-        let (count, text, role) = legal_form(rest)
+    while let Some(token) = rest.first() {
+        let (count, text, role) = incomplete_legal_form(rest, cut)
+            .filter(|_| !words.is_empty())
+            .or_else(|| legal_form(rest))
             .or_else(|| number(rest, words.len()))
-            .unwrap_or_else(|| {
-                let text = token.text.as_str();
-                let text = VOCABULARY.synonyms.get(text).copied().unwrap_or(text);
-                let role = if VOCABULARY.particles.contains(text) {
-                    Role::Particle
-                } else if VOCABULARY.generic.contains(text) {
-                    Role::Generic
-                } else {
-                    Role::Distinctive
-                };
-                (1, text.to_owned(), role)
-            });
+            .or_else(|| broken_word(rest))
+            .unwrap_or_else(|| ordinary(1, &token.text));
+        let taken;
+        (taken, rest) = rest.split_at(count);
+        let written = String::from_iter(taken.iter().map(|token| token.text.as_str()));
         words.push(Word {
             signature: Signature::of(&text),
             shortened: text.len() == 1 || token.dotted,
             unvowelled: token.unvowelled,
+            after_break: token.after_break,
+            marker: token.marker,
+            written: (written != text).then_some(written),
             text,
             role,
         });
-        rest = &rest[count..];
     }
     words
+}
+
+fn ordinary(count: usize, text: &str) -> (usize, String, Role) {
+    let text = VOCABULARY.synonyms.get(text).copied().unwrap_or(text);
+    let role = if VOCABULARY.particles.contains(text) {
+        Role::Particle
+    } else if VOCABULARY.generic.contains(text) {
+        Role::Generic
+    } else {
+        Role::Distinctive
+    };
+    (count, text.to_owned(), role)
+}
+
+/// A word with a synonym that a line break has split, such as "SERVI CES".
+fn broken_word(tokens: &[Token]) -> Option<(usize, String, Role)> {
+    let [first, second, ..] = tokens else { return None };
+    let joined = [first.text.as_str(), &second.text].concat();
+    (joined.len() >= 7 && VOCABULARY.synonyms.contains_key(joined.as_str())).then(|| ordinary(2, &joined))
+}
+
+/// A legal form that is shortened ("COMP"), or that the end of a field has cut off ("JOINT STOCK COM").
+fn incomplete_legal_form(tokens: &[Token], cut: bool) -> Option<(usize, String, Role)> {
+    if cut && (2..=MAX_PHRASE).contains(&tokens.len()) {
+        let joined = String::from_iter(tokens.iter().map(|token| token.text.as_str()));
+        if let Some(group) = VOCABULARY.cut_legal_form(&joined) {
+            return Some((tokens.len(), joined, Role::LegalForm(group)));
+        }
+    }
+    let word = &tokens.first()?.text;
+    let group = VOCABULARY.shortened_legal_form(word)?;
+    legal_form(tokens).or_else(|| Some((1, word.clone(), Role::LegalForm(group))))
 }
 
 /// The longest legal form at the start of the tokens, with the number of its tokens.
@@ -287,6 +412,9 @@ fn legal_form(tokens: &[Token]) -> Option<(usize, String, Role)> {
     let mut joined = String::new();
     let (mut exact, mut misspelt) = (None, None);
     for (token, count) in tokens.iter().take(MAX_PHRASE).zip(1..) {
+        if token.marker && count > 1 {
+            break;
+        }
         joined.push_str(&token.text);
         if let Some(group) = VOCABULARY.legal_form(&joined) {
             // Two initials at the start of a name, as in "A. S. Petrov", are not a legal form.

@@ -1,89 +1,89 @@
 //! Spelling keys and edit distances of single words. All input is lower-case ASCII.
 
-/// Letter groups that romanisation systems use for the same sound, longest first.
-const SOUNDS: [(&str, &str); 26] = [
-    ("shch", "S"),
-    ("tsch", "S"),
-    ("sch", "S"),
-    ("tch", "S"),
-    ("dzh", "i"),
-    ("sh", "S"),
-    ("ch", "S"),
-    ("zh", "s"),
-    ("kh", "h"),
-    ("gh", "k"),
-    ("ph", "f"),
-    ("th", "t"),
-    ("dh", "d"),
-    ("dj", "i"),
-    ("ts", "s"),
-    ("tz", "s"),
-    ("ce", "se"),
-    ("ci", "si"),
-    ("ou", "u"),
-    ("oo", "u"),
-    ("ee", "i"),
-    ("ae", "a"),
-    ("oe", "o"),
-    ("ue", "u"),
-    ("ck", "k"),
-    ("x", "ks"),
-];
-
-/// A key that is equal for common romanisations of one word, such as "Youssef" and "Jusef".
-pub(super) fn sound_key(word: &str) -> String {
-    let mut key = String::with_capacity(word.len());
-    let mut push = |letter: char| {
-        if letter.is_ascii_digit() || !key.ends_with(letter) {
-            key.push(letter);
-        }
-    };
-    let mut rest = word.as_bytes();
-    while let [first, tail @ ..] = rest {
-        let group = SOUNDS
-            .iter()
-            .find(|(from, _)| from.as_bytes()[0] == *first && rest.starts_with(from.as_bytes()));
-        if let Some((from, to)) = group {
-            to.chars().for_each(&mut push);
-            rest = &rest[from.len()..];
-            continue;
-        }
-        push(match first {
-            b'y' | b'j' => 'i',
-            b'w' => 'v',
-            b'c' | b'q' => 'k',
-            b'z' => 's',
-            other => char::from(*other),
-        });
-        rest = tail;
+/// The number of letters at the start that romanisation systems use for one sound, and that sound.
+#[inline]
+fn sound(letters: &[u8]) -> (usize, &[u8]) {
+    match letters {
+        [b's', b'h', b'c', b'h', ..] | [b't', b's', b'c', b'h', ..] => (4, b"S"),
+        [b's' | b't', b'c', b'h', ..] => (3, b"S"),
+        [b'd', b'z', b'h', ..] => (3, b"i"),
+        [b's' | b'c', b'h', ..] => (2, b"S"),
+        [b'z', b'h', ..] | [b't', b's' | b'z', ..] => (2, b"s"),
+        [b'k', b'h', ..] => (2, b"h"),
+        [b'g', b'h', ..] | [b'c', b'k', ..] => (2, b"k"),
+        [b'p', b'h', ..] => (2, b"f"),
+        [b't' | b'd', b'h', ..] | [b'a' | b'o' | b'u', b'e', ..] => (2, &letters[..1]),
+        [b'd', b'j', ..] | [b'e', b'e', ..] => (2, b"i"),
+        [b'c', b'e', ..] => (2, b"se"),
+        [b'c', b'i', ..] => (2, b"si"),
+        [b'o', b'u' | b'o', ..] => (2, b"u"),
+        [b'x', ..] => (1, b"ks"),
+        [b'y' | b'j', ..] => (1, b"i"),
+        [b'w', ..] => (1, b"v"),
+        [b'c' | b'q', ..] => (1, b"k"),
+        [b'z', ..] => (1, b"s"),
+        _ => (1, &letters[..1]),
     }
-    key
 }
 
+/// The hashes of a word's sounds, which are equal for common romanisations of one word, such as "Youssef" and "Jusef".
+pub(super) struct Sounds {
+    pub(super) all: u64,
+    /// With every run of vowels replaced by one placeholder.
+    pub(super) pattern: u64,
+    /// If there are at least three.
+    pub(super) consonants: Option<u64>,
+}
+
+impl Sounds {
+    pub(super) fn of(word: &str) -> Self {
+        let (mut all, mut pattern, mut consonants) = (EMPTY, EMPTY, EMPTY);
+        let (mut rest, mut last, mut count) = (word.as_bytes(), 0, 0);
+        while !rest.is_empty() {
+            let (length, letters) = sound(rest);
+            for &letter in letters {
+                if letter == last && !letter.is_ascii_digit() {
+                    continue;
+                }
+                all = mix(all, letter);
+                if !is_vowel(letter) {
+                    pattern = mix(pattern, letter);
+                } else if !is_vowel(last) {
+                    pattern = mix(pattern, b'*');
+                }
+                if !is_vowel(letter) && letter != b'v' {
+                    (consonants, count) = (mix(consonants, letter), count + 1);
+                }
+                last = letter;
+            }
+            rest = &rest[length..];
+        }
+        Self {
+            all,
+            pattern,
+            consonants: (count >= 3).then_some(consonants),
+        }
+    }
+}
+
+#[inline]
 pub(super) fn is_vowel(letter: u8) -> bool {
     matches!(letter, b'a' | b'e' | b'i' | b'o' | b'u')
 }
 
+const EMPTY: u64 = 0xcbf2_9ce4_8422_2325;
+
+#[inline]
+fn mix(hash: u64, byte: u8) -> u64 {
+    (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3)
+}
+
 /// FNV-1a. A collision can only add a hit for review; it cannot hide one.
-pub(super) fn hash(bytes: impl IntoIterator<Item = u8>) -> u64 {
-    bytes.into_iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
-        (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3)
-    })
+pub(crate) fn hash(bytes: impl IntoIterator<Item = u8>) -> u64 {
+    bytes.into_iter().fold(EMPTY, mix)
 }
 
-/// Hashes a sound key with every run of vowels replaced by one placeholder.
-pub(super) fn pattern_hash(key: &str) -> u64 {
-    let runs = key.as_bytes().chunk_by(|a, b| is_vowel(*a) && is_vowel(*b));
-    hash(runs.map(|run| if is_vowel(run[0]) { b'*' } else { run[0] }))
-}
-
-/// Hashes the consonants of a sound key, if it has at least three.
-pub(super) fn consonant_hash(key: &str) -> Option<u64> {
-    let consonants = key.bytes().filter(|letter| !is_vowel(*letter) && *letter != b'v');
-    (consonants.clone().count() >= 3).then(|| hash(consonants))
-}
-
-/// The length and letter set of a word. They bound the edit distance from below at a small cost.
+/// The length and letter set of a word. They rule out most pairs of words at a small cost.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Signature {
     letters: u32,
@@ -100,10 +100,6 @@ impl Signature {
         }
     }
 
-    pub(crate) fn length(self) -> usize {
-        usize::from(self.length)
-    }
-
     /// The most edits that two words may differ by.
     fn tolerance(self, other: Self) -> u32 {
         match self.length.min(other.length) {
@@ -114,24 +110,64 @@ impl Signature {
     }
 
     /// False if [`edits`] is certain to return `None`.
+    #[inline]
     pub(crate) fn may_be_close(self, other: Self) -> bool {
-        let tolerance = self.tolerance(other);
-        tolerance > 0
-            && (self.letters & !other.letters).count_ones() <= tolerance
-            && (other.letters & !self.letters).count_ones() <= tolerance
-            && u32::from(self.length.abs_diff(other.length)) <= tolerance
+        let at_most_two = |set: u32| {
+            let rest = set & set.wrapping_sub(1);
+            rest & rest.wrapping_sub(1) == 0
+        };
+        (self.length.abs_diff(other.length) <= 2)
+            & at_most_two(self.letters & !other.letters)
+            & at_most_two(other.letters & !self.letters)
+    }
+
+    /// False if this word cannot be a short form of the other.
+    #[inline]
+    pub(crate) fn may_shorten(self, other: Self) -> bool {
+        (self.letters & !other.letters == 0) & (self.length <= other.length)
     }
 }
 
-/// The most letters by which the lengths of two close words differ.
-pub(crate) const MAX_EDITS: usize = 2;
-
 /// The number of insertions, deletions, substitutions and transpositions between two words, if they are close.
 pub(crate) fn edits(a: (&str, Signature), b: (&str, Signature)) -> Option<u32> {
-    if !a.1.may_be_close(b.1) {
+    let tolerance = a.1.tolerance(b.1);
+    if tolerance == 0 || !a.1.may_be_close(b.1) {
         return None;
     }
-    u32::try_from(strsim::osa_distance(a.0, b.0))
-        .ok()
-        .filter(|edits| *edits <= a.1.tolerance(b.1))
+    distance(a.0.as_bytes(), b.0.as_bytes(), tolerance)
+}
+
+/// The optimal string alignment distance, if it is at most `most`.
+fn distance(mut a: &[u8], mut b: &[u8], most: u32) -> Option<u32> {
+    while let ([x, rest_a @ ..], [y, rest_b @ ..]) = (a, b)
+        && x == y
+    {
+        (a, b) = (rest_a, rest_b);
+    }
+    let gap = u32::try_from(a.len().abs_diff(b.len())).ok()?;
+    if gap > most || a.is_empty() || b.is_empty() {
+        return (gap <= most).then_some(gap);
+    }
+    let most = most.checked_sub(1)?;
+    let mut best = None;
+    let swapped = a.len() > 1 && b.len() > 1 && a[0] == b[1] && a[1] == b[0];
+    for (i, j) in [(1, 1), (1, 0), (0, 1), (2, 2)] {
+        if (i < 2 || swapped)
+            && let Some(rest) = distance(&a[i..], &b[j..], most)
+        {
+            best = Some(best.unwrap_or(u32::MAX).min(rest + 1));
+        }
+    }
+    best
+}
+
+/// Whether a word without a full stop may stand for a longer one: as its beginning ("marit"), or its consonants ("mchnry").
+pub(crate) fn abbreviates(short: &str, full: &str) -> bool {
+    let (short, full) = (short.as_bytes(), full.as_bytes());
+    if short.len() < 3 || short.len() >= full.len() || short[0] != full[0] {
+        return false;
+    }
+    let mut rest = full[1..].iter();
+    let mut consonants = short[1..].iter();
+    full.starts_with(short) || consonants.all(|letter| !is_vowel(*letter) && rest.any(|other| other == letter))
 }

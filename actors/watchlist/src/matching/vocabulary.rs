@@ -1,6 +1,6 @@
 //! General word tables. They contain no names of persons or companies. Any change needs a new `MATCHER_VERSION`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::LazyLock;
 
 /// Legal forms without spaces or punctuation. Forms in one group are equivalent or commonly translate each other.
@@ -23,6 +23,23 @@ const LEGAL_FORMS: [&str; 7] = [
     "ano autonomousnoncommercialorganization avtonomnayanekommercheskayaorganizatsiya ev",
     "coop cooperative",
 ];
+
+/// Legal forms that are recognised by their first four letters or more.
+const SHORTENED_FORMS: [&str; 5] = [
+    "company",
+    "corporation",
+    "incorporated",
+    "limited",
+    "aktiengesellschaft",
+];
+
+/// Phrases that introduce another party, without spaces.
+const MARKERS: &str = "totheorderof toorderof toorder orderof byorderof untoorderof careof incareof onbehalfof \
+    forandonbehalfof foraccountof fortheaccountof asagentfor asagentsfor asagentof asagentsof agentfor agentsfor \
+    infavourof infavorof tradingas doingbusinessas dba aka fka formerly attn attention notify alsonotify consignee \
+    consignedto shipper via obo";
+/// The same, if written with slashes, such as "c/o".
+const SLASHED_MARKERS: [&str; 6] = ["co", "ob", "ta", "pa", "ac", "fao"];
 
 /// Articles, conjunctions, name particles, titles and ship prefixes.
 const PARTICLES: &str = "the of and for und et de del della di da do dos du des la le les los van von der den al el ul ur \
@@ -59,12 +76,13 @@ const ROMAN: &str = "i ii iii iv v vi vii viii ix x - xii xiii xiv xv xvi xvii x
 const LONG_FORM: usize = 12;
 
 pub(super) struct Vocabulary {
-    legal_forms: BTreeMap<&'static str, u8>,
+    legal_forms: HashMap<&'static str, u8>,
     long_forms: Vec<(&'static str, u8)>,
-    pub(super) particles: BTreeSet<&'static str>,
-    pub(super) generic: BTreeSet<&'static str>,
-    pub(super) synonyms: BTreeMap<&'static str, &'static str>,
-    pub(super) numbers: BTreeMap<&'static str, u32>,
+    pub(super) markers: BTreeSet<&'static str>,
+    pub(super) particles: HashSet<&'static str>,
+    pub(super) generic: HashSet<&'static str>,
+    pub(super) synonyms: HashMap<&'static str, &'static str>,
+    pub(super) numbers: HashMap<&'static str, u32>,
 }
 
 pub(super) static VOCABULARY: LazyLock<Vocabulary> = LazyLock::new(|| {
@@ -74,6 +92,7 @@ pub(super) static VOCABULARY: LazyLock<Vocabulary> = LazyLock::new(|| {
     Vocabulary {
         long_forms: forms.clone().filter(|(form, _)| form.len() >= LONG_FORM).collect(),
         legal_forms: forms.collect(),
+        markers: MARKERS.split_whitespace().collect(),
         particles: PARTICLES.split_whitespace().collect(),
         generic: GENERIC.split_whitespace().collect(),
         synonyms: synonyms
@@ -92,8 +111,27 @@ impl Vocabulary {
         self.legal_forms.get(text).copied()
     }
 
+    /// The group of a common legal form that begins with this word.
+    pub(super) fn shortened_legal_form(&self, word: &str) -> Option<u8> {
+        let mut forms = SHORTENED_FORMS.iter();
+        self.legal_form(forms.find(|form| word.len() >= 4 && form.starts_with(word))?)
+    }
+
+    /// The group of any legal form that begins with this text.
+    pub(super) fn cut_legal_form(&self, text: &str) -> Option<u8> {
+        let mut forms = self.long_forms.iter();
+        forms.find(|(form, _)| form.starts_with(text)).map(|(_, group)| *group)
+    }
+
+    pub(super) fn is_slashed_marker(&self, letters: &str) -> bool {
+        SLASHED_MARKERS.contains(&letters)
+    }
+
     /// The group of a long legal form that is misspelt or transliterated differently.
     pub(super) fn misspelt_legal_form(&self, text: &str) -> Option<u8> {
+        if text.len() < LONG_FORM - 1 {
+            return None;
+        }
         let similar = |form: &str| {
             let edits = form.len() / LONG_FORM;
             form.get(..2) == text.get(..2)

@@ -11,15 +11,21 @@ use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES};
 
 /// The column that identifies the CSV format.
 pub(super) const NAME_COLUMN: &str = "namealiaswholename";
+/// The columns that are read, then those that name nobody.
+pub(super) const COLUMNS: &str = "namealiaswholename namealiasfirstname namealiasmiddlename namealiaslastname namealiasstrong \
+    filegenerationdate entity* identification* address* citizenship* \
+    birthdate* namealiasnamelanguage namealiasgender namealiastitle namealiasfunction namealiaslogicalid namealiasregulation* \
+    namealiasremark";
+/// The elements with text. All else is in attributes.
+pub(super) const ELEMENTS: &str = "remark publicationUrl";
 
 pub(super) fn read_xml(root: &Element<'_>) -> Parsed {
-    Parsed {
-        format: Format::EuXml,
-        published: root
-            .attribute("generationDate")
+    Parsed::new(
+        Format::EuXml,
+        root.attribute("generationDate")
             .and_then(|date| iso_date(date, DateOrder::DayFirst)),
-        entries: root.children("sanctionEntity").map(xml_entry).collect(),
-    }
+        root.children("sanctionEntity").map(xml_entry).collect(),
+    )
 }
 
 fn xml_entry(element: &Element<'_>) -> Entry {
@@ -39,6 +45,11 @@ fn xml_entry(element: &Element<'_>) -> Entry {
                 entry.add_name(whole.unwrap_or(&parts), value("strong") == "false");
             }
             "identification" => identifiers::add(&mut entry, value("identificationTypeCode"), value("number")),
+            "address" => {
+                entry.add_address(["street", "poBox", "zipCode", "city", "region"].map(value));
+                entry.add_country(value("countryDescription"));
+            }
+            "citizenship" => entry.add_country(value("countryDescription")),
             "remark" => identifiers::add_imo_numbers(&mut entry, child.trimmed()),
             _ => {}
         }
@@ -72,6 +83,17 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<Parsed, ListError> {
         "identificationtypecode",
     ]
     .map(|name| table.header.position(&[name]));
+    let column = |name| table.header.position(&[name]);
+    let parts = ["namealiasfirstname", "namealiasmiddlename", "namealiaslastname"].map(column);
+    let address = [
+        "addressstreet",
+        "addresspobox",
+        "addresszipcode",
+        "addresscity",
+        "addressregion",
+    ]
+    .map(column);
+    let countries = ["addresscountrydescription", "citizenshipcountrydescription"].map(column);
     let (mut entries, mut positions, mut published) = (Vec::new(), BTreeMap::new(), None);
     for row in table.full_rows() {
         let row = row?;
@@ -90,14 +112,16 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<Parsed, ListError> {
         });
         check_limit(entries.len(), MAX_ENTRIES, "entries")?;
         let entry = &mut entries[position];
-        entry.add_name(row.get(name), row.get(strong).eq_ignore_ascii_case("false"));
+        let (whole, parts) = (row.get(name), parts.map(|at| row.get(at)).join(" "));
+        entry.add_address(address.map(|at| row.get(at)));
+        countries.iter().for_each(|at| entry.add_country(row.get(*at)));
+        entry.add_name(
+            if whole.is_empty() { &parts } else { whole },
+            row.get(strong).eq_ignore_ascii_case("false"),
+        );
         entry.add_programme(row.get(programme));
         identifiers::add(entry, row.get(number_type), row.get(number));
         identifiers::add_imo_numbers(entry, row.get(remark));
     }
-    Ok(Parsed {
-        format: Format::EuCsv,
-        published,
-        entries,
-    })
+    Ok(Parsed::new(Format::EuCsv, published, entries))
 }

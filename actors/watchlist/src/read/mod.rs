@@ -6,7 +6,10 @@ mod ofac;
 mod open_sanctions;
 mod plain;
 pub(crate) mod table;
+mod uk;
 mod un;
+mod unread;
+mod us_screening;
 mod workbook;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,9 +19,12 @@ use portcullis_documents::xml::{Limits, Source};
 use portcullis_domain::text_file::{self, Marked, UnicodeForm};
 use sha2::{Digest as _, Sha256};
 
+use self::table::Table;
+use self::unread::Unread;
 use crate::error::{FileError, ListError};
 use crate::list::{
-    Entry, Format, ListedName, MAX_ENTRIES, MAX_FILE_BYTES, MAX_NAME_CHARS, MAY_BE_TRUNCATED, Watchlist, single_line,
+    Entry, Format, IdentifierKind, ListedName, MAX_ENTRIES, MAX_FILE_BYTES, MAX_NAME_CHARS, MAY_BE_TRUNCATED,
+    Watchlist, single_line,
 };
 
 /// OFAC's `sdn.xml` of May 2024 has 21 MB and 579,000 elements.
@@ -37,21 +43,64 @@ struct Parsed {
     format: Format,
     published: Option<String>,
     entries: Vec<Entry>,
+    unread: Unread,
+}
+
+impl Parsed {
+    fn new(format: Format, published: Option<String>, entries: Vec<Entry>) -> Self {
+        Self {
+            format,
+            published,
+            entries,
+            unread: Unread::default(),
+        }
+    }
+
+    /// Why listed names would go unscreened, if they would.
+    fn unread_names(&self) -> Option<String> {
+        if let Some(column) = &self.unread.names {
+            return Some(format!("{column} seems to hold names and would not be screened"));
+        }
+        let mut identifiers = self.entries.iter().flat_map(|entry| &entry.identifiers);
+        if self.entries.iter().any(|entry| !entry.names.is_empty()) {
+            None
+        } else if !matches!(self.format, Format::PlainCsv | Format::PlainXlsx) {
+            Some("the file gives no names".to_owned())
+        } else if identifiers.all(|one| one.kind == IdentifierKind::Container) {
+            None
+        } else {
+            let column = self.unread.text.as_ref()?;
+            Some(format!("the file gives no names, and {column} is not read"))
+        }
+    }
+}
+
+/// A file that a cluster has stored was accepted by the release of its day, and stays in use.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Origin {
+    New,
+    Stored,
 }
 
 enum Content {
-    List(Parsed),
+    List(Box<Parsed>),
     OfacAliases(Vec<ofac::Alias>),
+}
+
+impl Content {
+    fn list(parsed: Parsed) -> Self {
+        Self::List(Box::new(parsed))
+    }
 }
 
 /// Reads one list and detects its format from the content.
 ///
 /// # Errors
-/// The file is empty, truncated, too large, invalid or in an unsupported format. An OFAC `alt.csv` needs [`read_lists`].
+/// The file is empty, truncated, too large, invalid or in an unsupported format, or it has names that would not be read. An OFAC `alt.csv` needs [`read_lists`].
 pub fn read_list(bytes: &[u8]) -> Result<Watchlist, ListError> {
     let mut warnings = Vec::new();
-    match parse(bytes, &mut warnings)? {
-        Content::List(parsed) => finish(parsed, bytes, warnings),
+    match parse(bytes, Origin::New, &mut warnings)? {
+        Content::List(parsed) => finish(*parsed, bytes, Origin::New, warnings),
         Content::OfacAliases(_) => Err(ListError::AliasesWithoutList),
     }
 }
@@ -63,6 +112,18 @@ pub fn read_list(bytes: &[u8]) -> Result<Watchlist, ListError> {
 /// # Errors
 /// The first file that [`read_list`] rejects, or an alias file that fits none of the lists.
 pub fn read_lists(files: &[(&str, &[u8])]) -> Result<Vec<(String, Watchlist)>, FileError> {
+    read_files(files, Origin::New)
+}
+
+/// Like [`read_lists`], for files that an earlier release may have accepted: unread names are warnings.
+///
+/// # Errors
+/// A file that no release accepts.
+pub fn read_stored_lists(files: &[(&str, &[u8])]) -> Result<Vec<(String, Watchlist)>, FileError> {
+    read_files(files, Origin::Stored)
+}
+
+fn read_files(files: &[(&str, &[u8])], origin: Origin) -> Result<Vec<(String, Watchlist)>, FileError> {
     let in_file = |file: &str, error| FileError {
         file: file.to_owned(),
         error,
@@ -70,9 +131,9 @@ pub fn read_lists(files: &[(&str, &[u8])]) -> Result<Vec<(String, Watchlist)>, F
     let (mut lists, mut alias_files) = (Vec::new(), Vec::new());
     for &(file, bytes) in files {
         let mut warnings = Vec::new();
-        match parse(bytes, &mut warnings).map_err(|error| in_file(file, error))? {
+        match parse(bytes, origin, &mut warnings).map_err(|error| in_file(file, error))? {
             Content::List(parsed) => {
-                let list = finish(parsed, bytes, warnings).map_err(|error| in_file(file, error))?;
+                let list = finish(*parsed, bytes, origin, warnings).map_err(|error| in_file(file, error))?;
                 lists.push((file.to_owned(), list));
             }
             Content::OfacAliases(aliases) => alias_files.push((file, bytes, aliases, warnings)),
@@ -96,17 +157,17 @@ pub fn read_lists(files: &[(&str, &[u8])]) -> Result<Vec<(String, Watchlist)>, F
     Ok(lists)
 }
 
-fn parse(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Content, ListError> {
+fn parse(bytes: &[u8], origin: Origin, warnings: &mut Vec<String>) -> Result<Content, ListError> {
     check_limit(bytes.len(), MAX_FILE_BYTES, "bytes")?;
     let file_type = file_type::name_of(bytes);
     if bytes.starts_with(b"PK\x03\x04") {
-        return plain::read_workbook(&workbook::sheets(bytes)?, warnings).map(Content::List);
+        return plain::read_workbook(&workbook::sheets(bytes)?, warnings).map(Content::list);
     }
     if is_xml(bytes) {
-        return parse_xml(bytes).map(Content::List);
+        return parse_xml(bytes).map(Content::list);
     }
     // Naming the file type helps more than a complaint about its encoding or header.
-    parse_csv(bytes, warnings).map_err(|error| match (error, file_type) {
+    parse_csv(bytes, origin, warnings).map_err(|error| match (error, file_type) {
         (ListError::Text(_) | ListError::Unsupported(_), Some(name)) if name != file_type::CSV_TABLE => {
             ListError::Unsupported(format!("it is {name}"))
         }
@@ -114,7 +175,7 @@ fn parse(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Content, ListError>
     })
 }
 
-fn is_xml(bytes: &[u8]) -> bool {
+pub(crate) fn is_xml(bytes: &[u8]) -> bool {
     let content = bytes.iter().skip(Marked::of(bytes).mark);
     content.copied().find(|byte| *byte != 0 && !byte.is_ascii_whitespace()) == Some(b'<')
 }
@@ -128,18 +189,27 @@ fn parse_xml(bytes: &[u8]) -> Result<Parsed, ListError> {
     }
     let source = Source::decode(bytes, &XML_LIMITS)?;
     let root = source.parse(&XML_LIMITS)?.root;
-    match root.name {
-        "sdnList" => ofac::read_xml(&root),
-        "CONSOLIDATED_LIST" => Ok(un::read(&root)),
-        "export" => Ok(eu::read_xml(&root)),
-        other => Err(ListError::Unsupported(format!(
-            "its XML root element is {}",
-            quoted(other)
-        ))),
-    }
+    let (mut parsed, known, once) = match root.name {
+        "sdnList" => (ofac::read_xml(&root)?, ofac::ELEMENTS, ofac::ONCE),
+        "CONSOLIDATED_LIST" => (un::read(&root), un::ELEMENTS, un::ONCE),
+        "export" => (eu::read_xml(&root), eu::ELEMENTS, ""),
+        "Designations" => (uk::read_xml(&root), uk::ELEMENTS, uk::ONCE),
+        "Sanctions" | "sanctionsData" => {
+            return Err(ListError::OtherFile {
+                file: "OFAC's advanced or enhanced format (sdn_advanced.xml, sdn_enhanced.xml), which is not read",
+                advice: "download sdn.xml or consolidated.xml, which list the same entries",
+            });
+        }
+        other => {
+            let root = quoted(other);
+            return Err(ListError::Unsupported(format!("its XML root element is {root}")));
+        }
+    };
+    parsed.unread.elements(&root, known, once);
+    Ok(parsed)
 }
 
-fn parse_csv(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Content, ListError> {
+fn parse_csv(bytes: &[u8], origin: Origin, warnings: &mut Vec<String>) -> Result<Content, ListError> {
     let text = decode(bytes, warnings)?;
     if text.chars().all(|c| c.is_whitespace() || c.is_control()) {
         return Err(ListError::Empty);
@@ -147,26 +217,53 @@ fn parse_csv(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Content, ListEr
     if let Some(content) = ofac::read_csv(&text, warnings)? {
         return Ok(content);
     }
-    let known = |name: &str| name == eu::NAME_COLUMN || plain::is_column(name);
-    let Some(table) = table::Table::find(&text, known) else {
+    let known = |name: &str| [eu::NAME_COLUMN, "uniqueid", "name6"].contains(&name) || plain::is_column(name);
+    let Some(table) = Table::find(&text, known) else {
         let first = quoted(text.trim_start().lines().next().unwrap_or_default());
         return Err(ListError::Unsupported(format!(
             "no header was found, and the first line is {first}"
         )));
     };
-    let parsed = if table.header.position(&[eu::NAME_COLUMN]).is_some() {
-        eu::read_csv(&table)?
+    let (read, columns) = if table.header.position(&[eu::NAME_COLUMN]).is_some() {
+        (eu::read_csv(&table), eu::COLUMNS)
     } else if open_sanctions::recognises(&table.header) {
-        open_sanctions::read(&table)?
+        (open_sanctions::read(&table), open_sanctions::COLUMNS)
+    } else if uk::recognises(&table.header) {
+        (uk::read_csv(&table), uk::COLUMNS)
+    } else if us_screening::recognises(&table.header) {
+        (us_screening::read(&table), us_screening::COLUMNS)
     } else {
-        return plain::read_csv(&table, warnings).map(Content::List);
+        return plain::read_csv(&table, warnings).map(Content::list);
     };
+    let mut parsed = match read {
+        // Release 0.3.0 read the UK and US layouts as local lists, whose rows may be short.
+        Err(_) if origin == Origin::Stored => return plain::read_csv(&table, warnings).map(Content::list),
+        read => read?,
+    };
+    note_other_columns(&mut parsed.unread, &table, columns);
     if !text.ends_with(['\n', '\r']) {
         warnings.push(format!(
             "the last line has no line break, so the file {MAY_BE_TRUNCATED}"
         ));
     }
-    Ok(Content::List(parsed))
+    Ok(Content::list(parsed))
+}
+
+/// Registers the content of repeated columns, and of those that are not among `columns`, where a final `*` stands for any ending.
+fn note_other_columns(unread: &mut Unread, table: &Table<'_>, columns: &str) {
+    let names = &table.header.names;
+    let known = names.iter().enumerate().map(|(at, name)| {
+        let is_it = |column: &str| {
+            column
+                .strip_suffix('*')
+                .map_or(name == column, |start| name.starts_with(start))
+        };
+        columns.split_whitespace().any(is_it) && !names[..at].contains(name)
+    });
+    let known = Vec::from_iter(known);
+    if known.contains(&false) {
+        (table.rows().flatten()).for_each(|row| unread.row("", &table.header, &known, &row));
+    }
 }
 
 /// Decodes Unicode text, or Windows-1252 if the non-ASCII bytes look like isolated accented letters.
@@ -191,7 +288,21 @@ pub(crate) fn decode<'b>(bytes: &'b [u8], warnings: &mut Vec<String>) -> Result<
     })
 }
 
-fn finish(mut parsed: Parsed, bytes: &[u8], mut warnings: Vec<String>) -> Result<Watchlist, ListError> {
+fn finish(mut parsed: Parsed, bytes: &[u8], origin: Origin, mut warnings: Vec<String>) -> Result<Watchlist, ListError> {
+    let unread_names = parsed
+        .unread_names()
+        .filter(|_| !parsed.entries.is_empty() || parsed.unread.names.is_some());
+    match (unread_names, origin) {
+        (Some(problem), Origin::New) => return Err(ListError::UnreadNames(problem)),
+        (problem, _) => warnings.extend(problem),
+    }
+    if origin == Origin::Stored {
+        // Earlier releases did not read the columns that these come from.
+        for entry in &mut parsed.entries {
+            entry.names.retain(|name| name.text.chars().count() <= MAX_NAME_CHARS);
+        }
+        (parsed.entries).retain(|entry| !entry.names.is_empty() || !entry.identifiers.is_empty());
+    }
     if parsed.entries.is_empty() {
         return Err(ListError::Empty);
     }
@@ -201,6 +312,8 @@ fn finish(mut parsed: Parsed, bytes: &[u8], mut warnings: Vec<String>) -> Result
         let omitted = warnings.split_off(MAX_WARNINGS).len();
         warnings.push(format!("{omitted} more warnings are not shown"));
     }
+    warnings.extend(parsed.unread.warnings());
+    parsed.entries.shrink_to_fit();
     Ok(Watchlist {
         format: parsed.format,
         sha256: sha256(bytes),
@@ -244,6 +357,7 @@ fn validate(entry: &mut Entry) -> Result<(), ListError> {
         .retain(|identifier| seen.insert(identifier.value.clone()));
     let mut seen = BTreeSet::new();
     entry.programmes.retain(|programme| seen.insert(programme.clone()));
+    entry.shrink();
     Ok(())
 }
 

@@ -11,11 +11,19 @@ use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES, MAY_BE_TRUNCATED, Watch
 
 const MAIN_COLUMNS: usize = 12;
 const ALIAS_COLUMNS: usize = 5;
+const ADDRESS_COLUMNS: usize = 6;
 /// OFAC's notation for an empty cell.
 const NULL: &str = "-0-";
 const END_OF_FILE: char = '\u{1a}';
 const ALIASES_MISSING: &str =
     "the alias file is missing, so most aliases are not checked; pass alt.csv together with sdn.csv";
+
+pub(super) const ONCE: &str = "firstName lastName idNumber";
+/// The other elements that are read, then those that name nobody who is listed by that entry.
+pub(super) const ELEMENTS: &str = "Publish_Date Record_Count uid sdnType category program callSign idType address1 address2 \
+    address3 postalCode city stateOrProvince country vesselFlag \
+    dateOfBirth expirationDate grossRegisteredTonnage idCountry issueDate mainEntry placeOfBirth remarks title tonnage type \
+    vesselOwner vesselType";
 
 /// A row of `alt.csv`.
 pub(super) struct Alias {
@@ -49,6 +57,11 @@ pub(super) fn read_csv(text: &str, warnings: &mut Vec<String>) -> Result<Option<
             check_limit(aliases.len(), MAX_ENTRIES, "aliases")?;
         }
         Content::OfacAliases(aliases)
+    } else if first.cells.len() == ADDRESS_COLUMNS && is_number(first.get(1)) {
+        return Err(ListError::OtherFile {
+            file: "OFAC's address file (add.csv), which is not needed",
+            advice: "pass sdn.csv and alt.csv without it, or sdn.xml, which has the addresses too",
+        });
     } else if first.cells.len() == MAIN_COLUMNS || first.cells.iter().any(|cell| cell.trim() == NULL) {
         let mut entries = Vec::new();
         for row in table::with_width(rows(), MAIN_COLUMNS) {
@@ -56,11 +69,7 @@ pub(super) fn read_csv(text: &str, warnings: &mut Vec<String>) -> Result<Option<
             check_limit(entries.len(), MAX_ENTRIES, "entries")?;
         }
         warnings.push(ALIASES_MISSING.to_owned());
-        Content::List(Parsed {
-            format: Format::OfacCsv,
-            published: None,
-            entries,
-        })
+        Content::list(Parsed::new(Format::OfacCsv, None, entries))
     } else {
         return Ok(None);
     };
@@ -93,6 +102,7 @@ fn csv_entry(row: &Row) -> Result<Entry, ListError> {
         entry.add_programme(programme);
     }
     identifiers::add(&mut entry, "call sign", cell(row, 5));
+    entry.add_country(cell(row, 9));
     let remarks = cell(row, 11);
     for remark in remarks.strip_suffix('.').unwrap_or(remarks).split("; ") {
         add_remark(&mut entry, remark.strip_prefix("alt. ").unwrap_or(remark));
@@ -169,11 +179,11 @@ pub(super) fn read_xml(root: &Element<'_>) -> Result<Parsed, ListError> {
             entries.len()
         )));
     }
-    Ok(Parsed {
-        format: Format::OfacXml,
-        published: information("Publish_Date").and_then(|date| iso_date(date, DateOrder::MonthFirst)),
+    Ok(Parsed::new(
+        Format::OfacXml,
+        information("Publish_Date").and_then(|date| iso_date(date, DateOrder::MonthFirst)),
         entries,
-    })
+    ))
 }
 
 fn text<'e>(element: &'e Element<'_>, name: &str) -> &'e str {
@@ -189,6 +199,18 @@ fn xml_entry(element: &Element<'_>) -> Entry {
         match item.name {
             "aka" => entry.add_name(&name(item), text(item, "category") == "weak"),
             "program" => entry.add_programme(item.trimmed()),
+            "address" => {
+                let parts = [
+                    "address1",
+                    "address2",
+                    "address3",
+                    "postalCode",
+                    "city",
+                    "stateOrProvince",
+                ];
+                entry.add_address(parts.map(|part| text(item, part)));
+            }
+            "country" | "vesselFlag" => entry.add_country(item.trimmed()),
             "callSign" => identifiers::add(&mut entry, "call sign", item.trimmed()),
             "id" if !identifiers::is_other_field(text(item, "idType")) => {
                 identifiers::add(&mut entry, text(item, "idType"), text(item, "idNumber"));

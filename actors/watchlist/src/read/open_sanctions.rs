@@ -5,6 +5,10 @@ use super::{DateOrder, Parsed, check_limit, identifiers, iso_date};
 use crate::error::ListError;
 use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES};
 
+/// The columns that are read, then those that name nobody.
+pub(super) const COLUMNS: &str = "id schema name aliases identifiers programids dataset lastseen addresses countries \
+    birthdate sanctions phones emails firstseen lastchange";
+
 pub(super) fn recognises(header: &Header) -> bool {
     ["id", "schema", "name", "aliases"]
         .iter()
@@ -24,6 +28,7 @@ pub(super) fn read(table: &Table<'_>) -> Result<Parsed, ListError> {
         "lastseen",
     ]
     .map(|name| table.header.position(&[name]));
+    let [addresses, countries] = ["addresses", "countries"].map(|name| table.header.position(&[name]));
     let (mut entries, mut published) = (Vec::new(), None);
     for row in table.full_rows() {
         let row = row?;
@@ -38,19 +43,20 @@ pub(super) fn read(table: &Table<'_>) -> Result<Parsed, ListError> {
         for number in values(row.get(numbers)) {
             identifiers::add(&mut entry, "", &number);
         }
+        values(row.get(addresses))
+            .iter()
+            .for_each(|one| entry.add_address([one.as_str()]));
+        values(row.get(countries)).iter().for_each(|one| entry.add_country(one));
         let source = Some(row.get(programmes)).filter(|cell| !cell.is_empty());
         for programme in values(source.unwrap_or(row.get(dataset))) {
             entry.add_programme(&programme);
         }
         published = published.max(iso_date(row.get(last_seen), DateOrder::DayFirst));
+        entry.shrink();
         entries.push(entry);
         check_limit(entries.len(), MAX_ENTRIES, "entries")?;
     }
-    Ok(Parsed {
-        format: Format::OpenSanctionsCsv,
-        published,
-        entries,
-    })
+    Ok(Parsed::new(Format::OpenSanctionsCsv, published, entries))
 }
 
 /// A cell with several values is itself a CSV row, separated by semicolons.

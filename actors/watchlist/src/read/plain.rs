@@ -1,6 +1,7 @@
 //! Local lists of parties, vessels and containers: one entry per row of a CSV file or workbook.
 
 use super::table::{self, Header, Row, Table};
+use super::unread::Unread;
 use super::workbook::Sheet;
 use super::{Parsed, check_limit, quoted};
 use crate::error::ListError;
@@ -12,15 +13,21 @@ use crate::list::{
 enum Column {
     Name(EntryKind),
     NamePart,
-    Aliases { weak: bool },
+    Aliases {
+        weak: bool,
+    },
     Identifier(IdentifierKind),
     Kind,
     Reference,
     Programme,
+    Address,
+    Country,
+    /// Names nobody.
+    Remark,
 }
 
 /// Header synonyms, as lower-case letters and digits.
-const COLUMNS: [(Column, &str); 17] = [
+const COLUMNS: [(Column, &str); 20] = [
     (
         Column::Name(EntryKind::Party),
         "name names fullname party partyname entity entityname trader tradername importer importername exporter \
@@ -42,7 +49,9 @@ const COLUMNS: [(Column, &str); 17] = [
     ),
     (
         Column::Aliases { weak: false },
-        "alias aliases aka alsoknownas othernames alternativenames formername formernames",
+        "alias aliases aka alsoknownas othernames alternativenames formername formernames altname altnames akas fka \
+         alternativename alternatename alternatenames othername previousname previousnames tradename tradenames tradingname \
+         tradingas dba aliasname aliasnames aliasnamen",
     ),
     (Column::Aliases { weak: true }, "weakalias weakaliases"),
     (
@@ -80,22 +89,42 @@ const COLUMNS: [(Column, &str); 17] = [
         Column::Programme,
         "programme program programmes programs reason list regime grund motif motivo",
     ),
+    (
+        Column::Address,
+        "address addresses addressline street city town postcode postalcode zip adresse anschrift strasse plz ort direccion",
+    ),
+    (
+        Column::Country,
+        "country countries countrycode nationality flag land pays pais",
+    ),
+    (
+        Column::Remark,
+        "comment comments note notes remark remarks bemerkung bemerkungen date added addedby listed listedon source status",
+    ),
 ];
 
 fn column(name: &str) -> Option<Column> {
-    let found = COLUMNS
-        .iter()
-        .find(|(_, names)| names.split(' ').any(|synonym| synonym == name));
-    found.map(|(column, _)| *column)
+    let find = |name: &str| {
+        let mut columns = COLUMNS.iter();
+        let found = columns.find(|(_, names)| names.split(' ').any(|synonym| synonym == name));
+        found.map(|(column, _)| *column)
+    };
+    // "Alias 2" is another alias, but "Name 2" may be the second line of a name.
+    let numbered = || find(name.trim_end_matches(|c: char| c.is_ascii_digit()));
+    let repeats = |column: &Column| matches!(column, Column::Aliases { .. } | Column::Identifier(_) | Column::Address);
+    find(name).or_else(|| numbered().filter(repeats))
 }
 
+/// Whether a cell is a sign of the header. Words that titles have too are not.
 pub(super) fn is_column(name: &str) -> bool {
-    column(name).is_some()
+    column(name).is_some_and(|column| !matches!(column, Column::Address | Column::Country | Column::Remark))
 }
 
 pub(super) fn read_csv(table: &Table<'_>, warnings: &mut Vec<String>) -> Result<Parsed, ListError> {
     let columns = columns(&table.header, "", warnings)?;
-    let mut entries = Vec::new();
+    let known = Vec::from_iter(columns.iter().map(Option::is_some));
+    let (mut entries, mut unread) = (Vec::new(), Unread::default());
+    table.rows_above().for_each(|row| note_title(&mut unread, "", &row));
     let mut rows = table.rows().peekable();
     while let Some(row) = rows.next() {
         let row = row?;
@@ -104,33 +133,45 @@ pub(super) fn read_csv(table: &Table<'_>, warnings: &mut Vec<String>) -> Result<
         if cut || table::has_surplus(&row, columns.len()) {
             return Err(table::width_error(&row, columns.len(), cut));
         }
+        unread.row("", &table.header, &known, &row);
         entries.extend(entry(&row, &columns, &format!("line {}", row.line), warnings));
         check_limit(entries.len(), MAX_ENTRIES, "entries")?;
     }
     Ok(Parsed {
-        format: Format::PlainCsv,
-        published: None,
-        entries,
+        unread,
+        ..Parsed::new(Format::PlainCsv, None, entries)
     })
+}
+
+/// A row above the header is usually a title, but it may be an entry.
+fn note_title(unread: &mut Unread, prefix: &str, row: &Row) {
+    unread.note(
+        format!("{prefix}line {}, above the header", row.line),
+        row.cells.as_slice(),
+    );
 }
 
 /// Reads every sheet that has a header.
 pub(super) fn read_workbook(sheets: &[Sheet], warnings: &mut Vec<String>) -> Result<Parsed, ListError> {
-    let mut entries = Vec::new();
+    let (mut entries, mut unread) = (Vec::new(), Unread::default());
     let mut only_unknown_sheets = None;
     for sheet in sheets.iter().filter(|sheet| !sheet.rows.is_empty()) {
         let prefix = format!("sheet {}, ", quoted(&sheet.name));
         let header = Header::find(sheet.rows.iter().cloned(), is_column);
-        let found = header.and_then(|header| Some((columns(&header, &prefix, warnings).ok()?, header.row.line)));
+        let found = header.and_then(|header| Some((columns(&header, &prefix, warnings).ok()?, header)));
         *only_unknown_sheets.get_or_insert(true) &= found.is_none();
-        let Some((columns, header_line)) = found else {
+        let Some((columns, header)) = found else {
             warnings.push(format!(
                 "sheet {} was skipped: it has no name or identifier column",
                 quoted(&sheet.name)
             ));
             continue;
         };
-        for row in sheet.rows.iter().filter(|row| row.line > header_line) {
+        let known = Vec::from_iter(columns.iter().map(Option::is_some));
+        let above = sheet.rows.iter().take_while(|row| row.line < header.row.line);
+        above.for_each(|row| note_title(&mut unread, &prefix, row));
+        for row in sheet.rows.iter().filter(|row| row.line > header.row.line) {
+            unread.row(&prefix, &header, &known, row);
             entries.extend(entry(row, &columns, &format!("{prefix}row {}", row.line), warnings));
             check_limit(entries.len(), MAX_ENTRIES, "entries")?;
         }
@@ -141,9 +182,8 @@ pub(super) fn read_workbook(sheets: &[Sheet], warnings: &mut Vec<String>) -> Res
         ));
     }
     Ok(Parsed {
-        format: Format::PlainXlsx,
-        published: None,
-        entries,
+        unread,
+        ..Parsed::new(Format::PlainXlsx, None, entries)
     })
 }
 
@@ -202,9 +242,11 @@ fn entry(row: &Row, columns: &[Option<Column>], place: &str, warnings: &mut Vec<
             }
             Column::Identifier(identifier) => add_identifiers(&mut entry, identifier, cell, place, warnings),
             Column::Programme => entry.add_programme(cell),
+            Column::Country => entry.add_country(cell),
             _ => {}
         }
     }
+    entry.add_address(of(Column::Address));
     for weak in [false, true] {
         for alias in of(Column::Aliases { weak }).flat_map(|cell| cell.split([';', '|', '\n'])) {
             entry.add_name(alias, weak);
@@ -219,11 +261,23 @@ fn entry(row: &Row, columns: &[Option<Column>], place: &str, warnings: &mut Vec<
         warnings.push(format!("{place} was skipped: it has no name and no identifier"));
         return None;
     }
+    entry.shrink();
     Some(entry)
 }
 
 fn add_identifiers(entry: &mut Entry, kind: IdentifierKind, cell: &str, place: &str, warnings: &mut Vec<String>) {
-    for text in cell.split([';', '|', ',', '\n']) {
+    let parts = cell.split([';', '|', '\n']).flat_map(|part| match whole_number(part) {
+        Some(digits) => vec![digits],
+        None => part
+            .split(',')
+            .map(|one| whole_number(one).unwrap_or_else(|| one.to_owned()))
+            .collect(),
+    });
+    for text in &Vec::from_iter(parts) {
+        if text.to_ascii_uppercase().contains("E+") {
+            let problem = "was rounded by a spreadsheet and matches nothing; format the column as text";
+            warnings.push(format!("{place}: the {kind} {} {problem}", quoted(text)));
+        }
         let value = normalize_identifier(text);
         let expected = match kind {
             _ if matches!(value.as_str(), "" | "NA" | "NONE" | "UNKNOWN") => continue,
@@ -239,4 +293,21 @@ fn add_identifiers(entry: &mut Entry, kind: IdentifierKind, cell: &str, place: &
         }
         entry.add_identifier(kind, text);
     }
+}
+
+/// The digits of a number that a program wrote as a quantity: "9000003.0", "9,000,003" or "9.000003E+06".
+fn whole_number(text: &str) -> Option<String> {
+    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    let text = text.trim();
+    if let Some((mantissa, exponent)) = text.split_once(['E', 'e']) {
+        let (first, rest) = mantissa.split_once(['.', ','])?;
+        let (exact, zeros) = rest.split_at_checked(exponent.strip_prefix('+')?.parse().ok()?)?;
+        let digits = [first, exact].concat();
+        return (is_digits(&digits) && zeros.bytes().all(|byte| byte == b'0')).then_some(digits);
+    }
+    let whole = [".0", ",0", ".00", ",00"].iter().find_map(|end| text.strip_suffix(end));
+    let groups = Vec::from_iter(whole.unwrap_or(text).split(','));
+    let grouped = groups[0].len() <= 3 && groups[1..].iter().all(|group| group.len() == 3);
+    let digits = groups.concat();
+    (is_digits(&digits) && (groups.len() == 1 || grouped)).then_some(digits)
 }

@@ -71,7 +71,7 @@ impl Header {
     }
 }
 
-fn fold(name: &str) -> String {
+pub(crate) fn fold(name: &str) -> String {
     let mut name = any_ascii::any_ascii(&String::from_iter(name.chars().take(100)));
     name.retain(|c| c.is_ascii_alphanumeric());
     name.to_ascii_lowercase()
@@ -101,6 +101,12 @@ impl<'t> Table<'t> {
     /// The non-blank rows below the header.
     pub(crate) fn rows(&self) -> impl Iterator<Item = Result<Row, ListError>> {
         rows(self.text, self.separator).filter(|row| !row.as_ref().is_ok_and(|row| row.line <= self.header.row.line))
+    }
+
+    /// The non-blank rows above the header.
+    pub(crate) fn rows_above(&self) -> impl Iterator<Item = Row> {
+        let rows = rows(self.text, self.separator).map_while(Result::ok);
+        rows.take_while(|row| row.line < self.header.row.line)
     }
 
     /// Like [`Self::rows`], but every row must have a cell for each column.

@@ -5,6 +5,14 @@ use portcullis_documents::xml::Element;
 use super::{DateOrder, Parsed, identifiers, iso_date};
 use crate::list::{Entry, EntryKind, Format};
 
+pub(super) const ONCE: &str = "FIRST_NAME SECOND_NAME THIRD_NAME FOURTH_NAME ALIAS_NAME NUMBER";
+/// The other elements that are read, then those that name nobody.
+pub(super) const ELEMENTS: &str = "REFERENCE_NUMBER DATAID NAME_ORIGINAL_SCRIPT QUALITY TYPE_OF_DOCUMENT UN_LIST_TYPE COMMENTS1 \
+    STREET ZIP_CODE CITY STATE_PROVINCE COUNTRY VALUE \
+    CITY_OF_BIRTH CITY_OF_ISSUE COUNTRY_OF_BIRTH COUNTRY_OF_ISSUE DATE DATE_OF_BIRTH DATE_OF_ISSUE FROM_YEAR GENDER \
+    ISSUING_COUNTRY LISTED_ON NOTE TO_YEAR TYPE_OF_DATE TYPE_OF_DOCUMENT2 VERSIONNUM YEAR SUBMITTED_BY HAS_INTERPOL_LINK \
+    INTERPOL_LINK";
+
 pub(super) fn read(root: &Element<'_>) -> Parsed {
     let entries = root
         .children
@@ -15,13 +23,12 @@ pub(super) fn read(root: &Element<'_>) -> Parsed {
             "ENTITY" => Some(entry(element, EntryKind::Organisation)),
             _ => None,
         });
-    Parsed {
-        format: Format::UnXml,
-        published: root
-            .attribute("dateGenerated")
+    Parsed::new(
+        Format::UnXml,
+        root.attribute("dateGenerated")
             .and_then(|date| iso_date(date, DateOrder::DayFirst)),
-        entries: entries.collect(),
-    }
+        entries.collect(),
+    )
 }
 
 fn entry(element: &Element<'_>, kind: EntryKind) -> Entry {
@@ -44,6 +51,11 @@ fn entry(element: &Element<'_>, kind: EntryKind) -> Entry {
                 );
             }
             "INDIVIDUAL_DOCUMENT" => identifiers::add(&mut entry, text("TYPE_OF_DOCUMENT"), text("NUMBER")),
+            "INDIVIDUAL_ADDRESS" | "ENTITY_ADDRESS" => {
+                entry.add_address(["STREET", "ZIP_CODE", "CITY", "STATE_PROVINCE"].map(text));
+                entry.add_country(text("COUNTRY"));
+            }
+            "NATIONALITY" => child.children.iter().for_each(|one| entry.add_country(one.trimmed())),
             "UN_LIST_TYPE" => entry.add_programme(child.trimmed()),
             "COMMENTS1" => identifiers::add_imo_numbers(&mut entry, child.trimmed()),
             _ => {}

@@ -39,6 +39,25 @@ pub(crate) const OPEN_SANCTIONS: &str = r#""id","schema","name","aliases","ident
 "NK-1","Vessel","Quillon Star","Quillon Moon;""Quillon; Sun""","IMO9000003;12345678","ALPHA;BETA","Test","2026-03-04T02:54:48"
 "#;
 
+pub(crate) const UK_CSV: &str = "Report Date: 04-Mar-2026\n\
+Last Updated,Unique ID,Name 6,Name 1,Name 2,Name type,Alias strength,Name non-latin script,Regime Name,Designation Type,\
+Address Line 1,Address Country,Passport number,Business registration number (s),IMO number\n\
+12/01/2026,EXA1,Zarvo,,,Alias,Low quality a.k.a,,ALPHA,Entity,1 Dock Road,Utopia,,(1) OGRN: 1020001 (2) INN 7700123,\n\
+12/01/2026,EXA1,ZARVENKO LLC,,,Primary Name,,Зарвенко,ALPHA,Entity,1 Dock Road,Utopia,,,\n\
+12/01/2026,EXA2,TOLVANE,Mirko,Andrev,Primary name,,,ALPHA,Individual,,,X1234567,,\n\
+12/01/2026,EXA3,QUILLON STAR,,,Primary Name,,,BETA,Ship,,,,,IMO9000003\n";
+
+pub(crate) const UK_XML: &str = "<Designations><DateGenerated>04/03/2026</DateGenerated><Designation><UniqueID>EXA2</UniqueID>\
+<Names><Name><Name6>Tolvo</Name6><NameType>Alias</NameType></Name>\
+<Name><Name1>Mirko</Name1><Name6>TOLVANE</Name6><NameType>Primary Name</NameType></Name></Names><RegimeName>ALPHA</RegimeName>\
+<IndividualEntityShip>Individual</IndividualEntityShip><IndividualDetails><Individual><PassportDetails><Passport>\
+<PassportNumber>X1234567</PassportNumber></Passport></PassportDetails></Individual></IndividualDetails></Designation></Designations>";
+
+pub(crate) const US_CSV: &str = "_id,source,type,programs,name,addresses,alt_names,ids\n\
+7,Example List,Entity,ALPHA,Zarvenko LLC,\"1 Dock Road, Santos, BR\",Brellik Marine; Quillon Lines,\
+\"Tax ID No., 7700123, BR; Organization Established Date, 1999\"\n\
+8,Example List,,,\"Vantrel Company; and any successor, sub-unit, or subsidiary thereof\",,,\n";
+
 pub(crate) const PLAIN: &str = "Company Name,Vessel,IMO No.,Container number,EORI,AKA,Reason\n\
 \"Zärvenko, Sons\",,,,DE 123,Zarvo; Brellik,fraud\n,Quillon Star,IMO 9000003\n,,,fldu 000050-4,,,tip-off\n";
 

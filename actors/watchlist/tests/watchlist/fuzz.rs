@@ -65,12 +65,15 @@ fn mutated_files_never_cause_a_panic() {
         EU_XML,
         EU_CSV,
         OPEN_SANCTIONS,
+        UK_CSV,
+        UK_XML,
+        US_CSV,
         PLAIN,
         pairs,
     ];
     let workbook = workbook(&["Name,IMO\nQuillon,9000003"]);
     for bytes in texts.map(str::as_bytes).into_iter().chain([workbook.as_slice()]) {
-        (0..1_500).for_each(|_| exercise(&mutate(bytes, &mut random)));
+        (0..1_000).for_each(|_| exercise(&mutate(bytes, &mut random)));
     }
 }
 

@@ -6,3 +6,4 @@ mod fixtures;
 mod fuzz;
 mod matching;
 mod readers;
+mod unread;

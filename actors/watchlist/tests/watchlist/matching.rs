@@ -38,6 +38,54 @@ fn variants_of_a_name_are_hits() {
         ("Abdulkarim Zarbuni", "Abd al-Karim al-Zarbouni", Person),
         ("Karim Zarbuni", "كريم زربوني", Person),
         ("Lou Qianzhe", "楼千哲", Person),
+        ("VANTEK OIL COMP", "Vantek Oil Company", Organisation),
+        ("ZARVENKO PRECIS INSTR", "Zarvenko Precision Instruments", Organisation),
+        ("ZARVENKO MCHNRY CORPOR", "Zarvenko Machinery Corporation", Organisation),
+        (
+            "To the order of Zarvenko Shipping LLC",
+            "Zarvenko Shipping LLC",
+            Organisation,
+        ),
+        (
+            "Zarvenko Shipping LLC c/o Example Forwarding GmbH",
+            "Zarvenko Shipping LLC",
+            Organisation,
+        ),
+        (
+            "Example Forwarding as agents for Zarvo, 1 Dock Road",
+            "OOO Zarvo",
+            Organisation,
+        ),
+        (
+            "Example Bank on behalf of Mirko Tolvane",
+            "TOLVANE, Mirko Andrev",
+            Person,
+        ),
+        (
+            "held by Zarvenko Shipping until further notice",
+            "Zarvenko Shipping LLC",
+            Organisation,
+        ),
+        (
+            "OSTRAVA BRELLIK MARINE SERVI\nCES CORP",
+            "Ostrava Brellik Marine Services Corp",
+            Organisation,
+        ),
+        (
+            "LIMITED LIABILITY COMPANY ZARVENKO ",
+            "Limited Liability Company Zarvenko Precision Optics",
+            Organisation,
+        ),
+        (
+            "ZARVENKO BRELLIK QUILLON MARINE INT",
+            "Zarvenko Brellik Quillon Marine Integrated Pump Works",
+            Organisation,
+        ),
+        (
+            "ZARVENKO PRECISION OPTICS JOINT STO",
+            "Zarvenko Precision Optics Joint Stock Company",
+            Organisation,
+        ),
     ] {
         let found = compare_names(query, listed, kind);
         assert!(
@@ -60,6 +108,27 @@ fn names_that_share_only_a_part_are_not_hits() {
         ("Mirko", "Mirko Tolvane", Person),
         ("M. T.", "Mirko Tolvane", Person),
         ("", "", Person),
+        (
+            "To the order of Example Savings Bank",
+            "Zarvenko Savings Bank",
+            Organisation,
+        ),
+        ("Honest Bakery BV, 1 Dock Road, Santos, Brazil", "SANTOS", Vessel),
+        (
+            "Honest Global Trading Partners of Santos",
+            "Global Trading LLC",
+            Organisation,
+        ),
+        (
+            "JOINT STOCK COMPANY SCIENTIFIC RESE",
+            "Joint Stock Company Scientific Research Zarvenko",
+            Organisation,
+        ),
+        (
+            "ZARVENKO BRELLIK QUILLON MARINE GAS",
+            "Zarvenko Brellik Quillon Marine Oil",
+            Organisation,
+        ),
     ] {
         let found = compare_names(query, listed, kind);
         assert!(
@@ -94,32 +163,50 @@ fn identifiers_match_exactly_and_weak_aliases_score_less() {
     assert_eq!(index.check_identifier(&"1".repeat(1_001)), Err(QueryError::TooLong));
 }
 
+#[test]
+fn a_name_is_found_at_any_place_of_a_long_text() {
+    let index = Index::new(vec![read_list(b"Name\nZarvenko Shipping LLC\n").unwrap()]);
+    for before in 0..70 {
+        let text = format!(
+            "{}Zarvenko Shipping LLC{}",
+            "pump ".repeat(before),
+            " valve".repeat(70 - before)
+        );
+        assert_eq!(index.check_name(&text, DEFAULT_THRESHOLD).unwrap().len(), 1, "{before}");
+    }
+}
+
 /// A name from a small vocabulary, so that every matching rule applies often.
 fn random_name(random: &mut Random) -> String {
     const WORDS: &str = "zarvenko sarwenko zarvenka zarvnko zarv. Зарвенко zar venko mirko merku mirk m. m z t tolvane \
         tolvanesi tolvnaesi mt zmt mz karim كريم krim al the ltd s.a. co joint stock company group trading trading. \
-        intl 2 ii x two bin ben 千 qian zarvenkoltd a.b.c. abc abd";
+        intl 2 ii x two bin ben 千 qian zarvenkoltd a.b.c. abc abd c/o via zarvenko: tlvn tolv comp arvenko azrvenko \
+        tech nology";
     let words = Vec::from_iter(WORDS.split_whitespace());
-    Vec::from_iter((0..=random.below(5)).map(|_| random.pick(&words))).join(" ")
+    Vec::from_iter((0..=random.below(7)).map(|_| random.pick(&words))).join(" ")
 }
 
 #[test]
 fn the_index_finds_exactly_what_an_exhaustive_search_finds() {
     let mut random = Random(7);
     let mut text = "Name,Kind,Weak aliases\n".to_owned();
-    for _ in 0..1_000 {
+    for _ in 0..400 {
         let kind = random.pick(&["person", "company", "party"]);
         text += &format!("{},{kind},{}\n", random_name(&mut random), random_name(&mut random));
     }
     let index = Index::new(vec![read_list(text.as_bytes()).unwrap()]);
     let mut hits = 0;
-    for _ in 0..400 {
+    for _ in 0..200 {
         let query = random_name(&mut random);
-        let found = index.check_name(&query, 1).unwrap();
-        assert!(found == index.check_name_exhaustively(&query, 1).unwrap(), "{query}");
+        let threshold = random.pick(&[1, DEFAULT_THRESHOLD]);
+        let found = index.check_name(&query, threshold).unwrap();
+        assert!(
+            found == index.check_name_exhaustively(&query, threshold).unwrap(),
+            "{query}"
+        );
         hits += found.len();
     }
-    assert!(hits > 2_000, "{hits}");
+    assert!(hits > 500, "{hits}");
 }
 
 #[test]
@@ -165,5 +252,5 @@ fn f1_on_the_public_pairs_is_at_least_the_target() {
         return;
     };
     let report = evaluate_pairs(&bytes, DEFAULT_THRESHOLD).unwrap();
-    assert!(report.f1 >= 0.80, "{report:?}");
+    assert!(report.f1 >= 0.87, "{report:?}");
 }

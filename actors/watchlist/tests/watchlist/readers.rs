@@ -53,7 +53,21 @@ fn ofac_csv_is_joined_with_its_alias_file_in_either_order() {
 
 #[test]
 fn official_formats_are_detected_with_their_dates_aliases_and_identifiers() {
-    let cases: [(&str, Format, &[&str]); 5] = [
+    let cases: [(&str, Format, &[&str]); 7] = [
+        (
+            UK_CSV,
+            Format::UkCsv,
+            &[
+                "EXA1 organisation: ZARVENKO LLC|~Zarvo|Зарвенко|Registration 1020001|Registration 7700123|ALPHA",
+                "EXA2 person: Mirko Andrev TOLVANE|Passport X1234567|ALPHA",
+                "EXA3 vessel: QUILLON STAR|Imo 9000003|BETA",
+            ],
+        ),
+        (
+            UK_XML,
+            Format::UkXml,
+            &["EXA2 person: Mirko TOLVANE|Tolvo|Passport X1234567|ALPHA"],
+        ),
         (
             OFAC_XML,
             Format::OfacXml,
@@ -89,6 +103,70 @@ fn official_formats_are_detected_with_their_dates_aliases_and_identifiers() {
         assert_eq!(summary(&list), entries);
         assert_eq!(list.warnings, [""; 0]);
     }
+}
+
+#[test]
+fn the_us_screening_list_gives_aliases_numbers_and_names_without_the_successor_clause() {
+    assert_eq!(
+        summary(&read(US_CSV)),
+        [
+            "7 organisation: Zarvenko LLC|Brellik Marine|Quillon Lines|Tax 7700123|ALPHA|Example List",
+            "8 party: Vantrel Company|Example List"
+        ]
+    );
+}
+
+#[test]
+fn addresses_and_countries_are_kept_once() {
+    let address =
+        "<addressList><address><address1>1 Dock Road</address1><country>Utopia</country></address></addressList>";
+    for (text, address, country) in [
+        (UK_CSV, "1 Dock Road, Utopia", "Utopia"),
+        (US_CSV, "1 Dock Road, Santos, BR", "BR"),
+        (
+            &OFAC_XML.replace("<idList>", &format!("{address}<idList>")),
+            "1 Dock Road",
+            "Utopia",
+        ),
+        (
+            "Name,Street,City,Country\nZarvenko,1 Dock Road,Santos,BR\n",
+            "1 Dock Road, Santos",
+            "BR",
+        ),
+    ] {
+        let entry = &read(text).entries[0];
+        assert_eq!(
+            (entry.addresses.join("|"), entry.countries.join("|")),
+            (address.into(), country.into())
+        );
+    }
+}
+
+#[test]
+fn other_files_of_ofac_are_named() {
+    assert!(
+        error("9001,11,\"1 Dock Road\",\"Santos\",\"Brazil\",-0- \n")
+            .contains("address file (add.csv), which is not needed")
+    );
+    let advanced = error("<Sanctions><DistinctParties/></Sanctions>");
+    assert!(advanced.contains("advanced") && advanced.contains("download sdn.xml"));
+}
+
+#[test]
+fn a_number_that_was_written_as_a_quantity_is_the_same_identifier() {
+    for number in [
+        "9000003.0",
+        "9000003,00",
+        "9,000,003",
+        "9.000.003",
+        "9.000003E+06",
+        "9000003.0, 9000003",
+    ] {
+        let list = read(&format!("Name;IMO\nQuillon;{number}\n"));
+        assert_eq!(summary(&list), ["line 2 vessel: Quillon|Imo 9000003"], "{number}");
+        assert_eq!(list.warnings, [""; 0]);
+    }
+    assert!(read("Name,Tax ID\nZarvenko,1.02E+12\n").warnings[0].contains("rounded"));
 }
 
 #[test]
@@ -192,7 +270,7 @@ fn empty_foreign_and_oversized_files_are_errors_that_name_the_cause() {
     for (text, cause) in [
         ("<!DOCTYPE html><html>Sign in</html>", "HTML page"),
         ("%PDF-1.7\n", "PDF"),
-        ("<Designations/>", "root element is \"Designations\""),
+        ("<Invoice/>", "root element is \"Invoice\""),
         ("Colour,Size\nred,1\n", "no header was found"),
         (
             "Name,IMO\nZarvenko, Inc.,9000003\n",

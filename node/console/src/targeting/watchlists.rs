@@ -1,5 +1,7 @@
 //! Watch lists: open hits and their dismissal, the state of each list, and checking a name.
 
+use std::slice::from_ref;
+
 use axum::extract::{Form, Query};
 use axum::response::Response;
 use maud::{Markup, html};
@@ -111,7 +113,14 @@ fn entry(frame: &Frame, case: &pb::ListHitsResponse, hit: &pb::WatchlistHit) -> 
     html! {
         li {
             header { h3 { (case_link(&case.equipment_id, Some(case.inspection))) } (closeness(&listed)) }
-            dl.kv { dt { (field(&hit.field)) } dd { b { (hit.declared) } } (listing(&listed)) }
+            dl.kv {
+                dt { (field(&hit.field)) }
+                dd {
+                    b { (hit.declared) }
+                    (details(from_ref(&hit.declared_address), from_ref(&hit.declared_country), &hit.declared_identifiers))
+                }
+                (listing(&listed))
+            }
             @if !hit.dismissal_requested_by.is_empty() {
                 p { (say!("hits-dismissal-requested", who = person(&hit.dismissal_requested_by))) }
                 @if may && frame.name != hit.dismissal_requested_by { (form(say!("hits-approve-dismissal"))) }
@@ -138,11 +147,20 @@ fn closeness(listed: &pb::WatchlistMatch) -> Markup {
     html! { @if listed.exact { b.tag.alert { (say!("hits-exact")) } } @else { span.tag { (say!("hits-score", score = listed.score)) } } }
 }
 
+/// The lines below a declared or listed name.
+fn details(addresses: &[String], countries: &[String], numbers: &[String]) -> Markup {
+    let lines = [addresses.join("; "), countries.join(", "), numbers.join(", ")];
+    html! { @for line in lines.iter().filter(|line| !line.is_empty()) { br; (line) } }
+}
+
 /// Rows of a description list.
 fn listing(listed: &pb::WatchlistMatch) -> Markup {
     html! {
         dt { (say!("hits-listed")) }
-        dd { b { (listed.matched) } @if listed.entry_name != listed.matched { " (" (listed.entry_name) ")" } }
+        dd {
+            b { (listed.matched) } @if listed.entry_name != listed.matched { " (" (listed.entry_name) ")" }
+            (details(&listed.addresses, &listed.countries, &listed.identifiers))
+        }
         dt { (say!("hits-list")) }
         dd { (listed.list) @if !listed.programmes.is_empty() { ": " (listed.programmes.join(", ")) } }
         @if !listed.reason.is_empty() { dt { (say!("hits-why")) } dd lang="en" { (listed.reason) } }

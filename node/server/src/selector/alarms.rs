@@ -1,26 +1,91 @@
-//! What the passing of time changes: watch lists become stale, and rules begin to apply.
+//! What the passing of time changes: watch lists become stale, rules begin to apply, and selection counts as stalled.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
+use portcullis_actors::block_in_place;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::ClusterCommand;
-use portcullis_domain::id::Timestamp;
+use portcullis_domain::id::{CommandNo, Digest, InspectionNo, Timestamp};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::targeting::WatchList;
+use portcullis_domain::version::Rule;
+use tokio::time::Instant;
 
 use super::{ListState, Selector};
 
 const INTERVAL: Duration = Duration::from_secs(1);
+/// The interval of looking for containers that wait for their selection.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
+/// A longer wait for a selection, or for the index of a list, raises an alarm.
+const STALLED_AFTER: Duration = Duration::from_secs(30);
+
+/// Since when each of some things has been waiting.
+struct Waiting<K>(BTreeMap<K, Instant>);
+
+impl<K: Ord> Waiting<K> {
+    /// Keeps these and forgets the others.
+    fn update(&mut self, keys: impl Iterator<Item = K>, now: Instant) {
+        let since = |key| {
+            let since = self.0.get(&key).copied().unwrap_or(now);
+            (key, since)
+        };
+        self.0 = keys.map(since).collect();
+    }
+
+    fn overdue(&self, now: Instant) -> impl Iterator<Item = &K> {
+        let overdue = self.0.iter().filter(move |(_, since)| now - **since >= STALLED_AFTER);
+        overdue.map(|(key, _)| key)
+    }
+}
+
+/// Keeps the alarm for stalled selection. It runs apart from the worker, so that it also notices one that hangs.
+pub(super) async fn watch_progress(selector: &Selector) {
+    let (mut waiting, began) = (Waiting::<(InspectionNo, CommandNo)>(BTreeMap::new()), Instant::now());
+    loop {
+        tokio::time::sleep(PROGRESS_INTERVAL).await;
+        if !selector.consensus.peek(|ledger| ledger.holds(Rule::VisitsAreTracked)) {
+            continue;
+        }
+        let (ledger, now) = (Arc::clone(&selector.consensus.view().ledger), Instant::now());
+        block_in_place(|| {
+            let cases = ledger.inspections_from(InspectionNo(0));
+            let due = cases.filter(|case| ledger.awaits_selection(case) && !ledger.awaits_manifest(case));
+            waiting.update(due.map(|case| (case.no, case.version)), now);
+        });
+        let (alarm, overdue) = (AlarmKey::Selection, waiting.overdue(now).count());
+        // A new leader does not know yet for how long they have waited.
+        let is_known = waiting.0.is_empty() || now - began > STALLED_AFTER + 2 * PROGRESS_INTERVAL;
+        let command = match (overdue, ledger.alarms().stands(&alarm)) {
+            (0, true) if is_known => ClusterCommand::ClearAlarm { alarm },
+            (1.., false) if !ledger.alarms().is_full() => {
+                let detail = format!(
+                    "containers waiting over {} s for their selection: {overdue}; check `watchlist ls` and the leader's log",
+                    STALLED_AFTER.as_secs()
+                );
+                ClusterCommand::RaiseAlarm { alarm, detail }
+            }
+            _ => continue,
+        };
+        selector.propose(vec![command]).await;
+    }
+}
 
 pub(super) async fn watch(selector: &Selector) {
+    let mut unused = Waiting::<Digest>(BTreeMap::new());
     loop {
         tokio::time::sleep(INTERVAL).await;
         let now = selector.port_time.now();
         let commands: Vec<_> = selector.consensus.peek(|ledger| {
             let now = now.max(ledger.now());
-            let alarms = ledger
-                .watch_lists()
-                .filter_map(|list| alarm_change(ledger, list, &selector.lists.state(&list.list), now));
+            let lists = ledger.watch_lists().map(|one| &one.list);
+            let building = lists.filter(|list| matches!(selector.lists.in_use(list).1, ListState::Building));
+            unused.update(building.map(|list| list.record), Instant::now());
+            let alarms = ledger.watch_lists().filter_map(|list| {
+                let is_late = unused.overdue(Instant::now()).any(|record| *record == list.list.record);
+                alarm_change(ledger, list, &selector.lists.state(&list.list), is_late, now)
+            });
             alarms.chain(clock_tick(ledger, now)).collect()
         });
         if !commands.is_empty() {
@@ -29,17 +94,29 @@ pub(super) async fn watch(selector: &Selector) {
     }
 }
 
-fn alarm_change(ledger: &Ledger, list: &WatchList, state: &ListState, now: Timestamp) -> Option<ClusterCommand> {
+fn alarm_change(
+    ledger: &Ledger,
+    list: &WatchList,
+    state: &ListState,
+    is_late: bool,
+    now: Timestamp,
+) -> Option<ClusterCommand> {
     let name = &list.list.name;
     let detail = match state {
         ListState::Unreadable => Some(format!(
             "watch list {name} cannot be read, so containers go to review unscreened; import it again"
         )),
+        ListState::TooLarge(shortage) => Some(format!(
+            "watch list {name} is not indexed, so containers go to review unscreened: {shortage}; remove a list, or raise the memory limit"
+        )),
+        _ if is_late => Some(format!(
+            "watch list {name} is still being indexed; containers are screened against it once `watchlist ls` shows it ready"
+        )),
         _ if list.is_stale(now) => Some(format!(
             "watch list {name} is older than its maximum age of {} days; import its current version",
             list.list.max_age_days
         )),
-        ListState::Loading => return None,
+        ListState::Loading | ListState::Building => return None,
         ListState::Ready(_) => None,
     };
     let alarm = AlarmKey::List(name.clone());
@@ -55,4 +132,20 @@ fn clock_tick(ledger: &Ledger, now: Timestamp) -> Option<ClusterCommand> {
     let mut rules = ledger.rules();
     let begun = rules.any(|(_, rule)| rule.is_active(now) && !rule.is_active(ledger.now()));
     begun.then(|| ClusterCommand::ExpirePersonalData { records: Vec::new() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_what_has_waited_without_a_break_is_overdue() {
+        let (mut waiting, start) = (Waiting(BTreeMap::new()), Instant::now());
+        let (middle, end) = (start + STALLED_AFTER / 2, start + STALLED_AFTER);
+        waiting.update([1, 2].into_iter(), start);
+        waiting.update([1, 3].into_iter(), middle);
+        assert_eq!(waiting.overdue(middle).count(), 0);
+        waiting.update([1, 2, 3].into_iter(), end);
+        assert_eq!(Vec::from_iter(waiting.overdue(end)), [&1]);
+    }
 }

@@ -1,12 +1,21 @@
 //! Matching declared values against a list, and the records of the hits.
 
+use std::collections::BTreeSet;
+
 use portcullis_domain::id::{Digest, ListName};
-use portcullis_domain::manifest::PartyRole;
+use portcullis_domain::manifest::{PartyDetails, PartyRole};
 use portcullis_proto::v1 as pb;
-use portcullis_watchlist::{Format, Hit, IdentifierKind, MatchedOn};
+use portcullis_watchlist::{EntryKind, Format, Hit, Identifier, IdentifierKind, MatchedOn};
 use serde::{Deserialize, Serialize};
 
 use super::lists::Indexed;
+
+/// The most numbers of either side that a hit shows.
+const NUMBERS_MAX: usize = 10;
+/// A party's number with fewer digits is probably its sender's own customer number.
+const OFFICIAL_DIGITS: usize = 9;
+/// The same on a port's own list, which has few numbers.
+pub(super) const LOCAL_DIGITS: usize = 7;
 
 /// A field of a declaration that is screened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,6 +25,7 @@ pub(super) enum Field {
     Seal,
     /// The reference of the declaration, such as its MRN.
     Reference,
+    Vessel,
 }
 
 impl Field {
@@ -26,9 +36,80 @@ impl Field {
             Self::Party(PartyRole::Declarant) => "declarant",
             Self::Party(PartyRole::Agent) => "agent",
             Self::Party(PartyRole::Carrier) => "carrier",
+            Self::Party(PartyRole::Consignor) => "consignor",
+            Self::Party(PartyRole::Consignee) => "consignee",
+            Self::Party(PartyRole::Notify) => "notify",
+            Self::Party(PartyRole::Manufacturer) => "manufacturer",
+            Self::Party(PartyRole::Buyer) => "buyer",
+            Self::Party(PartyRole::Seller) => "seller",
+            Self::Party(PartyRole::Other) => "other",
+            Self::Party(PartyRole::Haulier) => "haulier",
+            Self::Party(PartyRole::Driver) => "driver",
+            Self::Party(PartyRole::Vehicle) => "vehicle",
             Self::Container => "container",
             Self::Seal => "seal",
             Self::Reference => "reference",
+            Self::Vessel => "vessel",
+        }
+    }
+}
+
+/// A declared value. Only a party has an address and a country.
+#[derive(Debug, Clone)]
+pub(super) struct Declared {
+    field: Field,
+    value: String,
+    address: String,
+    country: String,
+}
+
+impl Declared {
+    pub(super) fn party(role: PartyRole, value: &str) -> Self {
+        let PartyDetails { name, address, country } = PartyDetails::of(value);
+        Self {
+            address: address.to_owned(),
+            country: country.to_owned(),
+            ..Self::number(Field::Party(role), if name.is_empty() { address } else { name })
+        }
+    }
+
+    pub(super) fn number(field: Field, value: &str) -> Self {
+        Self {
+            field,
+            value: value.to_owned(),
+            address: String::new(),
+            country: String::new(),
+        }
+    }
+
+    /// The numbers that are declared in the role of this party.
+    pub(super) fn numbers_among(&self, all: &[Self]) -> Vec<String> {
+        let same_role = all
+            .iter()
+            .filter(|other| matches!(self.field, Field::Party(_)) && other.field == self.field);
+        let values = same_role
+            .map(|other| &other.value)
+            .filter(|value| **value != self.value);
+        let numbers = values.filter(|value| 2 * value.chars().filter(char::is_ascii_digit).count() >= value.len());
+        BTreeSet::from_iter(numbers)
+            .into_iter()
+            .take(NUMBERS_MAX)
+            .cloned()
+            .collect()
+    }
+
+    /// Whether this value can be a number of that scheme. Short numbers are equal by chance in unrelated schemes.
+    fn can_be(&self, listed: &Identifier, is_local: bool) -> bool {
+        let general = is_local && listed.kind == IdentifierKind::Other;
+        let is_short = |least| self.value.chars().all(|c| !c.is_alphabetic()) && listed.value.len() < least;
+        match (self.field, listed.kind) {
+            (Field::Container, _) => true,
+            (Field::Seal | Field::Reference, _) => general,
+            // A call sign, or an IMO number in a list that does not label its numbers.
+            (Field::Vessel, kind) => matches!(kind, IdentifierKind::Imo | IdentifierKind::Other),
+            (Field::Party(PartyRole::Carrier), IdentifierKind::Imo) => true,
+            (Field::Party(_), IdentifierKind::Imo | IdentifierKind::Passport) => !is_short(OFFICIAL_DIGITS),
+            (Field::Party(_), _) => general || !is_short(if is_local { LOCAL_DIGITS } else { OFFICIAL_DIGITS }),
         }
     }
 }
@@ -46,6 +127,9 @@ pub(crate) struct Listed {
     pub(crate) score: u32,
     reason: String,
     pub(crate) matcher_version: u32,
+    addresses: Vec<String>,
+    countries: Vec<String>,
+    identifiers: Vec<String>,
 }
 
 impl Listed {
@@ -60,6 +144,9 @@ impl Listed {
             score: hit.score.into(),
             reason: hit.reason.clone(),
             matcher_version: hit.matcher_version,
+            addresses: hit.entry.addresses.clone(),
+            countries: hit.entry.countries.clone(),
+            identifiers: Vec::from_iter(hit.entry.identifiers.iter().take(NUMBERS_MAX).map(ToString::to_string)),
         }
     }
 
@@ -86,6 +173,9 @@ impl Listed {
             score: self.score,
             reason: self.reason,
             matcher_version: self.matcher_version,
+            addresses: self.addresses,
+            countries: self.countries,
+            identifiers: self.identifiers,
         }
     }
 }
@@ -96,32 +186,53 @@ impl Listed {
 pub(crate) struct HitRecord {
     pub(crate) field: String,
     pub(crate) declared: String,
+    pub(crate) address: String,
+    pub(crate) country: String,
+    pub(crate) identifiers: Vec<String>,
     pub(crate) listed: Listed,
 }
 
 /// The hits of a declared value, each with the key under which a dismissal outlasts new versions of the list.
-pub(super) fn find(name: &ListName, list: &Indexed, field: Field, value: &str) -> Vec<(String, HitRecord)> {
+pub(super) fn find(name: &ListName, list: &Indexed, declared: &Declared) -> Vec<(String, HitRecord)> {
     let is_local = |hit: &Hit<'_>| {
         matches!(
             list.index.lists()[hit.list].format,
             Format::PlainCsv | Format::PlainXlsx
         )
     };
+    let Declared {
+        field,
+        value,
+        address,
+        country,
+    } = declared;
     let mut hits = list.index.check_identifier(value).unwrap_or_default();
-    match field {
-        // A party is declared by its name or by its number, and nothing says which.
-        Field::Party(_) => hits.extend(list.name_hits(value)),
-        Field::Container => {}
-        // A seal number that equals an IMO or passport number is a coincidence.
-        Field::Seal | Field::Reference => hits.retain(|hit| {
-            let mut identifiers = hit.entry.identifiers.iter();
-            is_local(hit) && identifiers.any(|one| one.value == hit.matched && one.kind == IdentifierKind::Other)
-        }),
+    hits.retain(|hit| {
+        let mut same = hit.entry.identifiers.iter().filter(|one| one.value == hit.matched);
+        same.any(|one| declared.can_be(one, is_local(hit)))
+            && (*field != Field::Vessel || hit.entry.kind == EntryKind::Vessel)
+    });
+    let mut hits = Vec::from_iter(hits.into_iter().map(|hit| ("identifier", hit)));
+    // A party is declared by its name or by its number, and nothing says which.
+    if matches!(field, Field::Party(_)) {
+        let by_name = list.name_hits(value);
+        // The address may name another party, or hold the end of this one's name.
+        let mut by_address = match address.is_empty() {
+            true => Vec::new(),
+            false => list.name_hits(&format!("{value}\n{address}")),
+        };
+        let known = BTreeSet::from_iter(by_name.iter().map(|hit| std::ptr::from_ref(hit.entry)));
+        by_address.retain(|hit| !known.contains(&std::ptr::from_ref(hit.entry)));
+        hits.extend(by_name.into_iter().map(|hit| ("name", hit)));
+        hits.extend(by_address.into_iter().map(|hit| ("address", hit)));
     }
-    let found = hits.iter().map(|hit| {
+    let found = hits.iter().map(|(basis, hit)| {
         let record = HitRecord {
             field: field.as_str().to_owned(),
-            declared: value.to_owned(),
+            declared: value.clone(),
+            address: address.clone(),
+            country: country.clone(),
+            identifiers: Vec::new(),
             listed: Listed::of(hit),
         };
         // The reference of a local entry may be its line number, which passes to another entry when rows move.
@@ -130,7 +241,6 @@ pub(super) fn find(name: &ListName, list: &Indexed, field: Field, value: &str) -
         } else {
             &hit.entry.id
         };
-        let basis = if record.listed.exact { "identifier" } else { "name" };
         (format!("{name} {basis} {entry}"), record)
     });
     found.collect()
@@ -152,7 +262,9 @@ pub(super) fn of_partner(list: &ListName, field: Field, value: &str) -> (String,
             score: 100,
             reason: "same identifier on the partner's list".to_owned(),
             matcher_version: portcullis_watchlist::MATCHER_VERSION,
+            ..Listed::default()
         },
+        ..HitRecord::default()
     };
     (format!("{list} identifier {identifier}"), record)
 }
@@ -165,7 +277,11 @@ mod tests {
 
     fn keys(csv: &str, field: Field, value: &str) -> Vec<String> {
         let list = Indexed::new(vec![read_list(csv.as_bytes()).unwrap()]);
-        let found = find(&"local".parse().unwrap(), &list, field, value);
+        let declared = match field {
+            Field::Party(role) => Declared::party(role, value),
+            _ => Declared::number(field, value),
+        };
+        let found = find(&"local".parse().unwrap(), &list, &declared);
         found.into_iter().map(|(key, _)| key).collect()
     }
 
@@ -175,6 +291,59 @@ mod tests {
         for csv in ["Name\nOOO Zarvenko\n", "Name\nBrellik Oil\nOOO Zarvenko\n"] {
             assert_eq!(keys(csv, importer, "Zarvenko LLC"), ["local name OOO Zarvenko"]);
         }
+    }
+
+    #[test]
+    fn a_listed_name_is_found_in_the_address_and_where_the_name_runs_into_it() {
+        let (csv, notify) = ("Name\nZarvenko Precision Optics LLC\n", Field::Party(PartyRole::Notify));
+        for (name, address, basis) in [
+            (
+                "Example Forwarding",
+                "c/o Zarvenko Precision Optics, 1 Dock Road",
+                "address",
+            ),
+            ("LLC Zarvenko", "Precision Optics, 1 Dock Road", "address"),
+            ("Zarvenko Precision Optics", "1 Dock Road, Santos", "name"),
+        ] {
+            let value = PartyDetails {
+                name,
+                address,
+                country: "BR",
+            }
+            .to_value();
+            assert_eq!(
+                keys(csv, notify, &value),
+                [format!("local {basis} Zarvenko Precision Optics LLC")]
+            );
+        }
+    }
+
+    #[test]
+    fn short_numbers_do_not_match_across_schemes() {
+        let official = "source,programs,name,alt_names,ids\nExample,A,Mirko Tolvane,,\"Birth Certificate Number, 3946; \
+                        Passport, 12345678; Tax ID No., 7700123456\"\n";
+        let local = "Name,Vessel,IMO,Passport,Identifier\n,Quillon Star,9000003,,\nMirko Tolvane,,,3946,5011\n";
+        let consignee = Field::Party(PartyRole::Consignee);
+        for (csv, field, value, hits) in [
+            (official, consignee, "3946", 0),
+            (official, consignee, "12345678", 0),
+            (official, consignee, "7700123456", 1),
+            (local, consignee, "3946", 0),
+            (local, consignee, "5011", 1),
+            (local, consignee, "9000003", 0),
+            (local, consignee, "IMO 9000003", 1),
+            (local, Field::Vessel, "9000003", 1),
+            (local, Field::Vessel, "5011", 0),
+        ] {
+            assert_eq!(keys(csv, field, value).len(), hits, "{value}");
+        }
+    }
+
+    #[test]
+    fn a_record_without_addresses_and_numbers_decodes() {
+        let stored = r#"{"field":"importer","declared":"Zarvenko","listed":{"entry_name":"ZARVENKO","score":100,"matcher_version":1}}"#;
+        let record: HitRecord = serde_json::from_str(stored).unwrap();
+        assert_eq!((record.declared.as_str(), record.listed.score), ("Zarvenko", 100));
     }
 
     #[test]

@@ -9,10 +9,11 @@ use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::selection::{HITS_MAX, Inputs, ListHit};
 use portcullis_domain::targeting::ListVersion;
+use portcullis_domain::version::Version;
 use tonic::Status;
 
 use super::ListState;
-use super::hits::{self, Field, HitRecord};
+use super::hits::{self, Declared, Field, HitRecord};
 use crate::personal::{KnownHit, Lookup, PersonalData};
 
 /// The longest wait for one call to the store.
@@ -43,9 +44,11 @@ pub(super) async fn gather(
     if with_history {
         gathered.lacks_history = unread;
         let importer = parties.iter().find(|party| party.role == PartyRole::Importer);
+        let is_receiver = |role: PartyRole| role.in_words_of(Version::V3) == PartyRole::Importer;
+        let consignee = parties.iter().find(|party| is_receiver(party.role));
         // A carrier's history says nothing about the goods.
         let other = parties.iter().find(|party| party.role != PartyRole::Carrier);
-        if let Some(trader) = importer.or(other) {
+        if let Some(trader) = importer.or(consignee).or(other) {
             let history = in_time(personal.history(trader.id)).await;
             gathered.lacks_history = history.is_none();
             gathered.inputs.history = history.unwrap_or_default();
@@ -57,7 +60,7 @@ pub(super) async fn gather(
     let mut values = identifiers(case);
     for party in parties {
         match party.name {
-            Lookup::Found(name) => values.push((Field::Party(party.role), String::from_utf8_lossy(&name).into_owned())),
+            Lookup::Found(name) => values.push(Declared::party(party.role, &String::from_utf8_lossy(&name))),
             Lookup::Erased => gathered.erased = true,
             Lookup::Missing => unread = true,
         }
@@ -68,9 +71,11 @@ pub(super) async fn gather(
             unread = true;
             continue;
         };
-        for (field, value) in &values {
-            let hits = hits::find(&list.name, indexed, *field, value);
-            found.extend(hits.into_iter().map(|(key, record)| (list, key, record)));
+        for value in &values {
+            for (key, mut record) in hits::find(&list.name, indexed, value) {
+                record.identifiers = value.numbers_among(&values);
+                found.push((list, key, record));
+            }
         }
     }
     let (hits, recorded) = record_new(personal, case, found).await;
@@ -79,14 +84,22 @@ pub(super) async fn gather(
 }
 
 /// The declared identifiers that are not parties.
-fn identifiers(case: &Inspection) -> Vec<(Field, String)> {
+fn identifiers(case: &Inspection) -> Vec<Declared> {
     let mut values = vec![(Field::Container, case.equipment.to_string())];
     for manifest in case.each_declaration() {
         values.extend(manifest.seals.iter().map(|seal| (Field::Seal, seal.to_string())));
         let reference = manifest.document.iter().flat_map(|document| &document.reference);
         values.extend(reference.map(|reference| (Field::Reference, reference.to_string())));
     }
-    values
+    values.extend(vessels(case).into_iter().map(|vessel| (Field::Vessel, vessel)));
+    Vec::from_iter(values.iter().map(|(field, value)| Declared::number(*field, value)))
+}
+
+/// The IMO numbers or call signs of the vessels that bring it and take it away.
+pub(super) fn vessels(case: &Inspection) -> Vec<String> {
+    let routing = case.routing();
+    let calls = routing.inbound.iter().chain(&routing.outbound);
+    Vec::from_iter(calls.map(|call| call.vessel_id.to_string()).filter(|id| !id.is_empty()))
 }
 
 /// Stores the hits that are neither dismissed nor logged, strongest first. Also returns whether nothing failed.

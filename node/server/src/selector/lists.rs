@@ -9,19 +9,31 @@ use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use portcullis_actors::block_in_place;
 use portcullis_consensus::Consensus;
-use portcullis_domain::id::Digest;
+use portcullis_domain::id::{Digest, ListName};
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::targeting::ListVersion;
 use portcullis_proto::v1 as pb;
-use portcullis_watchlist::{DEFAULT_THRESHOLD, FileError, Hit, Index, Watchlist, read_lists};
+use portcullis_watchlist::{
+    DEFAULT_THRESHOLD, Hit, Index, MAX_NAME_CHARS, Watchlist, memory_to_index, memory_to_read, read_stored_lists,
+};
 use prost::Message as _;
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{sleep, timeout};
 
+use super::hits::{self, Declared};
+use super::memory::{self, LOAD_RESERVE, Shortage};
 use crate::personal::{Lookup, PersonalData};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// A list whose record is not here after this time counts as unreadable, until it arrives.
 const UNREADABLE_AFTER: Duration = Duration::from_secs(5);
+/// How long selection waits for an index, so that a small list applies from its import on.
+const PAUSE: Duration = Duration::from_millis(1500);
+/// The longest interval between two attempts at a list that does not fit.
+const RETRY_MAX: Duration = Duration::from_secs(300);
+/// The memory that an entry with three names takes while it is loaded.
+const BYTES_PER_ENTRY: u64 = 1500;
 /// The most names without a hit that are remembered for one list.
 const CLEAN_NAMES_MAX: usize = 50_000;
 
@@ -43,10 +55,13 @@ impl Files {
         }
     }
 
-    /// Each list with the name of its file.
-    pub(crate) fn read(&self) -> Result<Vec<(String, Watchlist)>, FileError> {
-        let files = self.files.iter().map(|file| (file.name.as_str(), &file.content[..]));
-        read_lists(&files.collect::<Vec<_>>())
+    /// The name and the content of each file.
+    pub(crate) fn named(&self) -> Vec<(&str, &[u8])> {
+        Vec::from_iter(self.files.iter().map(|file| (file.name.as_str(), &file.content[..])))
+    }
+
+    pub(crate) fn memory_to_read(&self) -> u64 {
+        self.files.iter().map(|file| memory_to_read(&file.content)).sum()
     }
 }
 
@@ -65,13 +80,14 @@ impl Indexed {
         }
     }
 
-    /// The hits of a declared name. A text without letters or digits has none.
+    /// The hits of a declared name, or of a text with names in it. A text without letters or digits has none.
     pub(super) fn name_hits(&self, name: &str) -> Vec<Hit<'_>> {
         let digest = Digest::of(name.as_bytes());
         if self.clean().contains(&digest) {
             return Vec::new();
         }
-        let hits = block_in_place(|| self.index.check_name(name, DEFAULT_THRESHOLD)).unwrap_or_default();
+        let check = |text: String| self.index.check_name(&text, DEFAULT_THRESHOLD).unwrap_or_default();
+        let hits = block_in_place(|| Vec::from_iter(pieces(name).into_iter().flat_map(check)));
         if hits.is_empty() {
             let mut clean = self.clean();
             if clean.len() >= CLEAN_NAMES_MAX {
@@ -87,21 +103,51 @@ impl Indexed {
     }
 }
 
+/// A text in overlapping pieces that are short enough for a query.
+fn pieces(text: &str) -> Vec<String> {
+    let (letters, half) = (Vec::from_iter(text.chars()), MAX_NAME_CHARS / 2);
+    let starts = (0..letters.len().saturating_sub(half).max(1)).step_by(half);
+    Vec::from_iter(starts.map(|start| String::from_iter(letters[start..].iter().take(MAX_NAME_CHARS))))
+}
+
+/// Indexes a record. None if it cannot be parsed.
+fn build(content: Vec<u8>) -> Result<Option<Indexed>, Shortage> {
+    let Ok(files) = Files::decode(bytes::Bytes::from(content)) else {
+        return Ok(None);
+    };
+    memory::check(files.memory_to_read(), LOAD_RESERVE)?;
+    let Ok(lists) = read_stored_lists(&files.named()) else {
+        return Ok(None);
+    };
+    drop(files);
+    let lists = Vec::from_iter(lists.into_iter().map(|(_, list)| list));
+    memory::check(memory_to_index(&lists), LOAD_RESERVE)?;
+    Ok(Some(Indexed::new(lists)))
+}
+
 /// Whether this node can screen with a list.
 #[derive(Clone)]
 pub(crate) enum ListState {
+    /// Selection waits for it.
     Loading,
+    /// Its index takes longer than [`PAUSE`], so selection goes on.
+    Building,
     Ready(Arc<Indexed>),
     Unreadable,
+    TooLarge(Shortage),
 }
 
 /// The lists of this node. Clones share them.
 #[derive(Clone)]
 pub(crate) struct Lists(Arc<Shared>);
 
+type Versions = BTreeMap<ListName, (ListVersion, Arc<Indexed>)>;
+
 struct Shared {
     /// By record.
     states: watch::Sender<BTreeMap<Digest, ListState>>,
+    /// The last version of each list that was ready. It stands in while a newer one is built.
+    previous: Mutex<Versions>,
     wanted: Notify,
     /// Parsing takes several times the memory of the files, so a node parses one list at a time.
     parsing: Arc<Semaphore>,
@@ -111,6 +157,7 @@ impl Default for Lists {
     fn default() -> Self {
         Self(Arc::new(Shared {
             states: watch::Sender::default(),
+            previous: Mutex::default(),
             wanted: Notify::new(),
             parsing: Arc::new(Semaphore::new(1)),
         }))
@@ -127,10 +174,49 @@ impl Lists {
         })
     }
 
+    /// The version of a list to screen with, and its state: the previous version while this one is being built.
+    pub(super) fn in_use(&self, list: &ListVersion) -> (ListVersion, ListState) {
+        match (self.state(list), self.previous().get(&list.name)) {
+            (ListState::Building, Some((version, indexed))) => (version.clone(), ListState::Ready(Arc::clone(indexed))),
+            (state, _) => (list.clone(), state),
+        }
+    }
+
+    fn previous(&self) -> MutexGuard<'_, Versions> {
+        self.0.previous.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The memory that the lists of the ledger which are not loaded yet will take, in bytes.
+    pub(crate) fn memory_promised(&self, ledger: &Ledger) -> u64 {
+        let lists = ledger.watch_lists().map(|one| &one.list);
+        let pending = lists.filter(|list| matches!(self.state(list), ListState::Loading | ListState::Building));
+        pending.map(|list| u64::from(list.entries) * BYTES_PER_ENTRY).sum()
+    }
+
+    /// The lists on which one of these names or numbers has a hit, and whether any list of the ledger could not be checked.
+    pub(crate) fn screen_names(&self, ledger: &Ledger, names: &[&str]) -> (Vec<ListName>, bool) {
+        let (mut with_hit, mut unchecked) = (Vec::new(), false);
+        for list in ledger.watch_lists().map(|one| &one.list) {
+            let (_, ListState::Ready(indexed)) = self.in_use(list) else {
+                unchecked = true;
+                continue;
+            };
+            let mut values = names.iter().map(|name| Declared::party(PartyRole::Other, name));
+            if values.any(|value| !hits::find(&list.name, &indexed, &value).is_empty()) {
+                with_hit.push(list.name.clone());
+            }
+        }
+        (with_hit, unchecked)
+    }
+
     /// The state of a list once it has loaded, or after `within`.
     pub(crate) async fn loaded(&self, list: &ListVersion, within: Duration) -> ListState {
         let mut changes = self.changes();
-        let wait = async { while matches!(self.state(list), ListState::Loading) && changes.changed().await.is_ok() {} };
+        let wait = async {
+            while matches!(self.state(list), ListState::Loading | ListState::Building)
+                && changes.changed().await.is_ok()
+            {}
+        };
         let _ = timeout(within, wait).await;
         self.state(list)
     }
@@ -161,8 +247,10 @@ impl Lists {
         let states = &self.0.states;
         states.send_modify(|states| states.retain(|_, state| matches!(state, ListState::Ready(_))));
         loop {
-            let records: Vec<Digest> =
-                consensus.peek(|ledger| ledger.watch_lists().map(|one| one.list.record).collect());
+            let lists: Vec<ListVersion> =
+                consensus.peek(|ledger| ledger.watch_lists().map(|one| one.list.clone()).collect());
+            self.keep_previous(&lists);
+            let records = Vec::from_iter(lists.iter().map(|list| list.record));
             states.send_if_modified(|states| {
                 states.retain(|record, _| records.contains(record));
                 for record in records {
@@ -185,9 +273,26 @@ impl Lists {
         }
     }
 
+    /// Notes the versions that are ready, and frees those that no longer stand in for one.
+    fn keep_previous(&self, lists: &[ListVersion]) {
+        let kept = lists.iter().filter_map(|list| {
+            let state = self.0.states.borrow().get(&list.record).cloned();
+            let version = match state {
+                Some(ListState::Ready(indexed)) => (list.clone(), indexed),
+                Some(ListState::Unreadable | ListState::TooLarge(_)) => return None,
+                Some(ListState::Loading | ListState::Building) | None => self.previous().get(&list.name)?.clone(),
+            };
+            Some((list.name.clone(), version))
+        });
+        let kept = kept.collect();
+        // Freeing a large index takes a while, so it is done outside the lock.
+        let replaced = std::mem::replace(&mut *self.previous(), kept);
+        drop(replaced);
+    }
+
     async fn load(&self, record: Digest, personal: &PersonalData) -> Digest {
         let mut fetch = pin!(self.fetch(record, personal));
-        let content = match timeout(UNREADABLE_AFTER, &mut fetch).await {
+        let mut content = match timeout(UNREADABLE_AFTER, &mut fetch).await {
             Ok(content) => content,
             Err(_) => {
                 tracing::warn!(%record, "a watch list is not available on any node that responds; retrying");
@@ -195,19 +300,42 @@ impl Lists {
                 fetch.await
             }
         };
-        let Some(content) = content else { return record };
-        let indexed = self.parse(move || {
-            let lists = Files::decode(bytes::Bytes::from(content)).ok()?.read().ok()?;
-            Some(Indexed::new(lists.into_iter().map(|(_, list)| list).collect()))
-        });
-        match indexed.await.flatten() {
-            Some(indexed) => self.set(record, ListState::Ready(Arc::new(indexed))),
-            None => {
+        let mut pause = INTERVAL;
+        while let Some(bytes) = content {
+            let Some(shortage) = self.index(record, bytes).await else {
+                break;
+            };
+            tracing::error!(%record, %shortage, "a watch list is not indexed; remove a list, or raise the memory limit");
+            self.set(record, ListState::TooLarge(shortage));
+            // By then the previous version is freed.
+            pause = (2 * pause).min(RETRY_MAX);
+            sleep(pause).await;
+            content = self.fetch(record, personal).await;
+        }
+        record
+    }
+
+    /// Builds the index of a record and sets its state, unless it does not fit.
+    async fn index(&self, record: Digest, content: Vec<u8>) -> Option<Shortage> {
+        let mut work = pin!(self.parse(move || build(content)));
+        let built = match timeout(PAUSE, &mut work).await {
+            Ok(built) => built,
+            Err(_) => {
+                if matches!(self.0.states.borrow().get(&record), Some(ListState::Loading)) {
+                    self.set(record, ListState::Building);
+                }
+                work.await
+            }
+        };
+        match built {
+            Some(Ok(Some(indexed))) => self.set(record, ListState::Ready(Arc::new(indexed))),
+            Some(Err(shortage)) => return Some(shortage),
+            Some(Ok(None)) | None => {
                 tracing::error!(%record, "this release cannot parse a stored watch list; import it again");
                 self.set(record, ListState::Unreadable);
             }
         }
-        record
+        None
     }
 
     /// Retries until the record is read; none if its list was replaced meanwhile.
@@ -241,6 +369,52 @@ mod tests {
                 content: content.as_bytes().into(),
             });
         Files { files: files.collect() }.version()
+    }
+
+    fn list(content: &str) -> ListVersion {
+        let digest = Digest::of(content.as_bytes());
+        ListVersion {
+            name: "local".parse().unwrap(),
+            version: digest,
+            record: digest,
+            entries: 1,
+            max_age_days: 30,
+        }
+    }
+
+    #[test]
+    fn the_previous_version_stands_in_only_while_the_next_is_built() {
+        let (lists, old, new) = (Lists::default(), list("old"), list("new"));
+        let enter = |list: &ListVersion, state| {
+            lists.0.states.send_replace([(list.record, state)].into());
+            lists.keep_previous(std::slice::from_ref(list));
+            lists.in_use(list)
+        };
+        let ready = || ListState::Ready(Arc::new(Indexed::new(Vec::new())));
+        assert!(matches!(enter(&old, ListState::Building), (_, ListState::Building)));
+        enter(&old, ready());
+        assert!(matches!(enter(&new, ListState::Loading), (_, ListState::Loading)));
+        assert!(matches!(enter(&new, ListState::Building), (used, ListState::Ready(_)) if used == old));
+        assert!(matches!(enter(&new, ListState::Unreadable), (_, ListState::Unreadable)));
+        assert!(lists.previous().is_empty());
+        assert!(matches!(enter(&new, ready()), (used, ListState::Ready(_)) if used == new));
+        lists.keep_previous(&[]);
+        assert!(lists.previous().is_empty());
+    }
+
+    #[test]
+    fn a_text_longer_than_a_query_is_screened_whole() {
+        let list = Indexed::new(vec![
+            portcullis_watchlist::read_list(b"Name\nZarvenko Shipping LLC\n").unwrap(),
+        ]);
+        for before in [0, 198, 400] {
+            let text = format!(
+                "{}Zarvenko Shipping LLC{}",
+                "pump ".repeat(before),
+                " pump".repeat(400 - before)
+            );
+            assert!(!list.name_hits(&text).is_empty(), "{before}");
+        }
     }
 
     #[test]

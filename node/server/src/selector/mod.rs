@@ -6,6 +6,7 @@ mod draw_key;
 mod hits;
 mod inputs;
 mod lists;
+pub(crate) mod memory;
 mod partners;
 mod queue;
 mod worker;
@@ -76,10 +77,11 @@ impl Selector {
     /// Works for one term. Nothing is kept between terms: a new leader checks every open inspection.
     async fn lead(&self, ended: CancellationToken) {
         let (publish, key) = watch::channel(None);
-        let work = futures::future::join4(
+        let work = futures::future::join5(
             Box::pin(worker::run(self, key)),
             Box::pin(draw_key::keep(self, publish)),
             Box::pin(alarms::watch(self)),
+            Box::pin(alarms::watch_progress(self)),
             Box::pin(self.partners.lead(self)),
         );
         ended.run_until_cancelled(work).await;

@@ -16,7 +16,7 @@ use portcullis_domain::command::ClusterCommand;
 use portcullis_domain::id::ListName;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::manifest::TEXT_MAX;
+use portcullis_domain::manifest::{PartyDetails, TEXT_MAX};
 use portcullis_domain::selection::Inputs;
 use portcullis_domain::sharing::PARTNER_LIST_PREFIX;
 use portcullis_domain::targeting::ListVersion;
@@ -24,7 +24,7 @@ use portcullis_watchlist::normalize_identifier;
 use tokio_util::task::AbortOnDropHandle;
 
 use self::link::Link;
-use super::hits::{self, Field};
+use super::hits::{self, Field, LOCAL_DIGITS};
 use super::inputs::{in_time, record_new};
 use super::{Lists, Selector};
 use crate::personal::{Lookup, PersonalData};
@@ -163,7 +163,7 @@ async fn identifiers(personal: &PersonalData, case: &Inspection) -> (Vec<(Field,
     for party in parties.unwrap_or_default() {
         match party.name {
             Lookup::Found(name) => {
-                let value = String::from_utf8_lossy(&name).into_owned();
+                let value = PartyDetails::of(&String::from_utf8_lossy(&name)).name.to_owned();
                 values.extend(may_be_identifier(&value).then_some((Field::Party(party.role), value)));
             }
             Lookup::Erased | Lookup::Missing => complete = false,
@@ -173,10 +173,13 @@ async fn identifiers(personal: &PersonalData, case: &Inspection) -> (Vec<(Field,
     (values, complete)
 }
 
-/// A party is declared by name or by number, and nothing says which. Several words without a digit would only waste quota.
+/// A party is declared by name or by number, and nothing says which. Several words without a digit would only waste quota,
+/// and a short number would match one of any scheme.
 fn may_be_identifier(value: &str) -> bool {
     let is_name = value.split_whitespace().count() > 1 && !value.chars().any(char::is_numeric);
-    !is_name && normalize_identifier(value).len() <= TRADER_ID_MAX
+    let length = normalize_identifier(value).len();
+    let is_short_number = length < LOCAL_DIGITS && !value.chars().any(char::is_alphabetic);
+    !is_name && !is_short_number && length <= TRADER_ID_MAX
 }
 
 /// An alarm keeps its text while it stands, so another cause raises it anew.
@@ -213,5 +216,6 @@ mod tests {
             assert!(may_be_identifier(id), "{id}");
         }
         assert!(!may_be_identifier("Honest Cocoa BV") && !may_be_identifier(&"7".repeat(36)));
+        assert!(!may_be_identifier("3946"));
     }
 }

@@ -9,6 +9,7 @@ use futures::stream::FuturesUnordered;
 use futures::{FutureExt as _, StreamExt as _};
 use portcullis_actors::block_in_place;
 use portcullis_domain::command::ClusterCommand;
+use portcullis_domain::event::Event;
 use portcullis_domain::id::{CommandNo, Digest, InspectionNo, RuleNo};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::ledger::Ledger;
@@ -19,7 +20,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::draw_key::HeldKey;
-use super::inputs::{Gathered, gather};
+use super::inputs::{Gathered, gather, vessels};
 use super::queue::{Class, Queue};
 use super::{ListState, Selector};
 use crate::tasks;
@@ -60,12 +61,13 @@ struct Worker<'a> {
     cursor: Option<CommandNo>,
     selective: bool,
     criteria: Criteria,
+    /// Without those that are being built and have no previous version.
     lists: Arc<[(ListVersion, ListState)]>,
     /// Counts changes of the criteria, the states of the lists and the key. Inputs of an earlier generation are discarded.
     generation: u64,
     queue: Queue,
-    /// The declarations of each inspection that were screened against `criteria.lists`.
-    screened: BTreeMap<InspectionNo, Vec<PackedManifest>>,
+    /// The declarations and vessels of each inspection that were screened against `lists`.
+    screened: BTreeMap<InspectionNo, (Vec<PackedManifest>, Vec<String>)>,
     /// Since when the inputs of an inspection have been unreadable.
     failing: BTreeMap<InspectionNo, Instant>,
     gathering: FuturesUnordered<BoxFuture<'a, Job>>,
@@ -142,13 +144,14 @@ impl Worker<'_> {
                     .for_each(|case| self.consider(ledger, case));
             }
             _ => {
-                if criteria.lists != self.criteria.lists {
+                let lists = criteria.lists.iter().map(|list| self.selector.lists.in_use(list));
+                let lists: Arc<[_]> = lists
+                    .filter(|(_, state)| !matches!(state, ListState::Building))
+                    .collect();
+                if !(lists.iter().map(|(list, _)| list)).eq(self.lists.iter().map(|(list, _)| list)) {
                     self.screened.clear();
                 }
-                let lists = criteria.lists.iter();
-                self.lists = lists
-                    .map(|list| (list.clone(), self.selector.lists.state(list)))
-                    .collect();
+                self.lists = lists;
                 (self.criteria, self.generation) = (criteria, self.generation + 1);
                 ledger
                     .inspections_from(InspectionNo(0))
@@ -198,7 +201,7 @@ impl Worker<'_> {
             let screened = self
                 .screened
                 .get(&no)
-                .is_some_and(|known| known == case.each_declaration());
+                .is_some_and(|known| known.0 == case.each_declaration() && known.1 == vessels(case));
             let lists = if screened {
                 Arc::default()
             } else {
@@ -269,6 +272,20 @@ impl Worker<'_> {
         if let Some(input) = ledger.draw_input(case) {
             inputs.proof = self.key.borrow().as_ref().map(|(_, secret)| secret.prove(&input));
         }
+        // A release on documents waits for a list that has no index yet. Every inspection is queued again once it has.
+        let releases = |event| {
+            matches!(
+                event,
+                Ok(Some(Event::Selected {
+                    stage: Stage::Released,
+                    ..
+                }))
+            )
+        };
+        if awaiting && self.lists.len() < self.criteria.lists.len() && releases(ledger.selection_for(case, &inputs)) {
+            self.queue.done(no);
+            return None;
+        }
         if !ledger.would_select(case, &inputs) {
             self.finish(&job);
             return None;
@@ -296,7 +313,8 @@ impl Worker<'_> {
     /// The log has everything that this job found.
     fn finish(&mut self, job: &Job) {
         if job.generation == self.generation && !self.lists.is_empty() && !job.gathered.inputs.unscreened {
-            self.screened.insert(job.case.no, job.case.each_declaration().to_vec());
+            let screened = (job.case.each_declaration().to_vec(), vessels(&job.case));
+            self.screened.insert(job.case.no, screened);
         }
         self.queue.done(job.case.no);
     }

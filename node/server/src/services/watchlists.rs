@@ -188,9 +188,9 @@ async fn check(
 
 fn encode_list(one: &WatchList, state: &ListState, now: Timestamp) -> pb::Watchlist {
     let (state, files) = match state {
-        ListState::Loading => (pb::WatchlistState::Loading, &[][..]),
+        ListState::Loading | ListState::Building => (pb::WatchlistState::Loading, &[][..]),
         ListState::Ready(indexed) => (pb::WatchlistState::Ready, indexed.index.lists()),
-        ListState::Unreadable => (pb::WatchlistState::Unreadable, &[][..]),
+        ListState::Unreadable | ListState::TooLarge(_) => (pb::WatchlistState::Unreadable, &[][..]),
     };
     let published = files.iter().filter_map(|file| file.published.clone()).min();
     pb::Watchlist {

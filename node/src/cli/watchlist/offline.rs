@@ -161,5 +161,8 @@ fn shown<'a>(hit: &'a Hit<'_>, file: &'a str) -> Shown<'a> {
         matched: hit.matched,
         score: hit.score.into(),
         reason: &hit.reason,
+        addresses: &hit.entry.addresses,
+        countries: &hit.entry.countries,
+        identifiers: hit.entry.identifiers.iter().map(ToString::to_string).collect(),
     }
 }

@@ -15,6 +15,9 @@ pub(super) struct Shown<'a> {
     pub(super) matched: &'a str,
     pub(super) score: u32,
     pub(super) reason: &'a str,
+    pub(super) addresses: &'a [String],
+    pub(super) countries: &'a [String],
+    pub(super) identifiers: Vec<String>,
 }
 
 impl<'a> Shown<'a> {
@@ -28,6 +31,9 @@ impl<'a> Shown<'a> {
             matched: &hit.matched,
             score: hit.score,
             reason: &hit.reason,
+            addresses: &hit.addresses,
+            countries: &hit.countries,
+            identifiers: hit.identifiers.clone(),
         }
     }
 
@@ -46,6 +52,9 @@ impl<'a> Shown<'a> {
         }
         vec![
             ("Entry", format!("{name} ({kind}, {id} in {list})")),
+            ("Listed address", self.addresses.join("; ")),
+            ("Listed country", self.countries.join(", ")),
+            ("Listed numbers", self.identifiers.join(", ")),
             ("Matched", format!("{matched}, score {score}")),
             ("Reason", self.reason.to_owned()),
             ("Listed for", self.programmes.join(", ")),
@@ -97,7 +106,13 @@ pub(super) fn hits(response: &v1::ListHitsResponse, layout: Layout) -> String {
             "" => hit.declared.clone(),
             field => format!("{} ({field})", hit.declared),
         };
-        let mut facts = vec![("Hit", format!("{}, {state}", hit.number)), ("Declared", declared)];
+        let mut facts = vec![
+            ("Hit", format!("{}, {state}", hit.number)),
+            ("Declared", declared),
+            ("Declared address", hit.declared_address.clone()),
+            ("Declared country", hit.declared_country.clone()),
+            ("Declared numbers", hit.declared_identifiers.join(", ")),
+        ];
         for listed in hit.listed.iter() {
             facts.extend(Shown::of(listed).facts());
             facts.push(("List version", short(&listed.version)));

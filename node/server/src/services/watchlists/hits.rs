@@ -73,6 +73,9 @@ async fn encode(core: &Core, view: &View, case: &Inspection, read_point: pb::Rea
             number: count(hits.len() + 1),
             field: record.field,
             declared: record.declared,
+            declared_address: record.address,
+            declared_country: record.country,
+            declared_identifiers: record.identifiers,
             listed: Some(record.listed.encode(&hit.list, hit.version)),
             dismissed: case.targeting.dismissed.contains(&hit.record),
             dismissal_requested_by: request.map(|(_, request)| request.by.to_string()).unwrap_or_default(),
@@ -148,9 +151,9 @@ fn logged(case: &Inspection) -> Vec<ListHit> {
 /// The record of a hit, or what the log says about it.
 async fn read(core: &Core, hit: &ListHit) -> HitRecord {
     let without_names = |why: &str| HitRecord {
-        field: String::new(),
         declared: why.to_owned(),
         listed: Listed::logged(hit),
+        ..HitRecord::default()
     };
     match core.personal.get(hit.record).await {
         Ok(Lookup::Found(content)) => {

@@ -1,9 +1,12 @@
 //! Importing a watch list. Nothing is stored before every file has been read and compared with the current version.
 
+use portcullis_actors::block_in_place;
 use portcullis_domain::command::{ExternalBody, TargetingCommand};
 use portcullis_domain::targeting::ListVersion;
 use portcullis_proto::v1 as pb;
-use portcullis_watchlist::{MAX_ENTRIES, MAX_FILES, MAX_IMPORT_BYTES, Shrinkage, Watchlist, suspicious_shrinkage};
+use portcullis_watchlist::{
+    MAX_ENTRIES, MAX_FILES, MAX_IMPORT_BYTES, Shrinkage, Watchlist, memory_to_index, read_lists, suspicious_shrinkage,
+};
 use portcullis_wire::context::decode_context;
 use portcullis_wire::status;
 use portcullis_wire::write::encode_applied;
@@ -12,6 +15,7 @@ use tonic::Status;
 
 use super::{Asked, Gateway, count, invalid, list_name};
 use crate::personal::{Kind, Lookup};
+use crate::selector::memory::{self, IMPORT_RESERVE, Shortage};
 use crate::selector::{Files, ListState};
 
 const DEFAULT_MAX_AGE_DAYS: u32 = 30;
@@ -30,9 +34,15 @@ pub(super) async fn import(
     }
     check_sizes(&request.files)?;
     let files = Files { files: request.files };
-    let parsed = lists.parse(move || (files.version(), files.read(), files)).await;
+    let parsed = lists.parse(move || {
+        let read = memory::check(files.memory_to_read(), IMPORT_RESERVE).map(|()| read_lists(&files.named()));
+        (files.version(), read, files)
+    });
+    let parsed = parsed.await;
     let (version, read, files) = parsed.ok_or_else(|| status::internal("reading the files failed"))?;
-    let read = read.map_err(|error| invalid("files", error.to_string()))?;
+    let read = read
+        .map_err(too_large)?
+        .map_err(|error| invalid("files", error.to_string()))?;
     let mut warnings = Vec::new();
     for (file, list) in &read {
         if let Some(warning) = list.truncation_warning().filter(|_| !request.allow_shrink) {
@@ -54,13 +64,18 @@ pub(super) async fn import(
     if let Some(old) = current.as_ref().filter(|_| same.is_none() && !request.allow_shrink) {
         let shrinkage = match lists.loaded(old, asked.within / 3).await {
             ListState::Ready(old) => suspicious_shrinkage(old.index.lists(), &new),
-            ListState::Loading | ListState::Unreadable => Shrinkage::between("entries", old.entries as usize, entries),
+            _ => Shrinkage::between("entries", old.entries as usize, entries),
         };
         if let Some(shrinkage) = shrinkage {
             return Err(suspicious(&shrinkage.to_string()));
         }
     }
-    drop(new);
+    if same.is_none() {
+        // The new entries and the old index are in memory now. Storing the files copies them twice.
+        let needed = block_in_place(|| memory_to_index(&new)) + 2 * files.encoded_len() as u64;
+        memory::check(needed + lists.memory_promised(&view.ledger), IMPORT_RESERVE).map_err(too_large)?;
+    }
+    block_in_place(|| drop(new));
 
     // A renewal keeps the record, and with it the indexes, unless it has been lost.
     let record = match same {
@@ -101,6 +116,12 @@ fn check_sizes(files: &[pb::WatchlistFile]) -> Result<(), Status> {
         return Ok(());
     };
     Err(invalid("files", why))
+}
+
+fn too_large(shortage: Shortage) -> Status {
+    let remedy =
+        "raise the memory limit of every node, remove a list, or wait until `watchlist ls` shows all lists ready";
+    invalid("files", format!("the list does not fit: {shortage}; {remedy}"))
 }
 
 fn suspicious(why: &str) -> Status {

@@ -1,0 +1,173 @@
+//! The UK Sanctions List, as CSV or XML.
+
+use std::collections::BTreeMap;
+
+use portcullis_documents::xml::Element;
+
+use super::table::{Header, Table};
+use super::{DateOrder, Parsed, check_limit, identifiers, iso_date};
+use crate::error::ListError;
+use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES};
+
+/// Given names come first; the sixth part is the surname, or the whole name of an entity or ship.
+const NAME_COLUMNS: [&str; 6] = ["name1", "name2", "name3", "name4", "name5", "name6"];
+const NAME_ELEMENTS: [&str; 6] = ["Name1", "Name2", "Name3", "Name4", "Name5", "Name6"];
+/// The label, column and element of each kind of number.
+const NUMBERS: [(&str, &str, &str); 5] = [
+    ("passport", "passportnumber", "PassportNumber"),
+    ("id", "nationalidentifiernumber", "NationalIdentifierNumber"),
+    (
+        "registration",
+        "businessregistrationnumbers",
+        "BusinessRegistrationNumber",
+    ),
+    ("imo", "imonumber", "IMONumber"),
+    ("id", "hullidentificationnumberhin", "HullIdentificationNumber"),
+];
+/// The columns that are read, then those that name nobody who is listed by that row.
+pub(super) const COLUMNS: &str = "uniqueid name1 name2 name3 name4 name5 name6 nametype aliasstrength namenonlatinscript \
+    regimename designationtype individualentityship addressline* addresspostalcode addresscountry nationalityies \
+    currentbelievedflagofship passportnumber nationalidentifiernumber businessregistrationnumbers imonumber \
+    hullidentificationnumberhin \
+    lastupdated ofsigroupid unreferencenumber title nonlatinscript* designationsource sanctionsimposed otherinformation \
+    ukstatementofreasons phonenumber website emailaddress datedesignated dob nationalidentifieradditionalinformation \
+    passportadditionalinformation position gender townofbirth countryofbirth typeofentity subsidiaries parentcompany \
+    currentowneroperators previousowneroperators previousflags typeofship tonnageofship lengthofship yearbuilt";
+pub(super) const ONCE: &str = "Name1 Name2 Name3 Name4 Name5 Name6";
+pub(super) const ELEMENTS: &str = "DateGenerated UniqueID NameType AliasStrength NameNonLatinScript RegimeName \
+    IndividualEntityShip AddressLine1 AddressLine2 AddressLine3 AddressLine4 AddressLine5 AddressLine6 AddressPostalCode \
+    AddressCountry Nationality CurrentBelievedFlagOfShip PassportNumber NationalIdentifierNumber BusinessRegistrationNumber \
+    IMONumber HullIdentificationNumber \
+    LastUpdated DateDesignated OFSIGroupID UNReferenceNumber NonLatinScriptType NonLatinScriptLanguage Title DesignationSource \
+    SanctionsImposed OtherInformation UKStatementofReasons PhoneNumber EmailAddress Website DOB Position Gender TownOfBirth \
+    CountryOfBirth PassportAdditionalInformation NationalIdentifierAdditionalInformation TypeOfEntity Subsidiary ParentCompany \
+    CurrentOwnerOperator PreviousOwnerOperator PreviousFlag TypeOfShip TonnageOfShip LengthOfShip YearBuilt";
+
+pub(super) fn recognises(header: &Header) -> bool {
+    ["uniqueid", "name1", "name6"]
+        .iter()
+        .all(|name| header.position(&[name]).is_some())
+}
+
+/// A designation has a row for each combination of its names, addresses and other details.
+pub(super) fn read_csv(table: &Table<'_>) -> Result<Parsed, ListError> {
+    let column = |name| table.header.position(&[name]);
+    let [id, name_type, strength, non_latin, regime] = [
+        "uniqueid",
+        "nametype",
+        "aliasstrength",
+        "namenonlatinscript",
+        "regimename",
+    ]
+    .map(column);
+    let kind = table.header.position(&["designationtype", "individualentityship"]);
+    let (names, numbers) = (
+        NAME_COLUMNS.map(column),
+        NUMBERS.map(|(label, name, _)| (label, column(name))),
+    );
+    let countries = ["addresscountry", "nationalityies", "currentbelievedflagofship"].map(column);
+    let address = (0..table.header.names.len()).filter(|at| table.header.names[*at].starts_with("address"));
+    let address = Vec::from_iter(address);
+    let (mut entries, mut positions) = (Vec::new(), BTreeMap::new());
+    for row in table.full_rows() {
+        let row = row?;
+        if row.get(id).is_empty() {
+            return Err(row.error("Unique ID is missing; download the file again".to_owned()));
+        }
+        let position = *positions.entry(row.get(id).to_owned()).or_insert_with(|| {
+            let kind = EntryKind::from_label(row.get(kind)).unwrap_or(EntryKind::Party);
+            entries.push(Entry::new(row.get(id), kind));
+            entries.len() - 1
+        });
+        check_limit(entries.len(), MAX_ENTRIES, "entries")?;
+        let entry = &mut entries[position];
+        add_name(
+            entry,
+            names.map(|at| row.get(at)),
+            row.get(name_type),
+            row.get(strength),
+        );
+        entry.add_name(row.get(non_latin), false);
+        entry.add_programme(row.get(regime));
+        entry.add_address(address.iter().map(|at| row.get(*at)));
+        countries.iter().for_each(|at| entry.add_country(row.get(*at)));
+        numbers
+            .iter()
+            .for_each(|(label, at)| add_numbers(entry, label, row.get(*at)));
+    }
+    let title = table.text.lines().next().unwrap_or_default();
+    let published = title.split_once("Report Date:").and_then(|(_, date)| report_date(date));
+    Ok(Parsed::new(Format::UkCsv, published, entries))
+}
+
+/// Converts a date such as `13-Feb-2026`.
+fn report_date(text: &str) -> Option<String> {
+    let mut parts = text
+        .split(|c: char| !c.is_alphanumeric())
+        .filter(|part| !part.is_empty());
+    let (day, month, year) = (parts.next()?, parts.next()?, parts.next()?);
+    let mut months = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(' ');
+    let month = 1 + months.position(|name| month.starts_with(name))?;
+    iso_date(&format!("{day}/{month}/{year}"), DateOrder::DayFirst)
+}
+
+pub(super) fn read_xml(root: &Element<'_>) -> Parsed {
+    let published = root.text_at(&["DateGenerated"]);
+    let entries = root.all().filter(|element| element.name == "Designation");
+    let published = published.and_then(|date| iso_date(date, DateOrder::DayFirst));
+    Parsed::new(Format::UkXml, published, entries.map(xml_entry).collect())
+}
+
+fn xml_entry(element: &Element<'_>) -> Entry {
+    let kind = element
+        .text_at(&["IndividualEntityShip"])
+        .and_then(EntryKind::from_label);
+    let id = element.text_at(&["UniqueID"]).unwrap_or_default();
+    let mut entry = Entry::new(id, kind.unwrap_or(EntryKind::Party));
+    for item in element.all() {
+        let text = |name| item.text_at(&[name]).unwrap_or_default();
+        match item.name {
+            "Name" => add_name(
+                &mut entry,
+                NAME_ELEMENTS.map(text),
+                text("NameType"),
+                text("AliasStrength"),
+            ),
+            "NameNonLatinScript" => entry.add_name(item.trimmed(), false),
+            "RegimeName" => entry.add_programme(item.trimmed()),
+            "Address" => entry.add_address(item.children.iter().map(Element::trimmed)),
+            "AddressCountry" | "Nationality" | "CurrentBelievedFlagOfShip" => entry.add_country(item.trimmed()),
+            other => {
+                let numbers = NUMBERS.iter().filter(|(.., name)| *name == other);
+                numbers.for_each(|(label, ..)| add_numbers(&mut entry, label, item.trimmed()));
+            }
+        }
+    }
+    entry
+}
+
+fn add_name(entry: &mut Entry, parts: [&str; 6], name_type: &str, strength: &str) {
+    let known = entry.names.len();
+    entry.add_name(&parts.join(" "), strength.to_lowercase().starts_with("low"));
+    if name_type.eq_ignore_ascii_case("primary name") && entry.names.len() > known {
+        entry.names.swap(0, known);
+    }
+}
+
+/// A field can hold several numbers, as in "(1) OGRN: 1020000000001 (2) INN 7700000001".
+fn add_numbers(entry: &mut Entry, label: &str, field: &str) {
+    for part in field.split([';', ',', '|', '(', ')', '\n']) {
+        let value = part
+            .rsplit([':', '–'])
+            .next()
+            .and_then(|part| part.rsplit(" - ").next());
+        let value = value.unwrap_or_default().trim();
+        let value = ["OGRN", "INN", "KPP", "OKPO", "TIN"]
+            .iter()
+            .find_map(|scheme| value.strip_prefix(scheme))
+            .unwrap_or(value);
+        if value.contains(|c: char| c.is_ascii_digit()) {
+            identifiers::add(entry, label, value);
+        }
+    }
+}

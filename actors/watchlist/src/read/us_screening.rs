@@ -1,0 +1,77 @@
+//! The US Consolidated Screening List, `consolidated.csv`.
+
+use super::table::{Header, Table};
+use super::{DateOrder, Parsed, check_limit, identifiers, iso_date};
+use crate::error::ListError;
+use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES};
+
+/// The columns that are read, then those that name nobody who is listed by that row.
+pub(super) const COLUMNS: &str = "id source entitynumber type programs name altnames ids callsign addresses citizenships \
+    nationalities vesselflag \
+    title federalregisternotice startdate enddate standardorder licenserequirement licensepolicy vesseltype grosstonnage \
+    grossregisteredtonnage vesselowner remarks sourcelisturl datesofbirth placesofbirth sourceinformationurl";
+
+pub(super) fn recognises(header: &Header) -> bool {
+    let has = |names: &[&str]| header.position(names).is_some();
+    has(&["source"]) && has(&["programs"]) && has(&["name"]) && has(&["altnames", "entitynumber"])
+}
+
+pub(super) fn read(table: &Table<'_>) -> Result<Parsed, ListError> {
+    let column = |name| table.header.position(&[name]);
+    let [source, kind, programmes, name, aliases] = ["source", "type", "programs", "name", "altnames"].map(column);
+    let [numbers, call_sign, addresses] = ["ids", "callsign", "addresses"].map(column);
+    let references = ["id", "entitynumber", "name"].map(column);
+    let countries = ["citizenships", "nationalities", "vesselflag"].map(column);
+    let mut entries = Vec::new();
+    for row in table.full_rows() {
+        let row = row?;
+        let values = |column| row.get(column).split(';').map(str::trim);
+        let id = references.iter().map(|at| row.get(*at)).find(|id| !id.is_empty());
+        let kind = EntryKind::from_label(row.get(kind)).unwrap_or(EntryKind::Party);
+        let mut entry = Entry::new(id.unwrap_or_default(), kind);
+        for name in values(name).chain(values(aliases)) {
+            entry.add_name(without_successors(name), false);
+        }
+        values(programmes)
+            .chain([row.get(source)])
+            .for_each(|one| entry.add_programme(one));
+        values(numbers).for_each(|number| add_number(&mut entry, number));
+        identifiers::add(&mut entry, "call sign", row.get(call_sign));
+        for address in values(addresses) {
+            entry.add_address([address]);
+            let country = address.rsplit(',').next().map(str::trim);
+            entry.add_country(country.filter(|code| code.len() == 2).unwrap_or_default());
+        }
+        countries
+            .into_iter()
+            .flat_map(values)
+            .for_each(|one| entry.add_country(one));
+        entry.shrink();
+        entries.push(entry);
+        check_limit(entries.len(), MAX_ENTRIES, "entries")?;
+    }
+    Ok(Parsed::new(Format::UsScreeningCsv, None, entries))
+}
+
+/// Drops the State Department's "and any successor, sub-unit, or subsidiary thereof".
+fn without_successors(name: &str) -> &str {
+    let lower = name.to_ascii_lowercase();
+    let formulas = ["and any successor", "and its successor", "and all successor"];
+    let end = formulas.iter().filter_map(|formula| lower.find(formula)).min();
+    name[..end.unwrap_or(name.len())].trim_end_matches([' ', ','])
+}
+
+/// Reads a document's type, number, country and dates, which commas separate.
+fn add_number(entry: &mut Entry, text: &str) {
+    let parts = text.split(',').map(str::trim);
+    let is_value = |part: &&str| match part.contains(|c: char| c.is_ascii_digit()) {
+        true => iso_date(part, DateOrder::MonthFirst).is_none(),
+        false => text.contains("SWIFT") && part.bytes().all(|byte| byte.is_ascii_uppercase()),
+    };
+    let (values, labels): (Vec<&str>, Vec<&str>) = parts.partition(is_value);
+    let label = Some(labels.join(" ")).filter(|label| !label.is_empty());
+    let label = label.as_deref().unwrap_or(text);
+    if !identifiers::is_other_field(text) {
+        values.iter().for_each(|value| identifiers::add(entry, label, value));
+    }
+}

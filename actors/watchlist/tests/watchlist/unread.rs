@@ -1,0 +1,135 @@
+//! A name anywhere in a file is screened or reported.
+
+use portcullis_watchlist::{ListError, read_list, read_stored_lists};
+
+use crate::fixtures::*;
+
+/// Columns and elements that describe an entry, and never name one.
+const DESCRIPTIVE: &str = "date type updated strength category quality seen dataset";
+
+/// Whether the planted word is in the list that was read, or the reader has said something.
+fn is_used_or_reported(original: &[u8], planted: &[u8], word: &str) -> bool {
+    let known = read_list(original).unwrap().warnings;
+    read_list(planted).ok().is_none_or(|list| {
+        let entries = format!("{:?}", list.entries).to_lowercase();
+        list.warnings != known || entries.contains(&word.to_lowercase())
+    })
+}
+
+fn is_descriptive(place: &str) -> bool {
+    let place = place.to_lowercase();
+    DESCRIPTIVE
+        .split(' ')
+        .chain(["schema", "count<", "logicalid"])
+        .any(|part| place.contains(part))
+}
+
+fn word(random: &mut Random) -> String {
+    let letters = String::from_iter((0..8).map(|_| random.pick(&['K', 'A', 'V', 'O', 'R', 'I'])));
+    format!("{letters}7")
+}
+
+#[test]
+fn a_name_in_any_cell_of_a_table_is_used_or_reported() {
+    let mut random = Random(3);
+    let local = "Name,Type,Aliases,EORI,Reason,Country\nZarvenko,company,Zarvo,DE123,fraud,DE\n";
+    for (text, separator) in [
+        (local, ','),
+        (UK_CSV, ','),
+        (US_CSV, ','),
+        (EU_CSV, ';'),
+        (OPEN_SANCTIONS, ','),
+    ] {
+        let mut reader = csv::ReaderBuilder::new();
+        let reader = reader.has_headers(false).flexible(true).delimiter(separator as u8);
+        let records = reader.from_reader(text.as_bytes()).into_records();
+        let rows = Vec::from_iter(records.map(|row| Vec::from_iter(row.unwrap().iter().map(str::to_owned))));
+        let top = usize::from(text == UK_CSV);
+        let width = rows[top].len();
+        // Each column, then further ones: unknown, repeated, and without a header.
+        let further = ["Owner", "Other spellings", "", &rows[top][width / 2], "Name"].map(|title| (width, title));
+        let places = rows[top].iter().map(String::as_str).enumerate().chain(further);
+        for (column, title) in places.filter(|(_, title)| !is_descriptive(title)) {
+            let (word, mut planted) = (word(&mut random), rows.clone());
+            if column == width {
+                planted[top..].iter_mut().for_each(|row| row.push(String::new()));
+                planted[top][column] = title.to_owned();
+            }
+            planted[top + 1 + random.below(rows.len() - top - 1)][column].clone_from(&word);
+            let lines = planted.iter().map(|row| {
+                let cells = row.iter().map(|cell| format!("\"{}\"", cell.replace('"', "\"\"")));
+                Vec::from_iter(cells).join(&separator.to_string()) + "\n"
+            });
+            let csv = String::from_iter(lines);
+            assert!(
+                is_used_or_reported(text.as_bytes(), csv.as_bytes(), &word),
+                "{title}: {csv}"
+            );
+            if text == local {
+                let sheet = Vec::from_iter(planted.iter().map(|row| row.join(","))).join("\n");
+                assert!(
+                    is_used_or_reported(&workbook(&[local]), &workbook(&[&sheet]), &word),
+                    "{sheet}"
+                );
+            }
+        }
+    }
+    for planted in [
+        workbook(&["Kavori\nName\nZarvenko"]),
+        workbook(&["Name\nZarvenko,Kavori"]),
+        b"Kavori\nName\nZarvenko\n".to_vec(),
+    ] {
+        assert!(is_used_or_reported(b"Name\nZarvenko\n", &planted, "Kavori"));
+    }
+}
+
+#[test]
+fn a_name_in_a_further_or_repeated_element_is_used_or_reported() {
+    let mut random = Random(5);
+    for text in [OFAC_XML, UN_XML, EU_XML, UK_XML] {
+        for (at, _) in text.match_indices("</") {
+            let (word, end) = (word(&mut random), at + text[at..].find('>').unwrap() + 1);
+            let name = &text[at + 2..end - 1];
+            let mut plants = vec![(at, "Other")];
+            plants.extend((name.to_lowercase().contains("name") && !is_descriptive(name)).then_some((end, name)));
+            for (at, name) in plants {
+                let planted = format!("{}<{name}>{word}</{name}>{}", &text[..at], &text[at..]);
+                assert!(
+                    is_used_or_reported(text.as_bytes(), planted.as_bytes(), &word),
+                    "{planted}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn unread_names_are_refused_unless_the_list_is_already_stored() {
+    for text in [
+        "Name,Other spellings\nZarvenko,Sarwenko\n",
+        "Name,Name 2\nZarvenko,Shipping\n",
+        "Name,A.K.A. (Russian)\nZarvenko,Зарвенко\n",
+        "Designee,Passport\nMirko Tolvane,X1234567\n",
+        "Unique ID,Name 6,Name 1,IMO number\nEXA3,,,9000003\n",
+    ] {
+        assert!(
+            matches!(read_list(text.as_bytes()), Err(ListError::UnreadNames(_))),
+            "{text}"
+        );
+        let stored = read_stored_lists(&[("list.csv", text.as_bytes())]).unwrap();
+        assert!(stored[0].1.entries.len() == 1 && !stored[0].1.warnings.is_empty());
+    }
+    let short_rows = b"source,programs,name,alt_names\nExample,ALPHA,Zarvenko\n";
+    assert_eq!(
+        read_stored_lists(&[("list.csv", short_rows)]).unwrap()[0]
+            .1
+            .name_count(),
+        1
+    );
+    for text in [
+        "EORI,Comment\nDE123,undervaluation\n",
+        "Name,Alias 1,Alias 2,List name\nZarvenko,Zarvo,Brellik,local\n",
+    ] {
+        assert!(read_list(text.as_bytes()).is_ok(), "{text}");
+    }
+}
