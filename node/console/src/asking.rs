@@ -20,6 +20,7 @@ use portcullis_proto::v1::privacy_service_client::PrivacyServiceClient;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
 use portcullis_proto::v1::search_service_client::SearchServiceClient;
 use portcullis_proto::v1::targeting_service_client::TargetingServiceClient;
+use portcullis_proto::v1::visit_service_client::VisitServiceClient;
 use tokio::time::{Instant, sleep};
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
@@ -102,6 +103,10 @@ impl Asking {
 
     pub(crate) fn targeting(&self) -> TargetingServiceClient<Self> {
         TargetingServiceClient::new(self.clone())
+    }
+
+    pub(crate) fn visits(&self) -> VisitServiceClient<Self> {
+        VisitServiceClient::new(self.clone())
     }
 
     pub(crate) fn log(&self) -> LogServiceClient<Self> {

@@ -11,14 +11,15 @@ use portcullis_proto::v1::headline::{Control, Status as Standing};
 use tonic::Code;
 
 use crate::asking::Asking;
+use crate::controls::notice;
 use crate::frame::{Frame, View, failed, refused, said};
 use crate::inspection::load;
 use crate::language::say;
 use crate::viewer::{Scan, Tools};
 use crate::words::{chance, container, dated, source, span, tier, time};
 use crate::{
-    Backend, compare, decision, declaration, evidence, examinations, gate, history, notes, search, selection, sums,
-    targeting, verdict, viewer,
+    Backend, bills, compare, decision, declaration, evidence, examinations, gate, history, notes, search, selection,
+    sums, targeting, verdict, viewer, visit,
 };
 
 pub(crate) fn routes() -> Router<Backend> {
@@ -61,11 +62,14 @@ async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Resp
     );
     let links = html! {
         @if !casework.notes.is_empty() { a href="#notes" { (say!("notes-count", count = casework.notes.len())) } }
+        @if case.visit.is_some() { a href="#visit" { (say!("visit-title")) } }
         @if case.explanation.is_some() { a href="#why" { (say!("score-breakdown")) } }
         @if !scans.is_empty() { a href=(format!("/case/{inspection}/compare")) { (say!("compare-title")) } }
         button.link #print type="button" hidden { (say!("print-record")) }
     };
+    let related = Box::pin(bills::related(asking, &frame, case)).await;
     let content = html! {
+        (notice(visit::confirmation(&frame)))
         div.case {
             div.lead {
                 p.paper { b { (say!("record-title")) } }
@@ -78,12 +82,14 @@ async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Resp
             }
             aside.side { (decision::panel(asking, &frame, case, &policy).await) }
             div.rest {
+                (related)
                 @if let Some(scan) = scans.first() {
                     section.rule { h2 { (say!("image-findings", source = source(scan.evidence.modality()))) } (image_findings(scan)) }
                 }
                 @for scan in scans.iter().skip(1) {
                     (image(asking, case, scan, &casework.notes, tools(scan)).await) (image_findings(scan))
                 }
+                (visit::section(&frame, case))
                 (history::decisions(case, &found.timeline))
                 (examined.section)
                 (notes::section(&frame, case, &casework.notes))
@@ -171,7 +177,7 @@ fn head(frame: &Frame, case: &pb::Inspection, links: &Markup, open: &Markup, rad
                     div { dt { (say!("scanned")) } dd { span.noprint { (time(concluded.concluded_at_ms, now)) } span.paper { (dated(concluded.concluded_at_ms)) } } }
                 }
                 (selection::facts(case))
-                @if let Some(due) = case.due_at_ms.filter(|_| case.departed_at_ms.is_none()) {
+                @if let Some(due) = case.due_at_ms.filter(|_| case.departed_at_ms.is_none() && case.stage() != pb::Stage::Closed) {
                     div.noprint { dt { (say!("due-to-leave")) } dd { @if due > now { (say!("in-so-long", time = span(due - now))) } @else { (time(due, now)) } } }
                 }
             }

@@ -17,6 +17,9 @@ use crate::words::container;
 /// The consistency of a page that follows a write: it must show that write on every node.
 pub(crate) const FRESH: i32 = pb::Consistency::Lease as i32;
 
+/// The page of one vessel call.
+pub(crate) const CALL: &str = "/vessels/call";
+
 /// The longest reason that enters the log, in bytes.
 pub(crate) const REASON_MAX: usize = 512;
 
@@ -217,14 +220,39 @@ pub(crate) fn address(path: &str, query: &[(&str, &str)]) -> String {
     let mut address = path.to_owned();
     for (at, (name, value)) in query.iter().filter(|(_, value)| !value.is_empty()).enumerate() {
         address += &format!("{}{name}=", if at == 0 { '?' } else { '&' });
-        for byte in value.bytes() {
-            match byte {
-                b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' => address.push(char::from(byte)),
-                other => address += &format!("%{other:02X}"),
-            }
-        }
+        push_encoded(&mut address, value);
     }
     address
+}
+
+fn push_encoded(address: &mut String, value: &str) {
+    for byte in value.bytes() {
+        match byte {
+            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' => address.push(char::from(byte)),
+            other => *address += &format!("%{other:02X}"),
+        }
+    }
+}
+
+/// The page of a bill of lading.
+pub(crate) fn bill_address(number: &str) -> String {
+    let mut address = "/bills/".to_owned();
+    push_encoded(&mut address, number);
+    address
+}
+
+pub(crate) fn bill_link(number: &str) -> Markup {
+    html! { a href=(bill_address(number)) { (number) } }
+}
+
+/// The search for all containers of a call, including those that have left.
+pub(crate) fn call_search(call: &pb::VesselCall) -> String {
+    let vessel = if call.vessel_id.is_empty() {
+        &call.vessel_name
+    } else {
+        &call.vessel_id
+    };
+    address("/search", &[("vessel", vessel), ("voyage", &call.voyage)])
 }
 
 #[cfg(test)]

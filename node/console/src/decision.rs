@@ -173,7 +173,8 @@ fn outstanding(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectio
     let examinable =
         due || (held && case.examination() == ExaminationResult::None && frame.status.cluster_version >= 3);
     html! {
-        @if due { p.m { (say!("release-needs-examination")) } } @else if case.on_hold { p.m { (say!("release-needs-lifting")) } }
+        @if due { p.m { (say!("release-needs-examination")) } } @else if gate::has_customs_hold(case) { p.m { (say!("release-needs-lifting")) } }
+        @else if gate::has(case, "agency_hold") { p.m { (say!("release-needs-agency")) } }
         @else if gate::has(case, "watchlist_hit") { p.m { (say!("release-needs-dismissal")) } }
         @else if gate::has(case, "manifest") { p.m { (say!("release-needs-manifest")) } }
         @if examinable { p { a.btn href=(format!("/examinations/{}", case.number)) { (say!("to-the-examination")) } } }

@@ -25,6 +25,7 @@ use crate::form::Fields;
 use crate::frame::{Frame, View, failed, refused, said};
 use crate::language::say;
 use crate::words::container;
+use crate::{bills, gate};
 
 const READ: &str = "ExaminationService/GetExamination";
 const RECORD: &str = "ExaminationService/RecordExamination";
@@ -150,6 +151,7 @@ enum Step {
     /// It is not held, so it needs a referral first.
     Refer,
     Withdrawn,
+    Closed,
 }
 
 impl Step {
@@ -157,9 +159,10 @@ impl Step {
         let can_open = matches!(case.stage(), pb::Stage::Held | pb::Stage::Seized | pb::Stage::Departed);
         match case.stage() {
             pb::Stage::Withdrawn => Self::Withdrawn,
+            pb::Stage::Closed => Self::Closed,
             _ if !examination.records.is_empty() && !examination.examination_due => Self::Correct,
             _ if can_open => Self::Record,
-            _ if examination.examination_due || case.on_hold => Self::AwaitScan,
+            _ if examination.examination_due || gate::has_customs_hold(case) => Self::AwaitScan,
             _ => Self::Refer,
         }
     }
@@ -226,7 +229,7 @@ async fn show(asking: &Asking, frame: &Frame, inspection: u64, done: &str, sent:
             a.btn href=(format!("/case/{inspection}")) { (to_case) }
         }
         div.examination {
-            div { (Box::pin(briefing::all(asking, frame, &case, recorded(&examination))).await) }
+            div { (Box::pin(briefing::all(asking, frame, &case, recorded(&examination))).await) (Box::pin(bills::related(asking, frame, &case)).await) }
             div {
                 (photos::section(frame, &examination, may_act && matches!(step, Step::Record | Step::Correct)))
                 @if may_act { (next(frame, &case, &examination, &custom_families(asking).await, sent)) }
@@ -285,11 +288,12 @@ fn next(
                     header { h2 { (say!("exams-result-title")) } }
                     (result::form(frame, case.number, sent.unwrap_or(&Draft::new(Vec::new())), custom, false))
                 }
-                (Step::AwaitScan | Step::Refer | Step::Withdrawn, _) => {
+                (Step::AwaitScan | Step::Refer | Step::Withdrawn | Step::Closed, _) => {
                     @if let Some(problem) = sent.and_then(|sent| sent.problem.as_ref()) { (problem.show()) }
                     @match step {
                         Step::AwaitScan => p { (say!("exams-after-scan")) },
                         Step::Refer => { p { (say!("exams-not-held")) } (referral()) }
+                        Step::Closed => p { (say!("exams-closed")) },
                         _ => p { (say!("exams-withdrawn")) },
                     }
                 }
@@ -336,5 +340,6 @@ mod tests {
         assert_eq!(step(pb::Stage::UnderReview, 0, false), Step::Refer);
         assert_eq!(step(pb::Stage::Queued, 0, true), Step::AwaitScan);
         assert_eq!(step(pb::Stage::Withdrawn, 0, true), Step::Withdrawn);
+        assert_eq!(step(pb::Stage::Closed, 0, true), Step::Closed);
     }
 }

@@ -28,6 +28,18 @@ pub(crate) const STYLE: &str = concat!(
     include_str!("../assets/reports.css"),
 );
 
+const STATUS: &str = "ClusterService/GetStatus";
+
+/// Stands in for the status that the roles of other agencies may not read. Those roles exist from cluster version 4 on.
+fn agency_status() -> pb::GetStatusResponse {
+    pb::GetStatusResponse {
+        cluster_version: 4,
+        port_time_ms: jiff::Timestamp::now().as_millisecond().unsigned_abs(),
+        port_speed_permille: 1000,
+        ..pb::GetStatusResponse::default()
+    }
+}
+
 /// What every page shows around its content.
 #[derive(Debug, Default)]
 pub(crate) struct Frame {
@@ -57,12 +69,21 @@ impl Frame {
         if about.name.is_empty() && !about.claimed {
             return Err(Redirect::to("/login").into_response());
         }
-        let status = asking.cluster().get_status(pb::GetStatusRequest {}).await;
-        let status = status.map_err(|status| failed(&status))?.into_inner();
+        let may = |method: &str| about.methods.iter().any(|one| one == method);
+        let status = match may("TargetingService/ListHolds") && !may(STATUS) {
+            true => agency_status(),
+            false => {
+                let status = asking.cluster().get_status(pb::GetStatusRequest {}).await;
+                status.map_err(|status| failed(&status))?.into_inner()
+            }
+        };
         crate::language::at(&status.time_zone);
         // A cluster of version 1 has none, and not everybody may see them.
-        let alarms = asking.alarms().list_alarms(pb::ListAlarmsRequest::default()).await;
-        let mut alarms = alarms.map(|alarms| alarms.into_inner().alarms).unwrap_or_default();
+        let mut alarms = Vec::new();
+        if may("AlarmService/ListAlarms") {
+            let listed = asking.alarms().list_alarms(pb::ListAlarmsRequest::default()).await;
+            alarms = listed.map(|listed| listed.into_inner().alarms).unwrap_or_default();
+        }
         banners::sort(&mut alarms);
         // The response to a form cannot be opened again.
         let uri = match request.method {
@@ -150,6 +171,18 @@ impl Frame {
         self.name.is_empty() || self.grants.iter().any(covers)
     }
 
+    /// Whether the reader has a role that places and lifts this agency's holds.
+    pub(crate) fn acts_for(&self, agency: pb::Agency) -> bool {
+        let fits = |grant: &pb::Grant| match agency {
+            pb::Agency::FoodSafety => grant.role() == pb::Role::FoodSafety,
+            pb::Agency::Police => grant.role() == pb::Role::Police,
+            pb::Agency::Customs | pb::Agency::Unspecified => {
+                matches!(grant.role(), pb::Role::Officer | pb::Role::SeniorOfficer)
+            }
+        };
+        self.name.is_empty() || self.grants.iter().any(fits)
+    }
+
     /// The port's clock.
     pub(crate) fn now(&self) -> u64 {
         self.status.port_time_ms
@@ -182,7 +215,7 @@ impl Frame {
             (banners::trouble(self))
             main id="main" { (content) }
             footer.foot {
-                span { (say!("answered-by", node = self.status.answering_node)) }
+                @if self.may(STATUS) { span { (say!("answered-by", node = self.status.answering_node)) } }
                 @if self.status.port_speed_permille != 1000 {
                     span.sim title=(say!("simulated-port-means")) { (say!("simulated-port")) }
                 }

@@ -1,5 +1,7 @@
 //! The release gate of a case: what is open before a release, who can close it, and where. The node chooses the entries.
 
+use std::collections::BTreeSet;
+
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::headline::Status;
@@ -8,11 +10,16 @@ use crate::frame::Frame;
 use crate::language::{of_code, say};
 use crate::selection::counts_as;
 use crate::verdict;
-use crate::words::{capital, in_sentence};
+use crate::words::{agency, capital, in_sentence};
 
 /// Whether the gate has an entry of this kind.
 pub(crate) fn has(case: &pb::Inspection, kind: &str) -> bool {
     case.release_gate.iter().any(|entry| entry.kind == kind)
+}
+
+/// Whether customs holds the container itself. `on_hold` also covers other agencies and bills.
+pub(crate) fn has_customs_hold(case: &pb::Inspection) -> bool {
+    case.on_hold && (has(case, "hold") || !has(case, "agency_hold"))
 }
 
 /// Whether a find or a radiation alarm makes a release take two officers, whatever the policy says.
@@ -33,6 +40,9 @@ fn name(entry: &pb::GateEntry) -> String {
 
 /// The list under the headline. `finds` says what the examination found, if the reader may know.
 pub(crate) fn list(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy, finds: &str) -> Markup {
+    let holds = case.visit.iter().flat_map(|visit| &visit.holds);
+    let agencies = BTreeSet::from_iter(holds.map(|hold| agency(hold.agency())));
+    let agencies = Vec::from_iter(agencies).join(", ");
     html! {
         @if !case.release_gate.is_empty() {
             section.notice.gate #gate aria-labelledby="gate-title" {
@@ -42,7 +52,12 @@ pub(crate) fn list(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy, fi
                         @let unknown = of_code("gate", &entry.kind, "").is_none();
                         li data-kind=(entry.kind) {
                             p lang=[unknown.then_some("en")] {
-                                b { (name(entry)) @if entry.kind == "find" && !finds.is_empty() { ": " (finds) } "." }
+                                b {
+                                    (name(entry))
+                                    @if entry.kind == "find" && !finds.is_empty() { ": " (finds) }
+                                    @if entry.kind == "agency_hold" && !agencies.is_empty() { ": " (agencies) }
+                                    "."
+                                }
                                 " " (step(case, entry))
                                 @if let Some((address, label)) = link(frame, case, &entry.kind) { " " a.noprint href=(address) { (label) } }
                             }
@@ -92,8 +107,13 @@ fn link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(String, Str
         "examination" if examines => examination(),
         "decision" if examines && unexamined => examination(),
         "hold" if decides => ("#decide".to_owned(), say!("action-lift-hold")),
+        "agency_hold" | "other_port" if case.visit.is_some() => ("#visit".to_owned(), say!("visit-title")),
+        "related_find" => {
+            let find = case.visit.as_ref()?.related_find.as_ref()?;
+            (format!("/case/{}", find.inspection), say!("release-gate-find"))
+        }
         "seizure" if decides => ("#decide".to_owned(), say!("action-reverse")),
-        "find" | "radiation" | "unreleased_exit" | "contradiction" | "document_check" | "decision"
+        "find" | "radiation" | "unreleased_exit" | "contradiction" | "unread_text" | "document_check" | "decision"
             if decides && matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held) =>
         {
             ("#decide".to_owned(), say!("decide"))
@@ -141,6 +161,26 @@ mod tests {
             assert!(linked.contains(part), "{part}: {linked}");
         }
         assert!(!shown(&[]).contains("href"));
+    }
+
+    #[test]
+    fn an_agency_hold_names_its_agency_and_is_no_customs_hold() {
+        let mut case = gated(
+            pb::Stage::UnderReview,
+            &["agency_hold", "related_find", "unread_text", "other_port"],
+        );
+        case.on_hold = true;
+        case.release_gate[0].closed_by = "agency".to_owned();
+        case.visit.get_or_insert_default().holds.push(pb::AgencyHold {
+            agency: pb::Agency::Police.into(),
+            ..pb::AgencyHold::default()
+        });
+        let shown = in_german(|| list(&Frame::of("", &[]), &case, &pb::Policy::default(), "")).into_string();
+        assert!(
+            shown.contains(": Polizei.") && shown.contains("2 Personen der Behörde"),
+            "{shown}"
+        );
+        assert!(!shown.contains("lang=") && !has_customs_hold(&case), "{shown}");
     }
 
     #[test]

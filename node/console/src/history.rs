@@ -22,6 +22,13 @@ fn act(event: &pb::Event) -> Option<&str> {
         Details::ApprovalRequested(one) => Some(&one.reason),
         Details::Approved(one) => Some(&one.reason),
         Details::RemovalAuthorized(one) => Some(&one.reason),
+        Details::MovePermitted(one) => Some(&one.reason),
+        Details::PermitCancelled(one) => Some(&one.reason),
+        Details::VisitClosed(one) => one
+            .closure
+            .as_ref()
+            .filter(|one| !one.later_visit)
+            .map(|one| one.reason.as_str()),
         _ => None,
     }
 }
@@ -113,7 +120,7 @@ pub(crate) fn provenance(frame: &Frame, case: &pb::Inspection) -> Markup {
 /// What became of this container on earlier visits.
 pub(crate) async fn earlier(asking: &Asking, case: &pb::Inspection) -> Markup {
     let request = pb::ListInspectionsRequest {
-        stages: vec![pb::Stage::Departed.into()],
+        stages: vec![pb::Stage::Departed.into(), pb::Stage::Closed.into()],
         equipment_id: case.equipment_id.clone(),
         page_size: 10,
         view: pb::InspectionView::Basic.into(),
@@ -131,7 +138,7 @@ pub(crate) async fn earlier(asking: &Asking, case: &pb::Inspection) -> Markup {
                         @for visit in &visits {
                             tr {
                                 td.nw { a href=(format!("/case/{}", visit.number)) { (dated(visit.announced_at_ms)) } }
-                                td { (selection::proposal(visit)) }
+                                td { @if visit.stage() == pb::Stage::Closed { b { (say!("status-closed")) } } @else { (selection::proposal(visit)) } }
                                 td { @for one in &visit.adjudications { (decision::decided(one)) " " } }
                             }
                         }

@@ -10,7 +10,7 @@
 //! | `login` | logging in and out |
 //! | `language` | texts and times as whoever reads is used to them; `texts/` has a file for each language |
 //! | `lanes`, `queue`, `case`, `cluster`, `policies`, `log`, `alarms` | one view each |
-//! | `examinations`, `targeting`, `search`, `rollout`, `reports` | one area each, with its own routes |
+//! | `examinations`, `targeting`, `search`, `rollout`, `reports`, `vessels`, `bills` | one area each, with its own routes |
 //! | `controls`, `typed` | forms that keep their input; dates and numbers as people type them |
 //! | `me` | who I am, and what I may do |
 //! | `practice` | cases that are over, to practise on |
@@ -18,6 +18,7 @@
 //! | `gate` | what is open before a case can be released |
 //! | `declaration`, `notes`, `history`, `compare` | a case's goods, notes and radiation alarm, record of decisions, and similar cargo |
 //! | `selection` | a case's channel, hold, examination result and parties |
+//! | `visit` | a case's calls, bills, permit and collectors; permitting a move and closing the visit |
 //! | `viewer`, `material` | the X-ray images with their marks; material colour from two energies |
 //! | `evidence`, `charts`, `readings` | what the other detectors measured, and the raw readings |
 //! | `report` | a case as one file, for `portcullis screen` and for evidence packs |
@@ -30,6 +31,7 @@
 
 mod alarms;
 mod asking;
+mod bills;
 mod browser;
 mod case;
 mod charts;
@@ -66,7 +68,9 @@ mod sums;
 mod targeting;
 mod typed;
 mod verdict;
+mod vessels;
 mod viewer;
+mod visit;
 mod words;
 
 use std::convert::Infallible;
@@ -127,6 +131,9 @@ pub fn pages(backend: Backend) -> Router {
         .merge(examinations::routes())
         .merge(targeting::routes())
         .merge(search::routes())
+        .merge(vessels::routes())
+        .merge(bills::routes())
+        .merge(visit::routes())
         .merge(rollout::routes())
         .merge(reports::routes())
         .with_state(backend)

@@ -81,6 +81,8 @@ fn role(role: pb::Role) -> String {
         pb::Role::Monitor => say!("role-monitor"),
         pb::Role::Observer => say!("role-observer"),
         pb::Role::PrivacyOfficer => say!("role-privacy-officer"),
+        pb::Role::FoodSafety => say!("role-food-safety"),
+        pb::Role::Police => say!("role-police"),
         pb::Role::Unspecified => String::new(),
     }
 }

@@ -64,7 +64,10 @@ pub(crate) fn radiation(casework: &pb::GetCaseworkResponse) -> Markup {
 }
 
 pub(crate) fn may_add(frame: &Frame, case: &pb::Inspection) -> bool {
-    let open = !matches!(case.stage(), pb::Stage::Departed | pb::Stage::Withdrawn);
+    let open = !matches!(
+        case.stage(),
+        pb::Stage::Departed | pb::Stage::Withdrawn | pb::Stage::Closed
+    );
     open && frame.status.cluster_version >= 3
         && frame.may("CaseworkService/AddNote")
         && frame.decides_at(&case.terminal)

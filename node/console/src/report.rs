@@ -9,7 +9,7 @@ use portcullis_proto::v1::reading_body::Content;
 use crate::language::say;
 use crate::readings::Picture;
 use crate::words::{container, source};
-use crate::{charts, declaration, evidence, history, sums, verdict, viewer};
+use crate::{charts, declaration, evidence, history, sums, verdict, viewer, visit};
 
 /// The report of `portcullis screen`.
 #[derive(Debug, Clone, Copy)]
@@ -70,10 +70,11 @@ impl CaseRecord<'_> {
         history::decisions(self.case, self.timeline)
     }
 
-    /// The declaration, the images, the other detectors and the score breakdown.
+    /// The visit, the declaration, the images, the other detectors and the score breakdown.
     pub fn evidence(&self) -> Markup {
         let case = self.case;
         html! {
+            (visit::record(case))
             (declaration::goods(case))
             (declaration::details(case))
             @for scan in viewer::scans(case) { (scan_section(case, &scan, &(self.readings)(scan.evidence))) }

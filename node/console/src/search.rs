@@ -11,16 +11,16 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_proto::v1::search_service_client::SearchServiceClient;
-use tonic::Code;
+use tonic::{Code, Status};
 
-use self::query::{FILTERS, OUTCOMES, Plan, Scope, TIERS};
+use self::query::{DIRECTIONS, FILTERS, NAME_MAX, OUTCOMES, Plan, Scope, TIERS};
 use crate::Backend;
 use crate::asking::Asking;
-use crate::controls::{Draft, Problem, address, case_link, forbidden};
+use crate::controls::{CALL, Draft, Problem, address, bill_address, case_link, forbidden};
 use crate::frame::{Frame, View};
 use crate::language::say;
 use crate::typed::short_date;
-use crate::words::{container, moment, stage, tier};
+use crate::words::{call_name, container, direction, moment, stage, tier};
 
 pub(crate) use traders::trader_address;
 
@@ -74,6 +74,10 @@ async fn find(asking: &Asking, frame: &Frame, draft: &Draft) -> Result<Markup, P
             }
         }
     }
+    if plan.may_name_freight(draft) && frame.status.cluster_version >= 4 {
+        let found = freight(asking, frame, &plan.text).await;
+        groups.extend(found.unwrap_or_else(|status| Some(Problem::Node(status).show())));
+    }
     if plan.traders && frame.may(traders::SEARCH) {
         // The other results stand while the personal data store is unavailable.
         let found = traders::group(asking, &plan.text, plan.filtered).await;
@@ -91,6 +95,43 @@ async fn find(asking: &Asking, frame: &Frame, draft: &Draft) -> Result<Markup, P
         @for one in groups { (one) }
         @if may_hold { p.gap { a.btn href=(address("/targeting", &[("container", &plan.text)]) + "#hold") { (say!("lookup-hold")) } } }
     })
+}
+
+/// Links to the bill of lading and the vessel calls that the text names; none if it names neither.
+async fn freight(asking: &Asking, frame: &Frame, text: &str) -> Result<Option<Markup>, Status> {
+    let mut links = Vec::new();
+    if frame.may("VisitService/GetBill") {
+        let request = pb::GetBillRequest {
+            bill: text.to_owned(),
+            ..Default::default()
+        };
+        let found = asking.visits().get_bill(request).await?.into_inner();
+        if !(found.in_port.is_empty() && found.left.is_empty() && found.holds.is_empty()) {
+            links.push((
+                bill_address(&found.bill),
+                format!("{} {}", say!("visit-bill"), found.bill),
+            ));
+        }
+    }
+    if frame.may("VisitService/ListVesselCalls") {
+        let request = pb::ListVesselCallsRequest {
+            vessel: text.to_owned(),
+            ..Default::default()
+        };
+        for one in asking.visits().list_vessel_calls(request).await?.into_inner().calls {
+            let name = one.call.as_ref().map(call_name).unwrap_or_default();
+            let page = address(CALL, &[("vessel", &one.id), ("terminal", &one.terminal)]);
+            links.push((page, format!("{name}, {}", one.terminal)));
+        }
+    }
+    Ok((!links.is_empty()).then(|| {
+        html! {
+            section.rule {
+                header { h2.free { (say!("lookup-by-freight", text = text)) } }
+                ul.grounds { @for (page, name) in &links { li { a href=(page) { (name) } } } }
+            }
+        }
+    }))
 }
 
 async fn inspection(asking: &Asking, number: u64) -> Result<Option<Markup>, Problem> {
@@ -148,6 +189,7 @@ pub(crate) fn outcome(outcome: pb::InspectionOutcome) -> String {
         pb::InspectionOutcome::Released => say!("lookup-released"),
         pb::InspectionOutcome::Seized => say!("lookup-seized"),
         pb::InspectionOutcome::Withdrawn => say!("lookup-withdrawn"),
+        pb::InspectionOutcome::Closed => say!("lookup-closed"),
         pb::InspectionOutcome::Observed => say!("lookup-observed"),
         pb::InspectionOutcome::Unspecified => String::new(),
     }
@@ -171,7 +213,7 @@ pub(crate) fn results(results: &[pb::SearchResult]) -> Markup {
                         td { (case_link(&case.equipment_id, Some(case.number))) }
                         td {
                             @match result.outcome() {
-                                one @ (pb::InspectionOutcome::Held | pb::InspectionOutcome::Seized) => b { (outcome(one)) },
+                                one @ (pb::InspectionOutcome::Held | pb::InspectionOutcome::Seized | pb::InspectionOutcome::Closed) => b { (outcome(one)) },
                                 other => (outcome(other)),
                             }
                         }
@@ -210,6 +252,8 @@ fn form(frame: &Frame, draft: &Draft) -> Markup {
         .into_iter()
         .chain(TIERS.map(|(keyword, _)| keyword).into_iter().zip(names))
         .collect();
+    let directions = DIRECTIONS.map(|(keyword, one)| (keyword, direction(one)));
+    let directions: Vec<_> = [any()].into_iter().chain(directions).collect();
     let in_use = FILTERS.iter().chain(&["in"]).any(|name| !draft.get(name).is_empty());
     html! {
         details.more #filters open[in_use] {
@@ -219,6 +263,10 @@ fn form(frame: &Frame, draft: &Draft) -> Markup {
                 (draft.select("in", &say!("lookup-in"), &scopes))
                 (draft.text("hs", &say!("lookup-code"), 400, false))
                 (draft.text("origin", &say!("lookup-origin-label"), 128, false))
+                (draft.text("bill", &say!("visit-bill"), NAME_MAX, false))
+                (draft.text("vessel", &say!("lookup-vessel"), NAME_MAX, false))
+                (draft.text("voyage", &say!("lookup-voyage"), NAME_MAX, false))
+                (draft.select("direction", &say!("visit-direction"), &directions))
                 (draft.date("since", &say!("lookup-since")))
                 (draft.date("until", &say!("lookup-until")))
                 (draft.select("outcome", &say!("lookup-outcome"), &outcomes))

@@ -68,7 +68,8 @@ pub(crate) async fn parties(
     history: fn(&str) -> String,
 ) -> Markup {
     let declared = case.manifest.as_ref().is_some_and(|one| !one.parties.is_empty());
-    if !declared || !frame.may("PrivacyService/GetParties") {
+    let mut collectors = case.visit.iter().flat_map(|visit| &visit.collectors);
+    if !(declared || collectors.any(|one| !one.parties.is_empty())) || !frame.may("PrivacyService/GetParties") {
         return Markup::default();
     }
     let request = pb::GetPartiesRequest {
@@ -90,7 +91,10 @@ fn names(parties: &[pb::NamedParty], history: fn(&str) -> String) -> Markup {
             @for party in parties {
                 dt { (role(party.role())) }
                 @match party.state() {
-                    pb::PersonalDataState::Stored => dd { a href=(history(&party.name)) { (party.name) } },
+                    pb::PersonalDataState::Stored => dd {
+                        a href=(history(&party.name)) { (party.name) }
+                        @for part in [&party.address, &party.country] { @if !part.is_empty() { span.m { ", " (part) } } }
+                    },
                     pb::PersonalDataState::Erased => dd.m { (say!("name-erased")) },
                     _ => dd.m { (say!("name-unavailable")) },
                 }
@@ -106,6 +110,16 @@ pub(crate) fn role(role: pb::PartyRole) -> String {
         pb::PartyRole::Declarant => say!("party-declarant"),
         pb::PartyRole::Agent => say!("party-agent"),
         pb::PartyRole::Carrier => say!("party-carrier"),
+        pb::PartyRole::Consignor => say!("party-consignor"),
+        pb::PartyRole::Consignee => say!("party-consignee"),
+        pb::PartyRole::Notify => say!("party-notify"),
+        pb::PartyRole::Manufacturer => say!("party-manufacturer"),
+        pb::PartyRole::Buyer => say!("party-buyer"),
+        pb::PartyRole::Seller => say!("party-seller"),
+        pb::PartyRole::Other => say!("party-other"),
+        pb::PartyRole::Haulier => say!("party-haulier"),
+        pb::PartyRole::Driver => say!("party-driver"),
+        pb::PartyRole::Vehicle => say!("party-vehicle"),
         pb::PartyRole::Unspecified => say!("something-else"),
     }
 }
@@ -140,6 +154,7 @@ mod tests {
             role: pb::PartyRole::Importer.into(),
             name: name.to_owned(),
             state: state.into(),
+            address: "1 <Dock> Road".to_owned(),
             ..pb::NamedParty::default()
         };
         let parties = [
@@ -148,5 +163,6 @@ mod tests {
         ];
         let shown = names(&parties, |_| String::new()).into_string();
         assert!(shown.contains("&lt;b&gt;Acme") && shown.contains("erased"), "{shown}");
+        assert_eq!(shown.matches("1 &lt;Dock&gt; Road").count(), 1, "{shown}");
     }
 }

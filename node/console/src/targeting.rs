@@ -21,6 +21,7 @@ use crate::frame::{Frame, View};
 use crate::language::say;
 
 pub(crate) use grounds::grounds;
+pub(crate) use holds::{bill_form as bill_hold_form, list as hold_list};
 
 const HOLDS: &str = "/targeting";
 const RULES: &str = "/targeting/rules";
@@ -48,6 +49,7 @@ fn tab(frame: &Frame, current: &str, done: &str, content: &Markup) -> Response {
     ];
     let confirmation = match done {
         "held" => Some(say!("holds-done")),
+        "bill-held" => Some(say!("bill-done-held")),
         "tip-off" => Some(say!("holds-done-early")),
         "requested" => Some(say!("approvals-done-requested")),
         "approved" => Some(say!("approvals-done")),
@@ -61,7 +63,8 @@ fn tab(frame: &Frame, current: &str, done: &str, content: &Markup) -> Response {
         (notice(confirmation))
         h1 { (say!("targeting-title")) }
         nav.subviews aria-label=(say!("targeting-title")) {
-            @for (address, name) in &tabs { a href=(address) aria-current=[(*address == current).then_some("page")] { (name) } }
+            // Other agencies have only their holds here.
+            @for (address, name) in tabs.iter().filter(|(address, _)| *address == current || frame.may("TargetingService/ListRules")) { a href=(address) aria-current=[(*address == current).then_some("page")] { (name) } }
         }
         (content)
     };

@@ -30,6 +30,7 @@ pub(crate) fn status(case: &pb::Inspection) -> String {
         Status::Seized => say!("status-seized"),
         Status::Departed => say!("status-departed"),
         Status::Withdrawn => say!("status-withdrawn"),
+        Status::Closed => say!("status-closed"),
         Status::Observed => say!("status-observed"),
         Status::Unspecified => capital(&stage(case.stage())),
     }
@@ -86,6 +87,7 @@ fn control(headline: &pb::Headline) -> Option<String> {
         Control::Examination => say!("control-examination"),
         Control::DocumentCheck => say!("control-document-check"),
         Control::Found => say!("control-found"),
+        Control::RelatedFind => say!("control-related-find"),
         Control::NothingFound => say!("control-nothing-found"),
         Control::Referred => say!("control-referred"),
         Control::GoodsChanged => say!("control-goods-changed"),

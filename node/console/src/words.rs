@@ -232,8 +232,38 @@ pub(crate) fn stage(stage: pb::Stage) -> String {
         pb::Stage::Seized => say!("stage-seized"),
         pb::Stage::Departed => say!("stage-departed"),
         pb::Stage::Withdrawn => say!("stage-withdrawn"),
+        pb::Stage::Closed => say!("stage-closed"),
         pb::Stage::Observed => say!("stage-observed"),
         pb::Stage::Unspecified => String::new(),
+    }
+}
+
+/// The vessel's name, or else its id, and the voyage.
+pub(crate) fn call_name(call: &pb::VesselCall) -> String {
+    let vessel = if call.vessel_name.is_empty() {
+        &call.vessel_id
+    } else {
+        &call.vessel_name
+    };
+    format!("{vessel} {}", call.voyage).trim().to_owned()
+}
+
+pub(crate) fn direction(direction: pb::Direction) -> String {
+    match direction {
+        pb::Direction::Import => say!("direction-import"),
+        pb::Direction::Export => say!("direction-export"),
+        pb::Direction::Transhipment => say!("direction-transhipment"),
+        pb::Direction::RemainingOnBoard => say!("direction-on-board"),
+        pb::Direction::Unspecified => String::new(),
+    }
+}
+
+/// A hold that names no agency is customs'.
+pub(crate) fn agency(agency: pb::Agency) -> String {
+    match agency {
+        pb::Agency::Customs | pb::Agency::Unspecified => say!("agency-customs"),
+        pb::Agency::FoodSafety => say!("agency-food-safety"),
+        pb::Agency::Police => say!("agency-police"),
     }
 }
 

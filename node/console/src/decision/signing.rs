@@ -177,6 +177,7 @@ async fn control(
                 context,
                 equipment_id: found.inspection.unwrap_or_default().equipment_id,
                 reason,
+                ..pb::LiftHoldRequest::default()
             };
             Ok(asking.targeting().lift_hold(request).await?.into_inner().awaits_officer)
         }

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use super::{Frame, sentence};
+use super::{Frame, STATUS, sentence};
 use crate::language::{of_code, say};
 use crate::words::{chart_name, person, span};
 
@@ -14,7 +14,7 @@ pub(super) fn trouble(frame: &Frame) -> Markup {
     let open: Vec<_> = frame.alarms.iter().filter(|one| one.acknowledged.is_none()).collect();
     html! {
         div #trouble {
-            @if !status.has_quorum || status.leader.is_none() {
+            @if frame.may(STATUS) && (!status.has_quorum || status.leader.is_none()) {
                 div.banner.stop role="alert" { b { (say!("nothing-is-released")) } (other_nodes(frame)) }
             } @else if silent > 0 {
                 div.banner role="alert" {
@@ -48,7 +48,7 @@ pub(super) fn lost(frame: &Frame) -> Markup {
     html! {
         div.lost role="alert" {
             div.banner.stop #offline hidden {
-                b { (say!("node-is-lost", node = frame.status.answering_node)) }
+                b { @if frame.may(STATUS) { (say!("node-is-lost", node = frame.status.answering_node)) } @else { (say!("own-node-is-lost")) } }
                 (other_nodes(frame))
             }
             div.banner #logged-out hidden {
@@ -82,7 +82,7 @@ pub(crate) fn subject(alarm: &pb::Alarm) -> (&str, &str) {
 
 fn rank(alarm: &pb::Alarm) -> u8 {
     match subject(alarm).0 {
-        "exit" | "late" | "radiation" => 1,
+        "exit" | "late" | "radiation" | "transit" | "collector" => 1,
         "drift" | "storage" => 3,
         _ => 2,
     }
@@ -132,6 +132,9 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         "late" => say!("remedy-late"),
         "manifest" => say!("remedy-manifest"),
         "storage" => say!("remedy-storage"),
+        "transit" => say!("remedy-transit"),
+        "collector" => say!("remedy-collector"),
+        "selection" => say!("remedy-selection"),
         "drift" => say!("remedy-drift"),
         "node" => say!("remedy-node"),
         "clock" => say!("remedy-clock"),
@@ -178,7 +181,14 @@ mod tests {
         assert!(trouble(&frame).into_string().contains("2 more"));
         assert_eq!(happened(&frame.alarms[2]), "Node 1 has recovered.");
         assert_eq!(happened(&alarm("disk:2", Some(5))), "Resolved: Cause.");
-        for (name, priority) in [("late:A1", 1), ("manifest:2026-01-31", 2), ("storage:2026-01-31", 3)] {
+        for (name, priority) in [
+            ("late:A1", 1),
+            ("transit:A1", 1),
+            ("collector:A1", 1),
+            ("selection:stalled", 2),
+            ("manifest:A1", 2),
+            ("storage:A1", 3),
+        ] {
             let alarm = alarm(name, None);
             assert!(rank(&alarm) == priority && !remedy(&alarm).is_empty(), "{name}");
         }

@@ -14,6 +14,7 @@ pub(crate) enum View {
     Queue,
     Examinations,
     Targeting,
+    Vessels,
     Lanes,
     Alarms,
     Policies,
@@ -30,12 +31,13 @@ pub(crate) enum View {
 type Entry = (View, &'static str, &'static str, &'static str);
 
 #[rustfmt::skip]
-const VIEWS: [Entry; 10] = [
+const VIEWS: [Entry; 11] = [
     (View::Queue, "/queue", "InspectionService/ListCases", "InspectionService/Adjudicate"),
     (View::Examinations, "/examinations", "ExaminationService/GetExamination", "ExaminationService/RecordExamination"),
     (View::Targeting, "/targeting", "TargetingService/ListHolds", "TargetingService/TestRule"),
     (View::Lanes, "/lanes", "LaneService/ListLanes", "LaneService/ListLanes"),
     (View::Alarms, "/alarms", "AlarmService/ListAlarms", "AlarmService/AcknowledgeAlarm"),
+    (View::Vessels, "/vessels", "VisitService/ListVesselCalls", "TargetingService/PlaceHold"),
     (View::Policies, "/policies", "PolicyService/ListPolicies", "PolicyService/ActivatePolicy"),
     (View::Rollout, "/rollout", "RolloutService/GetRollout", "PolicyService/ActivatePolicy"),
     (View::Reports, "/reports", "ReportService/GetReport", "PolicyService/ActivatePolicy"),
@@ -61,6 +63,7 @@ fn name(view: View) -> String {
         View::Queue => say!("queue"),
         View::Examinations => say!("view-examinations"),
         View::Targeting => say!("view-targeting"),
+        View::Vessels => say!("view-vessels"),
         View::Lanes => say!("lanes"),
         View::Alarms => say!("alarms"),
         View::Policies => say!("policies"),
@@ -124,5 +127,6 @@ mod tests {
         let views: Vec<_> = operator.iter().map(|(view, ..)| *view).collect();
         assert_eq!(views, [View::Lanes, View::Cluster, View::Queue]);
         assert_eq!(home(&["ClusterService/GetStatus".to_owned()]), "/cluster");
+        assert_eq!(home(&["TargetingService/ListHolds".to_owned()]), "/targeting");
     }
 }

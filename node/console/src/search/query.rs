@@ -8,23 +8,44 @@ use crate::language::say;
 use crate::typed::{self, is_digits};
 
 /// The fields that narrow a search.
-pub(super) const FILTERS: [&str; 6] = ["hs", "origin", "since", "until", "outcome", "tier"];
+pub(super) const FILTERS: [&str; 10] = [
+    "hs",
+    "origin",
+    "bill",
+    "vessel",
+    "voyage",
+    "direction",
+    "since",
+    "until",
+    "outcome",
+    "tier",
+];
 /// The value of `in` for traders.
 pub(super) const TRADERS: &str = "trader";
 
-pub(super) const OUTCOMES: [(&str, pb::InspectionOutcome); 6] = [
+pub(super) const OUTCOMES: [(&str, pb::InspectionOutcome); 7] = [
     ("pending", pb::InspectionOutcome::Pending),
     ("held", pb::InspectionOutcome::Held),
     ("released", pb::InspectionOutcome::Released),
     ("seized", pb::InspectionOutcome::Seized),
     ("withdrawn", pb::InspectionOutcome::Withdrawn),
     ("observed", pb::InspectionOutcome::Observed),
+    ("closed", pb::InspectionOutcome::Closed),
+];
+pub(super) const DIRECTIONS: [(&str, pb::Direction); 4] = [
+    ("import", pb::Direction::Import),
+    ("export", pb::Direction::Export),
+    ("transhipment", pb::Direction::Transhipment),
+    ("remaining_on_board", pb::Direction::RemainingOnBoard),
 ];
 pub(super) const TIERS: [(&str, pb::Tier); 3] = [
     ("release", pb::Tier::Release),
     ("review", pb::Tier::Review),
     ("exam", pb::Tier::Exam),
 ];
+
+/// The API's longest bill number or vessel name, in bytes.
+pub(super) const NAME_MAX: usize = 128;
 
 /// Results on a page, and in each group of a page that has several.
 const PAGE: u32 = 50;
@@ -122,6 +143,12 @@ impl Plan {
         })
     }
 
+    /// Whether the text alone may be the number of a bill of lading or the name of a vessel.
+    pub(super) fn may_name_freight(&self, draft: &Draft) -> bool {
+        let signs = self.text.chars().filter(|sign| sign.is_alphanumeric()).count();
+        !self.filtered && draft.get("in").is_empty() && signs >= 3 && self.text.len() <= NAME_MAX
+    }
+
     /// Whether the text has the shape of a whole ISO 6346 number.
     pub(super) fn is_container_number(&self) -> bool {
         let signs: Vec<char> = self.text.chars().filter(char::is_ascii_alphanumeric).collect();
@@ -186,6 +213,10 @@ fn filters(draft: &Draft, dates: &[Date]) -> Result<pb::SearchInspectionsRequest
     Ok(pb::SearchInspectionsRequest {
         hs_codes: list("hs", &[',', ';']),
         origins: list("origin", &[',', ';', ' ']),
+        bill: draft.get("bill").to_owned(),
+        vessel: draft.get("vessel").to_owned(),
+        voyage: draft.get("voyage").to_owned(),
+        directions: chosen(draft, "direction", &DIRECTIONS)?,
         since_ms,
         until_ms,
         tiers: chosen(draft, "tier", &TIERS)?,
@@ -246,8 +277,23 @@ mod tests {
     }
 
     #[test]
+    fn bill_vessel_voyage_and_direction_narrow_the_search() {
+        let fields = [
+            ("bill", "B1"),
+            ("vessel", "Star"),
+            ("voyage", "42"),
+            ("direction", "export"),
+        ];
+        let (_, request) = Plan::of(&draft(&fields)).ok().unwrap().searches.pop().unwrap();
+        assert_eq!(request.directions, [pb::Direction::Export as i32]);
+        assert_eq!([request.bill, request.vessel, request.voyage], ["B1", "Star", "42"]);
+        assert!(fields.iter().all(|(name, _)| FILTERS.contains(name)));
+    }
+
+    #[test]
     fn nothing_that_was_entered_is_ignored() {
-        let cases: [&[(&str, &str)]; 8] = [
+        let cases: [&[(&str, &str)]; 9] = [
+            &[("direction", "sideways")],
             &[("q", "1/5/2026")],
             &[("q", "5.1.26")],
             &[("q", "2026-02-30")],

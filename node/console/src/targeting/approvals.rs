@@ -10,10 +10,10 @@ use tonic::Status;
 
 use super::{HOLDS, WATCHLISTS, client};
 use crate::asking::Asking;
-use crate::controls::{Draft, case_link, done, reason_form};
+use crate::controls::{Draft, bill_address, bill_link, case_link, done, reason_form};
 use crate::frame::{Frame, refused};
 use crate::language::say;
-use crate::words::{person, span};
+use crate::words::{agency, person, span};
 
 /// The values of `PendingApproval.action`.
 pub(super) const LIFT: &str = "lift_hold";
@@ -21,7 +21,9 @@ pub(super) const DISMISS: &str = "dismiss_hit";
 const WAIVE: &str = "waive";
 const REVERSE: &str = "reverse_seizure";
 
-/// `subject` is the container of a hold, and otherwise the inspection. `hit` counts only for a dismissal.
+const GET_BILL: &str = "VisitService/GetBill";
+
+/// `subject` is the inspection. `hit` counts only for a dismissal.
 pub(super) fn form(frame: &Frame, action: &str, subject: &str, hit: u32, button: &str) -> Markup {
     let hidden = [
         ("what", action.to_owned()),
@@ -29,6 +31,46 @@ pub(super) fn form(frame: &Frame, action: &str, subject: &str, hit: u32, button:
         ("hit", hit.to_string()),
     ];
     reason_form(frame, "/targeting/approvals", &hidden, button)
+}
+
+/// Requests or approves the lifting of one agency's hold on a container, or else on a bill.
+pub(super) fn lift_form(frame: &Frame, container: &str, bill: &str, agency: pb::Agency, button: &str) -> Markup {
+    let hidden = [
+        ("what", LIFT.to_owned()),
+        ("subject", container.to_owned()),
+        ("bill", bill.to_owned()),
+        ("agency", agency.as_str_name().to_owned()),
+    ];
+    reason_form(frame, "/targeting/approvals", &hidden, button)
+}
+
+/// The field `agency` of a form. A form without it is about customs' hold.
+pub(super) fn agency_of(draft: &Draft) -> Result<i32, Status> {
+    match draft.get("agency") {
+        "" => Ok(pb::Agency::Customs.into()),
+        name => pb::Agency::from_str_name(name)
+            .map(i32::from)
+            .ok_or_else(|| Status::invalid_argument(say!("approvals-unknown"))),
+    }
+}
+
+/// The container or the bill that a hold or a request is about. Other agencies may open neither.
+pub(super) fn target(frame: &Frame, container: &str, inspection: Option<u64>, bill: &str) -> Markup {
+    html! {
+        @if bill.is_empty() {
+            (case_link(container, inspection.filter(|_| frame.may("InspectionService/GetInspection"))))
+        } @else {
+            (say!("visit-bill")) " " @if frame.may(GET_BILL) { (bill_link(bill)) } @else { (bill) }
+        }
+    }
+}
+
+/// The page that shows the holds on a bill, or on a container if `bill` is empty.
+pub(super) fn page_of(frame: &Frame, bill: &str) -> String {
+    match !bill.is_empty() && frame.may(GET_BILL) {
+        true => bill_address(bill),
+        false => HOLDS.to_owned(),
+    }
 }
 
 pub(super) fn section(frame: &Frame, pending: &[pb::PendingApproval]) -> Markup {
@@ -50,15 +92,15 @@ fn entry(frame: &Frame, request: &pb::PendingApproval) -> Markup {
         REVERSE => (say!("approvals-reverse"), "ExaminationService/ReverseSeizure"),
         other => (other.to_owned(), ""),
     };
-    let subject = match request.inspection {
-        Some(inspection) if request.action != LIFT => inspection.to_string(),
-        _ => request.equipment_id.clone(),
-    };
+    let subject = request
+        .inspection
+        .map_or_else(|| request.equipment_id.clone(), |inspection| inspection.to_string());
     html! {
         li {
             header {
-                h3 { (case_link(&request.equipment_id, request.inspection)) }
+                h3 { (target(frame, &request.equipment_id, request.inspection, &request.bill)) }
                 b.tag.warn { (what) }
+                @if request.action == LIFT { span.tag { (agency(request.agency())) } }
                 span.m { (say!("approvals-expires", time = span(request.expires_at_ms.saturating_sub(frame.now())))) }
             }
             p { b { (person(&request.requested_by)) ": " } (request.reason) }
@@ -69,6 +111,10 @@ fn entry(frame: &Frame, request: &pb::PendingApproval) -> Markup {
                 // The second officer has to see both names.
                 @let after = request.inspection.unwrap_or(0).saturating_sub(1);
                 p { a.btn href=(format!("{WATCHLISTS}?after={after}")) { (say!("approvals-review-hit")) } }
+            } @else if request.action == LIFT {
+                @if frame.may(method) && frame.acts_for(request.agency()) {
+                    (lift_form(frame, &request.equipment_id, &request.bill, request.agency(), &say!("approvals-approve")))
+                }
             } @else if frame.may(method) {
                 (form(frame, &request.action, &subject, 0, &say!("approvals-approve")))
             }
@@ -78,10 +124,9 @@ fn entry(frame: &Frame, request: &pb::PendingApproval) -> Markup {
 
 pub(super) async fn approve(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let draft = Draft::new(sent);
-    let back = if draft.get("what") == DISMISS {
-        WATCHLISTS
-    } else {
-        HOLDS
+    let back = &match draft.get("what") {
+        DISMISS => WATCHLISTS.to_owned(),
+        _ => page_of(&frame, draft.get("bill")),
     };
     match call(asking, &frame, &draft).await {
         Ok(true) => done(back, "requested"),
@@ -101,6 +146,8 @@ async fn call(asking: Asking, frame: &Frame, draft: &Draft) -> Result<bool, Stat
                 context,
                 equipment_id,
                 reason,
+                agency: agency_of(draft)?,
+                bill: draft.get("bill").to_owned(),
             };
             client(&asking).lift_hold(request).await?.get_ref().awaits_officer
         }

@@ -8,10 +8,10 @@ use tonic::Status;
 
 use super::{HOLDS, approvals, budget, client, tab};
 use crate::asking::Asking;
-use crate::controls::{Draft, FRESH, address, case_link, done, forbidden, form_page};
+use crate::controls::{Draft, FRESH, Problem, address, done, forbidden, form_page};
 use crate::frame::{Frame, View, failed};
 use crate::language::say;
-use crate::words::{person, stage, time};
+use crate::words::{agency, person, stage, time};
 
 /// The API's limit for the reason of a hold, in bytes.
 const NOTE_MAX: usize = 4096;
@@ -27,19 +27,33 @@ pub(super) async fn place(asking: Asking, frame: Frame, Form(sent): Form<Vec<(St
         return forbidden(&frame, View::Targeting, &say!("targeting-title"));
     }
     let mut draft = Draft::new(sent);
-    let request = pb::PlaceHoldRequest {
-        context: draft.context(&frame),
-        equipment_id: draft.get("container").to_owned(),
-        reason: draft.lines("reason"),
+    let placed = async {
+        let request = request(&frame, &draft)?;
+        Ok::<_, Problem>(client(&asking).place_hold(request).await?.into_inner())
     };
-    match client(&asking).place_hold(request).await {
-        Ok(placed) if placed.get_ref().inspection.is_some() => done(HOLDS, "held"),
+    match placed.await {
+        Ok(_) if !draft.get("bill").is_empty() => done(&approvals::page_of(&frame, draft.get("bill")), "bill-held"),
+        Ok(placed) if placed.inspection.is_some() => done(HOLDS, "held"),
         Ok(_) => done(HOLDS, "tip-off"),
-        Err(status) => {
-            draft.problem = Some(status.into());
+        Err(problem) => {
+            draft.problem = Some(problem);
             draft.respond(show(&asking, &frame, &draft).await)
         }
     }
+}
+
+fn request(frame: &Frame, draft: &Draft) -> Result<pb::PlaceHoldRequest, Problem> {
+    let (container, bill) = (draft.get("container"), draft.get("bill"));
+    if container.is_empty() == bill.is_empty() {
+        return Err(Problem::Input(say!("holds-one-target")));
+    }
+    Ok(pb::PlaceHoldRequest {
+        context: draft.context(frame),
+        equipment_id: container.to_owned(),
+        reason: draft.lines("reason"),
+        agency: approvals::agency_of(draft)?,
+        bill: bill.to_owned(),
+    })
 }
 
 async fn show(asking: &Asking, frame: &Frame, draft: &Draft) -> Response {
@@ -56,15 +70,19 @@ async fn show(asking: &Asking, frame: &Frame, draft: &Draft) -> Response {
             .list_holds(pb::ListHoldsRequest {
                 after,
                 consistency: FRESH,
+                ..Default::default()
             })
             .await?;
-        let pending = client
-            .list_approvals(pb::ListApprovalsRequest { consistency: FRESH })
-            .await?;
-        let budget = client
-            .get_selection_status(pb::GetSelectionStatusRequest::default())
-            .await?;
-        Ok::<_, Status>((holds.into_inner(), pending.into_inner().approvals, budget.into_inner()))
+        let (mut pending, mut budget) = (Vec::new(), None);
+        if frame.may("TargetingService/ListApprovals") {
+            let request = pb::ListApprovalsRequest { consistency: FRESH };
+            pending = client.list_approvals(request).await?.into_inner().approvals;
+        }
+        if frame.may("TargetingService/GetSelectionStatus") {
+            let request = pb::GetSelectionStatusRequest::default();
+            budget = Some(client.get_selection_status(request).await?.into_inner());
+        }
+        Ok::<_, Status>((holds.into_inner(), pending, budget))
     };
     let (listed, pending, budget) = match found.await {
         Ok(found) => found,
@@ -77,15 +95,15 @@ async fn show(asking: &Asking, frame: &Frame, draft: &Draft) -> Response {
                 section.rule #holds {
                     header { h2 { (say!("holds-title")) } }
                     @if listed.holds.is_empty() { p.m { (say!("holds-none")) } }
-                    ul.entries { @for hold in &listed.holds { (entry(frame, hold, &pending)) } }
-                    @if let Some(last) = listed.holds.last().filter(|_| listed.more) {
-                        p.gap { a.btn href=(address(HOLDS, &[("after", &last.equipment_id)])) { (say!("input-next-page")) } }
+                    (list(frame, &listed.holds, &pending))
+                    @if listed.more {
+                        p.gap { a.btn href=(address(HOLDS, &[("after", &listed.next_after)])) { (say!("input-next-page")) } }
                     }
                 }
             }
             div {
                 @if frame.may(PLACE) { (form(frame, draft)) }
-                (budget::panel(&budget))
+                @if let Some(budget) = &budget { (budget::panel(budget)) }
             }
         }
     };
@@ -93,11 +111,33 @@ async fn show(asking: &Asking, frame: &Frame, draft: &Draft) -> Response {
 }
 
 fn form(frame: &Frame, draft: &Draft) -> Markup {
+    let has_bills = frame.status.cluster_version >= 4;
+    let target = html! {
+        (draft.text("container", &say!("holds-container"), 32, !has_bills))
+        @if has_bills { (draft.text("bill", &say!("holds-or-bill"), 128, false)) }
+    };
+    form_for(frame, draft, &say!("holds-new"), &target)
+}
+
+/// The form on a bill's page; empty for a reader who places no holds.
+pub(crate) fn bill_form(frame: &Frame, bill: &str) -> Markup {
+    let target = html! { input type="hidden" name="bill" value=(bill); };
+    html! { @if frame.may(PLACE) && frame.status.cluster_version >= 4 { (form_for(frame, &Draft::new(Vec::new()), &say!("holds-new-bill"), &target)) } }
+}
+
+fn form_for(frame: &Frame, draft: &Draft, title: &str, target: &Markup) -> Markup {
+    let agencies = [pb::Agency::Customs, pb::Agency::FoodSafety, pb::Agency::Police].into_iter();
+    let agencies = Vec::from_iter(
+        agencies
+            .filter(|one| frame.acts_for(*one))
+            .map(|one| (one.as_str_name(), agency(one))),
+    );
     html! {
         form.panel.stacked #hold method="post" action=(format!("{HOLDS}#hold")) {
-            h2 { (say!("holds-new")) }
+            h2 { (title) }
             (draft.head())
-            (draft.text("container", &say!("holds-container"), 32, true))
+            (target)
+            @if frame.status.cluster_version >= 4 { (draft.select("agency", &say!("holds-agency"), &agencies)) }
             (draft.area("reason", &say!("holds-reason"), NOTE_MAX, true))
             (frame.name_field())
             button.go { (say!("holds-place")) }
@@ -106,25 +146,84 @@ fn form(frame: &Frame, draft: &Draft) -> Markup {
     }
 }
 
+/// Holds, each with the form that lifts it. The requests in `pending` are approved elsewhere on the page.
+pub(crate) fn list(frame: &Frame, holds: &[pb::ContainerHold], pending: &[pb::PendingApproval]) -> Markup {
+    html! { ul.entries { @for hold in holds { (entry(frame, hold, pending)) } } }
+}
+
 fn entry(frame: &Frame, hold: &pb::ContainerHold, pending: &[pb::PendingApproval]) -> Markup {
-    let is_lifting =
-        |one: &&pb::PendingApproval| one.action == approvals::LIFT && one.equipment_id == hold.equipment_id;
+    let owner = |agency: pb::Agency| agency.max(pb::Agency::Customs);
+    let is_lifting = |one: &&pb::PendingApproval| {
+        let same_target = one.equipment_id == hold.equipment_id && one.bill == hold.bill;
+        one.action == approvals::LIFT && same_target && owner(one.agency()) == owner(hold.agency())
+    };
+    let listed = pending.iter().find(is_lifting);
+    let may_lift = frame.may("TargetingService/LiftHold") && frame.acts_for(hold.agency());
+    let lift = |button: String| approvals::lift_form(frame, &hold.equipment_id, &hold.bill, hold.agency(), &button);
     html! {
         li {
             header {
-                h3 { (case_link(&hold.equipment_id, hold.inspection)) }
-                span { @if hold.inspection.is_some() { (stage(hold.stage())) } @else { (say!("holds-not-announced")) } }
+                h3 { (approvals::target(frame, &hold.equipment_id, hold.inspection, &hold.bill)) }
+                span.tag { (agency(hold.agency())) }
+                @if hold.bill.is_empty() { span { @if hold.inspection.is_some() { (stage(hold.stage())) } @else { (say!("holds-not-announced")) } } }
                 span.m { (person(&hold.placed_by)) ", " (time(hold.placed_at_ms, frame.now())) }
             }
             p.typed { (hold.reason) }
-            @if let Some(request) = pending.iter().find(is_lifting) {
+            @if let Some(request) = listed.or(hold.lift_request.as_ref()) {
                 p.m { (say!("holds-lifting-requested", who = person(&request.requested_by))) }
-            } @else if frame.may("TargetingService/LiftHold") {
-                details.more {
-                    summary { (say!("holds-lift")) }
-                    (approvals::form(frame, approvals::LIFT, &hold.equipment_id, 0, &say!("holds-request-lifting")))
+                @if listed.is_none() {
+                    p { b { (person(&request.requested_by)) ": " } (request.reason) }
+                    @if may_lift && frame.name != request.requested_by { (lift(say!("approvals-approve"))) }
                 }
+            } @else if may_lift {
+                details.more { summary { (say!("holds-lift")) } (lift(say!("holds-request-lifting"))) }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::controls::draft;
+
+    #[test]
+    fn only_its_own_agency_is_offered_to_lift_a_hold_and_the_form_names_both() {
+        let hold = pb::ContainerHold {
+            bill: "B1".to_owned(),
+            agency: pb::Agency::Police.into(),
+            ..Default::default()
+        };
+        let customs_request = pb::PendingApproval {
+            action: approvals::LIFT.to_owned(),
+            bill: "B1".to_owned(),
+            ..Default::default()
+        };
+        let shown = |role: pb::Role| {
+            let mut frame = Frame::of("person/ana", &["TargetingService/LiftHold", "VisitService/GetBill"]);
+            frame.grants.push(pb::Grant {
+                role: role.into(),
+                ..Default::default()
+            });
+            entry(&frame, &hold, std::slice::from_ref(&customs_request)).into_string()
+        };
+        let police = shown(pb::Role::Police);
+        for part in [
+            "/bills/B1",
+            "name=\"bill\" value=\"B1\"",
+            "AGENCY_POLICE",
+            "Request lifting",
+        ] {
+            assert!(police.contains(part), "{part}: {police}");
+        }
+        assert!(!shown(pb::Role::Officer).contains("<form"));
+    }
+
+    #[test]
+    fn a_hold_takes_one_target_and_a_known_agency() {
+        let read = |fields: &[(&str, &str)]| request(&Frame::of("person/ana", &[]), &draft(fields)).ok();
+        assert_eq!(read(&[("container", "A1")]).unwrap().agency(), pb::Agency::Customs);
+        assert!(read(&[]).is_none() && read(&[("container", "A1"), ("bill", "B1")]).is_none());
+        assert!(read(&[("bill", "B1"), ("agency", "NAVY")]).is_none());
     }
 }

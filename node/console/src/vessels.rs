@@ -1,0 +1,221 @@
+//! The vessel calls that have open inspections, and one call with its containers.
+
+use axum::Router;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse as _, Response};
+use axum::routing::get;
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use tonic::Code;
+
+use crate::Backend;
+use crate::asking::Asking;
+use crate::controls::{CALL, FRESH, address, bill_link, call_search, case_link, forbidden};
+use crate::frame::{Frame, View, failed};
+use crate::language::say;
+use crate::words::{call_name, direction, number, time};
+
+const LIST: &str = "VisitService/ListVesselCalls";
+/// Containers on a page.
+const PAGE: u32 = 200;
+/// Bills in a container's row.
+const BILLS_SHOWN: usize = 2;
+
+pub(crate) fn routes() -> Router<Backend> {
+    Router::new().route("/vessels", get(page)).route(CALL, get(call))
+}
+
+async fn page(asking: Asking, frame: Frame) -> Response {
+    if !frame.may(LIST) {
+        return forbidden(&frame, View::Vessels, &say!("view-vessels"));
+    }
+    list(&asking, &frame, frame.parameter("vessel"), None).await
+}
+
+/// `problem` says why the reader gets the list in place of one call.
+async fn list(asking: &Asking, frame: &Frame, vessel: &str, problem: Option<(StatusCode, String)>) -> Response {
+    let terminal = frame.parameter("terminal");
+    let request = pb::ListVesselCallsRequest {
+        vessel: vessel.to_owned(),
+        terminal: terminal.to_owned(),
+        consistency: FRESH,
+    };
+    let listed = match asking.visits().list_vessel_calls(request).await {
+        Ok(listed) => listed.into_inner(),
+        Err(status) => return failed(&status),
+    };
+    let content = html! {
+        @if let Some((_, text)) = &problem { p.notice role="status" { (text) } }
+        h1 { (say!("view-vessels")) }
+        form.filters.gap method="get" action="/vessels" aria-label=(say!("lookup-filters")) {
+            label { span { (say!("vessels-filter")) } input name="vessel" value=(vessel) maxlength="128" autocomplete="off"; }
+            label { span { (say!("exams-terminal")) } input name="terminal" value=(terminal) maxlength="64" autocomplete="off"; }
+            button { (say!("lookup-apply")) }
+        }
+        @if listed.calls.is_empty() { p.gap { (say!("vessels-none")) } } @else { (calls(frame, &listed.calls)) }
+        @if listed.truncated { p.caution { (say!("vessels-truncated")) } }
+        p.s.m.gap { (say!("vessels-means")) }
+    };
+    let page = frame.page(View::Vessels, &say!("view-vessels"), "", &content);
+    (problem.map_or(StatusCode::OK, |(code, _)| code), page).into_response()
+}
+
+fn counts(call: &pb::VesselCallSummary) -> [(String, String); 7] {
+    [
+        (say!("vessels-containers"), call.containers),
+        (say!("vessels-expected"), call.expected),
+        (progress(pb::CallProgress::WithoutManifest), call.without_manifest),
+        (progress(pb::CallProgress::Screening), call.screening),
+        (progress(pb::CallProgress::Selected), call.selected),
+        (progress(pb::CallProgress::Held), call.held),
+        (progress(pb::CallProgress::Released), call.released),
+    ]
+    .map(|(name, count)| (name, number(count.into())))
+}
+
+fn progress(progress: pb::CallProgress) -> String {
+    match progress {
+        pb::CallProgress::WithoutManifest => say!("vessels-without-manifest"),
+        pb::CallProgress::Screening => say!("vessels-screening"),
+        pb::CallProgress::Selected => say!("vessels-selected"),
+        pb::CallProgress::Held => say!("vessels-held"),
+        pb::CallProgress::Released => say!("vessels-released"),
+        pb::CallProgress::Unspecified => String::new(),
+    }
+}
+
+fn calls(frame: &Frame, calls: &[pb::VesselCallSummary]) -> Markup {
+    let (terminal, arrives, departs) = (say!("exams-terminal"), say!("call-arrives"), say!("call-departs"));
+    html! {
+        table.stack.compact.calls.gap #calls {
+            thead {
+                tr {
+                    th { (say!("vessels-call")) } th { (terminal) } th { (arrives) } th { (departs) }
+                    @for (name, _) in counts(&pb::VesselCallSummary::default()) { th.r { (name) } }
+                }
+            }
+            tbody {
+                @for one in calls {
+                    @let call = one.call.clone().unwrap_or_default();
+                    tr {
+                        td { a href=(address(CALL, &[("vessel", &one.id), ("terminal", &one.terminal)])) { (call_name(&call)) } }
+                        td data-label=(terminal) { (one.terminal) }
+                        td data-label=(arrives) { @if let Some(at) = call.arrives_at_ms { (time(at, frame.now())) } }
+                        td data-label=(departs) { @if let Some(at) = call.departs_at_ms { (time(at, frame.now())) } }
+                        @for (name, count) in counts(one) { td.r data-label=(name) { (count) } }
+                    }
+                }
+            }
+        }
+    }
+}
+
+async fn call(asking: Asking, frame: Frame) -> Response {
+    if !frame.may("VisitService/GetVesselCall") {
+        return forbidden(&frame, View::Vessels, &say!("view-vessels"));
+    }
+    let vessel = frame.parameter("vessel");
+    let request = pb::GetVesselCallRequest {
+        vessel: vessel.to_owned(),
+        terminal: frame.parameter("terminal").to_owned(),
+        page_size: PAGE,
+        page_token: frame.parameter("page").to_owned(),
+        consistency: FRESH,
+    };
+    let (vessel, problem) = match asking.visits().get_vessel_call(request).await {
+        Ok(found) => {
+            let summary = found.get_ref().call.clone().unwrap_or_default();
+            let title = summary.call.as_ref().map(call_name).unwrap_or_default();
+            return frame.page(
+                View::Vessels,
+                &title,
+                "",
+                &containers(&frame, &summary, found.get_ref()),
+            );
+        }
+        Err(status) if status.code() == Code::NotFound => ("", (StatusCode::NOT_FOUND, say!("vessels-unknown"))),
+        Err(status) if status.code() == Code::InvalidArgument => (vessel, (StatusCode::OK, say!("vessels-choose"))),
+        Err(status) => return failed(&status),
+    };
+    list(&asking, &frame, vessel, Some(problem)).await
+}
+
+fn containers(frame: &Frame, summary: &pb::VesselCallSummary, found: &pb::GetVesselCallResponse) -> Markup {
+    let call = summary.call.clone().unwrap_or_default();
+    let next = [
+        ("vessel", summary.id.as_str()),
+        ("terminal", &summary.terminal),
+        ("page", &found.next_page_token),
+    ];
+    html! {
+        header.page-head {
+            h1.free { (call_name(&call)) }
+            @if frame.may("SearchService/SearchInspections") { a.btn href=(call_search(&call)) { (say!("vessels-all-containers")) } }
+        }
+        dl.facts {
+            @if !call.vessel_id.is_empty() { div { dt { (say!("call-vessel-id")) } dd { (call.vessel_id) } } }
+            div { dt { (say!("exams-terminal")) } dd { (summary.terminal) } }
+            @if let Some(at) = call.arrives_at_ms { div { dt { (say!("call-arrives")) } dd { (time(at, frame.now())) } } }
+            @if let Some(at) = call.departs_at_ms { div { dt { (say!("call-departs")) } dd { (time(at, frame.now())) } } }
+        }
+        dl.totals { @for (name, count) in counts(summary) { div { dt { (name) } dd { (count) } } } }
+        table.stack.compact.hitlist.gap #containers {
+            thead {
+                tr {
+                    th { (say!("holds-container")) } th { (say!("vessels-progress")) } th { (say!("visit-arrival")) }
+                    th { (say!("vessels-move")) } th { (say!("visit-direction")) } th { (say!("visit-bills")) }
+                }
+            }
+            tbody { @for one in &found.containers { (row(one)) } }
+        }
+        @if !found.next_page_token.is_empty() { p.gap { a.btn href=(address(CALL, &next)) { (say!("input-next-page")) } } }
+    }
+}
+
+fn row(one: &pb::CallContainer) -> Markup {
+    let case = one.inspection.clone().unwrap_or_default();
+    let routing = case.visit.and_then(|visit| visit.routing).unwrap_or_default();
+    html! {
+        tr {
+            td { (case_link(&case.equipment_id, Some(case.number))) }
+            td { @match one.progress() { pb::CallProgress::Held => b { (progress(one.progress())) }, other => (progress(other)) } }
+            td { @if one.expected { (say!("vessels-expected")) } @else { (say!("vessels-arrived")) } }
+            td { @if one.outbound { (say!("vessels-outbound")) } @else { (say!("vessels-inbound")) } }
+            td { (direction(routing.direction())) }
+            td {
+                @for bill in routing.bills.iter().take(BILLS_SHOWN) { (bill_link(&bill.number)) " " }
+                @if routing.bills.len() > BILLS_SHOWN { "…" }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::language::in_german;
+
+    #[test]
+    fn a_call_has_its_counts_and_its_link_and_its_name_stays_text() {
+        let call = pb::VesselCallSummary {
+            call: Some(pb::VesselCall {
+                vessel_name: "<b>Star".to_owned(),
+                voyage: "042W".to_owned(),
+                ..Default::default()
+            }),
+            terminal: "T1".to_owned(),
+            without_manifest: 1_200,
+            held: 3,
+            id: "#7".to_owned(),
+            ..Default::default()
+        };
+        let shown = in_german(|| calls(&Frame::of("person/ana", &[]), &[call])).into_string();
+        for part in [
+            "vessel=%237&amp;terminal=T1\">&lt;b&gt;Star 042W<",
+            "\"Ohne Manifest\">1.200<",
+            "\"Angehalten\">3<",
+        ] {
+            assert!(shown.contains(part), "{part}: {shown}");
+        }
+    }
+}
