@@ -2,6 +2,9 @@
 //!
 //! A code that is not here is unknown to us and nothing worse: lists change, and traders send `ZZ` for "not known".
 
+use unicode_normalization::UnicodeNormalization as _;
+use unicode_normalization::char::is_combining_mark;
+
 const CODES: &str = "\
     AD AE AF AG AI AL AM AO AQ AR AS AT AU AW AX AZ BA BB BD BE BF BG BH BI BJ BL \
     BM BN BO BQ BR BS BT BW BY BZ CA CC CD CF CG CH CI CK CL CM CN CO CR CU CV CW \
@@ -13,6 +16,54 @@ const CODES: &str = "\
     PT PW PY QA RE RO RS RU RW SA SB SC SD SE SG SH SI SJ SK SL SM SN SO SR SS ST \
     SV SX SY SZ TC TD TF TG TH TJ TK TL TM TN TO TR TT TV TW TZ UA UG UM US UY UZ \
     VA VC VE VG VI VN VU WF WS XI XK YE YT ZA ZM ZW";
+
+/// Each code with the letters of an English name, from the time zone database (public domain) and trade usage.
+const NAMES: &str = "\
+    ADandorra AEuae AEunitedarabemirates AFafghanistan AGantiguaandbarbuda AIanguilla ALalbania AMarmenia AOangola \
+    AQantarctica ARargentina ATaustria AUaustralia AWaruba AXalandislands AZazerbaijan BAbosniaandherzegovina \
+    BBbarbados BDbangladesh BEbelgium BFburkinafaso BGbulgaria BHbahrain BIburundi BJbenin BLstbarthelemy BMbermuda \
+    BNbrunei BObolivia BQcaribbeannl BRbrazil BSbahamas BTbhutan BWbotswana BYbelarus BZbelize CAcanada \
+    CFcentralafricanrep CHswitzerland CIcotedivoire CIivorycoast CKcookislands CLchile CMcameroon CNchina CNprc \
+    CNprchina COcolombia CRcostarica CUcuba CVcapeverde CWcuracao CXchristmasisland CYcyprus CZczechia \
+    CZczechrepublic DEgermany DJdjibouti DKdenmark DMdominica DOdominicanrepublic DZalgeria ECecuador EEestonia \
+    EGegypt EHwesternsahara EReritrea ESspain ETethiopia FIfinland FJfiji FKfalklandislands FMmicronesia \
+    FOfaroeislands FRfrance GAgabon GBgreatbritain GBuk GBunitedkingdom GDgrenada GEgeorgia GFfrenchguiana \
+    GGguernsey GHghana GIgibraltar GLgreenland GMgambia GNguinea GPguadeloupe GQequatorialguinea GRgreece \
+    GSsouthgeorgiaandthesouthsandwichislands GTguatemala GUguam GWguineabissau GYguyana HKhongkong \
+    HMheardislandandmcdonaldislands HNhonduras HRcroatia HThaiti HUhungary IDindonesia IEireland ILisrael \
+    IMisleofman INindia IObritishindianoceanterritory IQiraq IRiran ISiceland ITitaly JEjersey JMjamaica JOjordan \
+    JPjapan KEkenya KGkyrgyzstan KHcambodia KIkiribati KMcomoros KNstkittsandnevis KPdprk KPnorthkorea \
+    KRrepublicofkorea KRsouthkorea KWkuwait KYcaymanislands KZkazakhstan LAlaos LBlebanon LCstlucia LIliechtenstein \
+    LKsrilanka LRliberia LSlesotho LTlithuania LUluxembourg LVlatvia LYlibya MAmorocco MCmonaco MDmoldova \
+    MEmontenegro MGmadagascar MHmarshallislands MKnorthmacedonia MLmali MMmyanmar MNmongolia MOmacau \
+    MPnorthernmarianaislands MQmartinique MRmauritania MSmontserrat MTmalta MUmauritius MVmaldives MWmalawi MXmexico \
+    MYmalaysia MZmozambique NAnamibia NCnewcaledonia NEniger NFnorfolkisland NGnigeria NInicaragua NLnetherlands \
+    NLthenetherlands NOnorway NPnepal NRnauru NUniue NZnewzealand OMoman PApanama PEperu PFfrenchpolynesia \
+    PGpapuanewguinea PHphilippines PKpakistan PLpoland PMstpierreandmiquelon PNpitcairn PRpuertorico PSpalestine \
+    PTportugal PWpalau PYparaguay QAqatar REreunion ROromania RSserbia RUrussia RUrussianfederation RWrwanda \
+    SAsaudiarabia SBsolomonislands SCseychelles SDsudan SEsweden SGsingapore SHsthelena SIslovenia \
+    SJsvalbardandjanmayen SKslovakia SLsierraleone SMsanmarino SNsenegal SOsomalia SRsuriname SSsouthsudan \
+    STsaotomeandprincipe SVelsalvador SYsyria SZeswatini TCturksandcaicosis TDchad TFfrenchsterr TGtogo THthailand \
+    TJtajikistan TKtokelau TLeasttimor TMturkmenistan TNtunisia TOtonga TRturkey TRturkiye TTtrinidadandtobago \
+    TVtuvalu TWtaiwan TZtanzania UAukraine UGuganda UMusminoroutlyingislands USunitedstates USunitedstatesofamerica \
+    USusa UYuruguay UZuzbekistan VAvaticancity VCstvincent VEvenezuela VNvietnam VUvanuatu WFwallisandfutuna WSsamoa \
+    XKkosovo YEyemen YTmayotte ZAsouthafrica ZMzambia ZWzimbabwe";
+
+/// The code of a country that is given by its code or its English name.
+pub(crate) fn named(text: &str) -> Option<&'static str> {
+    let letters = text.replace('&', "and");
+    let letters = letters.nfkd().filter(|c| c.is_alphanumeric() && !is_combining_mark(*c));
+    let letters: String = letters.flat_map(char::to_lowercase).collect();
+    let code = CODES
+        .split_ascii_whitespace()
+        .find(|code| code.eq_ignore_ascii_case(&letters));
+    code.or_else(|| {
+        NAMES
+            .split_ascii_whitespace()
+            .find(|name| name[2..] == letters)
+            .map(|name| &name[..2])
+    })
+}
 
 /// Whether a code is in use.
 pub(crate) fn is_known(code: &str) -> bool {

@@ -5,7 +5,11 @@
 //! (`1.234`) is decided by the other numbers of the table, or refused with its line; it is never guessed.
 #![allow(clippy::missing_errors_doc, reason = "the errors describe themselves")]
 
+mod annotations;
 mod header;
+mod sheet;
+#[cfg(test)]
+pub(crate) mod test_workbook;
 mod workbook;
 
 use std::borrow::Cow;
@@ -17,7 +21,8 @@ use portcullis_domain::text_file::{self, NotText};
 use thiserror::Error;
 use unicode_normalization::UnicodeNormalization as _;
 
-use self::header::{Fold, Header, folded};
+use self::header::{Header, folded};
+pub(crate) use self::sheet::{Sheet, no_header, sheets};
 
 /// Separators that are looked for, with their names.
 const SEPARATORS: [(u8, &str); 4] = [(b',', "commas"), (b';', "semicolons"), (b'\t', "tabs"), (b'|', "bars")];
@@ -101,6 +106,27 @@ pub enum TableError {
         /// Those that were found, shortened.
         found: String,
     },
+    /// Two sheets have the columns.
+    #[error(
+        "the sheets {0:?} and {1:?} both have the columns, and only one table is read; remove one, even if it is hidden, or join them"
+    )]
+    Sheets(String, String),
+}
+
+impl TableError {
+    /// `split_number` says that a decimal comma may have been taken for a separator.
+    pub(crate) fn length(line: u64, found: usize, wanted: usize, split_number: bool) -> Self {
+        let hint = match split_number {
+            true => "numbers with a decimal comma need semicolons between the columns, or quotes",
+            false => "check quotes and separators",
+        };
+        Self::Length {
+            line,
+            found,
+            wanted,
+            hint,
+        }
+    }
 }
 
 /// A cell, for messages.
@@ -137,16 +163,11 @@ pub struct Row<'t> {
 impl Table {
     /// Reads a table that has these columns, besides others.
     pub fn read(bytes: &[u8], wanted: &[&str]) -> Result<Self, TableError> {
-        Self::read_folded(bytes, wanted, folded)
-    }
-
-    /// The same for columns with several names: two names are equal if `fold` makes them so.
-    pub(crate) fn read_folded(bytes: &[u8], wanted: &[&str], fold: Fold) -> Result<Self, TableError> {
         match file_type::name_of(bytes) {
-            Some(file_type::EXCEL_WORKBOOK) => Self::of_workbook(bytes, wanted, fold),
-            Some(file_type::CSV_TABLE) | None => Self::of_text(bytes, wanted, fold),
+            Some(file_type::EXCEL_WORKBOOK) => Self::of_workbook(bytes, wanted),
+            Some(file_type::CSV_TABLE) | None => Self::of_text(bytes, wanted),
             // A title may look like the beginning of something else.
-            Some(other) => Self::of_text(bytes, wanted, fold).map_err(|error| match error {
+            Some(other) => Self::of_text(bytes, wanted).map_err(|error| match error {
                 TableError::Text(_) | TableError::Header { .. } | TableError::Column { .. } => {
                     TableError::FileType(other)
                 }
@@ -155,10 +176,10 @@ impl Table {
         }
     }
 
-    fn of_workbook(bytes: &[u8], wanted: &[&str], fold: Fold) -> Result<Self, TableError> {
+    fn of_workbook(bytes: &[u8], wanted: &[&str]) -> Result<Self, TableError> {
         let mut sheets = workbook::sheets(bytes)?;
         let candidates = sheets.iter().map(|sheet| sheet.rows.iter().cloned()).enumerate();
-        let Some((at, header)) = Header::find(candidates, wanted, fold) else {
+        let Some((at, header)) = Header::find(candidates, wanted) else {
             let first = sheets
                 .iter()
                 .flat_map(|sheet| &sheet.rows)
@@ -167,13 +188,20 @@ impl Table {
             return Err(header::absent(wanted, &Vec::from_iter(first).join(", ")));
         };
         let mut sheet = sheets.swap_remove(at);
-        if let Some(missing) = header.missing(wanted, fold) {
+        if let Some(missing) = header.missing(wanted) {
             return Err(TableError::SheetColumn {
                 sheet: shortened(&sheet.name),
                 line: header.line,
                 missing,
                 found: header.listed(),
             });
+        }
+        let has_columns = |other: &&Sheet| {
+            let found = Header::find([((), other.rows.iter().cloned())].into_iter(), wanted);
+            found.is_some_and(|((), header)| header.missing(wanted).is_none())
+        };
+        if let Some(other) = sheets.iter().find(has_columns) {
+            return Err(TableError::Sheets(shortened(&sheet.name), shortened(&other.name)));
         }
         Ok(Self {
             rows: sheet.rows.split_off(header.row + 1),
@@ -183,15 +211,15 @@ impl Table {
         })
     }
 
-    fn of_text(bytes: &[u8], wanted: &[&str], fold: Fold) -> Result<Self, TableError> {
+    fn of_text(bytes: &[u8], wanted: &[&str]) -> Result<Self, TableError> {
         let text = text_file::decode(bytes)?;
         let candidates = SEPARATORS.into_iter().map(|separator| {
             let rows = reader(&text, separator.0).into_records().map_while(Result::ok);
             (separator, rows.map(|row| (line_of(&row), row)))
         });
-        let ((separator, separator_name), header) = Header::find(candidates, wanted, fold)
+        let ((separator, separator_name), header) = Header::find(candidates, wanted)
             .ok_or_else(|| header::absent(wanted, text.lines().next().unwrap_or_default()))?;
-        if let Some(missing) = header.missing(wanted, fold) {
+        if let Some(missing) = header.missing(wanted) {
             return Err(TableError::Column {
                 line: header.line,
                 missing,
@@ -210,15 +238,12 @@ impl Table {
             let line = line_of(&row);
             let surplus = row.iter().skip(columns).any(|cell| !cell.trim().is_empty());
             if row.len() < columns || surplus {
-                return Err(TableError::Length {
+                return Err(TableError::length(
                     line,
-                    found: row.len(),
-                    wanted: columns,
-                    hint: match surplus && separator == b',' {
-                        true => "numbers with a decimal comma need semicolons between the columns, or quotes",
-                        false => "check quotes and separators",
-                    },
-                });
+                    row.len(),
+                    columns,
+                    surplus && separator == b',',
+                ));
             }
             rows.push((line, row));
         }
@@ -258,19 +283,10 @@ impl Table {
 
     /// Finds out from the numbers in these columns whether decimals stand after a point or a comma.
     pub fn learn_marks(&mut self, columns: impl Iterator<Item = usize> + Clone) -> Result<(), TableError> {
-        self.learn_marks_in(columns, |text| text)
-    }
-
-    /// The same where `number` finds the number in a cell.
-    pub(crate) fn learn_marks_in(
-        &mut self,
-        columns: impl Iterator<Item = usize> + Clone,
-        number: fn(&str) -> &str,
-    ) -> Result<(), TableError> {
         let (mut point, mut comma) = (None, None);
         for row in self.rows() {
             for column in columns.clone() {
-                let seen = match proven_mark(number(row.text(column))) {
+                let seen = match proven_mark(row.text(column)) {
                     Some(DecimalMark::Point) => &mut point,
                     Some(DecimalMark::Comma) => &mut comma,
                     None => continue,
@@ -283,18 +299,7 @@ impl Table {
                 break;
             }
         }
-        self.mark = match (point, comma) {
-            (Some(point), Some(comma)) => {
-                return Err(TableError::Marks {
-                    point: Box::new(point),
-                    comma: Box::new(comma),
-                });
-            }
-            (Some(_), None) => Some(DecimalMark::Point),
-            (None, Some(_)) => Some(DecimalMark::Comma),
-            // Files with decimal commas do not use the comma as a column separator.
-            (None, None) => (self.separator == Some(b',')).then_some(DecimalMark::Point),
-        };
+        self.mark = decimal_mark(point, comma, self.separator)?;
         Ok(())
     }
 }
@@ -308,28 +313,15 @@ impl<'t> Row<'t> {
 
     /// The cell as a number.
     pub fn number(self, column: usize) -> Result<f64, NotPlain> {
-        self.number_in(self.text(column))
-    }
-
-    /// Part of a cell as a number.
-    pub(crate) fn number_in(self, text: &str) -> Result<f64, NotPlain> {
-        plain(text, self.table.mark)?.parse().map_err(|_| NotPlain::Number)
+        plain(self.text(column), self.table.mark)?
+            .parse()
+            .map_err(|_| NotPlain::Number)
     }
 
     /// An identifier or a code: accents composed, full-width characters narrow, and without the `.0` of programs that take it for a
     /// number.
     pub fn code(self, column: usize) -> Cow<'t, str> {
-        let text = self.text(column);
-        if !text.is_ascii() {
-            return Cow::Owned(text.nfkc().collect::<String>().trim().to_owned());
-        }
-        let digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-        match text.split_once(['.', ',']) {
-            Some((whole, zeros)) if digits(whole) && digits(zeros) && zeros.bytes().all(|zero| zero == b'0') => {
-                whole.into()
-            }
-            _ => text.into(),
-        }
+        code(self.text(column))
     }
 
     /// The cell, for a message.
@@ -339,6 +331,38 @@ impl<'t> Row<'t> {
             column: self.table.header.get(column).cloned().unwrap_or_default(),
             value: shortened(self.text(column)),
         }
+    }
+}
+
+/// A text as [`Row::code`] gives it.
+pub(crate) fn code(text: &str) -> Cow<'_, str> {
+    if !text.is_ascii() {
+        return Cow::Owned(text.nfkc().collect::<String>().trim().to_owned());
+    }
+    let digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    match text.split_once(['.', ',']) {
+        Some((whole, zeros)) if digits(whole) && digits(zeros) && zeros.bytes().all(|zero| zero == b'0') => {
+            whole.into()
+        }
+        _ => text.into(),
+    }
+}
+
+/// The decimal separator of a file, from the first number that proves a point and the first that proves a comma.
+pub(crate) fn decimal_mark(
+    point: Option<Place>,
+    comma: Option<Place>,
+    separator: Option<u8>,
+) -> Result<Option<DecimalMark>, TableError> {
+    match (point, comma) {
+        (Some(point), Some(comma)) => Err(TableError::Marks {
+            point: Box::new(point),
+            comma: Box::new(comma),
+        }),
+        (Some(_), None) => Ok(Some(DecimalMark::Point)),
+        (None, Some(_)) => Ok(Some(DecimalMark::Comma)),
+        // Files with decimal commas do not use the comma as a column separator.
+        (None, None) => Ok((separator == Some(b',')).then_some(DecimalMark::Point)),
     }
 }
 

@@ -1,19 +1,21 @@
 //! `portcullis announce`: announces containers, from a document or by hand.
 
 mod document;
+mod dry_run;
+mod routing;
 
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use portcullis_client::channel::chain;
-use portcullis_detectors::container_list::may_be_list;
+use portcullis_detectors::container_list::{Mapping, may_be_list};
 use portcullis_detectors::declaration::{self, Declaration, DeclarationError, DeclaredContainer};
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{Digest, RequestId, TerminalId, Timestamp};
 use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest, TEXT_MAX};
-use portcullis_domain::version::Rule;
+use portcullis_domain::version::{Rule, Version};
 use portcullis_proto::v1;
 use portcullis_wire::announcement::encode_announcement;
 use portcullis_wire::context::Context;
@@ -22,6 +24,7 @@ use portcullis_wire::vocabulary::encode_finding;
 use prost::Message as _;
 use serde_json::{Value, json};
 
+use self::routing::RoutingArgs;
 use super::files;
 use super::inspection::equipment;
 use super::request::{RequestOptions, context, encode, entry_text, receipt};
@@ -62,6 +65,18 @@ pub struct AnnounceArgs {
     /// Apply the file even if it was sent before, for example after its announcement was withdrawn by mistake.
     #[arg(long, requires = "declaration")]
     pub reapply: bool,
+    /// Show how the file would be read, without contacting a cluster.
+    #[arg(long, requires = "declaration", conflicts_with_all = ["ready", "due", "priority", "simulated", "reapply", "request_id"])]
+    pub dry_run: bool,
+    /// Column mapping for a list: a CSV file with the columns Column and Meaning.
+    #[arg(long, value_name = "FILE", requires = "declaration")]
+    pub mapping: Option<PathBuf>,
+    /// With --dry-run: print the list's column mapping, to edit and save.
+    #[arg(long, requires = "dry_run")]
+    pub print_mapping: bool,
+    /// Vessel, direction, bills and ports.
+    #[command(flatten)]
+    pub routing: RoutingArgs,
     /// Request options. Without a request ID, the same file and options count as the same request.
     #[command(flatten)]
     pub options: RequestOptions,
@@ -76,16 +91,42 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
         .map(read_limited)
         .transpose()?
         .unwrap_or_default();
+    for (option, given) in [
+        ("--mapping", args.mapping.is_some()),
+        ("--print-mapping", args.print_mapping),
+    ] {
+        if given && !is_list(&content) {
+            return Err(Failure::usage(option, "it applies only to a CSV or xlsx list").next("omit it"));
+        }
+    }
+    let (column_mapping, mapping) = args
+        .mapping
+        .as_deref()
+        .map(read_mapping)
+        .transpose()?
+        .unwrap_or_default();
+    if let Some(path) = args.declaration.as_deref().filter(|_| args.dry_run) {
+        return dry_run::run(output, &args, path, &content, &mapping, named);
+    }
+    let routing = args.routing.routing()?;
+    if args.mapping.is_some() || !routing.is_empty() {
+        require_version_4(cluster).await?;
+    }
     let mut containers = match (&args.declaration, named) {
         (Some(_), _) if portcullis_edifact::is_interchange(&content) || may_be_list(&content) => Vec::new(),
         (Some(path), named) => containers_of(path, &content, named, declaration::read)?,
-        (None, Some(named)) => vec![by_hand(named, &args.goods)?],
+        (None, Some(named)) => {
+            let mut container = by_hand(named, &args.goods)?;
+            container.manifest.routing = routing;
+            vec![container]
+        }
         (None, None) => return Err(Failure::usage("--equipment", "no container was specified")),
     };
     let due_at = port_time(cluster, "--due", args.due.as_deref()).await?;
     let ready_at = port_time(cluster, "--ready", args.ready.as_deref()).await?;
     let mut submission = v1::SubmitDocumentRequest {
         content: content.into(),
+        column_mapping: column_mapping.into(),
         terminal: terminal.to_string(),
         ready_at_ms: ready_at.map(|at| at.0),
         due_at_ms: due_at.map(|at| at.0),
@@ -188,6 +229,28 @@ fn read_limited(path: &Path) -> Result<Vec<u8>, Failure> {
         return Err(files::failure(path, what).next("nothing was announced"));
     }
     files::read(path)
+}
+
+fn is_list(content: &[u8]) -> bool {
+    !portcullis_edifact::is_interchange(content) && may_be_list(content)
+}
+
+fn read_mapping(path: &Path) -> Result<(Vec<u8>, Mapping), Failure> {
+    let bytes = read_limited(path)?;
+    let mapping = Mapping::read(&bytes).map_err(|error| files::failure(path, error.to_string()))?;
+    Ok((bytes, mapping))
+}
+
+/// A node of an earlier release would ignore a mapping or a routing.
+async fn require_version_4(cluster: &Cluster) -> Result<(), Failure> {
+    match cluster.status().await {
+        Ok(status) if status.cluster_version < Version::V4.number() => {
+            let what = "a column mapping and the routing options need cluster version 4";
+            Err(Failure::new(Exit::Precondition, what).next("finish the upgrade, or omit them"))
+        }
+        Err(failure) if failure.exit != Exit::Denied => Err(failure),
+        _ => Ok(()),
+    }
 }
 
 /// An unreachable cluster is not taken for an old one: the two methods do not recognise each other's requests.

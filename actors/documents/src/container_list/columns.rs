@@ -1,6 +1,12 @@
 //! The columns of a container list, and the names under which people write them.
 
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::LazyLock;
+
+use portcullis_domain::manifest::PartyRole;
 use unicode_normalization::UnicodeNormalization as _;
+use unicode_normalization::char::is_combining_mark;
 
 /// What a column holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -10,7 +16,10 @@ pub(super) enum Column {
     Status,
     Seal,
     Reference,
+    Bill,
+    HouseBill,
     Goods,
+    Remarks,
     HsCode,
     UnNumber,
     Packages,
@@ -20,99 +29,349 @@ pub(super) enum Column {
     Net,
     Tare,
     Vgm,
-    Importer,
-    Exporter,
-    Carrier,
+    MassUnit,
+    Vessel,
+    Imo,
+    Voyage,
+    VesselAndVoyage,
+    Eta,
+    Etd,
+    Direction,
+    LoadingPort,
+    DischargePort,
+    Party(PartyRole),
+    /// Without a role, it belongs to the party before it.
+    Address(Option<PartyRole>),
+    Country(Option<PartyRole>),
+    /// It cannot affect screening.
+    Irrelevant,
+    /// Its content is reported.
+    Unknown,
 }
 
-/// Names in lower case, without punctuation, a unit, or a closing word such as "number".
-const NAMES: [(Column, &str); 18] = [
+/// A column with the grams of its unit, if the header states one.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) struct Meaning {
+    pub(super) column: Column,
+    pub(super) grams: Option<f64>,
+}
+
+/// The name in mappings, then others: in lower case, without punctuation, a unit, or a closing word such as "number".
+const NAMES: [(Column, &str, &str); 32] = [
     (
         Column::Container,
-        "container containers cntr cont ctr equipment unit box containernummer contenedor conteneur",
+        "container",
+        "containers cntr cont ctr cntnr equipment unit box containernummer contenedor conteneur",
     ),
     (
         Column::SizeType,
-        "sizetype iso isotype isosizetype type containertype equipmenttype",
+        "size type",
+        "iso isotype isosizetype type size containertype containersize containersizetype equipmenttype cntrtype cntrsize conttype sztp typesize eqtype",
     ),
-    (Column::Status, "fullempty fe status empty"),
-    (Column::Seal, "seal seals seal1 seal2 seal3"),
-    (Column::Reference, "reference ref bl bol billoflading"),
+    (
+        Column::Status,
+        "full/empty",
+        "fe ef fm status empty emptyfull ladenempty loadstatus containerstatus",
+    ),
+    (
+        Column::Seal,
+        "seal",
+        "seals containerseal carrierseal shipperseal customsseal lineseal plombe",
+    ),
+    (Column::Reference, "reference", "ref"),
+    (
+        Column::Bill,
+        "bill of lading",
+        "bl bol bill mbl masterbl masterbill masterbilloflading obl oceanbl seawaybill waybill",
+    ),
+    (Column::HouseBill, "house bill", "hbl housebl housebilloflading hbol"),
     (
         Column::Goods,
-        "goods description goodsdescription descriptionofgoods cargo cargodescription commodity contents",
+        "goods",
+        "description desc goodsdescription goodsdesc descriptionofgoods descofgoods descriptionofcargo descriptionofpackagesandgoods cargo cargodescription cargodesc commodity commoditydescription contents product productdescription itemdescription natureofgoods ware warenbeschreibung",
     ),
-    (Column::HsCode, "hs hs6 commoditycode tariff"),
-    (Column::UnNumber, "un undg dangerousgoods"),
-    (Column::Packages, "packages pkgs numberofpackages noofpackages"),
-    (Column::Origin, "origin countryoforigin origincountry"),
-    (Column::Dispatch, "dispatchcountry countryofdispatch"),
+    (
+        Column::Remarks,
+        "remarks",
+        "remark rmk rmks note notes comment comments marks marksandnumbers marksnumbers marksnos marksandnos shippingmarks instructions specialinstructions bemerkung",
+    ),
+    (
+        Column::HsCode,
+        "HS code",
+        "hs hs6 hts hsn commoditycode tariff customstariff",
+    ),
+    (Column::UnNumber, "UN number", "un undg dangerousgoods"),
+    (
+        Column::Packages,
+        "packages",
+        "pkgs pkg packs numberofpackages noofpackages noofpkgs packagecount ctns cartons noofcartons pieces pcs colli",
+    ),
+    (Column::Origin, "origin", "countryoforigin origincountry coo madein"),
+    (
+        Column::Dispatch,
+        "dispatch country",
+        "countryofdispatch countryofexport exportcountry",
+    ),
     (
         Column::Gross,
-        "grossmass grossweight grosswt gross weight mass cargoweight",
+        "gross mass",
+        "grossweight grosswt grosswgt gross weight wt wgt mass cargoweight cargowt cargogrossweight gw gwt grwt grswt gweight grweight brutto bruttogewicht gewicht",
     ),
-    (Column::Net, "netmass netweight netwt net"),
-    (Column::Tare, "tare taremass tareweight"),
-    (Column::Vgm, "vgm verifiedgrossmass"),
-    (Column::Importer, "importer consignee"),
-    (Column::Exporter, "exporter shipper consignor"),
-    (Column::Carrier, "carrier line shippingline operator"),
+    (
+        Column::Net,
+        "net mass",
+        "netweight nettweight netwt netwgt net nett nw nwt ntwt nweight netto nettogewicht",
+    ),
+    (Column::Tare, "tare", "taremass tareweight tarewt containertare tw tara"),
+    (Column::Vgm, "VGM", "verifiedgrossmass vgmweight"),
+    (
+        Column::MassUnit,
+        "mass unit",
+        "weightunit wtunit uom weightuom unitofmeasure units",
+    ),
+    (Column::Vessel, "vessel", "ship vsl oceanvessel schiff"),
+    (Column::Imo, "IMO number", "imo vesselimo lloyds callsign"),
+    (Column::Voyage, "voyage", "voy"),
+    (
+        Column::VesselAndVoyage,
+        "vessel/voyage",
+        "vesselvoy vslvoy vesselandvoyage",
+    ),
+    (
+        Column::Eta,
+        "ETA",
+        "ata etadate arrival arrivaldate dateofarrival estimatedarrival",
+    ),
+    (
+        Column::Etd,
+        "ETD",
+        "atd ets etddate departure departuredate sailingdate estimateddeparture",
+    ),
+    (Column::Direction, "direction", "category importexport impexp ie"),
+    (Column::LoadingPort, "port of loading", "pol loadport loadingport"),
+    (
+        Column::DischargePort,
+        "port of discharge",
+        "pod dischargeport dischport portofunloading",
+    ),
+    (Column::Address(None), "address", "addr street city"),
+    (Column::Country(None), "country", ""),
+    // The explicit list of what does not matter.
+    (
+        Column::Irrelevant,
+        "ignore",
+        "no nr sn sno slno srno serial seq sequence item pos position row index stowage stow slot bay tier cell bayrowtier cbm volume volumecbm volumem3 m3 measurement measurementcbm meas teu temperature temp temperaturec tempc date phone tel telephone fax booking invoice po order currency incoterms freightterms packagetype packaging imoclass imdgclass dgclass",
+    ),
+    (Column::Unknown, "unread", ""),
+];
+
+/// The name in mappings, then others.
+const ROLES: [(PartyRole, &str); 12] = [
+    (PartyRole::Importer, "importer importerofrecord"),
+    (PartyRole::Exporter, "exporter"),
+    (PartyRole::Declarant, "declarant"),
+    (
+        PartyRole::Agent,
+        "agent forwarder freightforwarder forwardingagent fwdr broker customsbroker nvocc deliveryagent",
+    ),
+    (
+        PartyRole::Carrier,
+        "carrier line shippingline operator containeroperator",
+    ),
+    (PartyRole::Consignor, "consignor shipper shpr cnor sender absender"),
+    (
+        PartyRole::Consignee,
+        "consignee cnee cgnee consig receiver ultimateconsignee empfanger",
+    ),
+    (PartyRole::Notify, "notify alsonotify secondnotify 2ndnotify ntfy"),
+    (PartyRole::Manufacturer, "manufacturer mfr mfg producer factory maker"),
+    (PartyRole::Buyer, "buyer soldto purchaser"),
+    (PartyRole::Seller, "seller supplier vendor"),
+    (
+        PartyRole::Other,
+        "party customer client owner shipto billto deliverto enduser bank company contact trucker haulier",
+    ),
 ];
 
 /// Words at the end of a name that add nothing.
-const ENDINGS: [&str; 7] = ["number", "numbers", "no", "nr", "id", "code", "name"];
+const ENDINGS: [&str; 8] = ["number", "numbers", "no", "nos", "nr", "id", "code", "name"];
+/// Words after a role that make the column an address.
+const ADDRESS: &str = "address addr street city town state zip postcode postal";
+/// Words after a role under which a name or number stands.
+const IDENTITY: &str = "party name company and eori vat tax id code no nr number contact email full";
+
+static BY_NAME: LazyLock<BTreeMap<String, Column>> = LazyLock::new(|| {
+    let names = NAMES.iter().flat_map(|(column, first, others)| {
+        let all = others
+            .split_whitespace()
+            .map(str::to_owned)
+            .chain([words(first).concat()]);
+        all.map(|name| (name, *column))
+    });
+    let roles = ROLES
+        .iter()
+        .flat_map(|(role, names)| names.split(' ').map(|name| (name.to_owned(), Column::Party(*role))));
+    names.chain(roles).collect()
+});
+
+/// Whether a list of words, separated by spaces, has this one.
+pub(super) fn among(list: &str, word: &str) -> bool {
+    list.split_ascii_whitespace().any(|one| one.eq_ignore_ascii_case(word))
+}
+
+/// The words of a text, in lower case and without accents.
+pub(super) fn words(text: &str) -> Vec<String> {
+    let plain: String = text
+        .nfkd()
+        .filter(|c| !is_combining_mark(*c))
+        .flat_map(char::to_lowercase)
+        .collect();
+    let words = plain.split(|c: char| !c.is_alphanumeric());
+    words.filter(|word| !word.is_empty()).map(str::to_owned).collect()
+}
 
 /// Grams of a unit of mass. Tons are left out: they may be short, long or metric.
 pub(super) fn unit(name: &str) -> Option<f64> {
-    Some(match name.to_lowercase().as_str() {
-        "g" => 1.0,
-        "kg" | "kgs" | "kgm" => 1e3,
-        "t" | "mt" | "tne" | "tonne" | "tonnes" => 1e6,
-        "lb" | "lbs" => 453.592_37,
+    Some(match words(name).concat().as_str() {
+        "g" | "grams" => 1.0,
+        "kg" | "kgs" | "kgm" | "kilo" | "kilos" | "kilogram" | "kilograms" => 1e3,
+        "t" | "mt" | "mts" | "tne" | "tonne" | "tonnes" | "metricton" | "metrictons" => 1e6,
+        "lb" | "lbs" | "lbr" | "pounds" => 453.592_37,
         _ => return None,
     })
 }
 
-impl Column {
-    /// The column with this name, and the grams of its unit if it states one.
-    pub(super) fn named(name: &str) -> Option<(Self, Option<f64>)> {
-        let name: String = name.nfkc().flat_map(char::to_lowercase).collect();
-        let mut words: Vec<&str> = name
-            .split(|c: char| !c.is_alphanumeric())
-            .filter(|word| !word.is_empty())
-            .collect();
-        let grams = words.last().and_then(|last| unit(last)).filter(|_| words.len() > 1);
-        if grams.is_some() {
-            words.pop();
-            words.pop_if(|word| *word == "in");
-        }
-        let joined = words.concat();
-        let stems = ENDINGS.iter().filter_map(|ending| joined.strip_suffix(ending));
-        let find = |stem: &str| {
-            NAMES
-                .iter()
-                .find(|(_, names)| names.split(' ').any(|name| name == stem))
-        };
-        let (column, _) = [joined.as_str()].into_iter().chain(stems).find_map(find)?;
-        (grams.is_none() || column.is_mass()).then_some((*column, grams))
+fn by_name(words: &[String]) -> Option<Column> {
+    let joined = words.concat();
+    let unnumbered = joined.trim_end_matches(|c: char| c.is_ascii_digit());
+    let stems = ENDINGS.iter().filter_map(|ending| unnumbered.strip_suffix(ending));
+    let whole = BY_NAME.get(&joined).copied();
+    // "Weight 1000" is no second weight, and "Cargo No." no description.
+    let numbered = || BY_NAME.get(unnumbered).copied().filter(|column| column.may_repeat());
+    let stem = || {
+        stems.filter_map(|stem| BY_NAME.get(stem).copied()).find(|column| {
+            !column.is_mass()
+                && (*column != Column::Goods || joined.ends_with("name"))
+                && (*column != Column::Irrelevant || !joined.ends_with("name"))
+        })
+    };
+    whole.or_else(numbered).or_else(stem)
+}
+
+/// A role followed by what the column says about the party, such as "Notify party 2 address".
+fn of_party(words: &[String]) -> Option<Column> {
+    let (role, rest) = (1..words.len()).rev().find_map(|end| match by_name(&words[..end]) {
+        Some(Column::Party(role)) => Some((role, &words[end..])),
+        _ => None,
+    })?;
+    let rest = rest
+        .iter()
+        .map(|word| word.trim_end_matches(|c: char| c.is_ascii_digit()));
+    let rest: Vec<&str> = rest.filter(|word| !word.is_empty()).collect();
+    let has = |list: &str| rest.iter().any(|word| among(list, word));
+    let known = |word: &&str| {
+        [ADDRESS, IDENTITY, "country line phone tel fax"]
+            .iter()
+            .any(|list| among(list, word))
+    };
+    rest.iter().all(known).then(|| match () {
+        () if words.iter().any(|word| word == "name") => Column::Party(role),
+        () if has(ADDRESS) => Column::Address(Some(role)),
+        () if has("country") => Column::Country(Some(role)),
+        () if has("phone tel fax") => Column::Irrelevant,
+        () => Column::Party(role),
+    })
+}
+
+impl Meaning {
+    pub(super) const UNKNOWN: Self = Self::of(Column::Unknown);
+
+    pub(super) const fn of(column: Column) -> Self {
+        Self { column, grams: None }
     }
 
+    /// What a header means.
+    pub(super) fn named(name: &str) -> Option<Self> {
+        if name.len() > 100 {
+            return None;
+        } else if name.trim() == "#" {
+            return Some(Self::of(Column::Irrelevant));
+        }
+        let mut words = words(name);
+        // The translation in a bilingual header.
+        words.retain(|word| word.is_ascii());
+        if let Some(column) = by_name(&words).or_else(|| of_party(&words)) {
+            return Some(Self::of(column));
+        }
+        words.retain(|word| !among("in total metric", word));
+        let of_mass = |words: &[String]| {
+            let reversed = || by_name(&Vec::from_iter(words.iter().rev().cloned()));
+            match words {
+                [] => Some(Column::Gross),
+                words => by_name(words).or_else(reversed).filter(|column| column.is_mass()),
+            }
+        };
+        let with_unit = (0..words.len()).rev().find_map(|at| {
+            let metric = (among("ton tons", &words[at]) && name.to_lowercase().contains("metric")).then_some(1e6);
+            let grams = Some(unit(&words[at]).or(metric)?);
+            let rest = [&words[..at], &words[at + 1..]].concat();
+            // "MT" alone may also mean "empty".
+            let column = of_mass(&rest).filter(|_| !rest.is_empty() || words[at].starts_with(['k', 'l']))?;
+            Some(Self { column, grams })
+        });
+        with_unit.or_else(|| of_mass(&words).filter(|_| !words.is_empty()).map(Self::of))
+    }
+}
+
+impl Column {
     pub(super) fn is_mass(self) -> bool {
         matches!(self, Self::Gross | Self::Net | Self::Tare | Self::Vgm)
     }
 
+    /// Whether it names parties or goods.
+    pub(super) fn is_screened(self) -> bool {
+        matches!(self, Self::Goods | Self::HsCode | Self::UnNumber | Self::Party(_))
+    }
+
     /// Whether a list may have several of it, such as a consignee's number and name.
     pub(super) fn may_repeat(self) -> bool {
+        use Column::{Address, Country, Goods, Irrelevant, Packages, Party, Remarks, Seal, SizeType, Status, Unknown};
         matches!(
             self,
-            Self::Seal | Self::Goods | Self::Importer | Self::Exporter | Self::Carrier
+            Seal | Goods
+                | Remarks
+                | SizeType
+                | Status
+                | Packages
+                | Party(_)
+                | Address(_)
+                | Country(_)
+                | Irrelevant
+                | Unknown
         )
     }
 }
 
-/// Maps all synonyms of a column to one key.
-pub(super) fn fold(name: &str) -> String {
-    Column::named(name)
-        .map(|(column, _)| format!("{column:?}"))
-        .unwrap_or_default()
+/// The name in a mapping.
+impl fmt::Display for Meaning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let role = |role| {
+            let names = ROLES.iter().find(|(one, _)| *one == role);
+            names.and_then(|(_, names)| names.split(' ').next()).unwrap_or("party")
+        };
+        match self.column {
+            Column::Party(one) => f.write_str(role(one))?,
+            Column::Address(Some(one)) => write!(f, "{} address", role(one))?,
+            Column::Country(Some(one)) => write!(f, "{} country", role(one))?,
+            column => f.write_str(NAMES.iter().find(|(one, ..)| *one == column).map_or("", |name| name.1))?,
+        }
+        let name = ["g", "kg", "t", "lb"].into_iter().find(|name| unit(name) == self.grams);
+        name.map_or(Ok(()), |name| write!(f, " ({name})"))
+    }
+}
+
+/// The letters of a column, as a spreadsheet shows them.
+pub(super) fn letters(column: usize) -> String {
+    let before = (column / 26).checked_sub(1).map(letters).unwrap_or_default();
+    format!("{before}{}", char::from(b'A' + (column % 26) as u8))
 }

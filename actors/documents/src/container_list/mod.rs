@@ -1,37 +1,41 @@
 //! Reader of container lists: CSV or xlsx with a row for each container, or for each goods item.
 //!
-//! Only the container column is required. Rows with the same container and reference are one manifest.
+//! Only the container column is required. Rows with the same container and reference are one manifest. Every cell is used or
+//! reported, unless `columns.rs` lists its header as irrelevant.
 
-mod cells;
 mod columns;
+mod dates;
+mod draft;
+mod layout;
+mod mapping;
+mod notes;
+mod reader;
 #[cfg(test)]
 mod tests;
+mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::document::LIST_FORMAT;
-use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
-use portcullis_domain::manifest::{
-    Document, FINDINGS_MAX, GOODS_ITEMS_MAX, GoodsItem, Manifest, PARTIES_MAX, Party, PartyRole, Personal, SEALS_MAX,
-};
+use portcullis_domain::manifest::{Document, FINDINGS_MAX};
 use thiserror::Error;
 
-use self::cells::{Cells, Placed, split_unit};
-use self::columns::Column;
+use self::columns::{Column, Meaning, letters};
+use self::draft::{At, Notation};
+use self::layout::Header;
+pub use self::mapping::{Mapping, MappingError};
+use self::reader::Reader;
+use crate::decimal::{DecimalMark, proven_mark};
 use crate::declaration::DeclaredContainer;
 use crate::file_type;
-use crate::table::{Place, Table, TableError, shortened};
+use crate::table::{self, Place, Sheet, TableError, shortened};
 
 /// Maximum number of rows in a list.
 pub const ROWS_MAX: usize = 250_000;
-
-const PARTIES: [(Column, PartyRole); 3] = [
-    (Column::Importer, PartyRole::Importer),
-    (Column::Exporter, PartyRole::Exporter),
-    (Column::Carrier, PartyRole::Carrier),
-];
+/// Maximum number of columns that are described in the result.
+const COLUMNS_SHOWN_MAX: usize = 1_000;
 
 /// A parsed container list.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,8 +46,25 @@ pub struct ContainerList {
     pub rows: Vec<Listed>,
     /// Every text that may name a party, also from columns that are not used.
     pub names: BTreeSet<String>,
-    /// Columns and rows that are not used.
+    /// Sheets, columns and rows that are not used.
     pub findings: Vec<Finding>,
+    /// The columns of its tables. A header that is repeated counts once.
+    pub columns: Vec<ColumnRead>,
+}
+
+/// How a column was read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ColumnRead {
+    /// The name of its sheet; empty in a text file.
+    pub sheet: String,
+    /// The line of its header, from 1.
+    pub line: u64,
+    /// Its letters, as in a spreadsheet.
+    pub letter: String,
+    /// Its header, with several rows joined.
+    pub header: String,
+    /// Its meaning, as a [`Mapping`] names it.
+    pub meaning: String,
 }
 
 /// What a list says about one container.
@@ -62,7 +83,7 @@ pub enum ListError {
     #[error(transparent)]
     Table(#[from] TableError),
     /// Two columns mean the same.
-    #[error("the columns {0:?} and {1:?} mean the same; rename or remove one")]
+    #[error("the columns {0:?} and {1:?} mean the same; rename or remove one, or give a column mapping")]
     Twice(String, String),
     /// A number that can be read in two ways.
     #[error(
@@ -73,7 +94,7 @@ pub enum ListError {
     Ambiguous(Place),
     /// Goods that belong to no container.
     #[error(
-        "line {0} has goods or parties but no container number; repeat the number in each row, and unmerge merged cells"
+        "line {0} has goods or parties but no container number, and does not clearly continue the row above; repeat the number"
     )]
     Orphan(u64),
     /// Nothing below the header.
@@ -87,6 +108,27 @@ pub enum ListError {
         /// The limit.
         limit: usize,
     },
+    /// A layout that can be read in two ways.
+    #[error("{place}: {why}")]
+    Layout {
+        /// The sheet and line.
+        place: String,
+        /// The cause, and what to do.
+        why: &'static str,
+    },
+    /// The mapping is for another layout.
+    #[error("the list has none of the columns that the mapping names; use the mapping for this layout, or none")]
+    MappingUnused,
+}
+
+impl ListError {
+    fn layout(sheet: &Sheet, line: u64, why: &'static str) -> Self {
+        let place = match sheet.separator {
+            Some(_) => format!("line {line}"),
+            None => format!("sheet {:?}, row {line}", shortened(&sheet.name)),
+        };
+        Self::Layout { place, why }
+    }
 }
 
 /// Whether a file is a table, or at least not recognisably anything else.
@@ -105,227 +147,229 @@ pub fn may_be_list(bytes: &[u8]) -> bool {
 ///
 /// # Errors
 /// [`ListError`] names the line or column and what to do.
-pub fn read(bytes: &[u8], mut salt: impl FnMut() -> [u8; 16]) -> Result<ContainerList, ListError> {
-    let limit = |what, limit| ListError::Limit { what, limit };
+pub fn read(bytes: &[u8], salt: impl FnMut() -> [u8; 16]) -> Result<ContainerList, ListError> {
+    read_mapped(bytes, &Mapping::default(), salt)
+}
+
+/// The same, with a mapping that takes precedence over the names of the columns.
+///
+/// # Errors
+/// As for [`read`], and if the mapping names none of the columns.
+pub fn read_mapped(
+    bytes: &[u8],
+    mapping: &Mapping,
+    mut salt: impl FnMut() -> [u8; 16],
+) -> Result<ContainerList, ListError> {
     let workbook = file_type::name_of(bytes) == Some(file_type::EXCEL_WORKBOOK);
+    let too_long = ListError::Limit {
+        what: "rows",
+        limit: ROWS_MAX,
+    };
     let breaks = |end: u8| bytes.iter().filter(|byte| **byte == end).count();
     // Before the rows take memory. Empty lines and titles count here, so the margin is wide.
     if !workbook && breaks(b'\n').max(breaks(b'\r')) > 5 * ROWS_MAX {
-        return Err(limit("rows", ROWS_MAX));
+        return Err(too_long);
     }
-    let mut table = Table::read_folded(bytes, &["Container"], columns::fold)?;
-    if table.rows().count() > ROWS_MAX {
-        return Err(limit("rows", ROWS_MAX));
+    let sheets = table::sheets(bytes, |sheet| {
+        layout::header_rows(sheet, mapping)
+            .first()
+            .map_or(0, |(_, known)| *known)
+    })?;
+    if sheets
+        .iter()
+        .map(|sheet| sheet.rows.len().saturating_sub(1))
+        .sum::<usize>()
+        > ROWS_MAX
+    {
+        return Err(too_long);
     }
-    let (columns, unused) = place(table.header())?;
-    let numeric = columns.iter().filter(|(column, ..)| column.is_mass());
-    table.learn_marks_in(numeric.map(|(_, at, _)| *at), |text| split_unit(text).0)?;
-    let unused_column = |at: &usize| {
-        let name = shortened(&table.header()[*at]);
-        Finding::new(FindingCode::ElementUnused, name, "the column is not used")
+    let headers = sheets.iter().map(|sheet| match sheet.hidden {
+        true => Ok(Vec::new()),
+        false => layout::headers(sheet, mapping),
+    });
+    let headers = headers.collect::<Result<Vec<_>, _>>()?;
+    if headers.iter().all(Vec::is_empty) {
+        let hidden = sheets
+            .iter()
+            .find_map(|sheet| Some((sheet, layout::header_rows(sheet, mapping).first()?.0)));
+        return Err(match hidden {
+            Some((sheet, at)) => {
+                ListError::layout(sheet, sheet.rows[at].0, "the only list is on a hidden sheet; unhide it")
+            }
+            None => table::no_header(bytes, &sheets, &["Container"]).into(),
+        });
+    }
+    let mut reader = Reader::new(mapping, notation(&sheets, &headers)?);
+    let all = || sheets.iter().zip(&headers).enumerate();
+    for (number, (sheet, headers)) in all().filter(|(_, (_, headers))| !headers.is_empty()) {
+        reader.tables(number, sheet, headers)?;
+    }
+    for (number, (sheet, _)) in all().filter(|(_, (_, headers))| headers.is_empty()) {
+        reader.aside(number, sheet)?;
+    }
+    reader.settle_mentions()?;
+    if reader.entries.is_empty() {
+        return Err(ListError::Empty);
+    }
+    // By position, since the name of a sheet or column may be a party's.
+    let describe = |(sheet, line, column): &At| {
+        let sheet = if sheets.len() > 1 {
+            format!("sheet {}, ", sheets[*sheet].number)
+        } else {
+            String::new()
+        };
+        match line {
+            0 => (format!("{sheet}text box"), "a text box or page header".to_owned()),
+            line => (format!("{sheet}column {}", letters(*column)), format!("line {line}")),
+        }
     };
-    let mut list = ContainerList {
-        workbook,
-        rows: Vec::new(),
-        names: BTreeSet::new(),
-        findings: unused.iter().take(FINDINGS_MAX / 2).map(unused_column).collect(),
-    };
+    let (columns, mut findings) = survey(&sheets, &headers, mapping)?;
+    findings.extend(reader.account.findings(describe));
     let document = Document {
         digest: Digest::of(bytes),
         format: format!("{LIST_FORMAT}{}", if workbook { "xlsx" } else { "csv" }).into(),
         reference: None,
     };
-    let mut positions = BTreeMap::new();
-    for row in table.rows() {
-        let mut cells = Cells {
-            row,
-            columns: &columns,
-            findings: Vec::new(),
-        };
-        let others = unused.iter().map(|at| row.text(*at).to_owned());
-        list.names
-            .extend(others.filter(|text| text.contains(char::is_alphabetic)));
-        list.names
-            .extend(PARTIES.iter().flat_map(|(column, _)| cells.codes(*column)));
-        let written = cells.codes(Column::Container).pop().unwrap_or_default();
-        if written.is_empty() || is_label(&written) {
-            let mut stated = [
-                Column::Goods,
-                Column::HsCode,
-                Column::UnNumber,
-                Column::Importer,
-                Column::Exporter,
-            ]
-            .into_iter();
-            if written.is_empty() && stated.any(|column| cells.codes(column).iter().any(|text| !is_label(text))) {
-                return Err(ListError::Orphan(row.line));
+    let rows = reader.entries.into_iter().map(|entry| Listed {
+        line: entry.line,
+        container: entry.container.map(|(equipment, reference, draft)| {
+            let reference = reference.map(Into::into);
+            draft.finish(
+                equipment,
+                Document {
+                    reference,
+                    ..document.clone()
+                },
+                &mut salt,
+                describe,
+            )
+        }),
+    });
+    Ok(ContainerList {
+        workbook,
+        rows: rows.collect(),
+        names: reader.names,
+        findings,
+        columns,
+    })
+}
+
+/// What the masses and dates of a file prove about its notation.
+fn notation(sheets: &[Sheet], headers: &[Vec<Header>]) -> Result<Notation, TableError> {
+    let (mut point, mut comma, mut orders) = (None, None, BTreeSet::new());
+    for (sheet, headers) in sheets.iter().zip(headers) {
+        let ends = headers
+            .iter()
+            .skip(1)
+            .map(|header| header.rows.start)
+            .chain([sheet.rows.len()]);
+        for (header, end) in headers.iter().zip(ends) {
+            for (line, row) in &sheet.rows[header.rows.end..end] {
+                for (text, (name, meaning)) in row.iter().map(values::trimmed).zip(&header.columns) {
+                    if matches!(meaning.column, Column::Eta | Column::Etd) {
+                        orders.extend(dates::proven_order(text));
+                    } else if meaning.column.is_mass() {
+                        let number = values::split_unit(text).0;
+                        let seen = match proven_mark(number).filter(|_| {
+                            !number.contains(char::is_alphabetic)
+                                && !values::is_placeholder(number)
+                                && !values::is_ditto(number)
+                        }) {
+                            Some(DecimalMark::Point) => &mut point,
+                            Some(DecimalMark::Comma) => &mut comma,
+                            None => continue,
+                        };
+                        seen.get_or_insert_with(|| Place {
+                            line: *line,
+                            column: shortened(name),
+                            value: shortened(text),
+                        });
+                    }
+                }
             }
-            if list.findings.len() < FINDINGS_MAX {
-                let line = format!("line {}", row.line);
-                list.findings.push(Finding::new(
-                    FindingCode::ElementUnused,
-                    line,
-                    "the row names no container",
-                ));
-            }
-            continue;
-        }
-        let Some(equipment) = EquipmentId::new(&written).ok().filter(is_plausible) else {
-            let (line, container) = (row.line, Err(shortened(&written)));
-            list.rows.push(Listed { line, container });
-            continue;
-        };
-        let reference = cells.codes(Column::Reference).pop();
-        let at = *positions
-            .entry((equipment.clone(), reference.clone()))
-            .or_insert_with(|| {
-                let reference = reference.map(Into::into);
-                let manifest = Manifest {
-                    document: Some(Document {
-                        reference,
-                        ..document.clone()
-                    }),
-                    ..Manifest::default()
-                };
-                let findings = Vec::new();
-                let container = Ok(DeclaredContainer {
-                    equipment,
-                    manifest,
-                    findings,
-                });
-                list.rows.push(Listed {
-                    line: row.line,
-                    container,
-                });
-                list.rows.len() - 1
-            });
-        if let Ok(container) = &mut list.rows[at].container {
-            add_row(&mut container.manifest, &mut cells, &mut salt)?;
-            let Manifest {
-                goods, seals, parties, ..
-            } = &container.manifest;
-            if goods.len() > GOODS_ITEMS_MAX {
-                return Err(limit("goods items for one container", GOODS_ITEMS_MAX));
-            } else if seals.len() > SEALS_MAX || parties.len() > PARTIES_MAX {
-                return Err(limit("seals or parties for one container", SEALS_MAX));
-            }
-            extend_new(&mut container.findings, cells.findings);
-            container.findings.truncate(FINDINGS_MAX);
         }
     }
-    match list.rows.is_empty() {
-        true => Err(ListError::Empty),
-        false => Ok(list),
-    }
+    Ok(Notation {
+        mark: table::decimal_mark(point, comma, sheets.first().and_then(|sheet| sheet.separator))?,
+        day_first: orders.first().copied().filter(|_| orders.len() == 1),
+    })
 }
 
-/// The known columns, and the positions of the others.
-fn place(header: &[String]) -> Result<(Vec<Placed>, Vec<usize>), ListError> {
-    let (mut columns, mut unused) = (Vec::<Placed>::new(), Vec::new());
-    for (at, name) in header.iter().enumerate() {
-        let Some((column, grams)) = Column::named(name) else {
-            unused.extend((!name.is_empty()).then_some(at));
-            continue;
-        };
-        let mut earlier = columns.iter().filter(|(known, ..)| *known == column);
-        if let Some((_, first, _)) = earlier.nth(if column.may_repeat() { 9 } else { 0 }) {
-            return Err(ListError::Twice(shortened(&header[*first]), shortened(name)));
+/// The columns of a file, and findings about the sheets, columns and entries of the mapping that are not used.
+fn survey(
+    sheets: &[Sheet],
+    headers: &[Vec<Header>],
+    mapping: &Mapping,
+) -> Result<(Vec<ColumnRead>, Vec<Finding>), ListError> {
+    let (mut columns, mut findings) = (Vec::new(), Vec::new());
+    let mut unmatched: BTreeMap<_, _> = mapping.entries.iter().collect();
+    let mut note = |code, field: String, detail: &str| {
+        let finding = Finding::new(code, field, detail);
+        if findings.len() < FINDINGS_MAX / 2 && !findings.contains(&finding) {
+            findings.push(finding);
         }
-        columns.push((column, at, grams));
-    }
-    Ok((columns, unused))
-}
-
-/// Whether a cell belongs to a totals row or a repeated header.
-fn is_label(text: &str) -> bool {
-    let text = text.to_lowercase();
-    let first = text.split(|c: char| !c.is_alphanumeric()).next().unwrap_or_default();
-    ["total", "totals", "subtotal", "grand", "sum"].contains(&first) || Column::named(&text).is_some()
-}
-
-/// Any 17 letters and digits are a valid id, but a footnote is no container.
-fn is_plausible(id: &EquipmentId) -> bool {
-    let id = id.as_str();
-    id.len() <= 12 && id.bytes().filter(u8::is_ascii_digit).count() >= 4
-}
-
-fn extend_new<T: PartialEq>(known: &mut Vec<T>, more: impl IntoIterator<Item = T>) {
-    for one in more {
-        if !known.contains(&one) {
-            known.push(one);
-        }
-    }
-}
-
-/// Goods and their masses add up over the rows; of what belongs to the container, the first value counts.
-fn add_row(
-    manifest: &mut Manifest,
-    cells: &mut Cells<'_>,
-    salt: &mut impl FnMut() -> [u8; 16],
-) -> Result<(), ListError> {
-    let item = GoodsItem {
-        sequence: u32::try_from(manifest.goods.len() + 1).unwrap_or(u32::MAX),
-        commodity_code: cells.hs_code().into(),
-        description: cells.description().into(),
-        gross_mass_g: cells.grams(Column::Gross)?,
-        net_mass_g: cells.grams(Column::Net)?,
-        packages: cells.packages(),
-        origin: cells.country(Column::Origin).into(),
-        amount: None,
-        dangerous_goods: cells.un_number(),
     };
-    manifest.empty |= cells.is_empty();
-    manifest.tare_mass_g = manifest.tare_mass_g.or(cells.grams(Column::Tare)?);
-    let mut cargo = None;
-    if let Some(total) = cells.grams(Column::Vgm)?.filter(|_| item.gross_mass_g.is_none()) {
-        cargo = manifest.tare_mass_g.and_then(|tare| total.checked_sub(tare));
-        if let Some((_, at, _)) = cells.filled(Column::Vgm).next().filter(|_| cargo.is_none()) {
-            cells.note(
+    for (sheet, headers) in sheets.iter().zip(headers) {
+        let name = || format!("sheet {} {:?}", sheet.number, shortened(&sheet.name));
+        if sheet.hidden {
+            note(
                 FindingCode::ElementUnused,
-                at,
-                "ignored: it includes the tare, which is missing or larger",
+                name(),
+                "it is hidden, so no container on it is announced",
             );
+        } else if headers.is_empty() {
+            note(
+                FindingCode::ElementUnused,
+                name(),
+                "it has no container column, so no container on it is announced",
+            );
+        } else if sheet.annotations.has_hidden_columns {
+            note(FindingCode::ValueSpelling, name(), "its hidden columns were read");
         }
-    }
-    let says_empty = item.description.eq_ignore_ascii_case("empty") && item.commodity_code.is_empty();
-    manifest.empty |= says_empty;
-    if !says_empty
-        && (!item.description.is_empty() || !item.commodity_code.is_empty() || item.dangerous_goods.is_some())
-    {
-        manifest.goods.push(item);
-    } else {
-        cargo = item.gross_mass_g.or(cargo);
-    }
-    manifest.gross_mass_g = manifest.gross_mass_g.or(cargo).filter(|_| !manifest.empty);
-    let (size_type, dispatch) = (cells.size_type(), cells.country(Column::Dispatch));
-    if manifest.size_type.is_empty() {
-        manifest.size_type = size_type.into();
-    }
-    if manifest.dispatch_country.is_empty() {
-        manifest.dispatch_country = dispatch.into();
-    }
-    let seals = cells.codes(Column::Seal);
-    let seals = seals
-        .iter()
-        .flat_map(|cell| cell.split([',', ';', '\n']))
-        .map(str::trim);
-    extend_new(
-        &mut manifest.seals,
-        seals.filter(|seal| !seal.is_empty()).map(Into::into),
-    );
-    for (column, role) in PARTIES {
-        for name in cells.codes(column) {
-            let same = |party: &Party| {
-                party.role == role && matches!(&party.identity, Personal::Open { value, .. } if *value == name)
-            };
-            if !manifest.parties.iter().any(same) {
-                let identity = Personal::Open {
-                    salt: salt(),
-                    value: name,
+        for (at, header) in headers.iter().enumerate() {
+            if at > 0 && headers[at - 1].columns == header.columns {
+                continue;
+            }
+            for (at, (name, meaning)) in header.columns.iter().enumerate() {
+                let position = format!("column {}", letters(at));
+                let is_mapped = [name, &position]
+                    .map(|one| unmatched.remove(&mapping::key(one)))
+                    .iter()
+                    .any(Option::is_some);
+                if name.is_empty() && !is_mapped {
+                    continue;
+                }
+                let field = || {
+                    if name.is_empty() {
+                        position.clone()
+                    } else {
+                        shortened(name)
+                    }
                 };
-                manifest.parties.push(Party { role, identity });
+                if meaning.column == Column::Unknown {
+                    note(FindingCode::ElementUnused, field(), "the column is not used");
+                } else if meaning.column == Column::Irrelevant && is_mapped && Meaning::named(name) != Some(*meaning) {
+                    note(FindingCode::ElementUnused, field(), "the mapping ignores the column");
+                }
+                columns.extend((columns.len() < COLUMNS_SHOWN_MAX).then(|| ColumnRead {
+                    sheet: shortened(&sheet.name),
+                    line: header.line,
+                    letter: letters(at),
+                    header: values::cut(name, 200).to_owned(),
+                    meaning: meaning.to_string(),
+                }));
             }
         }
     }
-    Ok(())
+    if !unmatched.is_empty() && unmatched.len() == mapping.entries.len() {
+        return Err(ListError::MappingUnused);
+    }
+    for (_, line) in unmatched.into_values() {
+        note(
+            FindingCode::ElementUnused,
+            format!("mapping, line {line}"),
+            "the list has no such column",
+        );
+    }
+    Ok((columns, findings))
 }

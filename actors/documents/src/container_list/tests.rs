@@ -1,4 +1,7 @@
+mod layouts;
+
 use portcullis_domain::document::DocumentKind;
+use portcullis_domain::manifest::Manifest;
 use proptest::prelude::*;
 
 use super::*;
@@ -71,16 +74,16 @@ fn a_verified_gross_mass_counts_only_without_its_tare() {
 
 #[test]
 fn bad_cells_and_unknown_columns_are_reported_without_their_text() {
-    let text = b"Container,Weight,Notify\nMSKU1234565,Ana Ruiz,Ben Okafor\nsee note,1,\n";
+    let text = b"Container,Weight,Handler\nMSKU1234565,Ana Ruiz,Ben Okafor\nsee note,1,\n";
     let list = read(text, || [0; 16]).unwrap();
     let container = list.rows[0].container.as_ref().unwrap();
     assert_eq!(container.manifest.gross_mass_g, None);
     assert_eq!(
-        container.findings[0].to_string(),
+        container.findings.last().unwrap().to_string(),
         "VALUE_UNREADABLE Weight: ignored: it is not a mass of up to 200 t"
     );
     assert_eq!(list.rows[1].container, Err("see note".to_owned()));
-    assert_eq!(list.findings[0].field, "Notify");
+    assert_eq!(list.findings[0].field, "Handler");
     assert!(list.names.contains("Ben Okafor"));
 }
 
@@ -89,7 +92,7 @@ fn what_would_have_to_be_guessed_refuses_the_file() {
     assert!(
         error("Container;Weight\nMSKU1234565;12.500\n").starts_with("line 2, column \"Weight\": \"12.500\" may have")
     );
-    assert!(error("Container,Goods\nMSKU1234565,tea\n,rifles\n").starts_with("line 3 has goods"));
+    assert!(error("Container,Goods\nMSKU1234565,tea\n\n,rifles\n").starts_with("line 4 has goods"));
     assert!(error("Container,Weight,Gross mass\nMSKU1234565,1,2\n").contains("mean the same"));
     assert!(error("Container,Goods\n").contains("no container"));
     assert!(error("Name,Goods\nx,tea\n").contains("no header with the columns \"Container\""));

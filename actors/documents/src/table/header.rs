@@ -10,9 +10,6 @@ use super::{TableError, shortened};
 /// The header is among so many rows; what stands above it is a title or how the file was made.
 const HEADER_ROWS: usize = 20;
 
-/// Normalises a column name, so that synonyms compare equal.
-pub(crate) type Fold = fn(&str) -> String;
-
 /// The row that names the most of the wanted columns.
 pub(super) struct Header {
     /// Rows before it.
@@ -28,13 +25,12 @@ impl Header {
     pub(super) fn find<C: Copy>(
         candidates: impl Iterator<Item = (C, impl Iterator<Item = (u64, StringRecord)>)>,
         wanted: &[&str],
-        fold: Fold,
     ) -> Option<(C, Self)> {
-        let wanted: Vec<String> = wanted.iter().map(|name| fold(name)).collect();
+        let wanted: Vec<String> = wanted.iter().map(|name| folded(name)).collect();
         let mut best: Option<(C, Self)> = None;
         for (candidate, rows) in candidates {
             for (row, (line, record)) in rows.take(HEADER_ROWS).enumerate() {
-                let there: BTreeSet<String> = record.iter().map(fold).collect();
+                let there: BTreeSet<String> = record.iter().map(folded).collect();
                 let found = wanted.iter().filter(|name| there.contains(*name)).count();
                 if found > best.as_ref().map_or(0, |(_, best)| best.found) {
                     let mut names: Vec<String> = record.iter().map(|name| name.trim().to_owned()).collect();
@@ -56,9 +52,9 @@ impl Header {
     }
 
     /// The wanted columns that it lacks, for a message; none if it has them all.
-    pub(super) fn missing(&self, wanted: &[&str], fold: Fold) -> Option<String> {
-        let there: BTreeSet<String> = self.names.iter().map(|name| fold(name)).collect();
-        let missing = wanted.iter().filter(|name| !there.contains(&fold(name)));
+    pub(super) fn missing(&self, wanted: &[&str]) -> Option<String> {
+        let there: BTreeSet<String> = self.names.iter().map(|name| folded(name)).collect();
+        let missing = wanted.iter().filter(|name| !there.contains(&folded(name)));
         let missing: Vec<String> = missing.map(|name| format!("{name:?}")).collect();
         (!missing.is_empty()).then(|| missing.join(", "))
     }

@@ -1,17 +1,19 @@
 //! The sheets of an Excel workbook (`.xlsx`) as rows of text, at a bounded cost.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::io::{self, Cursor, Read as _};
 
 use crate::decimal::proven_mark;
-use calamine::{DataRef, ExcelDateTime, Reader as _, Xlsx, XlsxError};
+use calamine::{DataRef, ExcelDateTime, Reader as _, SheetVisible, Xlsx, XlsxError};
 use csv::StringRecord;
 use flate2::bufread::DeflateDecoder;
 
-use super::TableError;
+use super::annotations::Package;
+use super::{Sheet, TableError};
 
 /// Maximum uncompressed size of a workbook, and maximum total size of its cell texts, in bytes.
-const UNPACKED_MAX: u64 = 256 << 20;
+pub(super) const UNPACKED_MAX: u64 = 256 << 20;
 /// Maximum number of cells, including empty ones before the end of a row.
 const CELLS_MAX: u64 = 16 << 20;
 /// Maximum number of files in the archive.
@@ -21,26 +23,19 @@ const SHEETS_MAX: u64 = 256;
 /// 10000-01-01, the first day that Excel cannot show, as its serial number.
 const DAYS_END: f64 = 2_958_466.0;
 
-/// A worksheet.
-pub(super) struct Sheet {
-    pub(super) name: String,
-    /// The rows that are not empty, with their numbers from 1.
-    pub(super) rows: Vec<(u64, StringRecord)>,
-}
-
 /// The remaining budget of a limit.
-struct Budget {
+pub(super) struct Budget {
     what: &'static str,
     limit: u64,
     spent: u64,
 }
 
 impl Budget {
-    fn new(limit: u64, what: &'static str) -> Self {
+    pub(super) fn new(limit: u64, what: &'static str) -> Self {
         Self { what, limit, spent: 0 }
     }
 
-    fn spend(&mut self, amount: u64) -> Result<(), TableError> {
+    pub(super) fn spend(&mut self, amount: u64) -> Result<(), TableError> {
         self.spent = self.spent.saturating_add(amount);
         let Self { what, limit, spent } = *self;
         (spent <= limit)
@@ -58,14 +53,18 @@ pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
     let mut cells = Budget::new(CELLS_MAX, "cells");
     let mut texts = Budget::new(UNPACKED_MAX, "bytes of text");
     let mut sheets = Vec::new();
-    for name in names {
+    let mut package = Package::open(bytes)?;
+    let is_hidden = |sheet: &calamine::Sheet| sheet.visible != SheetVisible::Visible;
+    let hidden: Vec<bool> = workbook.sheets_metadata().iter().map(is_hidden).collect();
+    for (at, (name, hidden)) in names.into_iter().zip(hidden).enumerate() {
         // Cell by cell: a whole range would be as large as its furthest cell is far.
         let mut reader = match workbook.worksheet_cells_reader(&name) {
             Err(XlsxError::NotAWorksheet(_)) => continue,
             reader => reader.map_err(damaged)?,
         };
         let mut rows: Vec<(u64, StringRecord)> = Vec::new();
-        while let Some(cell) = reader.next_cell().map_err(damaged)? {
+        let (mut units, mut with_units) = (BTreeMap::new(), BTreeMap::new());
+        while let Some((cell, style)) = reader.next_cell_with_style_id().map_err(damaged)? {
             cells.spend(1)?;
             let text = text(cell.get_value());
             texts.spend(text.len() as u64)?;
@@ -88,13 +87,54 @@ pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
             cells.spend(gap as u64)?;
             row.extend(std::iter::repeat_n("", gap));
             row.push_field(&text);
+            if let (DataRef::Float(value), Some(style_of)) = (cell.get_value(), reader.styles().get(style))
+                && let Some(format) = &style_of.number_format
+                && let Some((divisor, unit)) = units.entry(style).or_insert_with(|| unit_of(&format.format_code))
+            {
+                let shown = format!("{} {unit}", number(value / *divisor));
+                texts.spend(shown.len() as u64 + 64)?;
+                with_units.insert((line, column), shown);
+            }
         }
-        sheets.push(Sheet { name, rows });
+        let annotations = package.annotations(&name)?;
+        sheets.push(Sheet {
+            name,
+            number: at + 1,
+            hidden,
+            separator: None,
+            rows,
+            with_units,
+            annotations,
+        });
     }
     Ok(sheets)
 }
 
-fn damaged(error: XlsxError) -> TableError {
+/// The words in a number format such as `0.0" t"`, with the divisor that commas after the digits stand for.
+fn unit_of(format: &str) -> Option<(f64, String)> {
+    let (mut unit, mut digits, mut chars) = (String::new(), String::new(), format.chars());
+    while let Some(c) = chars.next() {
+        match c {
+            ';' => break,
+            '"' => unit.extend(chars.by_ref().take_while(|c| *c != '"')),
+            '\\' => unit.extend(chars.next()),
+            '_' | '*' => drop(chars.next()),
+            '[' => drop(chars.find(|c| *c == ']')),
+            '0' | '#' | '?' | ',' => digits.push(c),
+            't' | 'T' | 'k' | 'K' | 'g' if !format.contains("General") => unit.push(c),
+            _ => {}
+        }
+    }
+    let divisor = digits
+        .chars()
+        .rev()
+        .take_while(|c| *c == ',')
+        .fold(1.0, |divisor, _| divisor * 1e3);
+    unit.contains(char::is_alphabetic)
+        .then(|| (divisor, unit.trim().to_owned()))
+}
+
+pub(super) fn damaged(error: impl std::fmt::Display) -> TableError {
     TableError::Workbook(error.to_string().chars().take(200).collect())
 }
 
@@ -161,65 +201,11 @@ fn moment(value: &ExcelDateTime) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write as _;
-
-    use flate2::write::DeflateEncoder;
-    use flate2::{Compression, Crc};
     use proptest::prelude::*;
 
     use super::super::Table;
+    use super::super::test_workbook::{workbook, zip};
     use super::*;
-
-    fn zip(members: &[(String, String)]) -> Vec<u8> {
-        let (mut archive, mut directory) = (Vec::new(), Vec::new());
-        let word = |number: usize| (number as u32).to_le_bytes();
-        for (name, content) in members {
-            let mut encoder = DeflateEncoder::new(Vec::new(), Compression::fast());
-            encoder.write_all(content.as_bytes()).unwrap();
-            let packed = encoder.finish().unwrap();
-            let mut crc = Crc::new();
-            crc.update(content.as_bytes());
-            let sizes = [crc.sum() as usize, packed.len(), content.len(), name.len()].map(word);
-            let header = [b"\x14\0\0\0\x08\0\0\0\x21\0", sizes.as_flattened()].concat();
-            let name = name.as_bytes();
-            directory.extend([b"PK\x01\x02\x14\0", &header[..], &[0; 10], &word(archive.len()), name].concat());
-            archive.extend([b"PK\x03\x04", &header[..], name, &packed].concat());
-        }
-        let end = [0, members.len() * 0x1_0001, directory.len(), archive.len()].map(word);
-        [&archive[..], &directory, b"PK\x05\x06", end.as_flattened(), &[0; 2]].concat()
-    }
-
-    /// A workbook with these rows in its sheets. Shared string 0 is "Name", and style 1 is a date.
-    fn workbook(sheets: &[&str]) -> Vec<u8> {
-        const KINDS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
-        let each = |text: &dyn Fn(usize) -> String| (1..=sheets.len()).map(text).collect::<String>();
-        let listed = each(&|n| format!("<sheet name='S{n}' sheetId='{n}' r:id='r{n}'/>"));
-        let related =
-            each(&|n| format!("<Relationship Id='r{n}' Type='{KINDS}/worksheet' Target='worksheets/{n}.xml'/>"));
-        let main = format!("<Relationship Id='r' Type='{KINDS}/officeDocument' Target='xl/workbook.xml'/>");
-        let styles = "<styleSheet><cellXfs><xf numFmtId='0'/><xf numFmtId='14'/></cellXfs></styleSheet>";
-        let mut members = Vec::from(
-            [
-                ("_rels/.rels", format!("<Relationships>{main}</Relationships>")),
-                (
-                    "xl/workbook.xml",
-                    format!("<workbook xmlns:r='{KINDS}'><sheets>{listed}</sheets></workbook>"),
-                ),
-                (
-                    "xl/_rels/workbook.xml.rels",
-                    format!("<Relationships>{related}</Relationships>"),
-                ),
-                ("xl/sharedStrings.xml", "<sst><si><t>Name</t></si></sst>".to_owned()),
-                ("xl/styles.xml", styles.to_owned()),
-            ]
-            .map(|(name, content)| (name.to_owned(), content.replace('\'', "\""))),
-        );
-        for (rows, n) in sheets.iter().zip(1..) {
-            let content = format!("<worksheet><sheetData>{rows}</sheetData></worksheet>");
-            members.push((format!("xl/worksheets/{n}.xml"), content.replace('\'', "\"")));
-        }
-        zip(&members)
-    }
 
     const TITLE: &str = "<row r='1'><c r='A1' t='inlineStr'><is><t>Export</t></is></c></row>";
     const TABLE: &str = "<row r='3'><c r='B3' t='s'><v>0</v></c><c r='C3' t='inlineStr'><is><t>Mass</t></is></c>\
@@ -256,6 +242,12 @@ mod tests {
             .map(|n| format!("<row r='{n}'><c r='XFD{n}'><v>1</v></c></row>"))
             .collect();
         assert!(message(&workbook(&[&far])).contains("more than 16777216 cells"));
+    }
+
+    #[test]
+    fn a_second_sheet_with_the_columns_is_not_dropped() {
+        let error = Table::read(&workbook(&[TABLE, TITLE, TABLE]), &["Name"]).unwrap_err();
+        assert_eq!(error, TableError::Sheets("S1".to_owned(), "S3".to_owned()));
     }
 
     #[test]

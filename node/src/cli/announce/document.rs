@@ -33,6 +33,7 @@ pub(super) async fn submit(
                 ..files::failure(path, failure.what).next("nothing was announced")
             },
             Some("equipment_id") => failure.field("--equipment"),
+            Some("column_mapping") => failure.field("--mapping"),
             Some("simulated") => failure.field("--simulated"),
             _ => failure,
         })
@@ -142,6 +143,7 @@ fn text(response: &v1::SubmitDocumentResponse, layout: Layout) -> String {
         (counts.withdrawn, "withdrawn"),
         (counts.departed, "departed"),
         (counts.left_unreleased, "left without a release"),
+        (counts.moving, "moving under a permit"),
         (counts.skipped, "skipped"),
         (counts.refused, "refused"),
         (counts.duplicates, "already applied"),

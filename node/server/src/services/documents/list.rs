@@ -1,6 +1,6 @@
 //! Reads a container list into one message.
 
-use portcullis_detectors::container_list;
+use portcullis_detectors::container_list::{self, Mapping};
 use portcullis_domain::command::Revision;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::ContainerOutcome::Refused;
@@ -11,7 +11,12 @@ use super::read::{Document, Item, declare, only_message, unreadable};
 
 /// A row replaces what an earlier list said about its container: people correct a sheet and send it again.
 pub(super) fn list(submission: &Submission) -> Result<Document, InvalidField> {
-    let list = container_list::read(&submission.content, rand::random).map_err(unreadable)?;
+    let mapping = match submission.mapping.is_empty() {
+        true => Mapping::default(),
+        false => Mapping::read(&submission.mapping)
+            .map_err(|error| InvalidField::new("column_mapping", error.to_string()))?,
+    };
+    let list = container_list::read_mapped(&submission.content, &mapping, rand::random).map_err(unreadable)?;
     let items = list
         .rows
         .into_iter()

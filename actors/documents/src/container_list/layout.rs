@@ -1,0 +1,204 @@
+//! Finds the tables of a sheet: their headers, which may take several rows, and what each column means.
+
+use std::ops::Range;
+
+use csv::StringRecord;
+
+use super::ListError;
+use super::columns::{Column, Meaning, among, letters, unit, words};
+use super::mapping::{Mapping, key};
+use super::values::{container, numbers_in, trimmed};
+use crate::table::{Sheet, shortened};
+
+/// The most columns of a table.
+const COLUMNS_MAX: usize = 256;
+
+/// A header. Its table runs to the next one.
+pub(super) struct Header {
+    /// Its rows, as positions in the sheet's.
+    pub(super) rows: Range<usize>,
+    pub(super) line: u64,
+    /// The name and meaning of each column.
+    pub(super) columns: Vec<(String, Meaning)>,
+    /// The position of the container column.
+    pub(super) container: usize,
+}
+
+pub(super) fn cell(row: &StringRecord, column: usize) -> &str {
+    trimmed(row.get(column).unwrap_or_default())
+}
+
+/// The cells that have content, with their positions.
+pub(super) fn filled(row: &StringRecord) -> impl Iterator<Item = (usize, &str)> {
+    row.iter().map(trimmed).enumerate().filter(|(_, text)| !text.is_empty())
+}
+
+/// The number of known names in a row, and its container columns, if it could be a header.
+fn candidate(row: &StringRecord, mapping: &Mapping) -> Option<(usize, Vec<usize>)> {
+    let (mut known, mut containers) = (0, Vec::new());
+    for (at, text) in filled(row).take(COLUMNS_MAX) {
+        let meaning = by_letter(mapping, at).or_else(|| mapping.meaning(text));
+        known += usize::from(meaning.is_some());
+        containers.extend(meaning.filter(|one| one.column == Column::Container).map(|_| at));
+    }
+    let is_data = || filled(row).any(|(_, text)| numbers_in(text).next().is_some());
+    (!containers.is_empty() && !is_data()).then_some((known, containers))
+}
+
+fn by_letter(mapping: &Mapping, at: usize) -> Option<Meaning> {
+    let entry = mapping.entries.get(&key(&format!("column {}", letters(at))));
+    entry.map(|(meaning, _)| *meaning)
+}
+
+/// The rows that are headers, with their numbers of known names. Of the candidates above a container number, the best one counts.
+pub(super) fn header_rows(sheet: &Sheet, mapping: &Mapping) -> Vec<(usize, usize)> {
+    let (mut found, mut current) = (Vec::new(), Vec::new());
+    let mut pending: Option<(usize, usize, Vec<usize>)> = None;
+    for (at, (_, row)) in sheet.rows.iter().enumerate() {
+        let has_number = |columns: &[usize]| columns.iter().any(|at| container(cell(row, *at)).is_some());
+        if let Some((at, known, columns)) = pending.take_if(|(.., columns)| has_number(columns)) {
+            found.push((at, known));
+            current = columns;
+        } else if has_number(&current) {
+            pending = None;
+        } else if let Some((known, columns)) = candidate(row, mapping)
+            && (found.is_empty() || known > 1 || filled(row).count() == 1)
+            && pending.as_ref().is_none_or(|(_, best, _)| known >= *best)
+        {
+            pending = Some((at, known, columns));
+        }
+    }
+    // A table whose numbers are all missing or invalid.
+    found.extend(
+        pending
+            .filter(|(at, known, _)| *known > 1 || *at == 0)
+            .map(|(at, known, _)| (at, known)),
+    );
+    found
+}
+
+/// The headers of a sheet, in order.
+pub(super) fn headers(sheet: &Sheet, mapping: &Mapping) -> Result<Vec<Header>, ListError> {
+    let mut headers: Vec<Header> = Vec::new();
+    for (at, _) in header_rows(sheet, mapping) {
+        let free = headers.last().map_or(0, |header| header.rows.end);
+        if at >= free {
+            headers.push(header(sheet, at, free, mapping)?);
+        }
+    }
+    Ok(headers)
+}
+
+fn header(sheet: &Sheet, at: usize, free: usize, mapping: &Mapping) -> Result<Header, ListError> {
+    let (line, row) = &sheet.rows[at];
+    let texts = |row: &StringRecord| {
+        let text = |text: &str| Vec::from_iter(trimmed(text).split_whitespace()).join(" ");
+        Vec::from_iter(row.iter().take(COLUMNS_MAX).map(text))
+    };
+    let (mut names, mut rows) = (texts(row), at..at + 1);
+    if at > free {
+        let upper = &sheet.rows[at - 1].1;
+        let (joined, _) = join(&texts(upper), &names, mapping);
+        // Every cell must qualify a column below it, or the row is a title.
+        let qualifies = |(at, text): (usize, &str)| {
+            let both = joined.get(at).filter(|name| name.contains(text) && **name != text);
+            !text.ends_with(':') && both.is_some_and(|name| mapping.meaning(name).is_some())
+        };
+        if filled(upper).all(qualifies) {
+            (names, rows.start) = (joined, at - 1);
+        }
+    }
+    for (_, lower) in sheet.rows.iter().skip(at + 1).take(2) {
+        let (joined, known) = join(&names, &texts(lower), mapping);
+        let is_value =
+            |(_, text): (usize, &str)| text.contains(':') || text.bytes().filter(u8::is_ascii_digit).count() > 1;
+        if known == 0 || 2 * known < filled(lower).count() || filled(lower).any(is_value) || lower.len() > COLUMNS_MAX {
+            break;
+        }
+        (names, rows.end) = (joined, rows.end + 1);
+    }
+    if filled(row).any(|(at, _)| at >= COLUMNS_MAX) {
+        return Err(ListError::Limit {
+            what: "columns",
+            limit: COLUMNS_MAX,
+        });
+    }
+    let meaning = |(at, name): (usize, String)| {
+        let meaning = by_letter(mapping, at).or_else(|| mapping.meaning(&name));
+        (name, meaning.unwrap_or(Meaning::UNKNOWN))
+    };
+    let mut columns: Vec<_> = names.into_iter().enumerate().map(meaning).collect();
+    settle(&mut columns)?;
+    let container = columns.iter().position(|(_, one)| one.column == Column::Container);
+    let why = "the rows of the header leave no container column; write the header in one row";
+    let container = container.ok_or_else(|| ListError::layout(sheet, *line, why))?;
+    Ok(Header {
+        rows,
+        line: *line,
+        columns,
+        container,
+    })
+}
+
+/// The names that two rows give together, and how many cells of the lower one are understood. An upper cell spans the empty ones after it.
+fn join(upper: &[String], lower: &[String], mapping: &Mapping) -> (Vec<String>, usize) {
+    let (mut names, mut known, mut span) = (Vec::new(), 0, "");
+    let is_known = |name: &str| mapping.meaning(name).is_some();
+    for at in 0..upper.len().max(lower.len()) {
+        let [top, low] = [upper, lower].map(|row| row.get(at).map_or("", String::as_str));
+        if !top.is_empty() || low.is_empty() {
+            span = top;
+        }
+        let both = format!("{span} {low}").trim().to_owned();
+        let is_mass = |name: &str| mapping.meaning(name).is_some_and(|one| one.column.is_mass());
+        let is_group = among("container cargo goods", span.trim_end_matches(" details"));
+        let name = match () {
+            () if low.is_empty() || top == low => top.to_owned(),
+            () if is_known(&both) || (!top.is_empty() && !is_group) => both,
+            // The unit of a mass may stand in the group's name.
+            () if is_mass(low)
+                && words(span)
+                    .iter()
+                    .any(|word| unit(word).is_some() || among("ton tons", word)) =>
+            {
+                both
+            }
+            () if is_known(low) || top.is_empty() => low.to_owned(),
+            () => both,
+        };
+        let is_unit = unit(low).is_some() || among("ton tons cbm m3", &words(low).concat());
+        known += usize::from(!low.is_empty() && (is_unit || is_known(&name)));
+        names.push(name);
+    }
+    (names, known)
+}
+
+/// Resolves the names that depend on their neighbours, and refuses two columns of one meaning.
+fn settle(columns: &mut [(String, Meaning)]) -> Result<(), ListError> {
+    let is_weak = |name: &str| among("unit box", &words(name).concat());
+    let has_strong = columns
+        .iter()
+        .any(|(name, one)| one.column == Column::Container && !is_weak(name));
+    let mut party = None;
+    for (name, Meaning { column, .. }) in columns.iter_mut() {
+        *column = match *column {
+            Column::Container if has_strong && words(name) == ["unit"] => Column::MassUnit,
+            Column::Container if has_strong && is_weak(name) => Column::Unknown,
+            Column::Address(None) if party.is_some() => Column::Address(party),
+            Column::Country(None) if party.is_some() => Column::Country(party),
+            column => column,
+        };
+        party = match *column {
+            Column::Party(role) => Some(role),
+            Column::Address(role) | Column::Country(role) => role,
+            _ => None,
+        };
+    }
+    for (at, (name, meaning)) in columns.iter().enumerate() {
+        let mut earlier = columns[..at].iter().filter(|_| !meaning.column.may_repeat());
+        if let Some((first, _)) = earlier.find(|(_, one)| one.column == meaning.column) {
+            return Err(ListError::Twice(shortened(first), shortened(name)));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,550 @@
+//! Walks the rows of every sheet, and hands each cell to the containers that it concerns.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use csv::StringRecord;
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::manifest::{PartyRole, TEXT_MAX};
+
+use super::columns::{Column, Meaning};
+use super::draft::{At, Draft, Field, Notation, Source};
+use super::layout::{Header, cell, filled};
+use super::mapping::Mapping;
+use super::values::{self, container, cut, is_common, long_words, mentions_total, numbers_in, one_line};
+use super::{ListError, notes};
+use crate::table::{Sheet, TableError, shortened};
+use crate::unread::{Account, Relevance};
+
+/// The most text that all manifests may take from a file. Merged cells and titles count for each container.
+const TEXT_BYTES_MAX: usize = 256 << 20;
+/// What a cell costs besides its text.
+const FIELD_BYTES: usize = 32;
+/// So many free texts of a sheet are screened as names. More are reported.
+const FREE_TEXTS_MAX: usize = 20;
+
+/// A manifest, or a row with no valid container number.
+pub(super) struct Entry {
+    pub(super) line: u64,
+    pub(super) container: Result<(EquipmentId, Option<String>, Draft), String>,
+}
+
+pub(super) struct Reader<'a> {
+    pub(super) entries: Vec<Entry>,
+    /// What concerns no container, and what is reported for some.
+    pub(super) account: Account<At>,
+    pub(super) names: BTreeSet<String>,
+    mapping: &'a Mapping,
+    notation: Notation,
+    positions: BTreeMap<EquipmentId, BTreeMap<Option<String>, usize>>,
+    /// Text about particular containers, which may be listed later. It is a remark if its meaning says so, and otherwise unread.
+    mentions: Vec<(EquipmentId, Field<'a>)>,
+    spent: usize,
+}
+
+/// The state of the walk through one sheet.
+#[derive(Default)]
+struct Walk<'a> {
+    /// The labelled values that apply to the next rows.
+    title: Vec<Field<'a>>,
+    /// Those since the last container.
+    block: Vec<Field<'a>>,
+    /// The meanings of the labels between containers.
+    between: BTreeSet<Column>,
+    free: Vec<Field<'a>>,
+    unit: Option<f64>,
+    /// The cells of the last container's row, its entry, and its last line if the next row may continue it.
+    above: Vec<&'a str>,
+    last: Option<(usize, Option<u64>)>,
+    entries: BTreeSet<usize>,
+    /// The entries that have the present title.
+    titled: BTreeSet<usize>,
+    /// Whether a merged range covers several containers, by its column and first line.
+    shared: BTreeMap<(usize, u64), bool>,
+}
+
+/// The position of a line among the rows of a sheet, or of the next one.
+fn position(sheet: &Sheet, line: u64) -> usize {
+    sheet.rows.partition_point(|(one, _)| *one < line)
+}
+
+/// The first and last line of the merged range that a cell is in.
+fn merged(sheet: &Sheet, line: u64, column: usize) -> Option<(u64, u64)> {
+    let ((_, first), last) = sheet
+        .annotations
+        .merged
+        .range((column, 0)..=(column, line))
+        .next_back()?;
+    (line <= *last).then_some((*first, *last))
+}
+
+fn free<'a>(text: &'a str, at: At) -> Field<'a> {
+    Field {
+        meaning: Meaning::UNKNOWN,
+        header: "",
+        text,
+        at,
+    }
+}
+
+impl<'a> Reader<'a> {
+    pub(super) fn new(mapping: &'a Mapping, notation: Notation) -> Self {
+        Self {
+            entries: Vec::new(),
+            account: Account::default(),
+            names: BTreeSet::new(),
+            mapping,
+            notation,
+            positions: BTreeMap::new(),
+            mentions: Vec::new(),
+            spent: 0,
+        }
+    }
+
+    /// Gives fields to an entry's manifest, if it has one.
+    fn give(&mut self, entry: usize, fields: &[Field<'_>], source: Source) -> Result<Option<&mut Draft>, ListError> {
+        self.spent += fields.iter().map(|field| field.text.len() + FIELD_BYTES).sum::<usize>();
+        if self.spent > TEXT_BYTES_MAX {
+            let what = "bytes of text, counting merged cells and titles for each container";
+            return Err(ListError::Limit {
+                what,
+                limit: TEXT_BYTES_MAX,
+            });
+        }
+        let Ok((.., draft)) = &mut self.entries[entry].container else {
+            return Ok(None);
+        };
+        if !fields.is_empty() {
+            draft.add(fields, source, self.notation)?;
+        }
+        Ok(Some(draft))
+    }
+
+    /// Remembers the texts that may be names, for erasure.
+    fn remember(&mut self, fields: &[Field<'_>]) {
+        use Column::{Address, Irrelevant, Party, Remarks, Unknown};
+        for field in fields {
+            let column = field.meaning.column;
+            if matches!(column, Party(_))
+                || (matches!(column, Address(_) | Remarks | Unknown | Irrelevant)
+                    && field.text.contains(char::is_alphabetic))
+            {
+                self.names.insert(one_line(cut(field.text, TEXT_MAX)));
+            }
+        }
+    }
+
+    /// Reads a sheet that has tables.
+    pub(super) fn tables(&mut self, number: usize, sheet: &'a Sheet, headers: &'a [Header]) -> Result<(), ListError> {
+        let (mut walk, mut listed) = (Walk::default(), BTreeMap::new());
+        for (at, (line, row)) in sheet.rows.iter().enumerate() {
+            match headers[..headers.partition_point(|header| header.rows.start <= at)].last() {
+                Some(header) if header.rows.contains(&at) => {
+                    walk.above.clear();
+                    walk.last = walk.last.map(|(entry, _)| (entry, None));
+                }
+                Some(header) => listed.extend(
+                    self.row(&mut walk, number, sheet, header, at)?
+                        .map(|entry| (*line, entry)),
+                ),
+                None => self.note(&mut walk, number, *line, row),
+            }
+        }
+        for ((line, column), text) in &sheet.annotations.asides {
+            let at = (number, *line, *column);
+            match listed.get(line) {
+                Some(entry) => {
+                    self.remember(&[free(text, at)]);
+                    let draft = self.give(*entry, &[], Source::Title)?;
+                    draft
+                        .into_iter()
+                        .for_each(|draft| draft.account.register(at, Relevance::Text));
+                }
+                None if text.is_empty() => self.account.register(at, Relevance::Value),
+                None => walk.free.push(free(text, at)),
+            }
+        }
+        walk.free.extend(
+            sheet
+                .annotations
+                .texts
+                .iter()
+                .enumerate()
+                .map(|(at, text)| free(text, (number, 0, at))),
+        );
+        walk.free.retain(|field| !is_common(field.text));
+        if let Some(field) = walk
+            .block
+            .iter()
+            .find(|field| walk.between.contains(&field.meaning.column))
+        {
+            let why = "this label stands both between and below the containers, so it is unclear which ones it is for; make it a column";
+            return Err(ListError::layout(sheet, field.at.1, why));
+        }
+        self.remember(&walk.free);
+        // Free text is screened as a name, as long as there is little of it.
+        for field in walk.free.iter_mut().take(FREE_TEXTS_MAX) {
+            field.meaning = Meaning::of(Column::Party(PartyRole::Other));
+        }
+        walk.free.truncate(2 * FREE_TEXTS_MAX);
+        for entry in walk.entries {
+            self.give(entry, &walk.block, Source::Title)?;
+            self.give(entry, &walk.free, Source::Title)?;
+        }
+        Ok(())
+    }
+
+    /// Reads a row that is not part of a table.
+    fn note(&mut self, walk: &mut Walk<'a>, sheet: usize, line: u64, row: &'a StringRecord) {
+        walk.last = walk.last.map(|(entry, _)| (entry, None));
+        walk.unit = notes::stated_unit(row).or(walk.unit);
+        let fields = notes::fields(sheet, line, row, self.mapping);
+        self.remember(&fields);
+        let named: Vec<_> = filled(row)
+            .flat_map(|(_, text)| numbers_in(text))
+            .take(FREE_TEXTS_MAX)
+            .collect();
+        for mut field in fields {
+            let is_free = field.meaning.column == Column::Unknown;
+            if is_free && !named.is_empty() {
+                field.meaning = Meaning::of(Column::Remarks);
+                self.mentions.extend(named.iter().map(|id| (id.clone(), field)));
+            } else if is_free {
+                walk.free.push(field);
+            } else {
+                walk.block.push(field);
+            }
+        }
+        for (column, _) in filled(row).filter(|(_, text)| numbers_in(text).next().is_some()) {
+            self.account.register((sheet, line, column), Relevance::Value);
+        }
+    }
+
+    /// Reads a row below a header, and returns its entry if it has one.
+    fn row(
+        &mut self,
+        walk: &mut Walk<'a>,
+        number: usize,
+        sheet: &'a Sheet,
+        header: &'a Header,
+        at: usize,
+    ) -> Result<Option<usize>, ListError> {
+        let (line, row) = (sheet.rows[at].0, &sheet.rows[at].1);
+        let column_of = |at: usize| {
+            header
+                .columns
+                .get(at)
+                .map_or(Column::Unknown, |(_, meaning)| meaning.column)
+        };
+        let mut texts: Vec<&str> = (0..header.columns.len().max(row.len()))
+            .map(|at| cell(row, at))
+            .collect();
+        for (column, text) in texts.iter_mut().enumerate() {
+            let origin = merged(sheet, line, column).map_or(line, |(first, _)| first);
+            if let Some((_, row)) = sheet
+                .rows
+                .get(position(sheet, origin))
+                .filter(|(one, _)| *one == origin)
+                && origin < line
+                && position(sheet, origin) >= header.rows.end
+                && text.is_empty()
+            {
+                *text = cell(row, column);
+            }
+            if let Some(shown) = sheet
+                .with_units
+                .get(&(origin, column))
+                .filter(|_| column_of(column).is_mass())
+            {
+                *text = shown;
+            } else if values::is_ditto(text) && column_of(column) != Column::Irrelevant {
+                let why = "a ditto mark has no value above it; write the value";
+                let above = walk.above.get(column).filter(|text| !text.is_empty());
+                *text = above.ok_or_else(|| ListError::layout(sheet, line, why))?;
+            } else if values::is_placeholder(text) && column != header.container {
+                *text = "";
+            }
+        }
+        let written = texts[header.container];
+        let id = container(written);
+        if sheet
+            .annotations
+            .asides
+            .get(&(line, header.container))
+            .is_some_and(String::is_empty)
+            && written.is_empty()
+        {
+            let why =
+                "the container number is a formula without a value; open the file in a spreadsheet and save it again";
+            return Err(ListError::layout(sheet, line, why));
+        }
+        let is_total = filled(row).any(|(at, text)| match column_of(at) {
+            Column::Container => mentions_total(text),
+            // A company may be called Total, and a container that is new is no total.
+            Column::Goods => {
+                mentions_total(text) && is_common(text) && id.as_ref().is_none_or(|id| self.positions.contains_key(id))
+            }
+            _ => id.is_none() && written.is_empty() && mentions_total(text) && is_common(text),
+        });
+        let is_label = || {
+            let (at, first) = filled(row).next().unwrap_or_default();
+            let label = first.split_once(':').map(|(label, _)| label);
+            let is_known = self.mapping.meaning(label.unwrap_or(first)).is_some();
+            match at == header.container {
+                true => {
+                    label.is_some()
+                        || is_known
+                        || (filled(row).count() == 1
+                            && first.split_whitespace().count() > 2
+                            && numbers_in(first).next().is_none())
+                }
+                false => written.is_empty() && label.is_some() && is_known && !column_of(at).is_screened(),
+            }
+        };
+        let follows = walk.last.filter(|(_, last)| last.is_some_and(|last| last + 1 >= line));
+        let has =
+            |wanted: fn(Column) -> bool| filled(row).any(|(at, _)| wanted(column_of(at)) && !texts[at].is_empty());
+        let has_text = || filled(row).any(|(at, text)| long_words(text) > 0 && column_of(at) != Column::Irrelevant);
+        let is_loose = written.is_empty()
+            && !has(Column::is_screened)
+            && (follows.is_none() || !(has_text() || has(|column| column == Column::Seal)));
+        if is_total || (id.is_none() && (is_label() || is_loose)) {
+            let first = filled(row).next().map_or(0, |(at, _)| at);
+            self.account.register((number, line, first), Relevance::Value);
+            self.note(walk, number, line, row);
+            return Ok(None);
+        }
+        check_width(sheet, header, at, id.is_some())?;
+
+        let (mut fields, mut shared_mass, mut unusable) = (Vec::new(), false, Vec::new());
+        for (column, text) in texts.iter().copied().enumerate().filter(|(_, text)| !text.is_empty()) {
+            let (name, mut meaning) = header
+                .columns
+                .get(column)
+                .map_or(("", Meaning::UNKNOWN), |(name, one)| (name, *one));
+            let at = (number, line, column);
+            meaning.grams = meaning.grams.or(walk.unit);
+            let adds_up = matches!(meaning.column, Column::Gross | Column::Net | Column::Packages);
+            if values::is_error(text) && column != header.container {
+                let may_name = meaning.column.is_screened();
+                unusable.push((at, if may_name { Relevance::Text } else { Relevance::Value }));
+                continue;
+            } else if let Some((first, last)) = merged(sheet, line, column).filter(|_| adds_up) {
+                let is_shared = *walk.shared.entry((column, first)).or_insert_with(|| {
+                    let rows = &sheet.rows[position(sheet, first)..position(sheet, last.saturating_add(1))];
+                    let mut ids = rows
+                        .iter()
+                        .filter_map(|(_, row)| container(cell(row, header.container)));
+                    ids.any(|other| Some(other) != id)
+                });
+                unusable.extend(is_shared.then(|| (at, Relevance::of_unknown(text))));
+                shared_mass |= !is_shared && meaning.column == Column::Gross;
+                if is_shared || first < line {
+                    continue;
+                }
+            }
+            fields.push(Field {
+                meaning,
+                header: name,
+                text,
+                at,
+            });
+        }
+        self.remember(&fields);
+
+        let (entry, source) = if written.is_empty() {
+            let starts_another = fields.iter().any(|field| {
+                let is_own = matches!(
+                    field.meaning.column,
+                    Column::SizeType | Column::Tare | Column::Vgm | Column::Bill | Column::Status
+                );
+                is_own && walk.above.get(field.at.2) != Some(&field.text)
+            });
+            let (entry, _) = follows.filter(|_| !starts_another).ok_or(ListError::Orphan(line))?;
+            (entry, Source::Continuation)
+        } else {
+            if !walk.block.is_empty() {
+                let labels: BTreeSet<Column> = walk.block.iter().map(|field| field.meaning.column).collect();
+                walk.title.retain(|field| !labels.contains(&field.meaning.column));
+                walk.title.append(&mut walk.block);
+                walk.between.extend(labels.into_iter().filter(|_| walk.last.is_some()));
+                walk.titled.clear();
+            }
+            (self.entry(id, written, line, &fields, &walk.title), Source::Row)
+        };
+        // A sheet with merged cells looks like this when it is saved as text.
+        let is_party = |at: usize| matches!(column_of(at), Column::Party(_));
+        let lost_party = source == Source::Row
+            && has(|column| column == Column::Goods)
+            && !walk.entries.contains(&entry)
+            && !fields.iter().any(|field| is_party(field.at.2))
+            && header
+                .columns
+                .iter()
+                .any(|(_, meaning)| matches!(meaning.column, Column::Party(_)));
+        if let Some(draft) = self.give(entry, &fields, source)? {
+            if lost_party {
+                draft.note(
+                    FindingCode::ElementMissing,
+                    "parties",
+                    "the row has goods but no party; empty cells are not filled from above",
+                );
+            }
+            draft.shared_mass |= shared_mass;
+            unusable
+                .into_iter()
+                .for_each(|(at, relevance)| draft.account.register(at, relevance));
+            if sheet.annotations.hidden_rows.contains(&line) {
+                draft.note(FindingCode::ValueSpelling, "row", "a hidden row was read");
+            }
+        } else {
+            // The row is refused, but a container that it names may be announced from another one.
+            let named = numbers_in(written).take(FREE_TEXTS_MAX);
+            let unread = fields.iter().filter(|field| field.meaning.column != Column::Irrelevant);
+            self.mentions.extend(named.flat_map(|id| {
+                unread
+                    .clone()
+                    .map(move |field| (id.clone(), free(field.text, field.at)))
+            }));
+        }
+        if walk.titled.insert(entry) {
+            self.give(entry, &walk.title, Source::Title)?;
+        }
+        walk.entries.insert(entry);
+        // A quoted cell of a text file may have several lines.
+        let breaks = sheet.separator.map_or(0, |_| row.as_slice().matches('\n').count());
+        walk.last = Some((entry, Some(line + breaks as u64)));
+        if source == Source::Continuation {
+            let gaps = texts.iter_mut().zip(&walk.above).filter(|(text, _)| text.is_empty());
+            gaps.for_each(|(text, above)| *text = above);
+        }
+        walk.above = texts;
+        Ok(Some(entry))
+    }
+
+    /// The entry of a container and its reference: the house bill, else the master bill, else the column of that name.
+    fn entry(
+        &mut self,
+        id: Option<EquipmentId>,
+        written: &str,
+        line: u64,
+        fields: &[Field<'_>],
+        title: &[Field<'_>],
+    ) -> usize {
+        let next = self.entries.len();
+        let Some(id) = id else {
+            self.entries.push(Entry {
+                line,
+                container: Err(shortened(written)),
+            });
+            return next;
+        };
+        let reference = [fields, title].into_iter().find_map(|fields| {
+            let of = |column| fields.iter().find(|field| field.meaning.column == column);
+            [Column::HouseBill, Column::Bill, Column::Reference]
+                .into_iter()
+                .find_map(of)
+        });
+        let reference = reference.map(|field| cut(&one_line(field.text), TEXT_MAX).to_owned());
+        let entry = *self
+            .positions
+            .entry(id.clone())
+            .or_default()
+            .entry(reference.clone())
+            .or_insert(next);
+        if entry == next {
+            self.entries.push(Entry {
+                line,
+                container: Ok((id, reference, Draft::default())),
+            });
+        }
+        entry
+    }
+
+    /// Accounts for a sheet that is hidden or has no table. A row concerns the containers that it names, else those that the sheet
+    /// names, else all. Only the labelled values of a visible cover sheet are read.
+    pub(super) fn aside(&mut self, number: usize, sheet: &'a Sheet) -> Result<(), ListError> {
+        let named = |row: &'a StringRecord| filled(row).flat_map(|(_, text)| numbers_in(text));
+        let on_sheet: BTreeSet<EquipmentId> = sheet.rows.iter().flat_map(|(_, row)| named(row)).collect();
+        let asides = sheet
+            .annotations
+            .asides
+            .iter()
+            .map(|((line, column), text)| free(text, (number, *line, *column)));
+        let texts = sheet
+            .annotations
+            .texts
+            .iter()
+            .enumerate()
+            .map(|(at, text)| free(text, (number, 0, at)));
+        let mut general: Vec<Field<'a>> = asides.chain(texts).filter(|field| !is_common(field.text)).collect();
+        let mut labelled = Vec::new();
+        for (line, row) in &sheet.rows {
+            let cells = Vec::from_iter(filled(row).map(|(column, text)| free(text, (number, *line, column))));
+            self.remember(&cells);
+            let ids: Vec<_> = named(row).collect();
+            let is_text = |field: &Field<'_>| !is_common(field.text) && self.mapping.meaning(field.text).is_none();
+            let is_cover =
+                !sheet.hidden && on_sheet.is_empty() && cells.len() <= 2 * row.as_slice().matches(':').count().max(1);
+            if is_cover {
+                let fields = notes::fields(number, *line, row, self.mapping).into_iter();
+                let (unknown, known): (Vec<_>, Vec<_>) =
+                    fields.partition(|field| field.meaning.column == Column::Unknown);
+                self.remember(&known);
+                general.extend(unknown);
+                labelled.extend(known);
+            } else if let Some(text) = cells.iter().copied().find(is_text) {
+                general.extend(ids.is_empty().then_some(text));
+                self.mentions.extend(ids.into_iter().map(|id| (id, text)));
+            }
+        }
+        general.truncate(FREE_TEXTS_MAX);
+        let concerned: Vec<usize> = match on_sheet.is_empty() {
+            true => (0..self.entries.len()).collect(),
+            false => on_sheet
+                .iter()
+                .filter_map(|id| self.positions.get(id))
+                .flat_map(BTreeMap::values)
+                .copied()
+                .collect(),
+        };
+        for entry in concerned {
+            self.give(entry, &labelled, Source::Title)?;
+            self.give(entry, &general, Source::Title)?;
+        }
+        Ok(())
+    }
+
+    /// Hands out the text about particular containers, once all are known.
+    pub(super) fn settle_mentions(&mut self) -> Result<(), ListError> {
+        for (id, field) in std::mem::take(&mut self.mentions) {
+            let entries = Vec::from_iter(self.positions.get(&id).into_iter().flat_map(BTreeMap::values).copied());
+            for entry in entries {
+                self.give(entry, &[field], Source::Title)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Refuses a row of a text file whose cells may have shifted, or that has swallowed the next rows.
+fn check_width(sheet: &Sheet, header: &Header, at: usize, is_listed: bool) -> Result<(), ListError> {
+    let (Some(separator), (line, row)) = (sheet.separator, &sheet.rows[at]) else {
+        return Ok(());
+    };
+    let is_row = |text: &str| text.contains(char::from(separator)) && numbers_in(text).next().is_some();
+    if row.iter().any(|text| text.split(['\n', '\r']).skip(1).any(is_row)) {
+        let why = format!("line {line} has a quotation mark that is closed in a later row or never");
+        return Err(TableError::Quotes(why).into());
+    }
+    let wanted = header
+        .columns
+        .iter()
+        .rposition(|(name, _)| !name.is_empty())
+        .map_or(0, |last| last + 1);
+    let surplus = filled(row).any(|(at, _)| at >= header.columns.len());
+    match surplus || (is_listed && row.len() < wanted) {
+        true => Err(TableError::length(*line, row.len(), wanted, surplus && separator == b',').into()),
+        false => Ok(()),
+    }
+}

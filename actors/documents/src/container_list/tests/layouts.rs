@@ -1,0 +1,400 @@
+//! Lists as forwarders lay them out.
+
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::manifest::{PartyDetails, PartyRole, Personal};
+use portcullis_domain::routing::Direction;
+use proptest::test_runner::RngSeed;
+
+use super::*;
+use crate::table::test_workbook::package;
+
+const A: &str = "MSKU1234565";
+const B: &str = "CBHU6192031";
+const NAME: &str = "Zarvenko Shipping LLC";
+
+/// A sheet from lines with bars between the cells. `24.5@2` is a number with style 2, and a line that starts with `~` is hidden.
+fn sheet(text: &str, merged: &[&str]) -> String {
+    let mut xml = "<sheetData>".to_owned();
+    for (row, line) in text.lines().zip(1..) {
+        xml += &format!("<row r='{line}' hidden='{}'>", row.starts_with('~'));
+        for (at, text) in row.trim_start_matches('~').split('|').enumerate() {
+            let at = format!("{}{line}", letters(at));
+            let (number, style) = text.split_once('@').unwrap_or((text, "0"));
+            xml += &match number.parse::<f64>() {
+                Ok(_) => format!("<c r='{at}' s='{style}'><v>{number}</v></c>"),
+                Err(_) if text.starts_with('=') => format!("<c r='{at}'><f>A1</f><v/></c>"),
+                Err(_) => format!("<c r='{at}' t='inlineStr'><is><t>{text}</t></is></c>"),
+            };
+        }
+        xml += "</row>";
+    }
+    let merged = String::from_iter(merged.iter().map(|range| format!("<mergeCell ref='{range}'/>")));
+    format!("{xml}</sheetData><mergeCells>{merged}</mergeCells>")
+}
+
+fn book(text: &str, merged: &[&str]) -> Vec<u8> {
+    package(&[sheet(text, merged)], &[], &[])
+}
+
+fn containers(bytes: impl AsRef<[u8]>) -> Vec<DeclaredContainer> {
+    let list = read(bytes.as_ref(), || [0; 16]).unwrap_or_else(|error| panic!("{error}"));
+    list.rows.into_iter().map(|row| row.container.unwrap()).collect()
+}
+
+fn parties(one: &DeclaredContainer) -> Vec<(PartyRole, &str)> {
+    let parties = one.manifest.parties.iter().map(|party| match &party.identity {
+        Personal::Open { value, .. } => (party.role, value.as_str()),
+        Personal::Sealed(_) => unreachable!(),
+    });
+    parties.collect()
+}
+
+fn is_unread(one: &DeclaredContainer) -> bool {
+    one.findings
+        .iter()
+        .any(|finding| finding.code == FindingCode::TextUnread)
+}
+
+fn masses(one: &DeclaredContainer) -> [Option<u64>; 2] {
+    let item = &one.manifest.goods[0];
+    [item.gross_mass_g, item.net_mass_g].map(|grams| grams.map(|grams| grams / 1_000))
+}
+
+#[test]
+fn every_visible_sheet_is_read_and_a_hidden_one_is_reported_for_its_containers() {
+    let first = sheet(&format!("Container|Goods\n{A}|Tiles"), &[]);
+    let second = sheet(&format!("Consignee|Cntr No\n{NAME}|{B}"), &[]);
+    let both = containers(package(&[first.clone(), second.clone()], &[], &[]));
+    assert_eq!((both.len(), parties(&both[1])), (2, vec![(PartyRole::Consignee, NAME)]));
+
+    let list = read(&package(&[first.clone(), second.clone()], &[1], &[]), || [0; 16]).unwrap();
+    let only = list.rows[0].container.as_ref().unwrap();
+    assert_eq!(
+        (list.rows.len(), only.equipment.as_str(), is_unread(only)),
+        (1, B, false)
+    );
+    assert!(list.findings[0].to_string().contains("sheet 1 \"S1\": it is hidden"));
+
+    let visible = sheet(&format!("Container|Goods\n{A}|Tiles\n{B}|Tea"), &[]);
+    let all = containers(package(&[second, visible], &[1], &[]));
+    assert_eq!([is_unread(&all[0]), is_unread(&all[1])], [false, true]);
+    let error = read(&package(&[first], &[1], &[]), || [0; 16]).unwrap_err();
+    assert!(error.to_string().contains("hidden sheet"));
+}
+
+#[test]
+fn merged_cells_apply_to_each_row_and_a_merged_mass_counts_once() {
+    let text = format!("B/L No|Consignee|Goods|Container No|Gross weight\nBL1|{NAME}|Pumps|{A}|9000\n|||{B}");
+    for one in containers(book(&text, &["A2:A3", "B2:B3", "C2:C3", "E2:E3"])) {
+        assert_eq!(parties(&one), [(PartyRole::Consignee, NAME)]);
+        assert_eq!(
+            (one.manifest.goods[0].description.as_str(), masses(&one)[0]),
+            ("Pumps", None)
+        );
+        assert_eq!(
+            (one.manifest.routing.bills.len(), one.findings[0].field.as_str()),
+            (1, "column E")
+        );
+    }
+    let one = &containers(book(
+        &format!("Container|Goods|Weight\n{A}|Pumps|9000\n|Valves"),
+        &["A2:A3", "C2:C3"],
+    ))[0];
+    assert_eq!(
+        (one.manifest.goods.len(), one.manifest.declared_mass_g()),
+        (2, Some(9_000_000))
+    );
+}
+
+#[test]
+fn units_are_read_from_any_row_of_the_header_the_cell_its_format_or_the_title() {
+    for text in [
+        "Container No|Goods|Weight\n||Net|Gross\n#|Pumps|8000|24500",
+        "Container No|Goods|Weight (t)\n||Net|Gross\n#|Pumps|8|24.5",
+        "||Weight (t)\nContainer No|Goods|Net|Gross\n#|Pumps|8|24.5",
+        "Container|Goods|Net|Gross\nNo.||(MT)|t\n#|Pumps|8|24.5",
+        "Container|Goods|Weight\n||Net|Gross\n||kg|t\n#|Pumps|8000|24.5",
+        "Container|Goods|N.W.(KGS)|G.W.(KGS)\n#|Pumps|8000|24.5 t",
+        "Container|Goods|Net|Gross\n#|Pumps|8000@3|24.5@2",
+        "Container|Goods|Net|Gross|Unit\n#|Pumps|8|24.5|MT",
+        "All weights in tonnes\nContainer|Goods|Net|Gross\n#|Pumps|8|24.5",
+    ] {
+        let one = &containers(book(&text.replace('#', A), &[]))[0];
+        assert_eq!(
+            (masses(one), &one.findings[..]),
+            ([Some(24_500), Some(8_000)], &[][..]),
+            "{text}"
+        );
+    }
+    let one = &containers(book(&format!("Container|Goods|Weight\n||tons\n{A}|Pumps|24.5"), &[]))[0];
+    assert_eq!(
+        (masses(one)[0], one.findings[0].code),
+        (None, FindingCode::ElementUnused)
+    );
+}
+
+#[test]
+fn a_title_block_is_no_header_and_names_the_vessel_bill_and_parties() {
+    let text = format!(
+        "Packing list\nVessel:|EXAMPLE STAR|Listed by:|BOX\nShipper: {NAME}||B/L No.|X-1\n\nContainer No.|F/E|ISO|Commodity\n\
+         {A}|F|40HC|Felt\nShipper:|Other Ltd\n{B}|F|22G1|Tea"
+    );
+    let all = containers(book(&text, &[]));
+    let routing = &all[0].manifest.routing;
+    assert_eq!(routing.inbound.as_ref().unwrap().vessel_name.as_str(), "EXAMPLE STAR");
+    assert_eq!(
+        (
+            routing.bills[0].number.as_str(),
+            routing.full,
+            all[0].manifest.size_type.as_str()
+        ),
+        ("X1", true, "45G1")
+    );
+    assert_eq!(
+        [parties(&all[0])[0], parties(&all[1])[0]],
+        [NAME, "Other Ltd"].map(|name| (PartyRole::Consignor, name))
+    );
+    assert!(!all.iter().any(is_unread));
+}
+
+#[test]
+fn the_bill_is_the_reference_and_packing_list_headers_are_understood() {
+    let one = &containers(format!(
+        "Container number;Bill of lading;Shipping line;Reference\n{A};BL1;EXLU;order 17"
+    ))[0];
+    assert_eq!(
+        (
+            one.manifest.document.as_ref().unwrap().reference.as_deref(),
+            is_unread(one)
+        ),
+        (Some("BL1"), false)
+    );
+    let one = &containers(format!(
+        "Container No.,Description,CTNS,G.W.(KGS),N.W.(KGS),Consignee,Address,Country,Notify Party\n\
+         {A},Chairs,100,9000,8000,TO ORDER,1 Quay,Germany,{NAME}"
+    ))[0];
+    assert_eq!(
+        (masses(one), one.manifest.goods[0].packages),
+        ([Some(9_000), Some(8_000)], Some(100))
+    );
+    let consignee = PartyDetails {
+        name: "TO ORDER",
+        address: "1 Quay",
+        country: "DE",
+    }
+    .to_value();
+    assert_eq!(
+        parties(one),
+        [(PartyRole::Consignee, consignee.as_str()), (PartyRole::Notify, NAME)]
+    );
+    assert_eq!(one.findings, []);
+}
+
+#[test]
+fn continuation_rows_and_ditto_marks_add_up_and_totals_do_not() {
+    let all = containers(format!(
+        "Container,Goods,Weight,Consignee\r\n{A},Pumps,100,OSTRAVA\r\n,and parts,,BRELLIK MARINE\r\n,Valves,50,\r\n\
+         {A},Subtotal,150,\r\n{A} Total,,150,\r\n{B},Tea,7,Total Energies\r\n-do-,Rice,3,ditto\r\n,Grand total,160,\r\n"
+    ));
+    assert_eq!(
+        Vec::from_iter(all.iter().map(|one| one.manifest.declared_mass_g())),
+        [Some(150_000), Some(10_000)]
+    );
+    assert_eq!(all[0].manifest.goods[0].description.as_str(), "Pumps and parts");
+    assert!(parties(&all[0]).contains(&(PartyRole::Consignee, "OSTRAVA BRELLIK MARINE")));
+    assert_eq!(parties(&all[1]), [(PartyRole::Consignee, "Total Energies")]);
+}
+
+#[test]
+fn ambiguous_layouts_are_refused_with_their_cause() {
+    for (text, cause) in [
+        (format!("Container,Goods\n{A},ditto"), "line 2: a ditto mark"),
+        (
+            format!("Container,ISO,Goods\n{A},22G1,tea\n,45G1,rifles"),
+            "line 3 has goods",
+        ),
+        (
+            format!("Container,Goods\n{A},\"\n{B},\"\n"),
+            "line 2 has a quotation mark",
+        ),
+        (
+            format!("Container,Goods\n{A},tea\nShipper: X\n{B},tea\nShipper: Y"),
+            "line 5: this label",
+        ),
+    ] {
+        assert!(error(&text).contains(cause), "{}", error(&text));
+    }
+}
+
+#[test]
+fn a_remark_is_screened_but_declares_no_goods() {
+    let all = containers(format!("Container,Goods,Remarks\n{A},Pumps,with rifles\n{B},,keep dry"));
+    assert_eq!(all[0].manifest.goods[0].description.as_str(), "Pumps with rifles");
+    assert_eq!(
+        (all[1].manifest.goods.len(), parties(&all[1])),
+        (0, vec![(PartyRole::Other, "keep dry")])
+    );
+}
+
+#[test]
+fn comments_text_boxes_hidden_rows_and_uncalculated_formulas_are_not_lost() {
+    let text = format!("Container|Consignee\n{A}|X\n{B}|=\n~CSQU3054383|Y");
+    let related = "<Relationships><Relationship Id='a' Type='x/comments' Target='../c.xml'/>\
+        <Relationship Id='b' Type='x/drawing' Target='/xl/d.xml'/></Relationships>";
+    let parts = [
+        ("xl/worksheets/_rels/1.xml.rels", related),
+        (
+            "xl/c.xml",
+            "<comments><comment ref='B2'><text><t>really Z</t></text></comment></comments>",
+        ),
+        (
+            "xl/d.xml",
+            "<x:txBody><a:p><a:t>Smith &amp; Sons</a:t></a:p></x:txBody>",
+        ),
+    ];
+    let all = containers(package(&[sheet(&text, &[])], &[], &parts));
+    assert_eq!(Vec::from_iter(all.iter().map(is_unread)), [true, true, false]);
+    assert_eq!(
+        parties(&all[2]),
+        [(PartyRole::Consignee, "Y"), (PartyRole::Other, "Smith & Sons")]
+    );
+    assert_eq!(all[2].findings[0].detail, "a hidden row was read");
+}
+
+#[test]
+fn routing_is_read_and_an_exports_call_is_outbound() {
+    let all = containers(format!(
+        "Container,Vessel/Voyage,IMO No,ETA,ETD,Direction,POL,POD,MBL,HBL\n\
+         {A},NORDIC STAR V.042W,IMO 9074729,01/03/2027,13/02/2027,Import,CNSHA,Rotterdam (NLRTM),M-1,H-1\n\
+         {B},NORDIC STAR / 043E,,,1 Mar 2027,EXP,NL RTM,Tokyo,,"
+    ));
+    let (import, export) = (&all[0].manifest.routing, &all[1].manifest.routing);
+    let (call, march) = (import.inbound.as_ref().unwrap(), Some(Timestamp(1_803_859_200_000)));
+    assert_eq!(
+        (call.to_string().as_str(), call.vessel_id.as_str()),
+        ("NORDIC STAR 042W", "9074729")
+    );
+    assert_eq!(
+        (call.arrives_at, call.departs_at, import.discharge_port.as_str()),
+        (march, None, "NLRTM")
+    );
+    assert_eq!(
+        Vec::from_iter(import.bills.iter().map(|bill| (bill.number.as_str(), bill.house))),
+        [("H1", true), ("M1", false)]
+    );
+    assert_eq!((export.direction, &export.inbound), (Some(Direction::Export), &None));
+    assert_eq!(
+        (
+            export.outbound.as_ref().unwrap().departs_at,
+            export.discharge_port.as_str()
+        ),
+        (march, "")
+    );
+
+    let arrival = |text: &str| containers(format!("Container;Voyage;ETA\n{A};1W;{text}")).remove(0);
+    for text in [
+        "2027-03-01",
+        "2027-03-01T01:00:00+01:00",
+        "March 1st, 2027 12:00 AM",
+        "01-Mar-27",
+        "20270301",
+        "46447",
+    ] {
+        assert_eq!(
+            arrival(text).manifest.routing.inbound.unwrap().arrives_at,
+            march,
+            "{text}"
+        );
+    }
+    let unclear = arrival("01/03/2027");
+    assert!(
+        unclear.manifest.routing.inbound.unwrap().arrives_at.is_none()
+            && unclear.findings[0].detail.contains("day or month")
+    );
+}
+
+#[test]
+fn a_mapping_names_odd_columns_and_its_template_reads_back() {
+    let text = format!("Kiste,Partner,Last,Intern,\n{A},{NAME},24.5,abc,Tea");
+    let mapping = "Column,Meaning\nKiste,container\npartner,notify\nLast,gross mass (t)\nIntern,ignore\ncolumn E,goods";
+    let with = |mapping: &str| read_mapped(text.as_bytes(), &Mapping::read(mapping.as_bytes()).unwrap(), || [0; 16]);
+    let list = with(mapping).unwrap();
+    let one = list.rows[0].container.as_ref().unwrap();
+    assert_eq!(
+        (parties(one), masses(one)[0], is_unread(one)),
+        (vec![(PartyRole::Notify, NAME)], Some(24_500), false)
+    );
+    assert_eq!(
+        list.findings[0].to_string(),
+        "ELEMENT_UNUSED Intern: the mapping ignores the column"
+    );
+    assert_eq!(with(&Mapping::template(&list.columns)).unwrap(), list);
+    for bad in ["X,colour", "Consignee,ignore", "X,goods\nx,seal", ""] {
+        assert!(
+            Mapping::read(format!("Column,Meaning\n{bad}").as_bytes()).is_err(),
+            "{bad}"
+        );
+    }
+    let other = Mapping::read(b"Column,Meaning\nX,goods").unwrap();
+    assert_eq!(
+        read_mapped(CLEAN.as_bytes(), &other, || [0; 16]),
+        Err(ListError::MappingUnused)
+    );
+}
+
+const HEADER: &str = "Container|ISO|F/E|Seal|Ref|B/L|Goods|Remarks|HS code|UN|Packages|Origin|Dispatch country|Gross|Net|Tare|\
+    Unit|Vessel|IMO|Voyage|ETA|Direction|POL|POD|Shipper|Address|Country|Handler|";
+const ROW: &str =
+    "|45G1|F|S1|R1|BL1|Tea||090210||5|CN|CN|900|800|3900|kg|STAR|9074729|1W|2027-03-01|import|CNSHA|NLRTM|X|Y|CN||";
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 400, rng_seed: RngSeed::Fixed(57), ..ProptestConfig::default() })]
+
+    /// Lines 0 and 5 are a title and a footer, line 3 continues line 2, and 6 and 7 are on a visible and a hidden further sheet.
+    #[test]
+    fn a_name_in_any_cell_is_used_or_reported(line in 0_usize..8, column in 0_usize..29, workbook: bool) {
+        let blank = "|".repeat(28);
+        let mut lines = [&blank, HEADER, &format!("{A}{ROW}"), &blank, &format!("{B}{ROW}"), &blank, &blank, &blank].map(str::to_owned);
+        let mut cells: Vec<&str> = lines[line].split('|').collect();
+        cells[column] = NAME;
+        lines[line] = cells.join("|");
+        let bytes = match workbook || line > 5 {
+            true => package(&[&lines[..6].join("\n"), &lines[6], &lines[7]].map(|text| sheet(text, &[])), &[3], &[]),
+            false => lines.join("\n").into_bytes(),
+        };
+        // A refusal tells the sender.
+        let Ok(list) = read(&bytes, || [0; 16]) else {
+            prop_assert!(column == 0 || line == 3 || line == 5);
+            return Ok(());
+        };
+        let concerned = list.rows.iter().filter(|row| !matches!((line, row.line), (2 | 3, 5) | (4, 3)));
+        for one in concerned.filter_map(|row| row.container.as_ref().ok()) {
+            let is_used = format!("{:?}", one.manifest).contains(NAME);
+            let is_header = line == 1 && list.findings.iter().any(|finding| finding.field == NAME);
+            prop_assert!(is_used || is_header || is_unread(one), "{one:?}");
+            prop_assert!(one.findings.iter().all(|finding| !finding.to_string().contains("Zarvenko")));
+        }
+    }
+}
+
+#[test]
+fn a_second_value_in_any_column_is_used_or_reported() {
+    let second = "|22G1|E|S2|R2|BL2|Rice|dry|100630|1203|6|IN|IN|901|801|2200|t|MOON|9176187|2W|2027-04-01|export|INBOM|DEHAM|P|Q|IN|7|8";
+    let with = |row: &str| containers(format!("{HEADER}\n{A}{ROW}\n{A}{row}"));
+    for (at, value) in second.split('|').enumerate().skip(1) {
+        let mut cells: Vec<&str> = ROW.split('|').collect();
+        cells[at] = value;
+        let bare = |all: Vec<DeclaredContainer>| {
+            Vec::from_iter(all.into_iter().map(|one| {
+                (
+                    one.findings,
+                    Manifest {
+                        document: None,
+                        ..one.manifest
+                    },
+                )
+            }))
+        };
+        assert_ne!(bare(with(&cells.join("|"))), bare(with(ROW)), "{value}");
+    }
+}

@@ -1,0 +1,239 @@
+//! The values of cells, as people and spreadsheets spell them.
+
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::routing::Direction;
+
+use super::columns::{among, unit, words};
+use crate::country;
+use crate::table::code;
+
+/// Words of titles, labels and totals, which name neither a party nor goods.
+const COMMON: &str = "a all and as at by for from in no of on per the to are list lists container containers cntr cntrs cargo \
+    packing loading load discharge manifest report summary overview export exported import generated printed created updated date \
+    dated time page sheet table data end row rows record records item items unit units teu total totals subtotal sub grand sum summe \
+    gesamt count weight weights mass masses gross net kg kgs tonnes metric lbs cbm packages pkgs ctns full empty version utc sep \
+    signature january february march april may june july august september october november december jan feb mar apr jun jul aug \
+    oct nov dec";
+const TOTALS: &str = "total totals subtotal sum summe gesamt ttl";
+const PACKAGES: &str = "ctn ctns carton cartons pkg pkgs package packages pcs pieces plt plts pallet pallets bag bags box boxes \
+    case cases drum drums roll rolls bale bales crate crates bundle bundles units";
+/// Ports whose names look like a UN/LOCODE.
+const PORT_NAMES: &str =
+    "AQABA BASRA BEIRA BREST CADIZ COLON GENOA GHENT GIJON LAGOS MALMO NATAL PERTH SINES SOHAR TOKYO";
+
+/// Without white space, and the zero bytes that fill up fixed widths.
+pub(super) fn trimmed(text: &str) -> &str {
+    text.trim_matches(|c: char| c.is_whitespace() || matches!(c, '\0' | '\u{200b}' | '\u{feff}' | '\u{1a}'))
+}
+
+/// On one line, with accents composed.
+pub(super) fn one_line(text: &str) -> String {
+    Vec::from_iter(code(text).split_whitespace()).join(" ")
+}
+
+/// Whether a cell only says that there is no value.
+pub(super) fn is_placeholder(text: &str) -> bool {
+    text.chars()
+        .all(|c| matches!(c, '-' | '\u{2013}' | '\u{2014}' | '?' | '.' | '/'))
+        || among("n/a n.a. null nil none nan tba tbc tbd tbn unknown", text)
+}
+
+/// Whether a cell shows the error of a formula.
+pub(super) fn is_error(text: &str) -> bool {
+    text.starts_with('#') && among("#N/A #REF! #VALUE! #NAME? #DIV/0! #NULL! #NUM! #SPILL! #DATA!", text)
+}
+
+/// Whether a cell repeats the one above it. `DO` is a country.
+pub(super) fn is_ditto(text: &str) -> bool {
+    among(
+        "\" '' \u{3003} \u{201d} \u{201c} \u{201e} ,, -\"- -do- do. ditto dito idem same",
+        text,
+    ) || text == "do"
+        || ["same as above", "as above", "see above"]
+            .iter()
+            .any(|one| text.eq_ignore_ascii_case(one))
+}
+
+/// Whether a text has only numbers, codes and the usual words of a title.
+pub(super) fn is_common(text: &str) -> bool {
+    let is_common =
+        |word: &String| word.len() < 3 || word.contains(|c: char| c.is_ascii_digit()) || among(COMMON, word);
+    words(text).iter().all(|word| word.is_ascii() && is_common(word))
+}
+
+/// Whether a text has a word such as "total".
+pub(super) fn mentions_total(text: &str) -> bool {
+    text.split(|c: char| !c.is_alphabetic())
+        .any(|word| word.len() > 2 && among(TOTALS, word))
+}
+
+/// The number of words of at least three letters and no digits. A code has at most one.
+pub(super) fn long_words(text: &str) -> usize {
+    let words = text.split(|c: char| !c.is_alphanumeric());
+    words
+        .filter(|word| word.len() >= 3 && word.chars().all(char::is_alphabetic))
+        .count()
+}
+
+/// Any 17 letters and digits are a valid id, but a footnote, a date or a total is no container.
+pub(super) fn container(text: &str) -> Option<EquipmentId> {
+    let id = EquipmentId::new(&code(text)).ok()?;
+    let digits = id.as_str().bytes().filter(u8::is_ascii_digit).count();
+    let is_label = mentions_total(text) || (text.matches(['-', '/']).count() == 2 && digits == id.as_str().len());
+    (id.as_str().len() <= 12 && digits >= 4 && !is_label).then_some(id)
+}
+
+/// The numbers of ISO 6346 within a text.
+pub(super) fn numbers_in(text: &str) -> impl Iterator<Item = EquipmentId> {
+    text.as_bytes().windows(4).enumerate().filter_map(move |(at, owner)| {
+        let starts = owner.iter().all(u8::is_ascii_alphabetic) && owner[3].eq_ignore_ascii_case(&b'U');
+        let rest = text.get(at + 4..).filter(|_| starts)?.bytes().take(11);
+        let rest = rest.take_while(|byte| matches!(byte, b'0'..=b'9' | b' ' | b'-'));
+        let digits: String = rest.filter(u8::is_ascii_digit).take(7).map(char::from).collect();
+        EquipmentId::new(&format!("{}{digits}", &text[at..at + 4]))
+            .ok()
+            .filter(|_| digits.len() == 7)
+    })
+}
+
+/// A cell's number, and the grams of the unit before or after it.
+pub(super) fn split_unit(text: &str) -> (&str, Option<f64>) {
+    let end = text.rfind(|c: char| c.is_ascii_digit()).map_or(0, |at| at + 1);
+    let start = text.find(|c: char| c.is_ascii_digit()).unwrap_or(0);
+    match (&text[..start], &text[end..]) {
+        ("", "") => (text, None),
+        (before, "") if before.ends_with(' ') && !before.contains('-') && unit(before).is_some() => {
+            (&text[start..], unit(before))
+        }
+        (_, after) => unit(after).map_or((text, None), |grams| (&text[..end], Some(grams))),
+    }
+}
+
+/// A count without the kind of package after it.
+pub(super) fn without_package(text: &str) -> &str {
+    let number = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
+    if among(PACKAGES, &text[number.len()..]) {
+        number
+    } else {
+        text
+    }
+}
+
+/// Restores the zeros that a spreadsheet drops from a code that it takes for a number (`90111`, `901.1`), and says if one was in front.
+pub(super) fn hs_code(text: &str) -> Option<(String, bool)> {
+    let digits = match text.split_once(['.', ',']) {
+        Some((heading, rest)) if (3..=4).contains(&heading.len()) && (1..=2).contains(&rest.len()) && rest != "0" => {
+            format!("{heading}{rest:0<2}")
+        }
+        _ => code(text).replace(['.', ' '], ""),
+    };
+    let restored = digits.len() % 2 == 1 && digits.len() < 10 && !digits.starts_with('0');
+    let valid = (1..=14).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_digit());
+    valid.then(|| (format!("{}{digits}", if restored { "0" } else { "" }), restored))
+}
+
+pub(super) fn un_number(text: &str) -> Option<u16> {
+    let number = code(text).to_uppercase().trim_start_matches("UN").trim().parse().ok();
+    number.filter(|no| (1..=9999).contains(no))
+}
+
+/// An ISO 6346 code, also for the trade's abbreviations such as `40'HC`.
+pub(super) fn size_type(text: &str) -> Option<String> {
+    let text = words(text).concat().to_uppercase().replace("FT", "");
+    let (length, kind) = text.split_at_checked(2)?;
+    let (high, kind) = match kind {
+        "GP" | "DV" | "DC" | "DRY" | "ST" | "STD" | "SD" => (false, "G1"),
+        "HC" | "HQ" | "HIGHCUBE" => (true, "G1"),
+        "RF" | "RE" | "REEFER" => (false, "R1"),
+        "RH" | "HR" | "RQ" | "HCRF" => (true, "R1"),
+        "OT" | "OPENTOP" => (false, "U1"),
+        "FR" | "FLATRACK" => (false, "P1"),
+        "TK" | "TANK" => (false, "T1"),
+        _ => (false, ""),
+    };
+    // 45GP and 45RE are groups of ISO 6346, for a high cube of 40 feet.
+    let size = match (length, high) {
+        ("20", false) => "22",
+        ("20", true) => "25",
+        ("40", false) => "42",
+        ("40", true) => "45",
+        ("45", true) => "L5",
+        _ => "",
+    };
+    match size.is_empty() || kind.is_empty() {
+        true => (text.len() == 4 && text.is_ascii() && text.contains(|c: char| c.is_ascii_digit())).then_some(text),
+        false => Some(format!("{size}{kind}")),
+    }
+}
+
+/// Whether a status means empty. Yes and no count only under the header "Empty".
+pub(super) fn is_empty(text: &str, header: &str) -> Option<bool> {
+    let text = code(text);
+    let asks = || words(header) == ["empty"];
+    match () {
+        () if among("E EMPTY MT MTY", &text) || (among("Y YES TRUE 1", &text) && asks()) => Some(true),
+        () if among("F FULL FCL LCL FCL/FCL LCL/LCL LADEN LOADED", &text)
+            || (among("N NO FALSE 0", &text) && asks()) =>
+        {
+            Some(false)
+        }
+        () => None,
+    }
+}
+
+pub(super) fn direction(text: &str) -> Option<Direction> {
+    match words(text).concat().as_str() {
+        "i" | "im" | "imp" | "imprt" | "inbound" => Some(Direction::Import),
+        "e" | "ex" | "exp" | "exprt" | "outbound" => Some(Direction::Export),
+        "t" | "ts" | "trshp" | "tranship" | "transship" => Some(Direction::Transhipment),
+        other => other.parse().ok(),
+    }
+}
+
+/// A UN/LOCODE: alone, or in brackets after the port's name.
+pub(super) fn port(text: &str) -> Option<String> {
+    let inner = text.strip_suffix(')').and_then(|text| text.rsplit_once('('));
+    let inner = inner
+        .filter(|(name, _)| long_words(name) <= 2)
+        .map_or(text, |(_, code)| code);
+    let code = code(inner).replace(' ', "");
+    let one_case = code == code.to_uppercase() || code == code.to_lowercase();
+    let code = code.to_uppercase();
+    let valid =
+        code.len() == 5 && code.bytes().all(|byte| byte.is_ascii_alphanumeric()) && country::is_known(&code[..2]);
+    (valid && one_case && !among(PORT_NAMES, &code)).then_some(code)
+}
+
+/// An IMO number with a correct check digit, or a call sign. A hazard class, which the header "IMO" may also mean, is neither.
+pub(super) fn vessel_id(text: &str) -> Option<String> {
+    let text = code(text).to_uppercase();
+    let id = text.trim_start_matches("IMO").trim();
+    let digits: Vec<u32> = id.chars().filter_map(|c| c.to_digit(10)).collect();
+    let valid = match digits.len() == id.len() {
+        true => id.len() == 7 && digits.iter().zip((2..=7).rev()).map(|(a, b)| a * b).sum::<u32>() % 10 == digits[6],
+        false => (4..=7).contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_alphanumeric()) && id != "FALSE",
+    };
+    valid.then(|| id.to_owned())
+}
+
+/// Splits `NORDIC STAR / 042W` and `NORDIC STAR V.042W`.
+pub(super) fn vessel_and_voyage(text: &str) -> (&str, &str) {
+    match text.rsplit_once([' ', '/']) {
+        Some((vessel, voyage)) if voyage.contains(|c: char| c.is_ascii_digit()) => {
+            let vessel = vessel.trim_end_matches([' ', '/', '-', ',']);
+            let vessel = [" V.", " Voy.", " VOY"]
+                .iter()
+                .fold(vessel, |name, mark| name.trim_end_matches(mark));
+            (vessel, voyage.trim_start_matches("V."))
+        }
+        _ => (text, ""),
+    }
+}
+
+/// At most so many bytes of a text.
+pub(super) fn cut(text: &str, bytes: usize) -> &str {
+    let end = (0..=bytes.min(text.len()))
+        .rev()
+        .find(|end| text.is_char_boundary(*end));
+    &text[..end.unwrap_or(0)]
+}

@@ -1,0 +1,209 @@
+//! What a workbook has besides its cells' values: merged ranges, hidden rows and columns, comments, text boxes and page headers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{Cursor, Read as _};
+
+use quick_xml::Reader;
+use quick_xml::escape::unescape;
+use quick_xml::events::{BytesStart, Event};
+use zip::ZipArchive;
+
+use super::TableError;
+use super::workbook::{Budget, UNPACKED_MAX, damaged};
+
+/// The annotations of one sheet. Lines count from 1, columns from 0.
+#[derive(Debug, Default)]
+pub(crate) struct Annotations {
+    /// The last line of each range that is merged over several rows, by its first column and line.
+    pub(crate) merged: BTreeMap<(usize, u64), u64>,
+    pub(crate) hidden_rows: BTreeSet<u64>,
+    pub(crate) has_hidden_columns: bool,
+    /// Comments by line and column. A formula that was saved without its value has an empty text.
+    pub(crate) asides: BTreeMap<(u64, usize), String>,
+    /// Text boxes, page headers and page footers.
+    pub(crate) texts: Vec<String>,
+}
+
+/// The parts of a workbook's archive.
+pub(super) struct Package<'b> {
+    archive: ZipArchive<Cursor<&'b [u8]>>,
+    /// Several sheets may refer to one part.
+    read: Budget,
+    /// The part of each sheet, by the sheet's name.
+    sheets: BTreeMap<String, String>,
+}
+
+enum Node<'a> {
+    Open(&'a str, &'a BytesStart<'a>),
+    Close(&'a str),
+    Text(&'a str),
+}
+
+impl<'b> Package<'b> {
+    pub(super) fn open(bytes: &'b [u8]) -> Result<Self, TableError> {
+        let mut package = Self {
+            archive: ZipArchive::new(Cursor::new(bytes)).map_err(damaged)?,
+            read: Budget::new(UNPACKED_MAX, "bytes when unpacked"),
+            sheets: BTreeMap::new(),
+        };
+        let mut roots = package.related("")?.into_values();
+        let main = roots.find(|(kind, _)| kind == "officeDocument");
+        let main = main.map_or_else(|| "xl/workbook.xml".to_owned(), |(_, part)| part);
+        let (parts, mut sheets) = (package.related(&main)?, BTreeMap::new());
+        package.scan(&main, |node| {
+            if let Node::Open("sheet", tag) = node
+                && let Some((_, part)) = parts.get(&attribute(tag, "id"))
+            {
+                sheets.insert(attribute(tag, "name"), part.clone());
+            }
+        })?;
+        Ok(Self { sheets, ..package })
+    }
+
+    pub(super) fn annotations(&mut self, sheet: &str) -> Result<Annotations, TableError> {
+        let missing = || damaged("a sheet is missing");
+        let part = self.sheets.get(sheet).cloned().ok_or_else(missing)?;
+        let mut all = Annotations::default();
+        let (mut at, mut in_value, mut is_text, mut uncalculated) = ((0_u64, 0), false, false, false);
+        let mut margin: Option<String> = None;
+        let is_hidden = |tag: &BytesStart<'_>| matches!(attribute(tag, "hidden").as_str(), "1" | "true");
+        let found = self.scan(&part, |node| match node {
+            Node::Open("row", tag) => {
+                at = (attribute(tag, "r").parse().unwrap_or(at.0.saturating_add(1)), 0);
+                all.hidden_rows.extend(is_hidden(tag).then_some(at.0));
+            }
+            Node::Open("col", tag) => all.has_hidden_columns |= is_hidden(tag),
+            Node::Open("c", tag) => {
+                at = cell(&attribute(tag, "r")).unwrap_or(at);
+                is_text = attribute(tag, "t") == "str";
+            }
+            Node::Open("f", _) => uncalculated = true,
+            Node::Open("v" | "is", _) => (in_value, uncalculated) = (true, uncalculated && !is_text),
+            Node::Text(_) if in_value => uncalculated = false,
+            Node::Close("v" | "is") => in_value = false,
+            Node::Close("c") => {
+                all.asides
+                    .extend(std::mem::take(&mut uncalculated).then(|| (at, String::new())));
+                at.1 += 1;
+            }
+            Node::Open("mergeCell", tag) => {
+                let range = attribute(tag, "ref");
+                if let Some((first, last)) = range.split_once(':').and_then(|(a, b)| cell(a).zip(cell(b)))
+                    && first.0 < last.0
+                {
+                    all.merged.insert((first.1, first.0), last.0);
+                }
+            }
+            Node::Open("headerFooter", _) => margin = Some(String::new()),
+            Node::Text(text) => margin.iter_mut().for_each(|all| all.push_str(text)),
+            Node::Close("headerFooter") => all.texts.extend(margin.take().as_deref().map(without_codes)),
+            _ => {}
+        })?;
+        if !found {
+            return Err(missing());
+        }
+        for (kind, part) in self.related(&part)?.into_values() {
+            let (mut text, mut in_text) = (String::new(), false);
+            if kind == "comments" || kind == "drawing" {
+                self.scan(&part, |node| match node {
+                    Node::Open("comment", tag) => at = cell(&attribute(tag, "ref")).unwrap_or_default(),
+                    Node::Open("t", _) => in_text = true,
+                    Node::Close("t") => in_text = false,
+                    Node::Text(more) if in_text => text.push_str(more),
+                    Node::Close("p") => text.push(' '),
+                    Node::Close("comment") => drop(all.asides.insert(at, std::mem::take(&mut text))),
+                    Node::Close("txBody") => all.texts.push(std::mem::take(&mut text)),
+                    _ => {}
+                })?;
+            }
+        }
+        Ok(all)
+    }
+
+    /// The kind and path of the parts that a part refers to, by their ids.
+    fn related(&mut self, part: &str) -> Result<BTreeMap<String, (String, String)>, TableError> {
+        let (folder, name) = part.rsplit_once('/').unwrap_or(("", part));
+        let mut related = BTreeMap::new();
+        self.scan(&resolve(folder, &format!("_rels/{name}.rels")), |node| {
+            if let Node::Open("Relationship", tag) = node {
+                let kind = attribute(tag, "Type").rsplit('/').next().unwrap_or_default().to_owned();
+                related.insert(attribute(tag, "Id"), (kind, resolve(folder, &attribute(tag, "Target"))));
+            }
+        })?;
+        Ok(related)
+    }
+
+    /// Visits the nodes of a part, and says whether it exists.
+    fn scan(&mut self, part: &str, mut visit: impl FnMut(Node<'_>)) -> Result<bool, TableError> {
+        let Ok(member) = self.archive.by_name(part) else {
+            return Ok(false);
+        };
+        let mut bytes = Vec::new();
+        member.take(UNPACKED_MAX + 1).read_to_end(&mut bytes).map_err(damaged)?;
+        self.read.spend(bytes.len() as u64)?;
+        let text = String::from_utf8_lossy(&bytes);
+        let mut reader = Reader::from_str(&text);
+        reader.config_mut().expand_empty_elements = true;
+        loop {
+            match reader.read_event().map_err(damaged)? {
+                Event::Start(tag) => visit(Node::Open(local(tag.name().0), &tag)),
+                Event::End(tag) => visit(Node::Close(local(tag.name().0))),
+                Event::Text(text) => visit(Node::Text(&text)),
+                Event::CData(text) => visit(Node::Text(&text)),
+                Event::GeneralRef(name) => visit(Node::Text(&unescape(&format!("&{};", &*name)).unwrap_or_default())),
+                Event::Eof => return Ok(true),
+                _ => {}
+            }
+        }
+    }
+}
+
+fn local(name: &str) -> &str {
+    name.rsplit(':').next().unwrap_or(name)
+}
+
+fn attribute(tag: &BytesStart<'_>, name: &str) -> String {
+    let mut all = tag.attributes();
+    let found = all
+        .with_checks(false)
+        .map_while(Result::ok)
+        .find(|one| local(one.key.0) == name);
+    let value = found.and_then(|one| Some(unescape(&one.value).ok()?.into_owned()));
+    value.unwrap_or_default()
+}
+
+fn resolve(folder: &str, target: &str) -> String {
+    let mut steps = Vec::new();
+    let folder = if target.starts_with('/') { "" } else { folder };
+    for step in folder.split('/').chain(target.split('/')) {
+        match step {
+            "" | "." => {}
+            ".." => drop(steps.pop()),
+            step => steps.push(step),
+        }
+    }
+    steps.join("/")
+}
+
+/// The line and column of a reference such as `B7`.
+fn cell(reference: &str) -> Option<(u64, usize)> {
+    let (letters, line) = reference.split_at(reference.find(|c: char| !c.is_ascii_uppercase())?);
+    let letters = Some(letters).filter(|letters| (1..=3).contains(&letters.len()))?;
+    let column = letters
+        .bytes()
+        .fold(0, |sum, letter| sum * 26 + usize::from(letter - b'@'));
+    Some((line.parse().ok()?, column - 1))
+}
+
+/// A page header without its codes, such as `&C`, `&12`, `&KFF0000` and `&"Arial,Bold"`.
+fn without_codes(text: &str) -> String {
+    let mut parts = text.split('&');
+    let first = parts.next();
+    let rest = parts.map(|part| match part.chars().next() {
+        Some('"') => part[1..].split_once('"').map_or(part, |(_, text)| text),
+        Some('K') => part.get(7..).unwrap_or_default(),
+        Some('A'..='Z') => &part[1..],
+        _ => part.trim_start_matches(|c: char| c.is_ascii_digit()),
+    });
+    Vec::from_iter(first.into_iter().chain(rest)).join(" ")
+}

@@ -1,0 +1,92 @@
+//! A whole sheet or text file as rows of cells, for readers that find their own tables in it.
+
+use std::collections::BTreeMap;
+
+use csv::StringRecord;
+use portcullis_domain::text_file;
+
+use super::annotations::Annotations;
+use super::{SEPARATORS, TableError, header, reader, workbook};
+use crate::file_type;
+
+/// The separator of a text file is chosen by so many rows.
+const SAMPLE_ROWS: usize = 200;
+
+/// A worksheet, or a text file.
+#[derive(Debug, Default)]
+pub(crate) struct Sheet {
+    pub(crate) name: String,
+    /// Its position in the workbook, from 1.
+    pub(crate) number: usize,
+    pub(crate) hidden: bool,
+    /// None in a workbook.
+    pub(crate) separator: Option<u8>,
+    /// The rows that are not empty, with their lines from 1.
+    pub(crate) rows: Vec<(u64, StringRecord)>,
+    /// The numbers whose format has a word, as they are shown, by line and column: `24.5 t`.
+    pub(crate) with_units: BTreeMap<(u64, usize), String>,
+    pub(crate) annotations: Annotations,
+}
+
+/// The sheets that are not empty. A text file is split with the separator that gets the highest `score`.
+pub(crate) fn sheets(bytes: &[u8], score: impl Fn(&Sheet) -> usize) -> Result<Vec<Sheet>, TableError> {
+    let mut sheets = if file_type::name_of(bytes) == Some(file_type::EXCEL_WORKBOOK) {
+        workbook::sheets(bytes)?
+    } else {
+        let text = text_file::decode(bytes).map_err(|error| other_type(bytes).unwrap_or(error.into()))?;
+        let score = |separator: &u8| of_text(&text, *separator, SAMPLE_ROWS).map_or(0, |sample| score(&sample));
+        let best = SEPARATORS
+            .into_iter()
+            .rev()
+            .map(|(separator, _)| separator)
+            .max_by_key(score);
+        vec![of_text(&text, best.unwrap_or(b','), usize::MAX)?]
+    };
+    sheets.retain(|sheet| !sheet.rows.is_empty() || !sheet.annotations.texts.is_empty());
+    Ok(sheets)
+}
+
+/// The error for sheets without a header.
+pub(crate) fn no_header(bytes: &[u8], sheets: &[Sheet], wanted: &[&str]) -> TableError {
+    let first = sheets
+        .iter()
+        .flat_map(|sheet| &sheet.rows)
+        .take(1)
+        .flat_map(|(_, row)| row);
+    other_type(bytes).unwrap_or_else(|| header::absent(wanted, &Vec::from_iter(first).join(", ")))
+}
+
+fn other_type(bytes: &[u8]) -> Option<TableError> {
+    let name =
+        file_type::name_of(bytes).filter(|name| ![file_type::CSV_TABLE, file_type::EXCEL_WORKBOOK].contains(name));
+    name.map(TableError::FileType)
+}
+
+fn of_text(text: &str, separator: u8, limit: usize) -> Result<Sheet, TableError> {
+    let (mut rows, mut line, mut counted) = (Vec::new(), 1, 0);
+    let bytes = text.as_bytes();
+    for row in reader(text, separator).into_records() {
+        let row = row.map_err(|error| TableError::Quotes(error.to_string()))?;
+        // The parser's position is before the line ends that it skips.
+        let start = row.position().map_or(0, |position| position.byte() as usize);
+        while let Some(byte) = bytes
+            .get(counted)
+            .filter(|byte| counted < start || matches!(byte, b'\n' | b'\r'))
+        {
+            counted += 1;
+            line += u64::from(*byte == b'\n' || (*byte == b'\r' && bytes.get(counted) != Some(&b'\n')));
+        }
+        if row.iter().any(|cell| !cell.trim().is_empty()) {
+            rows.push((line, row));
+        }
+        if rows.len() == limit {
+            break;
+        }
+    }
+    Ok(Sheet {
+        number: 1,
+        separator: Some(separator),
+        rows,
+        ..Sheet::default()
+    })
+}
