@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::manifest::{PARTIES_MAX, PartyDetails, TEXT_MAX};
+use portcullis_domain::routing::{Bill, BillNo};
 
 /// The most findings of each code that one account gives. The last one counts those that are left out.
 const FINDINGS_MAX: usize = 10;
@@ -60,7 +62,11 @@ impl<P: Ord> Account<P> {
     /// as `segment 12`. Findings go into the log, which cannot be erased, so they never quote the content.
     pub fn findings(&self, describe: impl Fn(&P) -> (String, String)) -> Vec<Finding> {
         let kinds = [
-            (Relevance::Text, FindingCode::TextUnread, "was not screened; read the original"),
+            (
+                Relevance::Text,
+                FindingCode::TextUnread,
+                "was not screened; read the original",
+            ),
             (Relevance::Value, FindingCode::ElementUnused, "was not used"),
         ];
         let mut findings = Vec::new();
@@ -82,4 +88,77 @@ impl<P: Ord> Account<P> {
         }
         findings
     }
+}
+
+/// The words of a text that have three letters or more and no digit. `PO4711 AB` has none.
+pub fn words(content: &str) -> impl Iterator<Item = &str> {
+    let is_word = |word: &&str| word.chars().all(char::is_alphabetic) && (word.len() >= 3 || !word.is_ascii());
+    content.split(|c: char| !c.is_alphanumeric()).filter(is_word)
+}
+
+/// Whether something is more than a code of three letters or a reference.
+pub fn is_prose(content: &str) -> bool {
+    words(content)
+        .enumerate()
+        .any(|(at, word)| at > 0 || word.len() > 3 || !word.is_ascii())
+}
+
+/// Whether it has several words between spaces, which an identifier has not.
+pub fn is_phrase(content: &str) -> bool {
+    content
+        .split_whitespace()
+        .filter(|part| words(part).next().is_some())
+        .nth(1)
+        .is_some()
+}
+
+/// Keeps at most `max` findings, and those about unread text before all others.
+pub fn truncate(findings: &mut Vec<Finding>, max: usize) {
+    if findings.len() > max {
+        findings.sort_by_key(|finding| finding.code != FindingCode::TextUnread);
+        findings.truncate(max);
+    }
+}
+
+/// The finding about a text that is longer than a manifest may hold.
+pub fn cut_off(field: &str) -> Finding {
+    let detail = format!(
+        "a text is longer than {TEXT_MAX} characters or bytes, and its end was not screened; read the original"
+    );
+    Finding::new(FindingCode::TextUnread, field, detail)
+}
+
+/// Keeps as many parties as a manifest may hold, and returns the finding if there were more.
+pub fn limit_parties<T>(parties: &mut Vec<T>, field: &str) -> Option<Finding> {
+    (parties.len() > PARTIES_MAX).then(|| {
+        parties.truncate(PARTIES_MAX);
+        let detail = format!("only the first {PARTIES_MAX} names and identifiers were screened; read the original");
+        Finding::new(FindingCode::TextUnread, field, detail)
+    })
+}
+
+/// The value of a party in at most [`TEXT_MAX`] bytes, and whether it is whole. The address is cut before the name.
+pub fn party_value(party: PartyDetails<'_>) -> (String, bool) {
+    fn cut(text: &str, bytes: usize) -> &str {
+        (0..=bytes.min(text.len()))
+            .rev()
+            .find_map(|end| text.get(..end))
+            .unwrap_or_default()
+    }
+    // Two separators and the country.
+    let room = TEXT_MAX - 4;
+    let name = cut(party.name, room);
+    let fitted = PartyDetails {
+        name,
+        address: cut(party.address, room - name.len()),
+        country: cut(party.country, 2),
+    };
+    (fitted.to_value(), fitted == party)
+}
+
+/// A bill of lading; none for a placeholder such as `1`, `000` or `TBA`, which would link unrelated containers.
+pub fn bill(written: &str, house: bool) -> Option<Bill> {
+    let number = BillNo::new(written).ok()?;
+    let key = number.as_str().trim_start_matches('0');
+    (key.len() >= 3 && key.bytes().any(|byte| byte.is_ascii_digit())).then_some(Bill { number, house })
 }

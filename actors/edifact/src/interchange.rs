@@ -6,7 +6,8 @@ use std::str::FromStr;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::Finding;
 use portcullis_domain::id::{Digest, InvalidId};
-use portcullis_domain::manifest::Manifest;
+use portcullis_domain::manifest::{Manifest, Party};
+use portcullis_domain::visit::Collector;
 
 /// A UN/LOCODE, such as `NLRTM`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -29,7 +30,7 @@ pub struct Interchange {
     pub envelope: Option<Envelope>,
     /// At least one, in file order.
     pub messages: Vec<Message>,
-    /// Every identifier and name in its NAD and CTA segments, each once, sorted. They may belong to persons.
+    /// Every identifier and name in its NAD and CTA segments and among its parties, each once, sorted. They may belong to persons.
     pub names: Vec<String>,
     /// Deviations of the encoding and the envelope.
     pub findings: Vec<Finding>,
@@ -57,6 +58,8 @@ pub struct Address {
     pub id: String,
     /// Its code qualifier, such as `ZZZ`; often empty.
     pub qualifier: String,
+    /// The routing address (data element 0008 or 0014), which a response returns; often empty.
+    pub routing: String,
 }
 
 /// The message types that are read.
@@ -104,6 +107,8 @@ pub struct Message {
     pub format: String,
     /// The sender in the UNB that encloses it; empty without one.
     pub sender: String,
+    /// The recipient in that UNB; empty without one.
+    pub recipient: String,
     /// The document number of BGM; the message reference if there is none.
     pub document_number: String,
     /// The number of the earlier document that a later message names (RFF+ACW). Without it, `document_number` is meant.
@@ -118,7 +123,7 @@ pub struct Message {
     pub items: Vec<Item>,
     /// Equipment that is named but is no item.
     pub skipped: Vec<Skipped>,
-    /// Deviations that concern no single container.
+    /// Deviations that concern no single container. Unread text among them concerns all.
     pub findings: Vec<Finding>,
 }
 
@@ -163,6 +168,10 @@ pub struct GateMove {
     pub at: Option<DateTime>,
     /// The container was empty.
     pub empty: bool,
+    /// Of a gate-in: what the report says about the container.
+    pub plan: Option<Box<Manifest>>,
+    /// Of a gate-out: who collected it, and the other parties that the report names.
+    pub collector: Collector,
 }
 
 /// A date and time as a message states it.
@@ -236,6 +245,23 @@ impl MessageType {
             Self::Baplie => "BAPLIE",
             Self::Codeco => "CODECO",
             Self::Coarri => "COARRI",
+        }
+    }
+}
+
+impl Action {
+    pub(crate) fn manifest(&self) -> Option<&Manifest> {
+        match self {
+            Self::Declare(manifest) | Self::Plan(manifest) | Self::Discharged(manifest) => Some(manifest),
+            Self::GateIn(moved) => moved.plan.as_deref(),
+            Self::GateOut(_) | Self::Loaded(_) | Self::Cancel => None,
+        }
+    }
+
+    pub(crate) fn parties(&self) -> &[Party] {
+        match self {
+            Self::GateOut(moved) => &moved.collector.parties,
+            _ => self.manifest().map_or(&[], |manifest| &manifest.parties),
         }
     }
 }

@@ -9,6 +9,9 @@ pub const CONTAINERS_MAX: usize = 50_000;
 /// The longest segment, in bytes.
 pub(crate) const SEGMENT_BYTES_MAX: usize = 16_384;
 
+/// What a goods item, party, bill or finding takes of the budget besides its text, in bytes.
+pub(crate) const ENTRY_BYTES: usize = 160;
+
 /// Counts one thing up to its limit.
 #[derive(Debug)]
 pub(crate) struct Counter {

@@ -9,23 +9,27 @@ mod goods;
 mod header;
 mod lists;
 mod notes;
+mod parties;
 mod ports;
+mod routing;
 mod segment;
 mod text;
+mod unused;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use portcullis_documents::file_type;
+use portcullis_documents::{file_type, unread};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Digest;
+use portcullis_domain::manifest::PartyDetails;
 
 use self::cuscar::Cuscar;
 use self::header::Header;
 use self::lists::List;
 use self::notes::Notes;
 use self::ports::Ports;
-use self::segment::{NAME_MAX, Segment, cut, segments};
+use self::segment::{Segment, cut, segments};
 use crate::error::ReadError;
 use crate::interchange::{Address, Envelope, Interchange, MessageType, ReadOptions};
 use crate::limits::{BYTES_MAX, Budget};
@@ -182,6 +186,7 @@ fn envelope_of(unb: &Segment<'_>) -> Envelope {
     let address = |element| Address {
         id: unb.code(element, 0).to_owned(),
         qualifier: unb.code(element, 1).to_owned(),
+        routing: unb.code(element, 2).to_owned(),
     };
     Envelope {
         sender: address(1),
@@ -214,13 +219,15 @@ impl Reader<'_> {
     fn take(&mut self, segment: &Segment<'_>) -> Result<(), ReadError> {
         self.budget.segments.add(1)?;
         if matches!(segment.tag(), "NAD" | "CTA") {
-            let name = if segment.tag() == "NAD" {
-                segment.name()
-            } else {
-                segment.get(1, 1).to_owned()
+            let fit = |name: &String| {
+                unread::party_value(PartyDetails {
+                    name,
+                    ..PartyDetails::default()
+                })
+                .0
             };
-            let values = [segment.get(1, 0), &name].map(|value| cut(value, NAME_MAX).to_owned());
-            self.names.extend(values.into_iter().filter(|value| !value.is_empty()));
+            self.names
+                .extend(parties::names(segment).iter().filter(|name| !name.is_empty()).map(fit));
         }
         let truncated = |missing| ReadError::Truncated {
             segment: segment.position - 1,
@@ -229,7 +236,7 @@ impl Reader<'_> {
         match (segment.tag(), &mut self.message) {
             ("UNT", Some(_)) => self.end_message(segment)?,
             ("UNB" | "UNG" | "UNH" | "UNE" | "UNZ", Some(_)) => return Err(truncated("UNT")),
-            (_, Some((header, Body::List(list)))) => list.take(segment, header, &mut self.budget)?,
+            (_, Some((header, Body::List(list)))) => list.take(segment, header, &mut self.budget, self.salt)?,
             (_, Some((header, Body::Cuscar(cuscar)))) => cuscar.take(segment, header, &mut self.budget, self.salt)?,
             ("UNB", None) if self.open.is_some() => return Err(truncated("UNZ")),
             ("UNB", None) => self.begin_interchange(segment),
@@ -302,10 +309,10 @@ impl Reader<'_> {
 
     fn begin_message(&mut self, unh: &Segment<'_>) -> Result<(), ReadError> {
         self.budget.messages.add(1)?;
-        let sender = match &mut self.open {
+        let envelope = match &mut self.open {
             Some(open) => {
                 open.messages += 1;
-                open.envelope.sender.id.as_str()
+                Some(&open.envelope)
             }
             None => {
                 self.notes.add(
@@ -313,10 +320,10 @@ impl Reader<'_> {
                     "envelope",
                     "a message has no envelope (UNB and UNZ)",
                 );
-                ""
+                None
             }
         };
-        let header = Header::new(unh, sender, Ports(&self.options.ports))?;
+        let header = Header::new(unh, envelope, Ports(&self.options.ports))?;
         let body = match header.message.message_type {
             MessageType::Cuscar => Body::Cuscar(Cuscar::default()),
             _ => Body::List(Box::default()),
@@ -333,7 +340,13 @@ impl Reader<'_> {
         check_trailer(unt, "UNT", count, &header.message.reference, &mut header.notes);
         match body {
             Body::Cuscar(cuscar) => cuscar.finish(&mut header, self.read.digest, &mut self.budget)?,
-            Body::List(list) => list.finish(&mut header, self.read.digest)?,
+            Body::List(list) => list.finish(&mut header, self.read.digest, &mut self.budget)?,
+        }
+        for party in header.message.items.iter().flat_map(|item| item.action.parties()) {
+            let name = PartyDetails::of(parties::value_of(party)).name;
+            if !self.names.contains(name) {
+                self.names.insert(name.to_owned());
+            }
         }
         self.read.messages.push(header.finish());
         Ok(())

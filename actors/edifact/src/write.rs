@@ -113,8 +113,16 @@ impl<'a> Segments<'a> {
             "UNB",
             &[
                 &[charset.syntax_identifier(), version],
-                &[&field(&sender.id, 35), &field(&sender.qualifier, 4)],
-                &[&field(&recipient.id, 35), &field(&recipient.qualifier, 4)],
+                &[
+                    &field(&sender.id, 35),
+                    &field(&sender.qualifier, 4),
+                    &field(&sender.routing, 14),
+                ],
+                &[
+                    &field(&recipient.id, 35),
+                    &field(&recipient.qualifier, 4),
+                    &field(&recipient.routing, 14),
+                ],
                 &[&at[2..8], &at[8..]],
                 &[&envelope.reference.to_string()],
                 &[],

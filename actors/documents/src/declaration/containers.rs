@@ -1,12 +1,18 @@
 //! What a declaration says about each of its containers.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
-use portcullis_domain::manifest::{Document, FINDINGS_MAX, GoodsItem, Manifest, Party, PartyRole, Personal, TEXT_MAX};
+use portcullis_domain::manifest::{
+    Document, FINDINGS_MAX, GoodsItem, Manifest, PARTIES_MAX, Party, PartyDetails, PartyRole, Personal, TEXT_MAX,
+};
+use portcullis_domain::routing::{BILLS_MAX, Routing};
 use portcullis_domain::text::Text;
 
-use super::{Declaration, DeclaredContainer, Equipment};
+use super::{Declaration, DeclaredContainer, Equipment, Particulars};
+use crate::unread;
 
 /// Hexadecimal digits of the tag that tells declarants apart: enough for those who share a container, and too few to single one out
 /// among all traders.
@@ -32,17 +38,7 @@ impl Declaration {
                 .iter()
                 .any(|goods| goods.equipment.len() != 1 && !goods.elsewhere);
         let lacks_masses = self.goods.iter().any(|goods| goods.item.gross_mass_g.is_none());
-        let parties: Vec<Party> = self
-            .parties
-            .iter()
-            .map(|(role, value)| Party {
-                role: *role,
-                identity: Personal::Open {
-                    salt: salt(),
-                    value: value.clone(),
-                },
-            })
-            .collect();
+        let mut salts = BTreeMap::new();
         self.equipment
             .iter()
             .map(|equipment| {
@@ -69,14 +65,80 @@ impl Declaration {
                         detail,
                     ));
                 }
-                findings.truncate(FINDINGS_MAX);
+                let concerns = |one: &&Particulars| one.equipment.contains(&equipment.id);
+                let own = Vec::from_iter(self.particulars.iter().filter(concerns));
+                findings.extend(own.iter().flat_map(|one| &one.findings).take(FINDINGS_MAX).cloned());
+                let parties = self.parties_with(&own, &mut findings).into_iter().map(|party| Party {
+                    role: party.0,
+                    identity: Personal::Open {
+                        salt: *salts.entry(party).or_insert_with(&mut salt),
+                        value: party.1.clone(),
+                    },
+                });
+                let manifest = self.manifest(equipment, parties.collect(), self.routing_with(&own, &mut findings));
+                unread::truncate(&mut findings, FINDINGS_MAX);
                 DeclaredContainer {
                     equipment: equipment.id.clone(),
-                    manifest: self.manifest(equipment, &parties),
+                    manifest,
                     findings,
                 }
             })
             .collect()
+    }
+
+    /// Each party once, in the order of roles. One that has a proper role is not repeated without.
+    fn parties_with<'a>(
+        &'a self,
+        own: &[&'a Particulars],
+        findings: &mut Vec<Finding>,
+    ) -> Vec<&'a (PartyRole, String)> {
+        let (mut seen, mut values) = (BTreeSet::new(), BTreeSet::new());
+        let all = self.parties.iter().chain(own.iter().flat_map(|one| &one.parties));
+        let new = all.filter(|party| (values.insert(&party.1) || party.0 != PartyRole::Other) && seen.insert(*party));
+        let mut parties = Vec::from_iter(new.take(PARTIES_MAX + 1));
+        parties.sort_by_key(|(role, _)| *role);
+        // The list of all containers was cut if it is longer than a manifest's.
+        let cut = own
+            .iter()
+            .map(|one| &one.parties)
+            .chain([&self.parties])
+            .find(|list| list.len() > PARTIES_MAX);
+        let of_cut = cut.and_then(|list| unread::limit_parties(&mut Vec::from_iter(list), "Declaration"));
+        findings.extend(unread::limit_parties(&mut parties, "Declaration").or(of_cut));
+        parties
+    }
+
+    fn routing_with(&self, own: &[&Particulars], findings: &mut Vec<Finding>) -> Routing {
+        let mut bills = BTreeSet::new();
+        for bill in self.routing.bills.iter().chain(own.iter().flat_map(|one| &one.bills)) {
+            if bills.len() == BILLS_MAX && !bills.contains(bill) {
+                let detail = format!("only {BILLS_MAX} bills of lading are kept; read the original");
+                findings.push(Finding::new(
+                    FindingCode::TextUnread,
+                    "TransportContractDocument",
+                    detail,
+                ));
+                break;
+            }
+            bills.insert(bill);
+        }
+        let Routing {
+            direction,
+            inbound,
+            outbound,
+            loading_port,
+            discharge_port,
+            ..
+        } = &self.routing;
+        Routing {
+            direction: *direction,
+            inbound: inbound.clone(),
+            outbound: outbound.clone(),
+            loading_port: loading_port.clone(),
+            discharge_port: discharge_port.clone(),
+            bills: bills.into_iter().cloned().collect(),
+            ..Routing::default()
+        }
     }
 
     /// Makes a declaration with at most one container be about `id`. Returns the different id that it named.
@@ -91,6 +153,7 @@ impl Declaration {
                 let written = std::mem::replace(&mut only.id, id.clone());
                 let of_goods = self.goods.iter_mut().flat_map(|goods| &mut goods.equipment);
                 of_goods
+                    .chain(self.particulars.iter_mut().flat_map(|one| &mut one.equipment))
                     .filter(|one| **one == written)
                     .for_each(|one| *one = id.clone());
                 return Some(written);
@@ -111,7 +174,10 @@ impl Declaration {
         let Some((_, issuer)) = ISSUERS.into_iter().find_map(named) else {
             return Some(local.clone());
         };
-        let issuer = issuer.replace(char::is_whitespace, "").to_uppercase();
+        let issuer = PartyDetails::of(issuer)
+            .name
+            .replace(char::is_whitespace, "")
+            .to_uppercase();
         let digest = Digest::of(format!("{local}\0{issuer}").as_bytes()).to_string();
         let stem = (0..TEXT_MAX - TAG_DIGITS).rev().find_map(|end| local.get(..end))?;
         Some(format!("{stem}@{}", digest.get(..TAG_DIGITS)?))
@@ -122,7 +188,7 @@ impl Declaration {
         self.equipment.len() == 1 && self.equipment_named <= 1
     }
 
-    fn manifest(&self, equipment: &Equipment, parties: &[Party]) -> Manifest {
+    fn manifest(&self, equipment: &Equipment, parties: Vec<Party>, routing: Routing) -> Manifest {
         let alone = self.is_alone();
         let goods = self.goods.iter().filter_map(|goods| match goods.equipment.as_slice() {
             _ if alone => Some(goods.item.clone()),
@@ -153,8 +219,8 @@ impl Declaration {
             empty: false,
             dispatch_country: self.dispatch_country.clone().into(),
             seals: equipment.seals.iter().map(Text::from).collect(),
-            parties: parties.to_vec(),
-            routing: Default::default(),
+            parties,
+            routing,
         }
     }
 }

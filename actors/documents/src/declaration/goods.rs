@@ -8,6 +8,7 @@ use super::reader::Reader;
 use super::values::normalised;
 use super::{DeclarationError, Goods, shortened};
 use crate::dangerous_goods::{is_explosive, is_radioactive};
+use crate::unread;
 use crate::xml::Element;
 
 impl Reader {
@@ -108,11 +109,8 @@ impl Reader {
         texts.dedup();
         let mut text = normalised(&texts.join("; "));
         if let Some((end, _)) = text.char_indices().nth(TEXT_MAX) {
-            let detail = format!(
-                "the text has {} characters and was truncated to {TEXT_MAX}",
-                text.chars().count()
-            );
-            self.note(FindingCode::ValueUnreadable, &here("Description"), detail);
+            self.cut_off
+                .get_or_insert_with(|| unread::cut_off(&here("Description")));
             text.truncate(end);
         }
         text

@@ -5,7 +5,7 @@
 //! leaves containers and goods readable is a finding; only what is no declaration, or is not there at all, is refused. Nothing
 //! that is declared is given to another container because its own could not be read.
 //!
-//! An element that carries goods, mass, value or time is used or reported as `ELEMENT_UNUSED`, wherever and however often it stands.
+//! Every element and attribute is used, reported as `TEXT_UNREAD` or `ELEMENT_UNUSED`, or listed as irrelevant in `unused`.
 
 mod classification;
 mod containers;
@@ -13,14 +13,17 @@ mod equipment;
 mod function;
 mod goods;
 mod reader;
+mod routing;
 mod units;
 mod unused;
 mod values;
+mod walk;
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{GoodsItem, Manifest, PartyRole};
+use portcullis_domain::routing::{Bill, Routing};
 use thiserror::Error;
 
 use crate::file_type;
@@ -30,7 +33,7 @@ use function::Function;
 use reader::Reader;
 
 /// Name and version of this reader.
-pub const VERSION: &str = "wco-declaration/2";
+pub const VERSION: &str = "wco-declaration/3";
 
 /// Maximum number of containers in a declaration.
 pub const EQUIPMENT_MAX: usize = 200;
@@ -56,7 +59,7 @@ pub struct Declaration {
     pub gross_mass_g: Option<u64>,
     /// The goods, in document order.
     pub goods: Vec<Goods>,
-    /// Who is named, by role.
+    /// Who is named for all containers, by role. A value is that of [`PartyDetails`](portcullis_domain::manifest::PartyDetails).
     pub parties: Vec<(PartyRole, String)>,
     /// Country of dispatch, two letters, empty if not stated.
     pub dispatch_country: String,
@@ -65,6 +68,23 @@ pub struct Declaration {
     /// Where the goods are to be found, as stated.
     pub goods_location: Option<String>,
     /// Deviations from the standard, and inconsistencies.
+    pub findings: Vec<Finding>,
+    /// Direction, vessel, ports, and the bills of lading of all containers.
+    pub routing: Routing,
+    /// What concerns only some containers.
+    pub particulars: Vec<Particulars>,
+}
+
+/// What a goods item with containers of its own, or the element of one container, adds for those containers.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Particulars {
+    /// The containers.
+    pub equipment: Vec<EquipmentId>,
+    /// Further parties.
+    pub parties: Vec<(PartyRole, String)>,
+    /// Further bills of lading.
+    pub bills: Vec<Bill>,
+    /// Text that was not read.
     pub findings: Vec<Finding>,
 }
 
@@ -270,7 +290,9 @@ fn read_as(bytes: &[u8], accepted: &[Function]) -> Result<Declaration, Declarati
     read.model_version = meta
         .and_then(|meta| meta.text_at(&["WCODataModelVersionCode"]))
         .map(str::to_owned);
-    read.findings = reader.finish(declaration);
+    let (all, particulars) = walk::Walk::run(&mut reader, outermost, declaration);
+    (read.parties, read.routing.bills, read.particulars) = (all.parties, all.bills, particulars);
+    read.findings = reader.finish(all.findings);
     Ok(read)
 }
 

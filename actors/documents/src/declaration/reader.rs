@@ -1,14 +1,15 @@
 //! Reads a declaration's header and the fields that apply to all goods.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
-use portcullis_domain::manifest::{FINDINGS_MAX, PartyRole};
+use portcullis_domain::manifest::FINDINGS_MAX;
 
-use super::equipment::Containers;
-use super::{Declaration, DeclarationError, Goods, unused};
+use super::equipment::{ContainerReference, Containers};
+use super::{Declaration, DeclarationError, Goods};
+use crate::unread;
 use crate::xml::Element;
 
 /// Reads one declaration and collects findings.
@@ -16,6 +17,10 @@ pub(super) struct Reader {
     findings: Vec<Finding>,
     /// The offsets of the elements that were used, or reported as unusable.
     used: BTreeSet<usize>,
+    /// The offsets of the elements that concern only these containers.
+    pub(super) scopes: BTreeMap<usize, Vec<EquipmentId>>,
+    /// The first text that was cut off.
+    pub(super) cut_off: Option<Finding>,
 }
 
 impl Reader {
@@ -24,15 +29,21 @@ impl Reader {
         Self {
             findings,
             used: BTreeSet::new(),
+            scopes: BTreeMap::new(),
+            cut_off: None,
         }
     }
 
     /// All findings, ending with those about what was not used.
-    pub(super) fn finish(mut self, root: &Element<'_>) -> Vec<Finding> {
-        let unused = unused::findings(root, &self.used);
-        self.findings.truncate(FINDINGS_MAX - unused.len());
+    pub(super) fn finish(mut self, mut unused: Vec<Finding>) -> Vec<Finding> {
+        unused.extend(self.cut_off);
+        unread::truncate(&mut self.findings, FINDINGS_MAX - unused.len());
         self.findings.extend(unused);
         self.findings
+    }
+
+    pub(super) fn is_used(&self, element: &Element<'_>) -> bool {
+        self.used.contains(&element.offset)
     }
 
     pub(super) fn mark_used(&mut self, element: &Element<'_>) {
@@ -105,7 +116,9 @@ impl Reader {
                 .children("Consignment")
                 .flat_map(|parent| parent.children("TransportEquipment"))
             {
-                self.equipment(element, &mut containers)?;
+                if let ContainerReference::Known(id) = self.equipment(element, &mut containers)? {
+                    self.scopes.insert(element.offset, vec![id]);
+                }
             }
             let own: Vec<EquipmentId> = containers
                 .known
@@ -122,6 +135,11 @@ impl Reader {
                     .skip(first)
                     .filter(|goods| goods.equipment.is_empty() && !goods.elsewhere);
                 left.for_each(|goods| goods.equipment.clone_from(&own));
+            }
+            for (element, goods) in shipment.children("GovernmentAgencyGoodsItem").zip(&goods[first..]) {
+                if !goods.equipment.is_empty() {
+                    self.scopes.insert(element.offset, goods.equipment.clone());
+                }
             }
         }
         if goods.is_empty() {
@@ -184,7 +202,7 @@ impl Reader {
             equipment: containers.known,
             gross_mass_g,
             goods,
-            parties: self.parties(root, shipment),
+            parties: Vec::new(),
             dispatch_country,
             arrival_transport: transport.and_then(|means| {
                 let kind = self.text(means, "IdentificationTypeCode").unwrap_or_default();
@@ -194,6 +212,8 @@ impl Reader {
                 .and_then(|parent| parent.child("GoodsLocation"))
                 .and_then(|location| self.text(location, "Name")),
             findings: Vec::new(),
+            routing: self.routing(root),
+            particulars: Vec::new(),
         })
     }
 
@@ -231,29 +251,5 @@ impl Reader {
                 );
             }
         }
-    }
-
-    fn parties(&mut self, root: &Element<'_>, shipment: &Element<'_>) -> Vec<(PartyRole, String)> {
-        let roles = [
-            (PartyRole::Importer, "Importer"),
-            (PartyRole::Exporter, "Exporter"),
-            (PartyRole::Declarant, "Declarant"),
-            (PartyRole::Agent, "Agent"),
-            (PartyRole::Carrier, "Carrier"),
-        ];
-        let consignment = shipment.child("Consignment");
-        let mut parties = Vec::new();
-        for (role, name) in roles {
-            let holder = [Some(shipment), Some(root), consignment]
-                .into_iter()
-                .flatten()
-                .find_map(|parent| parent.child(name));
-            // The identifier comes first and stands for the trader. Watch lists mostly have the name only.
-            for field in ["ID", "Name"] {
-                let identity = holder.and_then(|party| self.text(party, field));
-                parties.extend(identity.map(|identity| (role, identity)));
-            }
-        }
-        parties
     }
 }

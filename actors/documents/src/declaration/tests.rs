@@ -1,12 +1,13 @@
 //! Real declarations against a table read by eye, the deviations one by one, and hostile input.
 
+mod accounting;
 mod edge_cases;
 mod profiles;
 mod schema;
 
 use std::time::{Duration, Instant};
 
-use portcullis_domain::manifest::{Amount, FINDINGS_MAX, Personal};
+use portcullis_domain::manifest::{Amount, FINDINGS_MAX, PartyDetails, Personal};
 use proptest::prelude::*;
 
 use super::*;
@@ -279,7 +280,9 @@ fn transport_and_place_of_the_goods_are_read() {
     assert_eq!(read.arrival_transport, Some(("12345".to_owned(), "10".to_owned())));
     assert_eq!(read.goods_location.as_deref(), Some("CW1117770GB"));
     let exporter = read.parties.iter().find(|(role, _)| *role == PartyRole::Exporter);
-    assert_eq!(exporter.unwrap().1, "US Trading Commodities Inc.");
+    let exporter = PartyDetails::of(&exporter.unwrap().1);
+    assert_eq!((exporter.name, exporter.country), ("US Trading Commodities Inc.", "US"));
+    assert!(exporter.address.contains("New York"), "{exporter:?}");
 }
 
 #[test]
@@ -494,7 +497,7 @@ fn over_long_texts_are_cut_and_noted() {
     assert_eq!((read.goods[0].item.description.len(), codes(&read)), (1_024, vec![]));
     let read = changed("Cocoa", &"ä".repeat(513)).unwrap();
     assert_eq!(read.goods[0].item.description, "ä".repeat(512));
-    assert_eq!(codes(&read), [FindingCode::ValueUnreadable]);
+    assert_eq!(codes(&read), [FindingCode::TextUnread]);
 }
 
 #[test]

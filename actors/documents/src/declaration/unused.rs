@@ -1,78 +1,82 @@
-//! Elements that carry goods, mass, value or time and were not used. Whatever the reader does not take is found here, so that
-//! repeats and the elements of other national profiles are reported without being known.
+//! What an element or attribute that the reader did not use can be. Repeats and the elements of other national profiles are
+//! reported without being known.
 
-use std::collections::BTreeSet;
-
-use portcullis_domain::finding::{Finding, FindingCode};
-
-use super::shortened;
+use crate::unread::{Relevance, is_phrase};
 use crate::xml::Element;
 
-/// The most kinds of elements that are reported one by one.
-const KINDS_MAX: usize = 32;
-
 /// The Data Model ends each name with the kind of its value: these are masses, sizes, money, counts and times.
-const ENDINGS: [&str; 5] = ["Measure", "Amount", "Quantity", "RateNumeric", "DateTime"];
+const VALUES: [&str; 5] = ["Measure", "Amount", "Quantity", "RateNumeric", "DateTime"];
+/// Endings of codes, positions and references. They are irrelevant unless they hold a phrase or are repeated.
+const CODES: [&str; 4] = ["Code", "Numeric", "Indicator", "ID"];
+/// Endings of the names of groups that describe a place, a vehicle or a telephone number, with all that is in them.
+const IRRELEVANT_GROUPS: [&str; 5] = ["Location", "Office", "TradeTerms", "TransportMeans", "Communication"];
+/// Elements that describe the message or the packing.
+const IRRELEVANT: [&str; 6] = [
+    "WCOTypeName",
+    "ResponsibleAgencyName",
+    "AgencyAssignedCustomizationName",
+    "FunctionalDefinition",
+    "PackingMaterialDescription",
+    "IssueLocationID",
+];
+/// Beginnings of the attributes that say how a value is written.
+const NOTATION: [&str; 9] = [
+    "unit",
+    "currency",
+    "format",
+    "language",
+    "list",
+    "scheme",
+    "schemaLocation",
+    "noNamespace",
+    "nil",
+];
 
-/// Whether an element carries goods, mass, value or time.
-fn carries(parent: &str, element: &Element<'_>) -> bool {
-    let name = element.name;
-    // `GoodsMeasure` only groups others, and a time has its text in a child.
-    let is_value = element.children.is_empty() || name.ends_with("DateTime");
+fn ends_in(name: &str, endings: &[&str]) -> bool {
+    endings.iter().any(|ending| name.ends_with(ending))
+}
+
+pub(super) fn is_irrelevant_group(name: &str) -> bool {
+    ends_in(name, &IRRELEVANT_GROUPS)
+}
+
+/// Whether a time has its text in this child.
+fn is_time_text(parent: &str, name: &str) -> bool {
+    parent.ends_with("DateTime") && name.starts_with("DateTime")
+}
+
+/// For the text of an element. `repeated`: its predecessor has the same name and another text.
+pub(super) fn of_element(parent: &str, element: &Element<'_>, in_irrelevant: bool, repeated: bool) -> Relevance {
+    let (name, text) = (element.name, element.trimmed());
     let of_goods = match parent {
-        "Commodity" => name.ends_with("Description") || name == "Name",
-        "Classification" | "ExportCountry" | "TransportEquipment" | "Seal" => name == "ID",
+        "Classification" | "ExportCountry" | "Seal" => name == "ID",
+        "TransportEquipment" => matches!(name, "ID" | "CharacteristicCode"),
         "DangerousGoods" => name == "UNDGID",
         "Origin" => name == "CountryCode",
         _ => false,
     };
-    is_value && (of_goods || ENDINGS.iter().any(|ending| name.ends_with(ending)))
-}
-
-/// Unused elements of one name in parents of one name.
-struct Kind<'e> {
-    parent: &'e str,
-    name: &'e str,
-    first: &'e str,
-    count: usize,
-}
-
-/// One finding for each kind of element below `root` that matters and whose offset is not among the `used`.
-pub(super) fn findings(root: &Element<'_>, used: &BTreeSet<usize>) -> Vec<Finding> {
-    let mut kinds: Vec<Kind<'_>> = Vec::new();
-    let mut others = 0;
-    for parent in root.all() {
-        let unused = |child: &&Element<'_>| carries(parent.name, child) && !used.contains(&child.offset);
-        for element in parent.children.iter().filter(unused) {
-            let mut texts = std::iter::once(element).chain(&element.children).map(Element::trimmed);
-            let Some(first) = texts.find(|text| !text.is_empty()) else {
-                continue;
-            };
-            let (parent, name) = (parent.name, element.name);
-            match kinds.iter().position(|kind| (kind.parent, kind.name) == (parent, name)) {
-                Some(at) => kinds[at].count += 1,
-                None if kinds.len() < KINDS_MAX => kinds.push(Kind {
-                    parent,
-                    name,
-                    first,
-                    count: 1,
-                }),
-                None => others += 1,
-            }
-        }
+    let is_value = of_goods || ends_in(name, &VALUES) || is_time_text(parent, name);
+    let is_code = ends_in(name, &CODES);
+    if IRRELEVANT.contains(&name) || (in_irrelevant && !is_value) {
+        Relevance::Irrelevant
+    } else if !is_value && !is_code {
+        Relevance::of_unknown(text)
+    } else if is_phrase(text) {
+        Relevance::Text
+    } else if is_value || repeated {
+        Relevance::Value
+    } else {
+        Relevance::Irrelevant
     }
-    let of_kind = |kind: &Kind<'_>| {
-        let first = shortened(kind.first);
-        let detail = match kind.count - 1 {
-            0 => format!("{first:?} was not used"),
-            more => format!("{first:?} and {more} more were not used"),
-        };
-        let field = format!("{}/{}", shortened(kind.parent), shortened(kind.name));
-        Finding::new(FindingCode::ElementUnused, field, detail)
-    };
-    let rest = (others > 0).then(|| {
-        let detail = format!("{others} elements of other kinds were not used");
-        Finding::new(FindingCode::ElementUnused, "Declaration", detail)
-    });
-    kinds.iter().map(of_kind).chain(rest).collect()
+}
+
+pub(super) fn of_attribute(name: &str, value: &str) -> Relevance {
+    match value.trim().is_empty()
+        || NOTATION
+            .iter()
+            .any(|known| name.to_lowercase().starts_with(&known.to_lowercase()))
+    {
+        true => Relevance::Irrelevant,
+        false => Relevance::of_unknown(value),
+    }
 }

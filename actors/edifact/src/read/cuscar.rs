@@ -2,24 +2,28 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use portcullis_documents::unread;
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
-use portcullis_domain::finding::FindingCode;
+use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
-use portcullis_domain::manifest::{GoodsItem, PARTIES_MAX, Party, PartyRole, Personal};
+use portcullis_domain::manifest::{GoodsItem, Party, PartyRole};
+use portcullis_domain::routing::Direction;
 use portcullis_domain::text::Text;
 
-use super::equipment::{Equipment, Route, country_of};
+use super::equipment::Equipment;
 use super::goods::{Goods, Placement};
 use super::header::Header;
 use super::notes::Notes;
+use super::parties::{self, Parties, Salt, role_of};
 use super::ports::Itinerary;
-use super::segment::{NAME_MAX, Segment, cut};
+use super::routing::{Bills, Route, country_of, routing, take_bill};
+use super::segment::{Segment, cut};
 use crate::error::ReadError;
 use crate::interchange::{Action, MessageType, SkipReason};
-use crate::limits::Budget;
+use crate::limits::{Budget, ENTRY_BYTES};
 
-/// What a goods item or party takes of the budget besides its text, in bytes.
-const ENTRY_BYTES: usize = 160;
+/// The number in CNI stands in for a missing bill of lading from this length on. Shorter ones count the consignments.
+const CNI_BILL_MIN: usize = 6;
 
 /// The group that the next segment belongs to.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
@@ -43,6 +47,22 @@ struct Consignment {
     /// The equipment that it names for all its goods.
     equipment: BTreeSet<usize>,
     goods: Vec<Goods>,
+    bills: Bills,
+    /// The document number of CNI.
+    number: String,
+    /// Remarks and contacts.
+    remarks: Vec<Party>,
+    notes: Notes,
+}
+
+impl Consignment {
+    fn names_traders(&self) -> bool {
+        self.parties.iter().any(|party| party.role != PartyRole::Other)
+    }
+
+    fn is_placed(&self) -> bool {
+        !self.equipment.is_empty() || self.goods.iter().any(|goods| !goods.placements.is_empty())
+    }
 }
 
 /// What is in one container.
@@ -50,6 +70,8 @@ struct Consignment {
 struct Load {
     goods: Vec<GoodsItem>,
     consignments: BTreeSet<usize>,
+    /// The positions of its goods items: consignment and item.
+    items: Vec<(usize, usize)>,
 }
 
 #[derive(Debug, Default)]
@@ -62,35 +84,15 @@ pub(super) struct Cuscar {
     consignments: Vec<Consignment>,
 }
 
-/// By code list 3035. Notify parties count as agents, so that watch lists see them.
-fn role_of(qualifier: &str) -> Option<PartyRole> {
-    Some(match qualifier {
-        "CN" | "IM" | "BY" | "UC" => PartyRole::Importer,
-        "CZ" | "EX" | "OS" | "SH" | "SE" | "SU" => PartyRole::Exporter,
-        "DT" => PartyRole::Declarant,
-        "AG" | "CB" | "CG" | "FW" | "NI" | "N1" | "N2" => PartyRole::Agent,
-        "CA" => PartyRole::Carrier,
-        _ => return None,
-    })
+fn unplaced() -> Finding {
+    let detail = "a goods item names no container (SGP), may be in this one, and was not screened; read the original";
+    Finding::new(FindingCode::TextUnread, "GID", detail)
 }
 
-fn value_of(party: &Party) -> &str {
-    match &party.identity {
-        Personal::Open { value, .. } => value,
-        Personal::Sealed(_) => "",
-    }
-}
-
-/// The identifier comes first and stands for the trader. Watch lists mostly have the name only.
-fn add_party(nad: &Segment<'_>, parties: &mut Vec<Party>, salt: &mut dyn FnMut() -> [u8; 16]) {
-    let Some(role) = role_of(nad.qualifier()) else { return };
-    for value in [nad.get(1, 0), &nad.name()] {
-        if !value.is_empty() {
-            let value = cut(value, NAME_MAX).to_owned();
-            let identity = Personal::Open { salt: salt(), value };
-            parties.push(Party { role, identity });
-        }
-    }
+/// Gives a container the findings of a group that it is in.
+fn share(findings: &[Finding], notes: &mut Notes, budget: &mut Budget) -> Result<(), ReadError> {
+    notes.extend(findings.iter().cloned());
+    budget.manifest_bytes.add(findings.len() * ENTRY_BYTES)
 }
 
 impl Cuscar {
@@ -99,7 +101,41 @@ impl Cuscar {
         segment: &Segment<'_>,
         header: &mut Header<'_>,
         budget: &mut Budget,
-        salt: &mut dyn FnMut() -> [u8; 16],
+        salt: Salt<'_>,
+    ) -> Result<(), ReadError> {
+        self.take_values(segment, header, budget)?;
+        let (group, is_nad) = (self.group, segment.tag() == "NAD");
+        let (list, notes) = match (group, self.consignments.last_mut()) {
+            // A party after the last EQD may be meant for all of them.
+            (_, None) if is_nad => (&mut self.parties, &mut header.notes),
+            (_, Some(consignment)) if is_nad => (&mut consignment.parties, &mut consignment.notes),
+            (Group::Equipment(index), _) => {
+                let equipment = &mut self.equipment[index];
+                (&mut equipment.parties, &mut equipment.notes)
+            }
+            (Group::Header, _) | (_, None) => (&mut self.parties, &mut header.notes),
+            (_, Some(consignment)) => match consignment.goods.last_mut() {
+                Some(goods) => (&mut goods.remarks, &mut goods.notes),
+                None => (&mut consignment.remarks, &mut consignment.notes),
+            },
+        };
+        let mut parties = Parties { list, notes, salt };
+        match segment.tag() {
+            "NAD" => parties.nad(segment, role_of(segment.qualifier())),
+            "TDT" => parties.component(segment, (4, 3), PartyRole::Carrier),
+            "FTX" if names_container(segment) && group == Group::Goods => {}
+            _ => _ = parties.remark(segment),
+        }
+        notes.account(segment);
+        Ok(())
+    }
+
+    /// Takes everything but parties, and moves on to the group that the segment begins.
+    fn take_values(
+        &mut self,
+        segment: &Segment<'_>,
+        header: &mut Header<'_>,
+        budget: &mut Budget,
     ) -> Result<(), ReadError> {
         let in_consignment = !self.consignments.is_empty();
         if segment.tag() == "LOC" {
@@ -114,24 +150,35 @@ impl Cuscar {
         match (segment.tag(), segment.qualifier()) {
             ("EQD", _) => {
                 let index = self.named(segment.get(1, 0), segment, budget)?;
-                self.equipment[index].take(segment, MessageType::Cuscar);
+                self.equipment[index].take(segment, MessageType::Cuscar, header.ports);
                 if in_consignment {
                     self.consignment().equipment.insert(index);
                 }
                 self.group = Group::Equipment(index);
             }
-            ("CNI", _) => self.begin(None, header, budget)?,
+            ("CNI", _) => {
+                self.begin(None, header, budget)?;
+                segment.code(1, 0).clone_into(&mut self.consignment().number);
+            }
             // Under one CNI, each further bill of lading begins with its reference.
-            ("RFF", "BM" | "BH" | "MB") if self.group == Group::Goods => {
+            ("RFF", kind @ ("BM" | "BH" | "MB")) if self.group == Group::Goods => {
                 let last = self.consignments.len() - 1;
                 let master = match self.consignment() {
-                    unnamed if unnamed.parties.is_empty() => unnamed.master,
+                    unnamed if !unnamed.names_traders() => unnamed.master,
                     _ => Some(last),
                 };
+                let mut bills = if kind == "MB" {
+                    Bills::default()
+                } else {
+                    self.consignment().bills.masters(kind == "BH")
+                };
+                budget.manifest_bytes.add(bills.len() * ENTRY_BYTES)?;
+                take_bill(segment, &mut bills);
                 self.begin(master, header, budget)?;
+                self.consignment().bills = bills;
             }
             ("RFF", "AAQ" | "EQ") if in_consignment && !segment.get(0, 1).is_empty() => {
-                self.place(segment.get(0, 1), None, segment, budget)?;
+                self.place(segment.text(0, 1, 35), None, segment, budget)?;
             }
             ("GID", _) => {
                 if !in_consignment {
@@ -143,27 +190,29 @@ impl Cuscar {
                 self.group = Group::Goods;
             }
             ("SGP", number) if in_consignment && !number.is_empty() => {
-                self.place(number, segment.get(1, 0).parse().ok(), segment, budget)?;
+                self.place(segment.text(0, 0, 35), segment.get(1, 0).parse().ok(), segment, budget)?;
             }
             // A national profile without EQD.
-            ("FTX", "TRA") if self.group == Group::Goods && is_container_number(segment.get(3, 0)) => {
+            ("FTX", _) if self.group == Group::Goods && names_container(segment) => {
                 header.notes.add(
                     FindingCode::ElementMisplaced,
                     "FTX",
                     "a container number stands in free text",
                 );
-                self.place(segment.get(3, 0), None, segment, budget)?;
+                self.place(segment.text(3, 0, 35), None, segment, budget)?;
             }
-            ("NAD", _) if in_consignment => add_party(segment, &mut self.consignment().parties, salt),
-            ("NAD", _) => add_party(segment, &mut self.parties, salt),
+            ("SGP", _) => segment.leave_unused(),
+            ("TDT", "20") if self.group != Group::Header => segment.leave_unused(),
             (tag, qualifier) => match self.group {
                 Group::Header => header.take(segment),
-                Group::Equipment(index) => self.equipment[index].take(segment, MessageType::Cuscar),
+                Group::Equipment(index) => self.equipment[index].take(segment, MessageType::Cuscar, header.ports),
                 Group::Consignment if (tag, qualifier) == ("LOC", "27") => {
                     self.consignment().origin = country_of(&segment.place()).unwrap_or_default();
                 }
-                Group::Consignment if tag == "LOC" => self.consignment().route.take(segment),
-                Group::Consignment => {}
+                Group::Consignment if tag == "LOC" => self.consignment().route.take(segment, header.ports),
+                // The totals of a consignment repeat those of its goods.
+                Group::Consignment if tag == "MEA" => _ = segment.get(2, 1),
+                Group::Consignment => take_bill(segment, &mut self.consignment().bills),
                 Group::Goods => {
                     if let Some(goods) = self.consignment().goods.last_mut() {
                         goods.take(segment, &mut header.notes);
@@ -184,7 +233,7 @@ impl Cuscar {
         budget.manifest_bytes.add(ENTRY_BYTES)?;
         let route = master
             .map_or(&header.route, |master| &self.consignments[master].route)
-            .clone();
+            .inherited();
         self.consignments.push(Consignment {
             master,
             route,
@@ -248,9 +297,7 @@ impl Cuscar {
 
     /// Distributes the goods. Goods that name no container are given to one only where no other reading is possible.
     fn loads(&mut self, notes: &mut Notes, budget: &mut Budget) -> Result<Vec<Load>, ReadError> {
-        let is_placed =
-            |one: &Consignment| !one.equipment.is_empty() || one.goods.iter().any(|goods| !goods.placements.is_empty());
-        if !self.consignments.iter().any(is_placed) {
+        if !self.consignments.iter().any(Consignment::is_placed) {
             let is_full = |index: &usize| !self.equipment[*index].empty && self.equipment[*index].id().is_ok();
             let full: BTreeSet<usize> = (0..self.equipment.len()).filter(is_full).collect();
             if self.equipment.len() == 1 || self.consignments.len() == 1 {
@@ -260,7 +307,18 @@ impl Cuscar {
             }
         }
         let mut loads: Vec<Load> = self.equipment.iter().map(|_| Load::default()).collect();
-        for (number, consignment) in self.consignments.iter().enumerate() {
+        let mut has_unplaced = false;
+        for (number, consignment) in self.consignments.iter_mut().enumerate() {
+            let is_placed = consignment.is_placed();
+            if !is_placed && consignment.goods.is_empty() {
+                // It may be the master bill of those that follow.
+                self.parties.append(&mut consignment.parties);
+                self.parties.append(&mut consignment.remarks);
+                notes.extend(std::mem::take(&mut consignment.notes).finish());
+            }
+            if consignment.bills.len() == 0 && consignment.number.len() >= CNI_BILL_MIN {
+                consignment.bills.plain.extend(unread::bill(&consignment.number, false));
+            }
             let mut default = Vec::new();
             for index in &consignment.equipment {
                 loads[*index].consignments.insert(number);
@@ -269,7 +327,8 @@ impl Cuscar {
                     ..Placement::default()
                 });
             }
-            for goods in &consignment.goods {
+            for (position, goods) in consignment.goods.iter_mut().enumerate() {
+                let findings = std::mem::take(&mut goods.notes).finish();
                 let placements = if goods.placements.is_empty() {
                     &default
                 } else {
@@ -281,8 +340,11 @@ impl Cuscar {
                         "GID",
                         "a goods item is in no container (SGP) and was ignored",
                     );
+                    has_unplaced = true;
+                    consignment.notes.extend(is_placed.then(unplaced));
                 }
                 for placement in placements {
+                    share(&findings, &mut self.equipment[placement.equipment].notes, budget)?;
                     let item = goods.share(*placement, placements.len());
                     let copies = 1 + goods.more_dangerous.len();
                     budget
@@ -299,6 +361,7 @@ impl Cuscar {
                     }
                     let load = &mut loads[placement.equipment];
                     load.consignments.insert(number);
+                    load.items.push((number, position));
                     // An item has one UN number. Its mass is counted with the first.
                     let further = goods.more_dangerous.iter().map(|number| GoodsItem {
                         dangerous_goods: Some(*number),
@@ -313,33 +376,45 @@ impl Cuscar {
                 }
             }
         }
+        let of_consignments = self
+            .consignments
+            .iter_mut()
+            .map(|one| std::mem::take(&mut one.notes).finish());
+        let of_consignments = Vec::from_iter(of_consignments);
+        for (equipment, load) in self.equipment.iter_mut().zip(&loads) {
+            for number in &load.consignments {
+                let consignment = &self.consignments[*number];
+                let master = consignment
+                    .master
+                    .filter(|master| !consignment.names_traders() && !load.consignments.contains(master));
+                for number in master.iter().chain([number]) {
+                    share(&of_consignments[*number], &mut equipment.notes, budget)?;
+                }
+            }
+            // Beside containers that all have their goods, a consignment without one is break bulk.
+            equipment
+                .notes
+                .extend((has_unplaced && load.goods.is_empty() && !equipment.empty).then(unplaced));
+        }
         Ok(loads)
     }
 
-    /// Each party once, in the order of roles.
-    fn parties_of(&self, load: &Load, notes: &mut Notes, budget: &mut Budget) -> Result<Vec<Party>, ReadError> {
+    fn parties_of(&self, equipment: &mut Equipment, load: &Load, budget: &mut Budget) -> Result<Vec<Party>, ReadError> {
         let of_consignments = load.consignments.iter().flat_map(|number| {
             let consignment = &self.consignments[*number];
-            let master = consignment.master.filter(|_| consignment.parties.is_empty());
-            &master.map_or(consignment, |master| &self.consignments[master]).parties
+            let master = consignment.master.filter(|_| !consignment.names_traders());
+            let of_master = master.into_iter().flat_map(|master| &self.consignments[master].parties);
+            of_master.chain(&consignment.parties).chain(&consignment.remarks)
         });
-        let (mut parties, mut seen) = (Vec::new(), BTreeSet::new());
-        for party in of_consignments.chain(&self.parties) {
-            budget.manifest_bytes.add(ENTRY_BYTES + value_of(party).len())?;
-            if seen.insert((party.role, value_of(party))) {
-                parties.push(party.clone());
-            }
-        }
-        parties.sort_by_key(|party| party.role);
-        if parties.len() > PARTIES_MAX {
-            let detail = format!(
-                "only {PARTIES_MAX} of {} names and identifiers are kept and screened",
-                parties.len()
-            );
-            notes.add(FindingCode::ElementUnused, "NAD", detail);
-            parties.truncate(PARTIES_MAX);
-        }
-        Ok(parties)
+        let of_goods = load
+            .items
+            .iter()
+            .flat_map(|(number, position)| &self.consignments[*number].goods[*position].remarks);
+        let all = of_consignments
+            .chain(&self.parties)
+            .chain(&equipment.parties)
+            .chain(of_goods);
+        parties::combined(all, &mut equipment.notes, budget)
     }
 
     /// The itinerary of each consignment in a container, and the container's own if it may add to them.
@@ -375,10 +450,15 @@ impl Cuscar {
                 header.message.skipped.push(equipment.skipped(reason));
                 continue;
             }
-            let arrival = header
-                .arrival()
-                .filter(|_| !itineraries.iter().any(Itinerary::is_export));
-            let parties = self.parties_of(&load, &mut equipment.notes, budget)?;
+            equipment.itinerary = Itinerary::of_all(&itineraries);
+            let consignments = load.consignments.iter().map(|number| &self.consignments[*number]);
+            let groups = Vec::from_iter(consignments.map(|one| (&one.route, &one.bills)));
+            let bills = header.bills.len() + groups.iter().map(|(_, bills)| bills.len()).sum::<usize>();
+            budget.manifest_bytes.add(bills * ENTRY_BYTES)?;
+            let routing = routing(&mut equipment, &groups, header, None);
+            let leaves = routing.direction == Some(Direction::Export) || equipment.itinerary.is_export();
+            let arrival = header.arrival().filter(|_| !leaves);
+            let parties = self.parties_of(&mut equipment, &load, budget)?;
             for (item, sequence) in load.goods.iter_mut().zip(1..) {
                 item.sequence = sequence;
             }
@@ -390,7 +470,7 @@ impl Cuscar {
                 if header.retracts() {
                     return Ok((id, Action::Cancel));
                 }
-                let mut manifest = equipment.manifest(&document, load.goods)?;
+                let mut manifest = equipment.manifest(&document, load.goods, routing)?;
                 manifest.parties = parties;
                 manifest.dispatch_country = dispatch_country.unwrap_or_default();
                 Ok((id, Action::Declare(manifest)))
@@ -404,6 +484,8 @@ impl Cuscar {
     }
 }
 
-fn is_container_number(text: &str) -> bool {
-    EquipmentId::new(text).is_ok_and(|id| id.as_str().len() == 11 && Iso6346::of(id.as_str()) != Iso6346::Other)
+/// Whether FTX holds a container number and nothing else.
+fn names_container(ftx: &Segment<'_>) -> bool {
+    let is_number = |id: EquipmentId| id.as_str().len() == 11 && Iso6346::of(id.as_str()) != Iso6346::Other;
+    ftx.qualifier() == "TRA" && ftx.lines(3).count() == 1 && EquipmentId::new(ftx.peek(3, 0)).is_ok_and(is_number)
 }

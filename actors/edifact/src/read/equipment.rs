@@ -1,23 +1,34 @@
 //! One piece of equipment: EQD and the segments that belong to it.
 
-use portcullis_documents::tare;
+use portcullis_documents::{tare, unread};
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
 use portcullis_domain::finding::FindingCode;
-use portcullis_domain::manifest::{Document, GOODS_ITEMS_MAX, GoodsItem, Manifest, SEALS_MAX, TEXT_MAX};
+use portcullis_domain::manifest::{Document, GOODS_ITEMS_MAX, GoodsItem, Manifest, Party, SEALS_MAX};
+use portcullis_domain::routing::Routing;
 use portcullis_domain::text::Text;
+use portcullis_domain::visit::IdentityCheck;
 
+use super::goods::describe;
 use super::notes::Notes;
-use super::ports::Itinerary;
+use super::parties::describes_goods;
+use super::ports::{Itinerary, Ports};
+use super::routing::{Bills, Route, take_bill};
 use super::segment::{Segment, cut};
-use crate::interchange::{Action, DateTime, Item, Locode, MessageType, SkipReason, Skipped};
+use crate::interchange::{Action, DateTime, Item, MessageType, SkipReason, Skipped};
 
-/// Where goods come from and go to.
-#[derive(Debug, Default, Clone)]
-pub(super) struct Route {
-    /// The country of dispatch, and how directly its source states that.
-    dispatch: Option<(u8, Text)>,
-    pub(super) discharge: String,
-}
+/// Words by which a remark on an empty container says no more than that.
+const EMPTY_WORDS: [&str; 10] = [
+    "EMPTY",
+    "EMPTIES",
+    "MTY",
+    "CONTAINER",
+    "CONTAINERS",
+    "CNTR",
+    "REEFER",
+    "TANK",
+    "CLEAN",
+    "GENERAL",
+];
 
 #[derive(Debug, Default)]
 pub(super) struct Equipment {
@@ -26,10 +37,16 @@ pub(super) struct Equipment {
     pub(super) written: String,
     /// Data element 8053; empty if goods are said to be in it, whatever it is.
     pub(super) qualifier: String,
-    size_type: Text,
+    size_type: Option<Text>,
     /// Data element 8249.
     pub(super) status: String,
     pub(super) empty: bool,
+    pub(super) full: bool,
+    /// What its own FTX say about the cargo.
+    pub(super) description: Text,
+    pub(super) parties: Vec<Party>,
+    pub(super) bills: Bills,
+    pub(super) identity_check: IdentityCheck,
     verified_g: Option<u64>,
     with_tare_g: Option<u64>,
     cargo_g: Option<u64>,
@@ -44,60 +61,37 @@ pub(super) struct Equipment {
     pub(super) notes: Notes,
 }
 
-impl Route {
-    /// Takes LOC, by code list 3227. BAPLIE 1.5 has the ports under 6 and 12.
-    pub(super) fn take(&mut self, loc: &Segment<'_>) {
-        let place = loc.place();
-        let directness = match loc.qualifier() {
-            "11" | "12" => {
-                self.discharge = place;
-                return;
-            }
-            "6" | "9" => 1,
-            "76" => 2,
-            "88" => 3,
-            "35" | "113" => 4,
-            _ => return,
-        };
-        if let Some(country) = country_of(&place)
-            && self.dispatch.as_ref().is_none_or(|(known, _)| *known <= directness)
-        {
-            self.dispatch = Some((directness, country));
-        }
-    }
-
-    pub(super) fn dispatch_country(&self) -> Option<Text> {
-        self.dispatch.as_ref().map(|(_, country)| country.clone())
-    }
-}
-
-/// The country of a country code or a UN/LOCODE.
-pub(super) fn country_of(place: &str) -> Option<Text> {
-    let is_country = place.len() == 2 && place.bytes().all(|letter| letter.is_ascii_uppercase());
-    (is_country || place.parse::<Locode>().is_ok()).then(|| cut(place, 2).into())
-}
-
 impl Equipment {
     /// Takes a segment of its group.
-    pub(super) fn take(&mut self, segment: &Segment<'_>, message_type: MessageType) {
+    pub(super) fn take(&mut self, segment: &Segment<'_>, message_type: MessageType, ports: Ports<'_>) {
+        take_bill(segment, &mut self.bills);
         match (segment.tag(), segment.qualifier()) {
             ("EQD", qualifier) => {
                 self.segment = segment.position;
-                cut(segment.get(1, 0), 35).clone_into(&mut self.written);
+                segment.text(1, 0, 35).clone_into(&mut self.written);
                 self.qualifier = cut(qualifier, 3).to_ascii_uppercase();
                 let stated = [segment.get(2, 0), segment.get(2, 3)]
                     .into_iter()
                     .find(|code| code.len() == 4);
-                if let Some(code) = stated {
-                    self.size_type = code.to_ascii_uppercase().into();
+                segment.keep(&mut self.size_type, stated.map(|code| code.to_ascii_uppercase().into()));
+                if !segment.get(4, 0).is_empty() {
+                    cut(segment.get(4, 0), 3).clone_into(&mut self.status);
                 }
-                cut(segment.get(4, 0), 3).clone_into(&mut self.status);
-                self.empty = segment.get(5, 0) == "4";
+                // Code list 8169. A manifest may describe a container twice, and then full prevails.
+                let (empty, full) = (
+                    segment.get(5, 0) == "4",
+                    matches!(segment.get(5, 0), "5" | "6" | "7" | "8"),
+                );
+                if (empty && self.full) || (full && self.empty) {
+                    segment.leave_unused();
+                }
+                self.full |= full;
+                self.empty = (self.empty || empty) && !self.full;
                 self.in_dangerous = false;
             }
             ("MEA", _) => self.take_mass(segment, message_type),
             ("SEL", seal) if !seal.is_empty() => {
-                let seal = Text::from(cut(seal, 35));
+                let seal = Text::from(segment.text(0, 0, 35));
                 if self.seals.len() == SEALS_MAX {
                     self.notes.add(
                         FindingCode::ElementUnused,
@@ -108,22 +102,24 @@ impl Equipment {
                     self.seals.push(seal);
                 }
             }
-            ("LOC", _) => self.route.take(segment),
-            ("DTM", "7") => self.moved = segment.date_time(&mut self.notes),
-            ("DTM", "203") if message_type == MessageType::Coarri => self.moved = segment.date_time(&mut self.notes),
+            ("LOC", _) => self.route.take(segment, ports),
+            ("DTM", "7") => segment.keep(&mut self.moved, segment.date_time(&mut self.notes)),
+            ("DTM", "203") if message_type == MessageType::Coarri => {
+                self.moved = segment.date_time(&mut self.notes).or(self.moved);
+            }
+            ("TDT", "20") => segment.leave_unused(),
             // One more than a manifest takes is enough to refuse it.
             ("DGS", _) if self.dangerous.len() <= GOODS_ITEMS_MAX => {
                 self.in_dangerous = true;
                 self.dangerous.push(GoodsItem {
-                    sequence: u32::try_from(self.dangerous.len() + 1).unwrap_or(u32::MAX),
                     dangerous_goods: segment.un_number(&mut self.notes),
                     ..GoodsItem::default()
                 });
             }
-            ("FTX", "AAD") => {
-                if let Some(item) = self.dangerous.last_mut() {
-                    item.description = cut(&segment.free_text(), TEXT_MAX).into();
-                }
+            ("FTX", subject) if describes_goods(segment) => {
+                let dangerous = self.dangerous.last_mut().filter(|_| matches!(subject, "AAD" | "AAC"));
+                let description = dangerous.map_or(&mut self.description, |item| &mut item.description);
+                describe(description, &segment.free_text(), &mut self.notes);
             }
             ("EQA", "CN") if segment.get(1, 0) != self.written => {
                 let detail = format!("attached container {} was not announced", cut(segment.get(1, 0), 17));
@@ -138,16 +134,20 @@ impl Equipment {
     fn take_mass(&mut self, mea: &Segment<'_>, message_type: MessageType) {
         let mass = match (mea.qualifier(), mea.get(1, 0)) {
             ("VGM", _) | (_, "VGM") => &mut self.verified_g,
-            _ if self.in_dangerous => return,
+            // The quantity of the dangerous goods.
+            _ if self.in_dangerous => {
+                mea.get(2, 1);
+                return;
+            }
             (_, "T") => &mut self.tare_g,
             (_, "AET" | "EGW") => &mut self.with_tare_g,
             ("WT", "") | (_, "G" | "WT" | "AAB" | "AAD") => match message_type {
                 MessageType::Cuscar => &mut self.cargo_g,
                 _ => &mut self.with_tare_g,
             },
-            _ => return,
+            _ => return mea.skip_measure(),
         };
-        *mass = mea.grams(&mut self.notes).or(*mass);
+        mea.keep(mass, mea.grams(&mut self.notes));
     }
 
     /// Its number, or why it yields no item.
@@ -181,23 +181,57 @@ impl Equipment {
         }
     }
 
-    /// Its manifest with these goods, or else with its dangerous goods; without parties.
-    pub(super) fn manifest(&mut self, document: &Document, goods: Vec<GoodsItem>) -> Result<Manifest, SkipReason> {
+    /// Whether its own segments say anything about the cargo in words.
+    pub(super) fn describes_cargo(&self) -> bool {
+        let is_cargo = |word: &str| !EMPTY_WORDS.iter().any(|known| known.eq_ignore_ascii_case(word));
+        match self.empty {
+            true => unread::words(&self.description).any(is_cargo),
+            false => !self.description.is_empty(),
+        }
+    }
+
+    /// Its manifest with these goods and those that only its own segments state; without parties.
+    pub(super) fn manifest(
+        &mut self,
+        document: &Document,
+        mut goods: Vec<GoodsItem>,
+        routing: Routing,
+    ) -> Result<Manifest, SkipReason> {
+        let described = self.describes_cargo().then(|| GoodsItem {
+            description: self.description.clone(),
+            ..GoodsItem::default()
+        });
+        // An empty container may hold the residue of dangerous goods.
+        let empty = self.empty && goods.is_empty() && (described.is_none() || !self.dangerous.is_empty());
+        // The mass is counted with the goods of the consignments.
+        let gross_mass_g = (!goods.is_empty()).then_some(0);
+        let declared = goods.len();
+        for own in std::mem::take(&mut self.dangerous).into_iter().chain(described) {
+            let repeats = |item: &GoodsItem| {
+                own.dangerous_goods
+                    .is_none_or(|number| item.dangerous_goods == Some(number))
+                    && (own.description.is_empty() || own.description == item.description)
+            };
+            if declared > GOODS_ITEMS_MAX || !goods[..declared].iter().any(repeats) {
+                let sequence = u32::try_from(goods.len() + 1).unwrap_or(u32::MAX);
+                goods.push(GoodsItem {
+                    sequence,
+                    gross_mass_g,
+                    ..own
+                });
+            }
+        }
         let mut manifest = Manifest {
             document: Some(document.clone()),
-            empty: self.empty && goods.is_empty(),
-            goods: if goods.is_empty() {
-                std::mem::take(&mut self.dangerous)
-            } else {
-                goods
-            },
+            empty,
+            goods,
             gross_mass_g: None,
             tare_mass_g: self.tare_g,
-            size_type: self.size_type.clone(),
+            size_type: self.size_type.clone().unwrap_or_default(),
             dispatch_country: self.route.dispatch_country().unwrap_or_default(),
             seals: std::mem::take(&mut self.seals),
             parties: Vec::new(),
-            routing: Default::default(),
+            routing,
         };
         if self.empty && !manifest.empty {
             self.notes.add(

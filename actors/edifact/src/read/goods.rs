@@ -1,11 +1,13 @@
 //! A goods item of a manifest: GID and the segments that belong to it.
 
+use portcullis_documents::unread;
 use portcullis_domain::finding::FindingCode;
-use portcullis_domain::manifest::{Amount, GoodsItem, TEXT_MAX};
+use portcullis_domain::manifest::{Amount, GoodsItem, Party, TEXT_MAX};
 use portcullis_domain::text::Text;
 
-use super::equipment::country_of;
 use super::notes::Notes;
+use super::parties::describes_goods;
+use super::routing::country_of;
 use super::segment::{Segment, cut, millionths};
 
 /// The share of a goods item that is in one container.
@@ -25,6 +27,20 @@ pub(super) struct Goods {
     pub(super) more_dangerous: Vec<u16>,
     pub(super) placements: Vec<Placement>,
     in_dangerous: bool,
+    /// The origin is its own, not that of the consignment.
+    own_origin: Option<Text>,
+    /// Marks, remarks and contacts.
+    pub(super) remarks: Vec<Party>,
+    pub(super) notes: Notes,
+}
+
+/// Adds a text to a description.
+pub(super) fn describe(description: &mut Text, text: &str, notes: &mut Notes) {
+    if description.as_str() != text {
+        let all = format!("{description} {text}");
+        *description = cut(all.trim(), TEXT_MAX).into();
+        notes.extend((description.len() < all.trim().len()).then(|| unread::cut_off("FTX")));
+    }
 }
 
 impl Goods {
@@ -47,9 +63,12 @@ impl Goods {
 
     pub(super) fn take(&mut self, segment: &Segment<'_>, notes: &mut Notes) {
         match (segment.tag(), segment.qualifier()) {
-            ("FTX", "AAA") => self.describe(&segment.free_text()),
-            ("FTX", "AAD") if self.item.description.is_empty() => self.describe(&segment.free_text()),
-            ("MEA", _) if !self.in_dangerous => self.take_mass(segment, notes),
+            ("FTX", _) if describes_goods(segment) => {
+                describe(&mut self.item.description, &segment.free_text(), &mut self.notes)
+            }
+            // The quantity of the dangerous goods.
+            ("MEA", _) if self.in_dangerous => _ = segment.get(2, 1),
+            ("MEA", _) => self.take_mass(segment, notes),
             // Invoice amounts, customs value, declared values.
             ("MOA", "38" | "39" | "40" | "43" | "44" | "77") => {
                 let currency = segment.get(0, 2);
@@ -57,7 +76,7 @@ impl Goods {
                 match hundredths.filter(|_| currency.len() == 3) {
                     Some(hundredths) => {
                         let currency = currency.to_ascii_uppercase().into();
-                        self.item.amount = Some(Amount { hundredths, currency });
+                        segment.keep(&mut self.item.amount, Some(Amount { hundredths, currency }));
                     }
                     None => notes.add(
                         FindingCode::ValueUnreadable,
@@ -76,14 +95,12 @@ impl Goods {
             ("CST", _) => self.classify(segment.get(1, 0), notes),
             ("PIA", _) if segment.get(1, 1) == "HS" => self.classify(segment.get(1, 0), notes),
             ("RFF", "HS") => self.classify(segment.get(0, 1), notes),
-            ("LOC", "27") => self.item.origin = country_of(&segment.place()).unwrap_or_default(),
+            ("LOC", "27") => {
+                segment.keep(&mut self.own_origin, country_of(&segment.place()));
+                self.item.origin = self.own_origin.clone().unwrap_or_default();
+            }
             _ => {}
         }
-    }
-
-    fn describe(&mut self, text: &str) {
-        let all = format!("{} {text}", self.item.description);
-        self.item.description = cut(all.trim(), TEXT_MAX).into();
     }
 
     fn classify(&mut self, written: &str, notes: &mut Notes) {
@@ -114,9 +131,9 @@ impl Goods {
         let mass = match (mea.qualifier(), mea.get(1, 0)) {
             ("WT", "") | (_, "G" | "WT" | "AAB" | "AAD") => gross,
             (_, "N" | "AAA" | "AAC" | "AAL") => net,
-            _ => return,
+            _ => return mea.skip_measure(),
         };
-        *mass = mea.grams(notes).or(*mass);
+        mea.keep(mass, mea.grams(notes));
     }
 
     /// The item as it is in one of `among` containers. What several share belongs to none, and no weighing is compared with it.

@@ -1,15 +1,16 @@
 //! The head of a message: what it is, and which document it acts on.
 
 use portcullis_domain::finding::FindingCode;
-use portcullis_domain::id::Digest;
+use portcullis_domain::id::{Digest, Timestamp};
 use portcullis_domain::manifest::Document;
+use portcullis_domain::routing::{NAME_MAX, VesselCall};
 
-use super::equipment::Route;
 use super::notes::Notes;
 use super::ports::{Arrival, Itinerary, Ports};
+use super::routing::{Bills, Route, take_bill};
 use super::segment::{Segment, cut};
 use crate::error::ReadError;
-use crate::interchange::{DateTime, Function, Message, MessageType};
+use crate::interchange::{DateTime, Envelope, Function, Message, MessageType};
 
 /// A message that is being read.
 pub(super) struct Header<'a> {
@@ -20,6 +21,9 @@ pub(super) struct Header<'a> {
     pub(super) route: Route,
     pub(super) itinerary: Itinerary,
     pub(super) ports: Ports<'a>,
+    pub(super) bills: Bills,
+    /// The vessel and voyage of the main transport.
+    vessel: Option<VesselCall>,
     arrival: Arrival,
     /// The places in the header of a COARRI, with their qualifiers.
     pub(super) places: Vec<(String, String)>,
@@ -29,7 +33,7 @@ pub(super) struct Header<'a> {
 }
 
 impl<'a> Header<'a> {
-    pub(super) fn new(unh: &Segment<'_>, sender: &str, ports: Ports<'a>) -> Result<Self, ReadError> {
+    pub(super) fn new(unh: &Segment<'_>, envelope: Option<&Envelope>, ports: Ports<'a>) -> Result<Self, ReadError> {
         let name = cut(unh.get(1, 0), 6).to_ascii_uppercase();
         let types = [
             MessageType::Cuscar,
@@ -51,7 +55,8 @@ impl<'a> Header<'a> {
             reference: unh.code(0, 0).to_owned(),
             message_type,
             format: format!("edifact/{name}/{directory}").to_ascii_lowercase(),
-            sender: sender.to_owned(),
+            sender: envelope.map(|one| one.sender.id.clone()).unwrap_or_default(),
+            recipient: envelope.map(|one| one.recipient.id.clone()).unwrap_or_default(),
             document_number: unh.code(0, 0).to_owned(),
             previous_number: None,
             function: Function::Original,
@@ -67,6 +72,8 @@ impl<'a> Header<'a> {
             route: Route::default(),
             itinerary: Itinerary::default(),
             ports,
+            bills: Bills::default(),
+            vessel: None,
             arrival: Arrival::default(),
             places: Vec::new(),
             service: String::new(),
@@ -77,14 +84,14 @@ impl<'a> Header<'a> {
     /// Takes a segment that precedes the first container or consignment.
     pub(super) fn take(&mut self, segment: &Segment<'_>) {
         let message_type = self.message.message_type;
-        if self.announces_arrival() {
-            self.arrival.take(segment, message_type, self.ports, &mut self.notes);
-        }
+        self.arrival.take(segment, message_type, self.ports, &mut self.notes);
+        take_bill(segment, &mut self.bills);
         match (segment.tag(), segment.qualifier()) {
+            ("BGM", _) if self.document_name.is_some() => segment.leave_unused(),
             ("BGM", name) => {
                 self.document_name = Some((segment.position, cut(name, 3).to_owned()));
                 if !segment.get(1, 0).is_empty() {
-                    segment.code(1, 0).clone_into(&mut self.message.document_number);
+                    segment.text(1, 0, 70).clone_into(&mut self.message.document_number);
                 }
                 self.message.function = match self.function(segment.get(2, 0)) {
                     // A partial stowage plan says nothing about the containers that it leaves out.
@@ -92,9 +99,12 @@ impl<'a> Header<'a> {
                     function => function,
                 };
             }
-            ("DTM", "137") if self.message.issued.is_none() => self.message.issued = segment.date_time(&mut self.notes),
+            ("DTM", "137") => segment.keep(&mut self.message.issued, segment.date_time(&mut self.notes)),
             ("RFF", "ACW") if self.message.function != Function::Original && !segment.get(0, 1).is_empty() => {
-                self.message.previous_number = Some(segment.code(0, 1).to_owned());
+                segment.keep(
+                    &mut self.message.previous_number,
+                    Some(segment.text(0, 1, 70).to_owned()),
+                );
             }
             ("TDT", "20") => {
                 // BAPLIE 1.5 has the vessel in the fourth element.
@@ -103,9 +113,35 @@ impl<'a> Header<'a> {
                 if !vessel.is_empty() && !voyage.is_empty() {
                     self.message.voyage = Some(format!("{vessel}/{voyage}"));
                 }
+                let text = |element, component| segment.text(element, component, 70);
+                let fit = |text: &str| {
+                    if text.len() > NAME_MAX {
+                        cut(text, NAME_MAX / 4).into()
+                    } else {
+                        text.into()
+                    }
+                };
+                let name = Some(text(7, 3))
+                    .filter(|name| !name.is_empty())
+                    .unwrap_or_else(|| text(3, 3));
+                let call = VesselCall {
+                    vessel_id: fit(text(if is_early { 3 } else { 7 }, 0)),
+                    vessel_name: fit(name),
+                    voyage: fit(text(1, 0)),
+                    ..VesselCall::default()
+                };
+                segment.keep(
+                    &mut self.vessel,
+                    Some(call).filter(|call| *call != VesselCall::default()),
+                );
+            }
+            ("RFF", "VON") => {
+                if let Some(call) = self.vessel.as_mut().filter(|call| call.voyage.is_empty()) {
+                    call.voyage = segment.text(0, 1, NAME_MAX / 4).into();
+                }
             }
             ("LOC", qualifier) => {
-                self.route.take(segment);
+                self.route.take(segment, self.ports);
                 self.itinerary.take(segment, self.ports);
                 if message_type == MessageType::Coarri {
                     self.places.push((cut(qualifier, 3).to_owned(), segment.place()));
@@ -127,7 +163,27 @@ impl<'a> Header<'a> {
 
     /// When the vessel arrives at this port, if the message's containers come with it.
     pub(super) fn arrival(&self) -> Option<DateTime> {
-        self.arrival.time()
+        self.arrival.time().filter(|_| self.announces_arrival())
+    }
+
+    /// Whether the document name code (list 1001) says that the vessel takes the containers away or brings them.
+    pub(super) fn is_outbound(&self) -> Option<bool> {
+        match (self.message.message_type, self.document_name.as_ref()?.1.as_str()) {
+            (MessageType::Coprar, "45" | "121") | (MessageType::Cuscar, "833") => Some(true),
+            (MessageType::Coprar, "43" | "118") | (MessageType::Cuscar, "933") => Some(false),
+            _ => None,
+        }
+    }
+
+    /// The call of the main transport at this port. A time without an offset is read as UTC.
+    pub(super) fn call(&self, leaves: bool) -> Option<VesselCall> {
+        let (arrival, departure) = self.arrival.stay(self.message.message_type, leaves);
+        let utc = |at: DateTime| Timestamp(at.utc_ms().unwrap_or(at.local_ms));
+        Some(VesselCall {
+            arrives_at: arrival.map(utc),
+            departs_at: departure.map(utc),
+            ..self.vessel.clone()?
+        })
     }
 
     /// By code list 1225.

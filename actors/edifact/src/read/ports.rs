@@ -1,6 +1,8 @@
-//! Whether cargo is for this port, and when its vessel arrives here.
+//! Whether cargo is for this port, and when its vessel is here.
 //!
 //! In doubt cargo is for this port: one container too many is withdrawn, one too few is never screened.
+
+use portcullis_domain::text::Text;
 
 use super::notes::Notes;
 use super::segment::Segment;
@@ -14,6 +16,12 @@ impl Ports<'_> {
     /// A terminal's code may follow that of the port.
     pub(super) fn is_here(self, place: &str) -> bool {
         self.0.iter().any(|ours| place.starts_with(ours.as_str()))
+    }
+
+    /// The UN/LOCODE of a place; empty if it is none.
+    pub(super) fn locode(self, place: &str) -> Text {
+        let is_code = self.is_here(place) || place.parse::<Locode>().is_ok();
+        place.get(..5).filter(|_| is_code).unwrap_or_default().into()
     }
 
     /// Whether the place is certainly another port. A longer text may be the name of this port or of one of its terminals.
@@ -30,6 +38,8 @@ pub(super) struct Itinerary {
     /// Whether this is its port of loading, if it states one.
     loaded_here: Option<bool>,
     discharged_elsewhere: Option<String>,
+    /// This is its port of transhipment.
+    transhipped: bool,
 }
 
 impl Itinerary {
@@ -40,6 +50,7 @@ impl Itinerary {
             "5" | "6" | "9" => self.loaded_here = self.loaded_here.max(Some(ports.is_here(&place))),
             "11" | "12" if ports.is_elsewhere(&place) => self.discharged_elsewhere = Some(place),
             "11" | "12" => self.comes_here = true,
+            "13" if ports.is_here(&place) => (self.comes_here, self.transhipped) = (true, true),
             _ => self.comes_here |= ports.is_here(&place),
         }
     }
@@ -57,6 +68,19 @@ impl Itinerary {
         self.comes_here || self.is_export()
     }
 
+    /// That of a container with these consignments.
+    pub(super) fn of_all(all: &[Self]) -> Self {
+        Self {
+            loaded_here: all.iter().map(|one| one.loaded_here).max().flatten(),
+            transhipped: all.iter().all(Self::is_transhipped),
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn is_transhipped(&self) -> bool {
+        self.transhipped
+    }
+
     pub(super) fn is_export(&self) -> bool {
         self.loaded_here == Some(true)
     }
@@ -68,7 +92,7 @@ impl Itinerary {
     }
 }
 
-/// The vessel's arrival at this port, from the segments of the main transport.
+/// The vessel's arrival at this port and its departure, from the segments of the main transport.
 #[derive(Debug, Default)]
 pub(super) struct Arrival {
     in_main_transport: bool,
@@ -78,6 +102,28 @@ pub(super) struct Arrival {
     after_departure_port: bool,
     estimated: Option<DateTime>,
     actual: Option<DateTime>,
+    /// The first arrival and departure, whichever port they follow.
+    first_arrival: Stated,
+    first_departure: Stated,
+    /// The departure that follows a port of arrival which may be this one.
+    onward: Stated,
+}
+
+#[derive(Debug, Default)]
+struct Stated {
+    estimated: Option<DateTime>,
+    actual: Option<DateTime>,
+}
+
+impl Stated {
+    fn take(&mut self, actual: bool, at: Option<DateTime>) {
+        let known = if actual { &mut self.actual } else { &mut self.estimated };
+        *known = known.or(at);
+    }
+
+    fn time(&self) -> Option<DateTime> {
+        self.actual.or(self.estimated)
+    }
 }
 
 impl Arrival {
@@ -95,10 +141,23 @@ impl Arrival {
                 }
                 (self.elsewhere, self.after_departure_port) = (Some(elsewhere), false);
             }
-            ("DTM", "132") if may_be_here && self.estimated.is_none() => self.estimated = segment.date_time(notes),
-            // In a stowage plan it is the arrival at the port that wrote the plan.
-            ("DTM", "178") if may_be_here && !self.after_departure_port && kind != MessageType::Baplie => {
-                self.actual = self.actual.or_else(|| segment.date_time(notes));
+            ("DTM", qualifier @ ("132" | "178")) => {
+                let at = segment.date_time(notes);
+                self.first_arrival.take(qualifier == "178", at);
+                if may_be_here && qualifier == "132" {
+                    segment.keep(&mut self.estimated, at);
+                } else if may_be_here && !self.after_departure_port && kind != MessageType::Baplie {
+                    // In a stowage plan it is the arrival at the port that wrote the plan.
+                    segment.keep(&mut self.actual, at);
+                }
+            }
+            // A stowage plan states the departure from the port that wrote it.
+            ("DTM", qualifier @ ("133" | "136" | "186")) if kind != MessageType::Baplie => {
+                let at = segment.date_time(notes);
+                self.first_departure.take(qualifier != "133", at);
+                if self.elsewhere == Some(false) && !self.after_departure_port {
+                    self.onward.take(qualifier != "133", at);
+                }
             }
             _ => {}
         }
@@ -106,5 +165,24 @@ impl Arrival {
 
     pub(super) fn time(&self) -> Option<DateTime> {
         self.actual.or(self.estimated)
+    }
+
+    /// Arrival and departure at this port. Orders and reports are about one port; a manifest has a port at each end.
+    pub(super) fn stay(&self, kind: MessageType, leaves: bool) -> (Option<DateTime>, Option<DateTime>) {
+        let (arrival, departure) = match (kind, leaves) {
+            (MessageType::Cuscar, true) => (None, self.first_departure.time()),
+            (MessageType::Cuscar | MessageType::Baplie, _) => (self.time(), self.onward.time()),
+            (_, true) => (self.first_arrival.time(), self.first_departure.time()),
+            (_, false) => (self.time(), self.first_departure.time()),
+        };
+        // Of two times in the wrong order, one is that of the port at the other end.
+        match arrival
+            .zip(departure)
+            .is_some_and(|(arrival, departure)| departure.local_ms < arrival.local_ms)
+        {
+            true if leaves => (None, departure),
+            true => (arrival, None),
+            false => (arrival, departure),
+        }
     }
 }

@@ -1,19 +1,18 @@
-//! Segments with their positions, and the values in them.
+//! Segments with their positions, and the values in them. A segment remembers which of its components were read.
+
+use std::cell::Cell;
 
 use chrono::NaiveDate;
 use edifact_rs::{EdifactError, Parser, ServiceStringAdvice, Tokenizer};
 use portcullis_domain::finding::FindingCode;
-use portcullis_domain::manifest::TEXT_MAX;
 
 use super::notes::Notes;
 use crate::error::ReadError;
 use crate::interchange::DateTime;
 use crate::limits::SEGMENT_BYTES_MAX;
 
-/// The characters of a name that are kept. None has more than four bytes.
-pub(super) const NAME_MAX: usize = TEXT_MAX / 4;
-/// The length of a line of a name (data elements 3036 and 3124).
-const NAME_LINE: usize = 35;
+/// So many elements, and components of each, can be marked. The directories have fewer.
+const MARKS: usize = 16;
 /// The length of a line of free text (4440) in the directories before D.99A.
 const TEXT_LINE: usize = 70;
 
@@ -21,6 +20,20 @@ pub(super) struct Segment<'a> {
     /// From 1, without UNA.
     pub(super) position: usize,
     parsed: edifact_rs::Segment<'a>,
+    marks: [Cell<[Use; MARKS]>; MARKS],
+    /// It states a value that was not used.
+    surplus: Cell<bool>,
+}
+
+/// What became of a component.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub(super) enum Use {
+    #[default]
+    Unread,
+    /// It was read as a code or number, which does not account for words in it.
+    Code,
+    /// It is in the result as it stands.
+    Text,
 }
 
 /// The segments of a normalised text. The first error is the last item that means anything.
@@ -29,7 +42,7 @@ pub(super) fn segments(text: &str) -> impl Iterator<Item = Result<Segment<'_>, R
     Parser::new(tokenizer).zip(1..).map(|(parsed, position): (_, usize)| {
         let invalid = |why: String| ReadError::Syntax { segment: position, why };
         match parsed {
-            Ok(parsed) => Ok(Segment { position, parsed }),
+            Ok(parsed) => Ok(Segment { position, parsed, marks: Default::default(), surplus: Cell::new(false) }),
             Err(EdifactError::SegmentTooLong { .. }) => {
                 Err(invalid(format!("it is longer than {SEGMENT_BYTES_MAX} bytes")))
             }
@@ -59,9 +72,62 @@ impl Segment<'_> {
         self.parsed.tag()
     }
 
-    /// A component, both counted from 0; empty if it is absent.
-    pub(super) fn get(&self, element: usize, component: usize) -> &str {
+    /// A component, both counted from 0; empty if it is absent. It does not count as read.
+    pub(super) fn peek(&self, element: usize, component: usize) -> &str {
         self.parsed.component_str(element, component).unwrap_or_default().trim()
+    }
+
+    fn mark(&self, element: usize, component: usize, how: Use) {
+        if let Some(cell) = self.marks.get(element).filter(|_| component < MARKS) {
+            let mut marks = cell.get();
+            marks[component] = marks[component].max(how);
+            cell.set(marks);
+        }
+    }
+
+    /// A component that is read as a code or number.
+    pub(super) fn get(&self, element: usize, component: usize) -> &str {
+        self.mark(element, component, Use::Code);
+        self.peek(element, component)
+    }
+
+    /// A component that goes into the result. One that is cut to so many characters does not count as read.
+    pub(super) fn text(&self, element: usize, component: usize, characters: usize) -> &str {
+        let whole = self.peek(element, component);
+        let kept = cut(whole, characters);
+        match kept.len() == whole.len() {
+            true => self.mark(element, component, Use::Text),
+            false => self.leave_unused(),
+        }
+        kept
+    }
+
+    /// Every component with content: its element, its position in it, its text and what became of it.
+    pub(super) fn components(&self) -> impl Iterator<Item = (usize, usize, &str, Use)> {
+        self.parsed.elements.iter().enumerate().flat_map(move |(at, element)| {
+            let marks = self.marks.get(at).map(Cell::get).unwrap_or_default();
+            let all = element.components().map(str::trim).enumerate();
+            all.filter(|(_, text)| !text.is_empty())
+                .map(move |(component, text)| (at, component, text, marks.get(component).copied().unwrap_or_default()))
+        })
+    }
+
+    /// Has the segment reported, although its components were read.
+    pub(super) fn leave_unused(&self) {
+        self.surplus.set(true);
+    }
+
+    pub(super) fn is_left_unused(&self) -> bool {
+        self.surplus.get()
+    }
+
+    /// Stores a value. A second one that differs is reported.
+    pub(super) fn keep<T: PartialEq>(&self, known: &mut Option<T>, new: Option<T>) {
+        if known.is_none() {
+            *known = new;
+        } else if new.is_some() && *known != new {
+            self.leave_unused();
+        }
     }
 
     /// A code or reference, no longer than the directories allow any to be.
@@ -74,34 +140,20 @@ impl Segment<'_> {
         self.get(0, 0)
     }
 
-    fn lines(&self, element: usize) -> impl Iterator<Item = &str> {
+    /// The lines of an element, untrimmed. They count as read once [`Self::use_lines`] is called.
+    pub(super) fn lines(&self, element: usize) -> impl Iterator<Item = &str> {
         let element = self.parsed.get_element(element);
-        element.into_iter().flat_map(|element| element.components()).take(5)
+        element.into_iter().flat_map(|element| element.components()).take(MARKS)
     }
 
-    /// The lines of FTX as one text. A full line continues without a space.
+    pub(super) fn use_lines(&self, element: usize) {
+        (0..MARKS).for_each(|component| self.mark(element, component, Use::Text));
+    }
+
+    /// The lines of FTX as one text, which counts as read. A full line continues without a space.
     pub(super) fn free_text(&self) -> String {
-        let mut text = String::new();
-        for line in self.lines(3) {
-            text.push_str(line);
-            if line.chars().count() != TEXT_LINE {
-                text.push(' ');
-            }
-        }
-        text.split_whitespace().collect::<Vec<_>>().join(" ")
-    }
-
-    /// The name in NAD: the first line, and those that continue a full one. The others tend to hold the address.
-    pub(super) fn name(&self) -> String {
-        let element = if self.get(3, 0).is_empty() { 2 } else { 3 };
-        let mut name = String::new();
-        for line in self.lines(element) {
-            name.push_str(line);
-            if line.chars().count() != NAME_LINE {
-                break;
-            }
-        }
-        name.trim().to_owned()
+        self.use_lines(3);
+        joined(self.lines(3), &[TEXT_LINE])
     }
 
     /// The place of LOC, in capitals and without spaces.
@@ -151,6 +203,14 @@ impl Segment<'_> {
         grams.filter(|grams| *grams > 0)
     }
 
+    /// Passes over a MEA that the reader has no use for. Only a mass is worth a finding.
+    pub(super) fn skip_measure(&self) {
+        const MASSES: [&str; 8] = ["KGM", "KG", "KGS", "LBR", "LB", "LBS", "TNE", "GRM"];
+        if !MASSES.contains(&self.get(2, 0).to_ascii_uppercase().as_str()) {
+            (1..4).for_each(|component| self.mark(2, component, Use::Code));
+        }
+    }
+
     /// The UN number of DGS.
     pub(super) fn un_number(&self, notes: &mut Notes) -> Option<u16> {
         let written = self.get(2, 0);
@@ -165,6 +225,18 @@ impl Segment<'_> {
         }
         number
     }
+}
+
+/// Lines as one text with single spaces. A line of a `full` length continues without one.
+pub(super) fn joined<'a>(lines: impl Iterator<Item = &'a str>, full: &[usize]) -> String {
+    let mut text = String::new();
+    for line in lines {
+        text.push_str(line);
+        if !full.contains(&line.chars().count()) {
+            text.push(' ');
+        }
+    }
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// A number in millionths. ISO 9735 allows a point or a comma before decimals, and nothing between thousands.

@@ -1,6 +1,8 @@
+mod accounting;
 mod fuzz;
 mod messages;
 mod published;
+mod routing;
 mod vessels;
 
 use portcullis_domain::finding::Finding;
@@ -27,10 +29,7 @@ fn message(identifier: &str, body: &str) -> Message {
 }
 
 fn manifest(item: &Item) -> &Manifest {
-    match &item.action {
-        Action::Declare(manifest) | Action::Plan(manifest) | Action::Discharged(manifest) => manifest,
-        other => panic!("{other:?}"),
-    }
+    item.action.manifest().unwrap()
 }
 
 fn codes(findings: &[Finding]) -> Vec<String> {

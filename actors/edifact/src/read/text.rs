@@ -12,6 +12,8 @@ use crate::error::ReadError;
 /// Segments with names or free text, in which senders forget to release an apostrophe.
 const WITH_TEXT: [&str; 6] = ["FTX", "NAD", "TDT", "PCI", "LOC", "CTA"];
 
+const ESCAPE: u8 = 0x1b;
+
 /// The service characters in force.
 #[derive(Debug, Clone, Copy)]
 struct Service {
@@ -146,6 +148,15 @@ pub(super) fn begins_interchange(text: &str) -> bool {
     }
 }
 
+/// The syntax identifier of each UNB.
+fn identifiers(bytes: &[u8]) -> impl Iterator<Item = &str> {
+    let headers = bytes
+        .windows(8)
+        .filter(|head| head.starts_with(b"UNB") && !head[3].is_ascii_alphanumeric());
+    let words = headers.filter_map(|head| std::str::from_utf8(&head[4..]).ok());
+    words.filter(|word| word.starts_with("UNO") || *word == "KECA")
+}
+
 /// The characters of a file. Valid UTF-8 is taken as such whatever UNB says: other encodings hardly ever look like it.
 pub(super) fn decode<'a>(bytes: &'a [u8], notes: &mut Notes) -> Result<Cow<'a, str>, ReadError> {
     let marked = Marked::of(bytes);
@@ -156,6 +167,12 @@ pub(super) fn decode<'a>(bytes: &'a [u8], notes: &mut Notes) -> Result<Cow<'a, s
             "the file starts with a byte-order mark",
         );
     }
+    let identifier = identifiers(bytes).next().unwrap_or_default();
+    // ISO 2022 switches character sets within seven bits, and so passes for UTF-8.
+    if identifier == "UNOX" && bytes.contains(&ESCAPE) {
+        let japanese = encoding_rs::ISO_2022_JP.decode_without_bom_handling_and_without_replacement(bytes);
+        return japanese.ok_or_else(|| ReadError::Encoding("of UNOX, only ISO-2022-JP is read".to_owned()));
+    }
     let not_unicode = match text_file::decode(bytes) {
         Ok(text) => return Ok(text),
         Err(error) => ReadError::Encoding(format!("byte {} is not valid Unicode", error.offset)),
@@ -163,22 +180,31 @@ pub(super) fn decode<'a>(bytes: &'a [u8], notes: &mut Notes) -> Result<Cow<'a, s
     if marked.mark > 0 || !matches!(marked.form, UnicodeForm::Utf8) {
         return Err(not_unicode);
     }
-    let mut words = bytes.windows(4).take(64);
-    let identifier = words.find(|word| word.starts_with(b"UNO") || *word == b"KECA");
-    let identifier = identifier
-        .and_then(|word| std::str::from_utf8(word).ok())
-        .unwrap_or_default();
+    let is_western = |identifier: &str| matches!(identifier, "" | "UNOA" | "UNOB" | "UNOC");
+    if identifiers(bytes).any(|other| other != identifier && !(is_western(other) && is_western(identifier))) {
+        return Err(ReadError::Encoding(
+            "its interchanges have different character sets".to_owned(),
+        ));
+    }
     // Windows-1252 has all letters of ISO 8859-1, and is what senders mean by it.
     let western = || encoding_rs::WINDOWS_1252.decode_without_bom_handling(bytes).0;
     match (identifier, Charset::from_syntax_identifier(identifier)) {
         ("UNOW" | "UNOY", _) => Err(not_unicode),
         ("UNOC", _) => Ok(western()),
+        ("UNOL", _) => Ok(encoding_rs::ISO_8859_15.decode_without_bom_handling(bytes).0),
         ("KECA", _) => encoding_rs::EUC_KR
             .decode_without_bom_handling_and_without_replacement(bytes)
             .ok_or_else(|| ReadError::Encoding("they are not valid in KECA".to_owned())),
         (_, Ok(charset)) if !charset.is_utf8() => {
             let invalid = |_| ReadError::Encoding(format!("they are not valid in {identifier}"));
             charset.decode(bytes).map_err(invalid)
+        }
+        _ if !is_western(identifier) => {
+            let detail = format!(
+                "character set {identifier} is unknown; the file was read as Windows-1252, which may garble names"
+            );
+            notes.add(FindingCode::TextUnread, "character set", detail);
+            Ok(western())
         }
         _ => {
             let detail = "the file has characters outside its character set; they were read as Windows-1252";

@@ -26,6 +26,8 @@ pub enum SyntaxFault {
     Test,
     /// Anything else.
     Unspecified,
+    /// It is addressed to somebody else.
+    OtherRecipient,
 }
 
 /// What became of a message.
@@ -80,6 +82,7 @@ impl From<&ReadError> for SyntaxFault {
 pub fn contrl(envelope: &Outgoing, received: &Envelope, fault: Option<SyntaxFault>) -> Vec<u8> {
     let (action, code) = match fault {
         None => ("7", ""),
+        Some(SyntaxFault::OtherRecipient) => ("4", "7"),
         Some(SyntaxFault::Truncated) => ("4", "13"),
         Some(SyntaxFault::UnsupportedMessage) => ("4", "14"),
         Some(SyntaxFault::Unspecified) => ("4", "18"),
@@ -99,8 +102,16 @@ pub fn contrl(envelope: &Outgoing, received: &Envelope, fault: Option<SyntaxFaul
             "UCI",
             &[
                 &[&field(&received.reference, 14)],
-                &[&field(&sender.id, 35), &field(&sender.qualifier, 4)],
-                &[&field(&recipient.id, 35), &field(&recipient.qualifier, 4)],
+                &[
+                    &field(&sender.id, 35),
+                    &field(&sender.qualifier, 4),
+                    &field(&sender.routing, 14),
+                ],
+                &[
+                    &field(&recipient.id, 35),
+                    &field(&recipient.qualifier, 4),
+                    &field(&recipient.routing, 14),
+                ],
                 &[action],
                 &[code],
             ],
@@ -113,15 +124,16 @@ pub fn contrl(envelope: &Outgoing, received: &Envelope, fault: Option<SyntaxFaul
 pub fn aperak(envelope: &Outgoing, acknowledgements: &[Acknowledgement]) -> Vec<u8> {
     let mut segments = Segments::begin(envelope);
     for one in acknowledgements {
-        let response = match one.verdict {
-            Verdict::Accepted => "AP",
-            Verdict::Partly => "CA",
-            Verdict::Rejected => "RE",
+        // Code list 1001: acknowledgement, acknowledgement with errors, application error.
+        let (name, response) = match one.verdict {
+            Verdict::Accepted => ("312", "AP"),
+            Verdict::Partly => ("294", "CA"),
+            Verdict::Rejected => ("313", "RE"),
         };
         let unlisted = one.errors.len().saturating_sub(ERRORS_MAX);
         let unlisted = (unlisted > 0).then(|| format!("{unlisted} more errors are not listed"));
         segments.message(&["APERAK", "D", "00B", "UN"], |segments, number| {
-            segments.add("BGM", &[&["313"], &[number], &["9"], &[response]]);
+            segments.add("BGM", &[&[name], &[number], &["9"], &[response]]);
             segments.add("DTM", &[&["137", &minute(envelope.at_ms), "203"]]);
             for remark in unlisted.iter().chain(&one.remarks).take(REMARKS_MAX) {
                 segments.add_text("AAI", remark);

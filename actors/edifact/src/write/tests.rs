@@ -10,7 +10,7 @@ use crate::read::{Receipt, receipt};
 fn address(id: &str) -> Address {
     Address {
         id: id.to_owned(),
-        qualifier: String::new(),
+        ..Address::default()
     }
 }
 
@@ -82,6 +82,31 @@ fn contrl_quotes_the_interchange_and_accepts_or_rejects_it() {
         receipt(&contrl(&test, &received, None)),
         Some(Receipt { rejected: false })
     );
+}
+
+#[test]
+fn only_a_rejection_has_the_document_code_of_an_error() {
+    for (verdict, bgm) in [
+        (Verdict::Accepted, "BGM+312+"),
+        (Verdict::Partly, "BGM+294+"),
+        (Verdict::Rejected, "BGM+313+"),
+    ] {
+        let [one] = rejection("A");
+        let written = aperak(&outgoing(Syntax::Unoa), &[Acknowledgement { verdict, ..one }]);
+        assert!(String::from_utf8(written).unwrap().contains(bgm), "{verdict:?}");
+    }
+}
+
+#[test]
+fn contrl_returns_routing_addresses_and_names_a_wrong_recipient() {
+    let received = crate::envelope(b"UNB+UNOA:2+NORTH:ZZZ:DESK1+OTHER::DESK2+260301:1200+7'").unwrap();
+    let reply = Outgoing {
+        recipient: received.sender.clone(),
+        ..outgoing(Syntax::Unoa)
+    };
+    let written = String::from_utf8(contrl(&reply, &received, Some(SyntaxFault::OtherRecipient))).unwrap();
+    assert!(written.contains("+CUSTOMS+NORTH:ZZZ:DESK1+"), "{written}");
+    assert!(written.contains("UCI+7+NORTH:ZZZ:DESK1+OTHER::DESK2+4+7'"), "{written}");
 }
 
 #[test]

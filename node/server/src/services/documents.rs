@@ -1,7 +1,7 @@
 //! Documents: applying a file, and reading its stored original.
 
 mod apply;
-mod discharge;
+mod foreign;
 mod list;
 mod omitted;
 mod read;
@@ -201,6 +201,7 @@ async fn read_and_apply(
         stored: false,
     };
     attempt.apply(&mut document.messages).await?;
+    foreign::conceal(core, asked, &mut document.messages).await?;
     let messages = document.messages.into_iter().map(|message| pb::DocumentMessage {
         containers: message.items.into_iter().map(|item| item.result).collect(),
         ..message.header

@@ -103,6 +103,7 @@ impl Answer {
             (counts.withdrawn, "withdrawn"),
             (counts.departed, "departed"),
             (counts.left_unreleased, "left unreleased"),
+            (counts.moving, "moving under a permit"),
             (counts.skipped, "skipped"),
             (counts.duplicates, "sent before"),
             (counts.refused, "refused"),

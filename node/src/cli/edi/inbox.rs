@@ -8,7 +8,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use portcullis_domain::id::Digest;
-use portcullis_edifact::{self as edifact, BYTES_MAX, Envelope, ReadError, ReadOptions, SyntaxFault, Verdict};
+use portcullis_edifact::{
+    self as edifact, BYTES_MAX, Envelope, Outgoing, ReadError, ReadOptions, SyntaxFault, Verdict,
+};
 use portcullis_proto::v1;
 use rustix::fs::OFlags;
 use serde_json::json;
@@ -188,6 +190,25 @@ fn check(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
         );
         return Check::Reject(SyntaxFault::UnknownSender, reason);
     }
+    let is_ours = |id: &&String| {
+        id.is_empty()
+            || [&partner.ours.id]
+                .into_iter()
+                .chain(&partner.other_ids)
+                .any(|ours| ours.eq_ignore_ascii_case(id))
+    };
+    if let Some(recipient) = interchange
+        .messages
+        .iter()
+        .map(|message| &message.recipient)
+        .find(|id| !is_ours(id))
+    {
+        let reason = format!(
+            "the recipient in UNB is {recipient}, not {}; correct it, or have it added to other_ids",
+            partner.ours.id
+        );
+        return Check::Reject(SyntaxFault::OtherRecipient, reason);
+    }
     if interchange.envelope.is_some_and(|envelope| envelope.test) && !partner.test {
         let reason = "UNB marks the interchange as a test; send it without the test indicator".to_owned();
         return Check::Reject(SyntaxFault::Test, reason);
@@ -299,6 +320,16 @@ fn keep(gateway: &Gateway<'_>, home: &Path, file: &Arrival, bytes: &[u8], reason
     sync(&directory)
 }
 
+/// The envelope of a response, which returns the routing addresses of the partner's own interchange.
+fn reply(envelope: &Outgoing, received: Option<&Envelope>) -> Outgoing {
+    let mut reply = envelope.clone();
+    if let Some(received) = received.filter(|received| received.sender.id == envelope.recipient.id) {
+        reply.recipient.routing.clone_from(&received.sender.routing);
+        reply.sender.routing.clone_from(&received.recipient.routing);
+    }
+    reply
+}
+
 fn acknowledge(
     outbox: &mut Outbox,
     file: &Arrival,
@@ -312,12 +343,14 @@ fn acknowledge(
         received.filter(|one| (always || one.acknowledgement_requested) && !one.reference.is_empty())
     {
         letters.push(outbox.letter("CONTRL", Vec::new(), |envelope, _| {
-            edifact::contrl(envelope, received, answer.fault)
+            edifact::contrl(&reply(envelope, Some(received)), received, answer.fault)
         }));
     }
     if outbox.partner.aperak {
         for messages in answer.messages.chunks(outbox.partner.messages_per_file) {
-            letters.push(outbox.letter("APERAK", Vec::new(), |envelope, _| edifact::aperak(envelope, messages)));
+            letters.push(outbox.letter("APERAK", Vec::new(), |envelope, _| {
+                edifact::aperak(&reply(envelope, received), messages)
+            }));
         }
     }
     outbox.send(letters, Vec::new(), Some(&file.identity()))
@@ -341,6 +374,19 @@ mod tests {
             assert!(matches!(check(&partner, bytes, false), Check::Reject(..)), "{length}");
         }
         assert!(matches!(check(&partner, FILE.as_bytes(), true), Check::Submit));
+    }
+
+    #[test]
+    fn a_file_for_another_recipient_is_rejected_unless_that_is_an_alias() {
+        let base = tempfile::tempdir().unwrap();
+        let mut partner = started(base.path()).partner;
+        let appended = format!("{FILE}{}", FILE.replace("CUSTOMS", "OTHERPORT"));
+        assert!(matches!(
+            check(&partner, appended.as_bytes(), true),
+            Check::Reject(SyntaxFault::OtherRecipient, _)
+        ));
+        partner.other_ids = vec!["OTHERPORT".to_owned()];
+        assert!(matches!(check(&partner, appended.as_bytes(), true), Check::Submit));
     }
 
     #[test]

@@ -33,6 +33,8 @@ pub(super) struct Partner {
     pub(super) source: String,
     /// This port's address in interchanges with it.
     pub(super) ours: Address,
+    /// Further ids under which files are addressed to this port.
+    pub(super) other_ids: Vec<String>,
     pub(super) address: Address,
     pub(super) other_senders: Vec<String>,
     pub(super) terminal: String,
@@ -65,6 +67,8 @@ struct WrittenFile {
     id: String,
     #[serde(default)]
     qualifier: String,
+    #[serde(default)]
+    other_ids: Vec<String>,
     state_dir: PathBuf,
     settle_ms: Option<u32>,
     incomplete_timeout_s: Option<u32>,
@@ -115,12 +119,13 @@ impl Settings {
         let ours = Address {
             id: file.id,
             qualifier: file.qualifier,
+            routing: String::new(),
         };
         let mut partners = Vec::new();
         for (name, written) in file.partners {
             partners.push(
                 written
-                    .check(&name, &ours, base)
+                    .check(&name, &ours, &file.other_ids, base)
                     .map_err(|why| format!("partners.{name}: {why}"))?,
             );
         }
@@ -155,7 +160,7 @@ impl Settings {
 }
 
 impl WrittenPartner {
-    fn check(self, name: &str, ours: &Address, base: &Path) -> Result<Partner, String> {
+    fn check(self, name: &str, ours: &Address, other_ids: &[String], base: &Path) -> Result<Partner, String> {
         let source = format!("edi-{name}");
         let is_plain = name
             .bytes()
@@ -215,9 +220,11 @@ impl WrittenPartner {
             name: name.to_owned(),
             source,
             ours: ours.clone(),
+            other_ids: other_ids.to_vec(),
             address: Address {
                 id: self.id,
                 qualifier: self.qualifier,
+                routing: String::new(),
             },
             other_senders: self.other_senders,
             terminal: self.terminal,

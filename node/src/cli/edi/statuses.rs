@@ -29,7 +29,18 @@ const BACKLOG_MAX: u64 = 5_000;
 const READS_MAX: usize = 500;
 const CONCURRENT_READS: usize = 8;
 /// Events that change the status or the terminal without setting `may_leave`.
-const ALSO_RELEVANT: [&str; 4] = ["observed", "selected", "amended", "announced_again"];
+const ALSO_RELEVANT: [&str; 10] = [
+    "observed",
+    "selected",
+    "amended",
+    "announced_again",
+    "agency_hold_applied",
+    "agency_hold_removed",
+    "related_find",
+    "visit_closed",
+    "arrived",
+    "routing_changed",
+];
 
 /// The latest inspection of containers; none for one that the cluster does not know, as after a restore.
 type Latest = BTreeMap<String, Option<v1::Inspection>>;
@@ -190,7 +201,8 @@ fn status_of(inspection: &v1::Inspection) -> Status {
         .last()
         .is_some_and(|last| last.ruling() == v1::Ruling::Seize);
     match (inspection.stage(), inspection.channel()) {
-        (Stage::Withdrawn, _) => Status::Withdrawn,
+        (Stage::Closed, _) if seized || inspection.on_hold => Status::Detained,
+        (Stage::Withdrawn | Stage::Closed, _) => Status::Withdrawn,
         (Stage::Departed, _) if !seized && !inspection.on_hold => Status::Released,
         (Stage::Seized | Stage::Departed, _) => Status::Detained,
         _ if inspection.on_hold => Status::Detained,
@@ -218,11 +230,12 @@ fn differences(outbox: &Outbox, latest: &Latest) -> (Vec<(StatusReport, Option<S
             Scope::Announced => one.source == partner.source || one.other_sources.contains(&partner.source),
             Scope::None => false,
         };
-        let is_open = |one: &v1::Inspection| !matches!(one.stage(), Stage::Departed | Stage::Withdrawn);
-        // Who was told about a visit hears how it goes on, even if the container moves to another terminal.
+        let is_open = |one: &v1::Inspection| !matches!(one.stage(), Stage::Departed | Stage::Withdrawn | Stage::Closed);
+        // Who was told about a visit hears how it ends. A terminal hears no more of a container that has moved to another.
         let concerns = |one: &&v1::Inspection| {
             let known = before.is_some_and(|sent| sent.inspection == one.number);
-            one.exercise.is_none() && (known || (is_theirs(one) && is_open(one)))
+            let follows = known && (partner.statuses != Scope::Terminal || is_theirs(one));
+            one.exercise.is_none() && (follows || (is_theirs(one) && is_open(one)))
         };
         let (number, status, open) = match (inspection.as_ref().filter(concerns), before) {
             (Some(one), _) => (one.number, status_of(one), is_open(one)),
@@ -360,6 +373,29 @@ mod tests {
         assert_eq!(codes(Scope::Terminal, vec![elsewhere, exercise]), ["", ""]);
         let theirs = changed(|one| one.other_sources = vec!["edi-north".to_owned()]);
         assert_eq!(codes(Scope::Announced, vec![changed(|_| ()), theirs]), ["", "4"]);
+    }
+
+    #[test]
+    fn a_closed_visit_revokes_its_release_and_ends() {
+        let states = [Stage::Released, Stage::Closed, Stage::Closed].map(|stage| Some(at(1, stage)));
+        assert_eq!(codes(Scope::Terminal, states.to_vec()), ["4", "5", ""]);
+    }
+
+    #[test]
+    fn a_terminal_loses_the_release_of_a_container_that_moves_and_hears_no_more() {
+        let moved = |stage| {
+            Some(v1::Inspection {
+                terminal: "T2".to_owned(),
+                ..at(1, stage)
+            })
+        };
+        let states = vec![
+            Some(at(1, Stage::Released)),
+            moved(Stage::Released),
+            moved(Stage::Seized),
+            Some(at(1, Stage::Released)),
+        ];
+        assert_eq!(codes(Scope::Terminal, states), ["4", "5", "", "4"]);
     }
 
     #[test]

@@ -118,10 +118,8 @@ fn repeats_are_used_or_reported() {
         "<Commodity><Description>Rifles</Description></Commodity><Origin>",
     )
     .unwrap();
-    assert_eq!(
-        read.findings[0].to_string(),
-        "ELEMENT_UNUSED Commodity/Description: \"Rifles\" was not used"
-    );
+    assert_eq!(codes(&read), [FindingCode::TextUnread]);
+    assert_eq!(read.findings[0].field, "Commodity/Description");
 }
 
 #[test]
@@ -129,7 +127,13 @@ fn what_is_unused_is_reported_however_many_other_findings_there_are() {
     let items = "<GovernmentAgencyGoodsItem><TareMeasure>1</TareMeasure></GovernmentAgencyGoodsItem>".repeat(300);
     let read = changed("</GoodsShipment>", &format!("{items}</GoodsShipment>")).unwrap();
     assert_eq!(read.findings.len(), FINDINGS_MAX);
-    assert_eq!(read.findings.last().unwrap().detail, "\"1\" and 299 more were not used");
+    assert!(
+        read.findings
+            .last()
+            .unwrap()
+            .detail
+            .ends_with("(and 299 more) was not used")
+    );
 }
 
 fn reference(read: &Declaration) -> String {

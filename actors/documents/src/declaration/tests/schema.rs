@@ -72,3 +72,29 @@ fn every_element_of_the_schema_that_carries_goods_mass_value_or_time_is_used_or_
     }
     assert!(all.len() > 300 && checked > 40, "{checked} of {}", all.len());
 }
+
+#[test]
+fn a_name_in_any_element_of_the_schema_is_used_or_reported() {
+    let Some(bytes) = test_data::load("wco-dm/xsd/declaration/WCO_DEC_2_DMS.xsd") else {
+        return;
+    };
+    let source = Source::decode(&bytes, &Limits::DECLARATION).unwrap();
+    let schema = source.parse(&Limits::DECLARATION).unwrap();
+    let mut all = Vec::new();
+    leaves(schema.root.child("complexType").unwrap(), &[], &mut all);
+    let exempt = [
+        "Location",
+        "Office",
+        "TradeTerms",
+        "TransportMeans",
+        "Communication",
+        "PackingMaterial",
+    ];
+    for (path, _) in &all {
+        let place = path.join("/");
+        if !exempt.iter().any(|group| place.contains(group)) {
+            let planted = with(path, "Zarvenko Shipping");
+            assert!(accounting::is_accounted(&planted, "Zarvenko Shipping"), "{place}");
+        }
+    }
+}

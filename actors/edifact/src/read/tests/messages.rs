@@ -41,10 +41,10 @@ fn a_manifest_gives_each_container_its_goods_and_parties() {
     assert_eq!(
         parties(coffee),
         [
-            (PartyRole::Importer, "NL000000001"),
-            (PartyRole::Importer, "Example Roasters BV"),
-            (PartyRole::Exporter, "Cafés Exemplo Ltda"),
-            (PartyRole::Carrier, "EXL")
+            (PartyRole::Carrier, "EXL"),
+            (PartyRole::Consignor, "Cafés Exemplo Ltda"),
+            (PartyRole::Consignee, "NL000000001"),
+            (PartyRole::Consignee, "Example Roasters BV"),
         ]
     );
     let (coffee, ethanol) = (manifest(coffee), &manifest(ethanol).goods[0]);
@@ -79,10 +79,10 @@ fn groupage_adds_up_and_split_goods_keep_only_the_masses_stated_for_each_contain
         goods(&message.items[1]),
         [("TEA", None), ("RICE", Some(20)), ("SALT", Some(453))]
     );
-    assert_eq!(parties(&message.items[0]), [(PartyRole::Importer, "ONE")]);
+    assert_eq!(parties(&message.items[0]), [(PartyRole::Consignee, "ONE")]);
     assert_eq!(
         parties(&message.items[1]),
-        [(PartyRole::Importer, "ONE"), (PartyRole::Importer, "TWO")]
+        [(PartyRole::Consignee, "ONE"), (PartyRole::Consignee, "TWO")]
     );
     assert_eq!(codes(&message.items[0].findings), ["SHARED_MANIFEST SGP"]);
     assert_eq!(

@@ -99,3 +99,47 @@ fn published_gate_reports_acknowledgements_and_other_types_are_told_apart() {
         Err(ReadError::Unsupported { segment: 2, .. })
     ));
 }
+
+#[test]
+fn no_container_of_a_published_file_has_unread_text_and_each_has_its_routing() {
+    for (path, expected) in [
+        ("edifact/d04b_baplie.edi", "None in MEAN TRANS RFN234 > "),
+        (
+            "edifact/d95b_coprar.edi",
+            "Some(Transhipment) out HELLO WORLD 123W AEJEA>INNSA ",
+        ),
+        ("edifact-more/baplie_smdg15.edi", "None in EMMA AF123 AUTSV>CAHAL "),
+        (
+            "edifact-more/baplie_smdg20.edi",
+            "None in DLHV VOYAGENO123 EGPSD>ITSPE ",
+        ),
+        (
+            "edifact-more/baplie_smdg22.edi",
+            "Some(Transhipment) in X-PRESS EUPHRATES 0133 AEKHL>BHBAH ",
+        ),
+        ("edifact-more/codeco_d95b.edi", "Some(Export) > "),
+        (
+            "edifact-more/coprar_smdg16.edi",
+            "Some(Export) out NOE VESSEL 0002W ITGOA>HKHKG ",
+        ),
+        (
+            "edifact-more/cuscar_d95b.edi",
+            "Some(Import) in TEST SHIP TRANS1234 CRMOB>GBPME DOCV373MOB909999",
+        ),
+        ("edifact-more/cuscar_d99a.edi", "None CNYTN> "),
+    ] {
+        let Some(bytes) = load(path) else { return };
+        let read = try_read(bytes).unwrap();
+        assert_eq!(routing::summary(&read.messages[0].items[0]), expected, "{path}");
+        for message in &read.messages {
+            let of_items = message.items.iter().flat_map(|item| &item.findings);
+            let mut all = read.findings.iter().chain(&message.findings).chain(of_items);
+            assert_eq!(all.find(|one| one.code == FindingCode::TextUnread), None, "{path}");
+            let is_plan = message.message_type != MessageType::Cuscar;
+            assert!(
+                !is_plan || message.items.iter().all(|item| manifest(item).parties.is_empty()),
+                "{path}"
+            );
+        }
+    }
+}

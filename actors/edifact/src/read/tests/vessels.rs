@@ -6,7 +6,7 @@ use crate::interchange::SkipReason;
 const NOON: u64 = 1_772_366_400_000;
 const VESSEL: &str = "TDT+20+V1+1++EXL:172+++ZZ1234:103'";
 
-fn at_rotterdam(identifier: &str, body: &str) -> Message {
+pub(super) fn at_rotterdam(identifier: &str, body: &str) -> Message {
     let options = ReadOptions {
         ports: vec!["NLRTM".parse().unwrap()],
     };

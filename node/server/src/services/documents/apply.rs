@@ -14,12 +14,11 @@ use portcullis_domain::outcome::Outcome;
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::context::Context;
-use portcullis_wire::document::{Submission, decline, record};
+use portcullis_wire::document::{Submission, decline, record_step};
 use portcullis_wire::status::{self, WriteAnswer};
 use tokio::time::timeout;
 use tonic::Status;
 
-use super::discharge::{availability, keep_plans, was_announced};
 use super::omitted::cancel_omitted;
 use super::read::{Item, Message};
 use crate::actor_ports::unstamped;
@@ -52,7 +51,6 @@ impl Attempt<'_> {
         let ended = self.ledger.document_outcome(&end).is_some();
         let listed: Vec<usize> = messages.iter().map(|message| message.items.len()).collect();
         block_in_place(|| cancel_omitted(messages, self.original.id(), self.ledger));
-        keep_plans(messages, self.ledger);
         for (number, (message, listed)) in messages.iter_mut().zip(listed).enumerate() {
             // A later copy reports the refusals of the first, but must not cancel what has been announced since.
             if ended {
@@ -80,15 +78,7 @@ impl Attempt<'_> {
         let total = steps.len();
         for (number, batch) in steps.chunks_mut(BATCH).enumerate() {
             let within = 3 * self.asked.within;
-            let work = async {
-                self.apply_batch(batch, ended).await?;
-                // A later copy must not undo a ready time that was set since.
-                match ended {
-                    true => Ok(()),
-                    false => self.make_available(batch).await,
-                }
-            };
-            let applied = timeout(within, work).await;
+            let applied = timeout(within, self.apply_batch(batch, ended)).await;
             let why = match applied {
                 Ok(Ok(())) => continue,
                 Ok(Err(error)) => error.message().to_owned(),
@@ -123,8 +113,10 @@ impl Attempt<'_> {
     async fn apply_batch(&mut self, batch: &mut [Step<'_>], ended: bool) -> Result<(), Status> {
         let (mut commands, mut results, mut permitted) = (Vec::new(), Vec::new(), String::new());
         for (id, item) in batch.iter_mut() {
+            let declares = matches!(item.command, Some(DocumentCommand::Declare { .. }));
+            item.proposed = true;
             if let Some(outcome) = self.ledger.document_outcome(id) {
-                record(&mut item.result, &outcome, self.begun);
+                record_step(&mut item.result, &outcome, self.begun, declares);
                 self.note_ignored_options(&mut item.result);
             } else if let Some(command) = item.command.take() {
                 let mut command = self.command(id.clone(), command);
@@ -133,16 +125,16 @@ impl Attempt<'_> {
                     continue;
                 }
                 commands.push(command);
-                results.push(&mut item.result);
+                results.push((&mut item.result, declares));
             }
             permitted.push_str(id.as_str());
         }
         let fresh = !commands.is_empty();
         if fresh {
             self.store().await?;
-            for (result, outcome) in results.into_iter().zip(self.propose(commands).await?) {
+            for ((result, declares), outcome) in results.into_iter().zip(self.propose(commands).await?) {
                 match outcome {
-                    Ok(outcome) => record(result, &outcome, self.begun),
+                    Ok(outcome) => record_step(result, &outcome, self.begun, declares),
                     Err(error) if is_final(&error) => refuse(result, &failed_write(&error)),
                     Err(error) => return Err(failed_write(&error)),
                 }
@@ -174,45 +166,6 @@ impl Attempt<'_> {
         };
         self.store().await?;
         self.write(id, DocumentCommand::Store(document)).await
-    }
-
-    /// Lets the lanes call up the discharged containers of an applied batch.
-    async fn make_available(&self, batch: &mut [Step<'_>]) -> Result<(), Status> {
-        if !batch.iter().any(|(_, item)| was_announced(item)) {
-            return Ok(());
-        }
-        // An earlier message of this document may have announced them.
-        let view = self.core.view(pb::Consistency::Lease.into(), self.asked).await?.view;
-        let now = self.core.port_time.now();
-        let (mut commands, mut results) = (Vec::new(), Vec::new());
-        for (id, item) in batch.iter_mut().filter(|(_, item)| was_announced(item)) {
-            let Some(amend) = availability(&mut item.result, &view.ledger, now) else {
-                continue;
-            };
-            let context = Context {
-                request: self.id(&format!("available {id} {}", now.0))?,
-                ..self.submission.context.clone()
-            };
-            let mut command = context.command(amend);
-            match self.core.access.sign(&self.asked.caller, &mut command) {
-                Ok(()) => {
-                    commands.push(command);
-                    results.push(&mut item.result);
-                }
-                Err(denied) => refuse(&mut item.result, &denied),
-            }
-        }
-        if commands.is_empty() {
-            return Ok(());
-        }
-        for (result, outcome) in results.into_iter().zip(self.propose(commands).await?) {
-            let outcome = outcome.map_err(|error| failed_write(&error))?;
-            record(result, &outcome, self.begun);
-            if matches!(outcome, Outcome::Applied(_)) {
-                result.set_outcome(pb::ContainerOutcome::Amended);
-            }
-        }
-        Ok(())
     }
 
     /// Stores the names of the whole batch in one round, then proposes it.
@@ -294,7 +247,8 @@ impl Attempt<'_> {
         } else {
             String::new()
         };
-        let text = format!("{}\n{terminal}\n{simulated}\n{caller}\n{step}", self.original.id());
+        let (digest, mapping) = (self.original.id(), self.submission.mapping_tag());
+        let text = format!("{digest}\n{terminal}\n{simulated}\n{caller}\n{step}{mapping}");
         let id = format!("doc-{:.32}", Digest::of(text.as_bytes()).to_string());
         RequestId::new(id).map_err(|error| status::internal(&error.to_string()))
     }

@@ -85,7 +85,10 @@ pub(super) fn cancel_omitted(messages: &mut [Message], document: Digest, ledger:
             if !stays && !listed.contains(equipment.as_str()) {
                 let (reference, id) = (earlier.as_str().into(), equipment.clone());
                 let cancel = DocumentCommand::Cancel { equipment, reference };
-                message.items.push(Item::new(&id, 0, &[], Some(cancel)));
+                message.items.push(Item {
+                    listed: false,
+                    ..Item::new(&id, 0, &[], Some(cancel))
+                });
             }
         }
         add_declared(&mut announced, message);

@@ -7,7 +7,8 @@ use portcullis_domain::document::MessageReference;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::manifest::{Announcement, FINDINGS_MAX, Manifest};
+use portcullis_domain::manifest::{Announcement, FINDINGS_MAX, Manifest, PartyDetails};
+use portcullis_domain::visit::Collector;
 use portcullis_edifact::{self as edifact, Action, Function, ReadOptions, SkipReason};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::ContainerOutcome::{Refused, Skipped};
@@ -18,10 +19,12 @@ use portcullis_wire::document::{CONTAINERS_MAX, Submission, add_findings, declin
 const BEHIND_UTC_MAX_MS: u64 = 12 * 3600 * 1000;
 /// An arrival that is further ahead is taken for a mistake.
 const ARRIVAL_DAYS_MAX: u64 = 90;
-/// Nodes of earlier versions would take a discharge report for a declaration.
-const DISCHARGE_VERSION: u32 = 4;
-/// So many findings about a file and its message are copied to each of its inspections.
+/// Nodes of earlier versions know neither arrivals nor collectors.
+const VISITS_VERSION: u32 = 4;
+/// So many findings about a file and its message are copied to each of its inspections, those about unread text first.
 const SHARED_FINDINGS_MAX: usize = 5;
+/// Leaves room for the mark of an exercise and for two findings of the ledger, which drops the last to make room.
+const OWN_FINDINGS_MAX: usize = FINDINGS_MAX - 3;
 
 /// What reading depends on besides the request.
 pub(super) struct Port<'a> {
@@ -51,8 +54,10 @@ pub(super) struct Item {
     /// Complete unless there is a command.
     pub(super) result: pb::ContainerResult,
     pub(super) command: Option<DocumentCommand>,
-    /// It is reported as discharged.
-    pub(super) discharged: bool,
+    /// The message names it. Otherwise only an earlier one did.
+    pub(super) listed: bool,
+    /// It had a command, so its result comes from the cluster.
+    pub(super) proposed: bool,
 }
 
 impl Item {
@@ -72,11 +77,18 @@ impl Item {
         Self {
             result,
             command,
-            discharged: false,
+            listed: true,
+            proposed: false,
         }
     }
 
-    pub(super) fn declined(written: String, position: u64, outcome: pb::ContainerOutcome, reason: &str, detail: String) -> Self {
+    pub(super) fn declined(
+        written: String,
+        position: u64,
+        outcome: pb::ContainerOutcome,
+        reason: &str,
+        detail: String,
+    ) -> Self {
         let mut result = pb::ContainerResult {
             equipment_id: EquipmentId::new(&written).map_or(written, |id| id.to_string()),
             position: u32::try_from(position).unwrap_or(0),
@@ -86,7 +98,8 @@ impl Item {
         Self {
             result,
             command: None,
-            discharged: false,
+            listed: true,
+            proposed: false,
         }
     }
 }
@@ -97,9 +110,15 @@ pub(super) fn unreadable(error: impl std::error::Error + Send + Sync + 'static) 
 
 /// Reads the whole document, so that nothing is applied of one that is refused.
 pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document, InvalidField> {
-    let mut document = if edifact::is_interchange(&submission.content) {
+    let is_interchange = edifact::is_interchange(&submission.content);
+    let is_list = !is_interchange && may_be_list(&submission.content);
+    if !is_list && !submission.mapping.is_empty() {
+        let why = "a column mapping applies only to a CSV or xlsx list; send this document without one";
+        return Err(InvalidField::new("column_mapping", why));
+    }
+    let mut document = if is_interchange {
         interchange(submission, port)?
-    } else if may_be_list(&submission.content) {
+    } else if is_list {
         super::list::list(submission)?
     } else {
         wco(submission)?
@@ -145,6 +164,16 @@ pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document,
     Ok(document)
 }
 
+/// The findings that are copied to each container.
+fn foremost(shared: &[Finding]) -> impl Iterator<Item = Finding> {
+    let of = |unread: bool| {
+        shared
+            .iter()
+            .filter(move |one| (one.code == FindingCode::TextUnread) == unread)
+    };
+    of(true).chain(of(false)).take(SHARED_FINDINGS_MAX).cloned()
+}
+
 pub(super) fn declare(
     submission: &Submission,
     container: DeclaredContainer,
@@ -162,8 +191,11 @@ pub(super) fn declare(
     // The ledger checks every number itself.
     let of_number = equipment.findings();
     findings.retain(|finding| !of_number.contains(finding));
-    findings.extend(shared.iter().take(SHARED_FINDINGS_MAX).cloned());
-    findings.truncate(FINDINGS_MAX - 1);
+    findings.extend(foremost(shared));
+    if findings.len() > OWN_FINDINGS_MAX {
+        findings.sort_by_key(|finding| finding.code != FindingCode::TextUnread);
+        findings.truncate(OWN_FINDINGS_MAX);
+    }
     findings.extend(submission.simulated.then(Finding::exercise));
     let announcement = Announcement {
         equipment,
@@ -178,7 +210,12 @@ pub(super) fn declare(
     item
 }
 
-pub(super) fn only_message(kind: &str, number: String, function: pb::MessageFunction, items: Vec<Item>) -> Vec<Message> {
+pub(super) fn only_message(
+    kind: &str,
+    number: String,
+    function: pb::MessageFunction,
+    items: Vec<Item>,
+) -> Vec<Message> {
     let header = pb::DocumentMessage {
         r#type: kind.to_owned(),
         document_number: number,
@@ -218,15 +255,18 @@ fn wco(submission: &Submission) -> Result<Document, InvalidField> {
     let items = containers
         .into_iter()
         .map(|one| declare(submission, one, 0, &[], revision));
+    let parties = read
+        .parties
+        .iter()
+        .chain(read.particulars.iter().flat_map(|one| &one.parties));
+    let mut names = declaration::names(bytes);
+    names.extend(parties.map(|(_, value)| PartyDetails::of(value).name.to_owned()));
     let number = read.local_reference.or(read.movement_reference).unwrap_or_default();
     Ok(Document {
         format: pb::DocumentFormat::Wco,
         findings: Vec::new(),
         messages: only_message("DECLARATION", number, function, items.collect()),
-        names: declaration::names(bytes)
-            .into_iter()
-            .chain(read.parties.into_iter().map(|(_, name)| name))
-            .collect(),
+        names,
     })
 }
 
@@ -298,9 +338,9 @@ fn message(submission: &Submission, port: &Port<'_>, mut message: edifact::Messa
         own
     };
     let irrevocable = match message.message_type {
-        edifact::MessageType::Codeco => {
-            Some("a recorded gate move cannot be cancelled; if the container is still in the port, announce it again")
-        }
+        edifact::MessageType::Codeco => Some(
+            "a recorded gate move cannot be cancelled; announce a container again that has not left, or withdraw one that has not come",
+        ),
         edifact::MessageType::Coarri => Some(
             "a COARRI cannot be cancelled; announce a container again that was not loaded, or withdraw one that was not \
              discharged",
@@ -308,11 +348,8 @@ fn message(submission: &Submission, port: &Port<'_>, mut message: edifact::Messa
         _ => None,
     };
     let vessel = format!("vessel {}", message.voyage.as_deref().unwrap_or("(not named)"));
-    let shared = [
-        &message.findings[..],
-        &of_file[..of_file.len().min(SHARED_FINDINGS_MAX)],
-    ]
-    .concat();
+    let shared = Vec::from_iter(foremost(&[&message.findings[..], of_file].concat()));
+    let has_visits = port.cluster_version >= VISITS_VERSION;
     let item = |item: edifact::Item| {
         let edifact::Item {
             segment,
@@ -325,36 +362,64 @@ fn message(submission: &Submission, port: &Port<'_>, mut message: edifact::Messa
         let declined = |outcome, reason, why: &str| {
             Item::declined(equipment.to_string(), segment as u64, outcome, reason, why.to_owned())
         };
-        let exit = |gate: String, moved: edifact::GateMove| DocumentCommand::Exit {
-            equipment: equipment.clone(),
-            gate,
-            empty: moved.empty,
-            latest: moved
+        let exit = |gate: String, moved: edifact::GateMove| {
+            let (equipment, empty, collector) = (equipment.clone(), moved.empty, moved.collector);
+            let latest = moved
                 .at
-                .map(|at| Timestamp(at.utc_ms().unwrap_or(at.local_ms + BEHIND_UTC_MAX_MS))),
+                .map(|at| Timestamp(at.utc_ms().unwrap_or(at.local_ms + BEHIND_UTC_MAX_MS)));
+            let names_collector = collector != Collector::default();
+            if names_collector && has_visits {
+                return with(DocumentCommand::GateOut {
+                    equipment,
+                    gate,
+                    empty,
+                    latest,
+                    collector,
+                });
+            }
+            let mut item = with(DocumentCommand::Exit {
+                equipment,
+                gate,
+                empty,
+                latest,
+            });
+            if names_collector {
+                let detail = format!(
+                    "haulier, plate, driver and identity check were neither stored nor screened; they need cluster version {VISITS_VERSION}"
+                );
+                add_findings(
+                    &mut item.result.findings,
+                    &[Finding::new(FindingCode::ElementUnused, "collector", detail)],
+                );
+            }
+            item
         };
-        let discharged = matches!(action, Action::Discharged(_));
+        let announce = |manifest| {
+            let container = DeclaredContainer {
+                equipment: equipment.clone(),
+                manifest: with_reference(manifest, &own),
+                findings: findings.clone(),
+            };
+            let mut item = declare(submission, container, segment as u64, &shared, revision);
+            if let Some(DocumentCommand::Declare { announcement, .. }) = &mut item.command {
+                announcement.ready_at = announcement.ready_at.or(arrival.and(arrives_at));
+            }
+            item
+        };
         match action {
-            Action::Discharged(_) if port.cluster_version < DISCHARGE_VERSION => {
-                let why = format!("a discharge report needs cluster version {DISCHARGE_VERSION}; finish the upgrade");
+            Action::Discharged(_) if !has_visits => {
+                let why = format!("a discharge report needs cluster version {VISITS_VERSION}; finish the upgrade");
                 declined(Refused, "VERSION_NOT_ACTIVE", &why)
             }
-            Action::Declare(manifest) | Action::Plan(manifest) | Action::Discharged(manifest) => {
-                let manifest = with_reference(manifest, &own);
-                let container = DeclaredContainer {
-                    equipment,
-                    manifest,
-                    findings,
-                };
-                let mut item = declare(submission, container, segment as u64, &shared, revision);
-                if let Some(DocumentCommand::Declare { announcement, .. }) = &mut item.command {
-                    announcement.ready_at = announcement.ready_at.or(arrival.and(arrives_at));
-                }
-                Item { discharged, ..item }
-            }
-            Action::GateIn(_) => declined(Skipped, "GATE_IN", "only gate-out moves are recorded"),
-            Action::GateOut(moved) => with(exit(submission.terminal.to_string(), moved)),
-            Action::Loaded(moved) => with(exit(vessel.clone(), moved)),
+            Action::Declare(manifest) | Action::Plan(manifest) | Action::Discharged(manifest) => announce(manifest),
+            Action::GateIn(edifact::GateMove { plan: Some(plan), .. }) if has_visits => announce(*plan),
+            Action::GateIn(_) => declined(
+                Skipped,
+                "GATE_IN",
+                &format!("gate-ins are recorded from cluster version {VISITS_VERSION} on"),
+            ),
+            Action::GateOut(moved) => exit(submission.terminal.to_string(), moved),
+            Action::Loaded(moved) => exit(vessel.clone(), moved),
             Action::Cancel => match irrevocable {
                 Some(why) => declined(Refused, "WRONG_STAGE", why),
                 None => with(DocumentCommand::Cancel {
@@ -403,4 +468,20 @@ fn with_reference(mut manifest: Manifest, reference: &str) -> Manifest {
         document.reference = Some(reference.into());
     }
     manifest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unread_text_reaches_the_containers_behind_any_number_of_other_findings() {
+        let mut shared = vec![Finding::new(FindingCode::CountDiffers, "UNT", ""); 3 * SHARED_FINDINGS_MAX];
+        shared.push(Finding::new(FindingCode::TextUnread, "IMD", ""));
+        let copied = Vec::from_iter(foremost(&shared));
+        assert_eq!(
+            (copied.len(), copied[0].code),
+            (SHARED_FINDINGS_MAX, FindingCode::TextUnread)
+        );
+    }
 }

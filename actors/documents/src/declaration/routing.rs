@@ -1,0 +1,129 @@
+//! The direction, the vessel and the ports of a declaration.
+
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::routing::{Direction, NAME_MAX, Routing, VesselCall};
+use portcullis_domain::text::Text;
+
+use super::reader::Reader;
+use crate::xml::Element;
+
+impl Reader {
+    /// Without bills of lading, which may differ between containers.
+    pub(super) fn routing(&mut self, root: &Element<'_>) -> Routing {
+        let kind = root.text_at(&["TypeCode"]).unwrap_or_default().to_ascii_uppercase();
+        let direction = match kind.get(..2) {
+            Some("IM") => Some(Direction::Import),
+            Some("EX") => Some(Direction::Export),
+            _ => None,
+        };
+        let leaves = direction == Some(Direction::Export);
+        let own = if leaves {
+            "DepartureTransportMeans"
+        } else {
+            "ArrivalTransportMeans"
+        };
+        let mut routing = Routing {
+            direction,
+            ..Routing::default()
+        };
+        let mut call = VesselCall::default();
+        for element in root.all() {
+            let port = match element.name {
+                "LoadingLocation" => &mut routing.loading_port,
+                "UnloadingLocation" => &mut routing.discharge_port,
+                name => {
+                    if name == "BorderTransportMeans" || name == own {
+                        self.vessel(element, leaves, &mut call);
+                    }
+                    continue;
+                }
+            };
+            let is_locode =
+                |id: &&Element<'_>| id.trimmed().len() == 5 && id.trimmed().bytes().all(|c| c.is_ascii_alphanumeric());
+            element
+                .children("ID")
+                .filter(is_locode)
+                .for_each(|id| self.fill(port, id, element.name));
+            *port = port.to_ascii_uppercase().into();
+        }
+        let call = Some(call).filter(|call| !call.to_string().is_empty());
+        *(if leaves {
+            &mut routing.outbound
+        } else {
+            &mut routing.inbound
+        }) = call;
+        routing
+    }
+
+    /// Identification type 10 is an IMO number, 11 the name of a sea-going vessel; mode 1 is by sea.
+    fn vessel(&mut self, means: &Element<'_>, leaves: bool, call: &mut VesselCall) {
+        let kind = means.text_at(&["IdentificationTypeCode"]);
+        if !(matches!(kind, Some("10" | "11")) || kind.is_none() && means.text_at(&["ModeCode"]) == Some("1")) {
+            return;
+        }
+        for child in &means.children {
+            let digits = child.trimmed().trim_start_matches("IMO").trim();
+            let is_imo = digits.len() == 7 && digits.bytes().all(|c| c.is_ascii_digit());
+            match child.name {
+                "ID" if is_imo => self.fill(&mut call.vessel_id, child, means.name),
+                "ID" if kind == Some("11") => self.fill(&mut call.vessel_name, child, means.name),
+                "Name" => self.fill(&mut call.vessel_name, child, means.name),
+                "JourneyID" => self.fill(&mut call.voyage, child, means.name),
+                // The other time is that of the port at the other end.
+                name if name.ends_with("ArrivalDateTime") && !leaves => self.time(&mut call.arrives_at, child),
+                name if name.ends_with("DepartureDateTime") && leaves => self.time(&mut call.departs_at, child),
+                _ => {}
+            }
+        }
+    }
+
+    fn fill(&mut self, known: &mut Text, element: &Element<'_>, parent: &str) {
+        let Some(text) = self.take(element) else { return };
+        if known.is_empty() && text.len() <= NAME_MAX {
+            *known = text.into();
+        } else if !known.eq_ignore_ascii_case(text) {
+            let detail = format!(
+                "the element at byte {} is a second value or too long, and was not used",
+                element.offset
+            );
+            self.note(
+                FindingCode::ElementUnused,
+                &format!("{parent}/{}", element.name),
+                detail,
+            );
+        }
+    }
+
+    /// A second or unreadable time stays unused.
+    fn time(&mut self, known: &mut Option<Timestamp>, element: &Element<'_>) {
+        let text = element.children.first().unwrap_or(element);
+        if let Some(at) = timestamp(text.trimmed()).filter(|at| known.is_none_or(|known| known == *at)) {
+            *known = Some(at);
+            self.mark_used(text);
+        }
+    }
+}
+
+/// `CCYYMMDD[HHMM[SS]]`, then optionally `Z` or an offset. A time without one is read as UTC.
+fn timestamp(text: &str) -> Option<Timestamp> {
+    let (digits, zone) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
+    let digits = format!(
+        "{:0<14}",
+        Some(digits).filter(|digits| matches!(digits.len(), 8 | 12 | 14))?
+    );
+    let part = |at: usize, length: usize, max: i64| digits[at..at + length].parse().ok().filter(|value| *value <= max);
+    let (year, month, day): (i64, i64, i64) = (part(0, 4, 9_999)?, part(4, 2, 12)?, part(6, 2, 31)?);
+    let offset_minutes = match (zone.len(), zone.parse::<i64>()) {
+        _ if matches!(zone, "" | "Z") => 0,
+        (3, Ok(hours)) => hours * 60,
+        (5, Ok(both)) => both / 100 * 60 + both % 100,
+        _ => return None,
+    };
+    // Years that begin in March end with the leap day.
+    let (years, months) = (year - i64::from(month <= 2), (month + 9) % 12);
+    let days = years * 365 + years / 4 - years / 100 + years / 400 + (153 * months + 2) / 5 + day - 719_469;
+    let minutes = (days * 24 + part(8, 2, 23)?) * 60 + part(10, 2, 59)? - offset_minutes;
+    let ms = u64::try_from((minutes * 60 + part(12, 2, 59)?) * 1_000).ok();
+    ms.filter(|_| month > 0 && day > 0).map(Timestamp)
+}

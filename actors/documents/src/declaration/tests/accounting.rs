@@ -1,0 +1,139 @@
+//! Parties, routing, and the account of what was not read.
+
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::manifest::PARTIES_MAX;
+use portcullis_domain::routing::Direction;
+use proptest::test_runner::RngSeed;
+
+use super::*;
+
+fn containers(text: &str) -> Vec<DeclaredContainer> {
+    read(text.as_bytes()).unwrap().containers(|| [0; 16])
+}
+
+fn is_unread(container: &DeclaredContainer) -> bool {
+    container.findings.iter().any(|one| one.code == FindingCode::TextUnread)
+}
+
+fn parties(container: &DeclaredContainer) -> Vec<String> {
+    let text = |party: &portcullis_domain::manifest::Party| match &party.identity {
+        Personal::Open { value, .. } => format!("{:?} {}", party.role, value.replace('\u{1f}', "|")),
+        Personal::Sealed(_) => panic!("sealed"),
+    };
+    container.manifest.parties.iter().map(text).collect()
+}
+
+/// Whether the declaration is refused, has unread text, or has the text in a value or finding.
+pub(super) fn is_accounted(declaration: &str, planted: &str) -> bool {
+    let Ok(read) = read(declaration.as_bytes()) else {
+        return true;
+    };
+    let plain = |text: &str| text.to_uppercase().replace(' ', "");
+    is_unread(&read.containers(|| [0; 16])[0]) || plain(&format!("{read:?}")).contains(&plain(planted))
+}
+
+#[test]
+fn every_party_keeps_its_role_name_and_address() {
+    let added = "<Consignee><Name>Ostrava</Name><Name>Marine</Name><ID>C1</ID><Address><CityName>Santos</CityName>\
+        <CountryCode>br</CountryCode><Line>1 Dock Road</Line></Address><Contact><Name>Ann Other</Name></Contact></Consignee>\
+        <Consignee><Name>Second</Name></Consignee><Seller><Name>S</Name></Seller><Stevedore><Name>Cranes</Name></Stevedore><Origin>";
+    let container = containers(&SOUND.replace("<Origin>", added)).remove(0);
+    assert_eq!(
+        parties(&container),
+        [
+            "Declarant D1",
+            "Consignee C1",
+            "Consignee Ostrava Marine|Santos, 1 Dock Road|BR",
+            "Consignee Second",
+            "Seller S",
+            "Other Ann Other",
+            "Other Cranes"
+        ]
+    );
+    assert_eq!(container.findings, []);
+}
+
+#[test]
+fn what_a_goods_item_says_concerns_only_its_containers() {
+    let own = "<TransportEquipment><ID>TTNU4873285</ID></TransportEquipment></Commodity><Buyer><Name>B</Name></Buyer>\
+        <Note>and rifles</Note><PreviousDocument><ID>H-100</ID><TypeCode>N714</TypeCode></PreviousDocument>";
+    let read = containers(&SOUND.replace("</Commodity>", own));
+    let facts = |one: &DeclaredContainer| (is_unread(one), parties(one).len(), one.manifest.routing.bills.len());
+    assert_eq!([facts(&read[0]), facts(&read[1])], [(false, 1, 0), (true, 2, 1)]);
+}
+
+#[test]
+fn too_many_parties_and_long_names_are_unread_text_among_any_number_of_findings() {
+    let buyers = |count: usize| String::from_iter((0..count).map(|at| format!("<Buyer><Name>B{at}</Name></Buyer>")));
+    let noise = "<GovernmentAgencyGoodsItem/>".repeat(300);
+    for (added, unread) in [
+        (buyers(PARTIES_MAX - 1), false),
+        (buyers(PARTIES_MAX), true),
+        (format!("<Buyer><Name>{}</Name></Buyer>", "é".repeat(300)), true),
+    ] {
+        let read = containers(&SOUND.replace("</GoodsShipment>", &format!("{noise}{added}</GoodsShipment>")));
+        assert_eq!((is_unread(&read[0]), read[0].manifest.check()), (unread, Ok(())));
+    }
+}
+
+#[test]
+fn an_import_comes_with_its_vessel_and_an_export_leaves_with_it() {
+    let added = "<BorderTransportMeans><Name>Nordic Star</Name><ID>9000003</ID><IdentificationTypeCode>10</IdentificationTypeCode>\
+        <JourneyID>042W</JourneyID><ArrivalDateTime><DateTimeString>20260301130000+01</DateTimeString></ArrivalDateTime>\
+        </BorderTransportMeans><Consignment><LoadingLocation><ID>brssz</ID></LoadingLocation><TransportContractDocument>\
+        <ID>EXL 26-1</ID><TypeCode>705</TypeCode></TransportContractDocument></Consignment><Declarant>";
+    let text = SOUND.replace("<Declarant>", added);
+    let import = containers(&text).remove(0);
+    assert_eq!(import.findings, []);
+    let routing = import.manifest.routing;
+    let call = routing.inbound.unwrap();
+    assert_eq!(
+        (call.vessel_id.as_str(), call.to_string().as_str()),
+        ("9000003", "Nordic Star 042W")
+    );
+    assert_eq!(call.arrives_at, Some(Timestamp(1_772_366_400_000)));
+    assert_eq!(
+        (routing.direction, routing.loading_port.as_str()),
+        (Some(Direction::Import), "BRSSZ")
+    );
+    assert_eq!(routing.bills[0].number.as_str(), "EXL261");
+    let export = containers(&text.replace(">IMA<", ">EXA<")).remove(0).manifest.routing;
+    assert_eq!(
+        (export.direction, export.inbound, export.outbound.is_some()),
+        (Some(Direction::Export), None, true)
+    );
+}
+
+#[test]
+fn no_public_declaration_has_unread_text() {
+    for file in test_data::list("wco-dm/declarations") {
+        let read = read(&test_data::load(&file).unwrap()).unwrap();
+        let container = read.containers(|| [0; 16]).remove(0);
+        assert!(!is_unread(&container), "{file}: {:?}", container.findings);
+        assert_eq!(container.manifest.routing.direction, Some(Direction::Import), "{file}");
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 8, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn a_name_planted_anywhere_is_used_or_reported(name in "[A-Z][a-z]{7,9} [A-Z][a-z]{3,9}") {
+        let start = SOUND.find("<Declaration>").unwrap();
+        for (at, _) in SOUND.match_indices("</").filter(|(at, _)| *at > start) {
+            let (before, after) = SOUND.split_at(at);
+            let (tag, rest) = after[2..].split_once('>').unwrap();
+            let mut variants = ["Note", "Name", "ID", "Description", "TypeCode"].map(|one| format!("{before}<{one}>{name}</{one}>{after}")).to_vec();
+            variants.push(format!("{before}<Extra note='{name}'/>{after}"));
+            if before.ends_with('>') {
+                variants.push(format!("{before}{name}{after}"));
+            }
+            if !rest.is_empty() && tag != "Declaration" {
+                variants.push(format!("{before}</{tag}><{tag}>{name}</{tag}>{rest}"));
+            }
+            for variant in variants {
+                prop_assert!(is_accounted(&variant, &name), "{}", &variant[at.saturating_sub(40)..]);
+            }
+        }
+    }
+}

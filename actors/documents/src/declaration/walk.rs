@@ -1,0 +1,242 @@
+//! One pass over every element: it takes parties and bills of lading wherever they stand, and accounts for all the rest.
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::finding::Finding;
+use portcullis_domain::manifest::{PARTIES_MAX, PartyDetails, PartyRole};
+
+use super::reader::Reader;
+use super::values::normalised;
+use super::{Particulars, shortened, unused};
+use crate::unread::{self, Account, Relevance};
+use crate::xml::Element;
+
+/// The offset of an element, the name of its parent, and its own name or that of an attribute.
+type Place<'e> = (usize, &'e str, &'e str);
+
+/// Free text that often names a party, and is screened as one.
+const REMARKS: [&str; 3] = ["StatementDescription", "MarksNumbersID", "Content"];
+
+/// What the pass has found about all containers, or about some.
+#[derive(Default)]
+struct Found<'e> {
+    particulars: Particulars,
+    seen: BTreeSet<(PartyRole, String)>,
+    text: Account<Place<'e>>,
+}
+
+pub(super) struct Walk<'r, 'e> {
+    reader: &'r mut Reader,
+    current: Found<'e>,
+    values: Account<Place<'e>>,
+    scoped: Vec<Particulars>,
+}
+
+fn role_of(name: &str) -> Option<PartyRole> {
+    Some(match name {
+        "Importer" => PartyRole::Importer,
+        "Exporter" => PartyRole::Exporter,
+        "Declarant" => PartyRole::Declarant,
+        "Agent" => PartyRole::Agent,
+        "Carrier" => PartyRole::Carrier,
+        "Consignor" => PartyRole::Consignor,
+        "Consignee" | "UltimateConsignee" => PartyRole::Consignee,
+        "NotifyParty" => PartyRole::Notify,
+        "Manufacturer" | "Producer" => PartyRole::Manufacturer,
+        "Buyer" => PartyRole::Buyer,
+        "Seller" | "Supplier" => PartyRole::Seller,
+        "AuthorisationHolder" | "Payer" | "Surety" | "Submitter" | "Consolidator" => PartyRole::Other,
+        _ if name.ends_with("Party") => PartyRole::Other,
+        _ => return None,
+    })
+}
+
+fn findings(account: &Account<Place<'_>>) -> Vec<Finding> {
+    account.findings(|(offset, parent, name)| {
+        (
+            format!("{}/{}", shortened(parent), shortened(name)),
+            format!("the element at byte {offset}"),
+        )
+    })
+}
+
+impl Found<'_> {
+    fn finish(mut self) -> Particulars {
+        let particulars = &mut self.particulars;
+        particulars.findings.extend(findings(&self.text));
+        particulars.parties.sort_by_key(|(role, _)| *role);
+        // One more than a manifest takes is enough to report it.
+        particulars.parties.truncate(PARTIES_MAX + 1);
+        self.particulars
+    }
+}
+
+impl<'r, 'e> Walk<'r, 'e> {
+    /// What concerns all containers, and what concerns only some. `root` is the declaration or the meta data around it.
+    pub(super) fn run(
+        reader: &'r mut Reader,
+        root: &'e Element<'e>,
+        declaration: &'e Element<'e>,
+    ) -> (Particulars, Vec<Particulars>) {
+        let mut walk = Self {
+            reader,
+            current: Found::default(),
+            values: Account::default(),
+            scoped: Vec::new(),
+        };
+        // The first party of a role is part of the declaration's reference, and must be the same in every release.
+        let shipment = declaration.child("GoodsShipment");
+        let holders = [
+            shipment,
+            Some(declaration),
+            shipment.and_then(|one| one.child("Consignment")),
+        ];
+        for party in holders.into_iter().flatten().flat_map(|holder| &holder.children) {
+            if let Some(role) = role_of(party.name) {
+                walk.party(party, role, true);
+            }
+        }
+        walk.visit("", root, false, false);
+        let mut all = walk.current.finish();
+        all.findings.extend(findings(&walk.values));
+        (all, walk.scoped)
+    }
+
+    /// The parser limits the depth.
+    fn visit(&mut self, parent: &'e str, element: &'e Element<'e>, in_irrelevant: bool, repeated: bool) {
+        let scope = self.reader.scopes.remove(&element.offset);
+        let outer = scope.is_some().then(|| std::mem::take(&mut self.current));
+        let role = role_of(element.name);
+        let in_irrelevant = role.is_none() && (in_irrelevant || unused::is_irrelevant_group(element.name));
+        // Traders write explanations in place of the number of a document.
+        let is_reference = element.name == "ID" && parent.ends_with("Document");
+        if let Some(role) = role {
+            self.party(element, role, true);
+        } else if REMARKS.contains(&element.name) || (is_reference && unread::is_phrase(element.trimmed())) {
+            self.remark(element);
+        } else if !in_irrelevant && element.name != "Commodity" && element.child("Name").is_some() {
+            self.party(element, PartyRole::Other, false);
+        }
+        if element.name.ends_with("Document") {
+            self.bill(element);
+        }
+        if !element.trimmed().is_empty() && !self.reader.is_used(element) {
+            let relevance = unused::of_element(parent, element, in_irrelevant, repeated);
+            self.register((element.offset, parent, element.name), relevance);
+        }
+        for (name, value) in &element.attributes {
+            self.register((element.offset, element.name, name), unused::of_attribute(name, value));
+        }
+        let mut last: Option<&Element<'_>> = None;
+        for child in &element.children {
+            let repeated = last.is_some_and(|last| last.name == child.name && last.trimmed() != child.trimmed());
+            self.visit(element.name, child, in_irrelevant, repeated);
+            last = Some(child);
+        }
+        if let Some((equipment, outer)) = scope.zip(outer) {
+            let found = std::mem::replace(&mut self.current, outer).finish();
+            if found != Particulars::default() {
+                self.scoped.push(Particulars { equipment, ..found });
+            }
+        }
+    }
+
+    fn register(&mut self, place: Place<'e>, relevance: Relevance) {
+        match relevance {
+            Relevance::Text => self.current.text.register(place, relevance),
+            _ => self.values.register(place, relevance),
+        }
+    }
+
+    /// The identifier comes first and stands for the trader. Watch lists mostly have the name only.
+    fn party(&mut self, element: &'e Element<'e>, role: PartyRole, has_id: bool) {
+        let reader = &mut *self.reader;
+        let ids = element
+            .children("ID")
+            .filter(|_| has_id)
+            .filter_map(|id| reader.take(id));
+        let mut names: Vec<String> = ids.map(normalised).collect();
+        let lines = std::iter::once(element).chain(element.children("Name"));
+        let name = Vec::from_iter(lines.filter_map(|line| reader.take(line))).join(" ");
+        names.extend((!name.is_empty()).then(|| normalised(&name)));
+        let (mut lines, mut country) = (Vec::new(), String::new());
+        for part in element
+            .children("Address")
+            .flat_map(Element::all)
+            .filter(|part| part.name != "TypeCode")
+        {
+            match reader.take(part) {
+                Some(code) if part.name == "CountryCode" && country.is_empty() && code.len() == 2 => {
+                    country = code.to_ascii_uppercase();
+                }
+                line => lines.extend(line),
+            }
+        }
+        let mut address = normalised(&lines.join(", "));
+        let last = names.pop().unwrap_or_else(|| std::mem::take(&mut address));
+        for name in &names {
+            self.add(
+                role,
+                PartyDetails {
+                    name,
+                    ..PartyDetails::default()
+                },
+                element.name,
+            );
+        }
+        self.add(
+            role,
+            PartyDetails {
+                name: &last,
+                address: &address,
+                country: &country,
+            },
+            element.name,
+        );
+    }
+
+    fn remark(&mut self, element: &'e Element<'e>) {
+        let text = self.reader.take(element).unwrap_or_default();
+        // Statements about who declares have only the role as their text.
+        let is_role = ["importer", "exporter"]
+            .iter()
+            .any(|role| text.eq_ignore_ascii_case(role));
+        if unread::words(text).next().is_some() && !is_role {
+            self.add(
+                PartyRole::Other,
+                PartyDetails {
+                    name: &normalised(text),
+                    ..PartyDetails::default()
+                },
+                element.name,
+            );
+        }
+    }
+
+    fn add(&mut self, role: PartyRole, party: PartyDetails<'_>, field: &str) {
+        let (value, whole) = unread::party_value(party);
+        let Found { particulars, seen, .. } = &mut self.current;
+        if !whole && particulars.findings.is_empty() {
+            particulars.findings.push(unread::cut_off(&shortened(field)));
+        }
+        if !party.name.is_empty() && seen.insert((role, value.clone())) {
+            particulars.parties.push((role, value));
+        }
+    }
+
+    /// By UN/EDIFACT code list 1001, with or without the `N` of the European Union.
+    fn bill(&mut self, document: &'e Element<'e>) {
+        let house = match document.text_at(&["TypeCode"]).map(|code| code.trim_start_matches('N')) {
+            Some("703" | "714") => true,
+            Some("704" | "705" | "706" | "707" | "710") => false,
+            None if document.name == "TransportContractDocument" => false,
+            _ => return,
+        };
+        for id in document.children("ID") {
+            if let Some(bill) = unread::bill(id.trimmed(), house) {
+                self.reader.mark_used(id);
+                self.current.particulars.bills.push(bill);
+            }
+        }
+    }
+}

@@ -1,0 +1,209 @@
+//! Parties: NAD, and the other places where a name can stand.
+
+use std::collections::BTreeSet;
+
+use portcullis_documents::unread;
+use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal};
+
+use super::notes::Notes;
+use super::segment::{Segment, joined};
+use crate::error::ReadError;
+use crate::limits::{Budget, ENTRY_BYTES};
+
+/// The lengths of a full line of a name (data elements 3036 and 3124), in earlier and later directories.
+const NAME_LINES: [usize; 2] = [35, 70];
+/// Subjects of FTX (code list 4451) that describe goods.
+const GOODS_TEXTS: [&str; 4] = ["AAA", "AAC", "AAD", "PRD"];
+/// Subjects of FTX with instructions for handling, stowage and loading.
+const INSTRUCTIONS: [&str; 3] = ["HAN", "CLR", "LOI"];
+
+pub(super) type Salt<'a> = &'a mut dyn FnMut() -> [u8; 16];
+
+/// Takes the parties of one segment.
+pub(super) struct Parties<'a> {
+    pub(super) list: &'a mut Vec<Party>,
+    pub(super) notes: &'a mut Notes,
+    pub(super) salt: Salt<'a>,
+}
+
+/// By code list 3035.
+pub(super) fn role_of(qualifier: &str) -> PartyRole {
+    match qualifier {
+        "IM" => PartyRole::Importer,
+        "EX" => PartyRole::Exporter,
+        "DT" => PartyRole::Declarant,
+        "AG" | "CB" | "CG" | "FW" => PartyRole::Agent,
+        "CA" => PartyRole::Carrier,
+        "CZ" | "OS" | "SH" => PartyRole::Consignor,
+        "CN" | "UC" => PartyRole::Consignee,
+        "NI" | "N1" | "N2" => PartyRole::Notify,
+        "MF" => PartyRole::Manufacturer,
+        "BY" => PartyRole::Buyer,
+        "SE" | "SU" => PartyRole::Seller,
+        _ => PartyRole::Other,
+    }
+}
+
+pub(super) fn value_of(party: &Party) -> &str {
+    match &party.identity {
+        Personal::Open { value, .. } => value,
+        Personal::Sealed(_) => "",
+    }
+}
+
+pub(super) fn describes_goods(segment: &Segment<'_>) -> bool {
+    segment.tag() == "FTX" && GOODS_TEXTS.contains(&segment.qualifier())
+}
+
+/// The identifier and the names of a NAD or CTA, whether or not they become parties.
+pub(super) fn names(segment: &Segment<'_>) -> Vec<String> {
+    let mut names = vec![segment.peek(1, 0).to_owned()];
+    match segment.tag() {
+        "NAD" => names.extend([3, 2].into_iter().flat_map(|element| readings(segment, element))),
+        _ => names.push(segment.peek(1, 1).to_owned()),
+    }
+    names
+}
+
+/// All lines of a name as one. A full line may end inside a word or after one, so then there are two readings.
+fn readings(nad: &Segment<'_>, element: usize) -> Vec<String> {
+    // The sixth component of C080 is a format code.
+    let lines = || {
+        nad.lines(element)
+            .enumerate()
+            .filter(|(at, line)| *at != 5 || line.len() > 3)
+            .map(|(_, line)| line)
+    };
+    let mut readings = vec![joined(lines(), &NAME_LINES), joined(lines(), &[])];
+    readings.dedup();
+    readings.retain(|name| !name.is_empty());
+    readings
+}
+
+/// Passes over a party that is the same on every voyage, or has no place in the result. Its name is reported; its code is not.
+pub(super) fn skip(segment: &Segment<'_>) {
+    let elements = match segment.tag() {
+        "NAD" => 1..9,
+        "CTA" => 1..2,
+        _ => 4..5,
+    };
+    let is_named = |(element, component, text, _): (usize, usize, &str, _)| {
+        elements.contains(&element)
+            && (unread::is_phrase(text) || (element, component) != (elements.start, 0) && unread::is_prose(text))
+    };
+    if segment.components().any(is_named) {
+        segment.leave_unused();
+    }
+    elements.for_each(|element| segment.use_lines(element));
+}
+
+/// Each party once, in the order of roles, and no more than a manifest holds.
+pub(super) fn combined<'a>(
+    all: impl Iterator<Item = &'a Party>,
+    notes: &mut Notes,
+    budget: &mut Budget,
+) -> Result<Vec<Party>, ReadError> {
+    let (mut parties, mut seen) = (Vec::new(), BTreeSet::new());
+    for party in all {
+        budget.manifest_bytes.add(ENTRY_BYTES + value_of(party).len())?;
+        if seen.insert((party.role, value_of(party))) {
+            parties.push(party.clone());
+        }
+    }
+    parties.sort_by_key(|party| party.role);
+    notes.extend(unread::limit_parties(&mut parties, "NAD"));
+    Ok(parties)
+}
+
+impl Parties<'_> {
+    fn push(&mut self, role: PartyRole, party: PartyDetails<'_>, field: &str) {
+        if party.name.is_empty() {
+            return;
+        }
+        let (value, whole) = unread::party_value(party);
+        self.notes.extend((!whole).then(|| unread::cut_off(field)));
+        let identity = Personal::Open {
+            salt: (self.salt)(),
+            value,
+        };
+        self.list.push(Party { role, identity });
+    }
+
+    /// Takes one component as a name.
+    pub(super) fn component(&mut self, segment: &Segment<'_>, (element, component): (usize, usize), role: PartyRole) {
+        let name = segment.text(element, component, usize::MAX);
+        self.push(
+            role,
+            PartyDetails {
+                name,
+                ..PartyDetails::default()
+            },
+            segment.tag(),
+        );
+    }
+
+    /// The identifier comes first and stands for the trader. Watch lists mostly have the name only.
+    ///
+    /// C080 is the name. C058 has name and address without saying where one ends, so all of it is screened as a name.
+    pub(super) fn nad(&mut self, nad: &Segment<'_>, role: PartyRole) {
+        (2..9).for_each(|element| nad.use_lines(element));
+        let country = Some(nad.peek(8, 0)).filter(|code| code.len() == 2 && nad.lines(8).count() == 1);
+        let parts = (4..if country.is_some() { 8 } else { 9 }).map(|element| joined(nad.lines(element), &[]));
+        let mut address = Vec::from_iter(parts.filter(|part| !part.is_empty())).join(", ");
+        let country = country.unwrap_or_default().to_ascii_uppercase();
+        let mut names = [readings(nad, 3), readings(nad, 2)].concat();
+        if names.is_empty() {
+            let id = nad.text(1, 0, usize::MAX);
+            names.push(if id.is_empty() {
+                std::mem::take(&mut address)
+            } else {
+                id.to_owned()
+            });
+        } else {
+            self.component(nad, (1, 0), role);
+        }
+        for name in &names {
+            self.push(
+                role,
+                PartyDetails {
+                    name,
+                    address: &address,
+                    country: &country,
+                },
+                "NAD",
+            );
+        }
+    }
+
+    /// Takes a contact, shipping marks or a remark as a party without a role, so that watch lists see it. Returns whether the
+    /// segment is one of these.
+    pub(super) fn remark(&mut self, segment: &Segment<'_>) -> bool {
+        let text = match segment.tag() {
+            "FTX" if describes_goods(segment) => return false,
+            "FTX" if INSTRUCTIONS.contains(&segment.qualifier()) => {
+                if unread::is_prose(&segment.free_text()) {
+                    segment.leave_unused();
+                }
+                return true;
+            }
+            "FTX" => segment.free_text(),
+            "PCI" => {
+                segment.use_lines(1);
+                joined(segment.lines(1), &[])
+            }
+            "CTA" => segment.text(1, 1, usize::MAX).to_owned(),
+            _ => return false,
+        };
+        if unread::words(&text).next().is_some() {
+            self.push(
+                PartyRole::Other,
+                PartyDetails {
+                    name: &text,
+                    ..PartyDetails::default()
+                },
+                segment.tag(),
+            );
+        }
+        true
+    }
+}

@@ -1,0 +1,211 @@
+//! A container's way through the port: its ports, bills of lading, direction and vessel call.
+
+use portcullis_documents::unread;
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::routing::{ArrivalMode, BILLS_MAX, Bill, Direction, Routing};
+use portcullis_domain::text::Text;
+
+use super::equipment::Equipment;
+use super::header::Header;
+use super::ports::Ports;
+use super::segment::{Segment, cut};
+use crate::interchange::{Locode, MessageType};
+
+/// Where goods come from and go to, as a message, container or consignment states it.
+#[derive(Debug, Default, Clone)]
+pub(super) struct Route {
+    /// The country of dispatch, and how directly its source states that.
+    dispatch: Option<(u8, Text)>,
+    loading: Port,
+    discharge: Port,
+}
+
+#[derive(Debug, Default, Clone)]
+struct Port {
+    place: String,
+    /// It is not that of an enclosing group.
+    own: bool,
+}
+
+impl Port {
+    /// Of two ports, this one is kept.
+    fn take(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
+        let place = loc.place();
+        if self.own && self.place != place {
+            loc.leave_unused();
+        }
+        if !(self.own && ports.is_here(&self.place)) {
+            *self = Self { place, own: true };
+        }
+    }
+}
+
+impl Route {
+    /// Takes LOC, by code list 3227. BAPLIE 1.5 has the ports under 6 and 12.
+    pub(super) fn take(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
+        let directness = match loc.qualifier() {
+            "11" | "12" => return self.discharge.take(loc, ports),
+            "6" | "9" => {
+                self.loading.take(loc, ports);
+                1
+            }
+            "76" => 2,
+            "88" => 3,
+            "35" | "113" => 4,
+            _ => return,
+        };
+        if let Some(country) = country_of(&loc.place())
+            && self.dispatch.as_ref().is_none_or(|(known, _)| *known <= directness)
+        {
+            self.dispatch = Some((directness, country));
+        }
+    }
+
+    /// The route of a group inside this one, before its own segments.
+    pub(super) fn inherited(&self) -> Self {
+        let mut route = self.clone();
+        (route.loading.own, route.discharge.own) = (false, false);
+        route
+    }
+
+    pub(super) fn discharge(&self) -> &str {
+        &self.discharge.place
+    }
+
+    pub(super) fn dispatch_country(&self) -> Option<Text> {
+        self.dispatch.as_ref().map(|(_, country)| country.clone())
+    }
+}
+
+/// The country of a country code or a UN/LOCODE.
+pub(super) fn country_of(place: &str) -> Option<Text> {
+    let is_country = place.len() == 2 && place.bytes().all(|letter| letter.is_ascii_uppercase());
+    (is_country || place.parse::<Locode>().is_ok()).then(|| cut(place, 2).into())
+}
+
+/// Takes RFF if it names a bill of lading (code list 1153). Beside a master bill, a plain one is a house bill.
+pub(super) fn take_bill(rff: &Segment<'_>, bills: &mut Bills) {
+    let list = match (rff.tag(), rff.qualifier()) {
+        ("RFF", "MB") => &mut bills.master,
+        ("RFF", "BM") => &mut bills.plain,
+        ("RFF", "BH") => &mut bills.house,
+        _ => return,
+    };
+    if let Some(bill) = unread::bill(rff.peek(0, 1), false) {
+        rff.text(0, 1, usize::MAX);
+        list.push(bill);
+    }
+}
+
+/// The bills of lading of one group.
+#[derive(Debug, Default, Clone)]
+pub(super) struct Bills {
+    master: Vec<Bill>,
+    pub(super) plain: Vec<Bill>,
+    house: Vec<Bill>,
+}
+
+impl Bills {
+    pub(super) fn len(&self) -> usize {
+        self.master.len() + self.plain.len() + self.house.len()
+    }
+
+    /// Those that also hold for the next bill under the same CNI, which is a house bill or not.
+    pub(super) fn masters(&self, of_house: bool) -> Self {
+        let plain = if of_house && self.master.is_empty() {
+            self.plain.clone()
+        } else {
+            Vec::new()
+        };
+        Self {
+            master: self.master.clone(),
+            plain,
+            house: Vec::new(),
+        }
+    }
+
+    fn all(&self) -> impl Iterator<Item = Bill> {
+        let lists = [
+            (&self.master, false),
+            (&self.plain, !self.master.is_empty()),
+            (&self.house, true),
+        ];
+        lists
+            .into_iter()
+            .flat_map(|(list, house)| list.iter().map(move |bill| Bill { house, ..bill.clone() }))
+    }
+}
+
+/// The routing of a container. `groups` are its consignments.
+pub(super) fn routing(
+    equipment: &mut Equipment,
+    groups: &[(&Route, &Bills)],
+    header: &Header<'_>,
+    arrived: Option<ArrivalMode>,
+) -> Routing {
+    let ports = header.ports;
+    let port = |of: fn(&Route) -> &Port| {
+        let inner = groups.iter().map(|(route, _)| *route).chain([&equipment.route]);
+        let stated = inner.map(of).filter(|port| !port.place.is_empty());
+        // A stowage plan's header has the vessel's ports, not the cargo's.
+        let outer = Some(of(&header.route)).filter(|_| header.message.message_type == MessageType::Cuscar);
+        let best = stated
+            .min_by_key(|port| (!port.own, !ports.is_here(&port.place)))
+            .or(outer);
+        best.map(|port| ports.locode(&port.place)).unwrap_or_default()
+    };
+    let (loading_port, discharge_port) = (port(|route| &route.loading), port(|route| &route.discharge));
+    let (loaded_here, discharged_here) = (ports.is_here(&loading_port), ports.is_here(&discharge_port));
+    // Code list 8249.
+    let status = match equipment.status.as_str() {
+        "2" => Some(Direction::Export),
+        "3" => Some(Direction::Import),
+        "4" => Some(Direction::RemainingOnBoard),
+        "6" => Some(Direction::Transhipment),
+        _ => None,
+    };
+    let leaves = match (arrived, header.message.message_type) {
+        (Some(ArrivalMode::GateIn), _) => Some(status != Some(Direction::Import)),
+        (Some(ArrivalMode::Discharge), _) => Some(false),
+        _ if discharged_here => Some(false),
+        (_, MessageType::Baplie) => None,
+        _ if loaded_here || equipment.itinerary.is_export() => Some(true),
+        // A manifest that was written at a foreign port of loading calls its cargo export.
+        (_, MessageType::Cuscar) if ports.is_elsewhere(&loading_port) => None,
+        _ => header
+            .is_outbound()
+            .or((status == Some(Direction::Export)).then_some(true)),
+    };
+    let direction = match (leaves, status) {
+        (_, Some(Direction::Transhipment)) => status,
+        _ if equipment.itinerary.is_transhipped() => Some(Direction::Transhipment),
+        (Some(true), _) => Some(Direction::Export),
+        (Some(false), _) => Some(Direction::Import),
+        (None, _) => status.filter(|status| *status != Direction::Export),
+    };
+    let bills = groups
+        .iter()
+        .map(|(_, bills)| *bills)
+        .chain([&equipment.bills, &header.bills]);
+    let mut bills = Vec::from_iter(bills.flat_map(Bills::all));
+    bills.sort_unstable();
+    bills.dedup_by(|one, other| one.number == other.number);
+    if bills.len() > BILLS_MAX {
+        bills.truncate(BILLS_MAX);
+        let detail = format!("only {BILLS_MAX} bills of lading are kept; read the original");
+        equipment.notes.add(FindingCode::TextUnread, "RFF", detail);
+    }
+    let leaves = leaves == Some(true);
+    let call = header.call(leaves);
+    let (inbound, outbound) = if leaves { (None, call) } else { (call, None) };
+    Routing {
+        direction,
+        inbound,
+        outbound,
+        loading_port,
+        discharge_port,
+        bills,
+        arrived,
+        full: equipment.full,
+    }
+}

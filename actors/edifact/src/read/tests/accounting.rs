@@ -1,0 +1,236 @@
+//! Every party is kept whole, and whatever is not read is reported for the containers that it concerns.
+
+use portcullis_domain::manifest::PARTIES_MAX;
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+
+use super::*;
+
+const CUSCAR: &str = "CUSCAR:D:95B:UN";
+const BAPLIE: &str = "BAPLIE:D:95B:UN";
+
+pub(super) fn parties(item: &Item) -> Vec<String> {
+    let parties = item.action.parties().iter();
+    parties
+        .map(|one| format!("{:?} {}", one.role, parties::value_of(one).replace('\u{1f}', "|")))
+        .collect()
+}
+
+fn has_unread(findings: &[Finding]) -> bool {
+    findings.iter().any(|one| one.code == FindingCode::TextUnread)
+}
+
+fn consignment(segments: &str) -> Item {
+    message(CUSCAR, &format!("BGM+85+M+9'EQD+CN+A1'CNI+1'{segments}GID+1'SGP+A1'"))
+        .items
+        .remove(0)
+}
+
+#[test]
+fn a_party_has_its_role_all_lines_of_its_name_and_its_address() {
+    for (nad, expected) in [
+        (
+            "CN+++OSTRAVA::BRELLIK MARINE SERVICES CORP.+1 DOCK ROAD+SANTOS+++BR",
+            &["Consignee OSTRAVA BRELLIK MARINE SERVICES CORP.|1 DOCK ROAD, SANTOS|BR"][..],
+        ),
+        ("MF+++A:B*C:D:E:F:1", &["Manufacturer A B*C D E F"]),
+        ("N1++OSTRAVA:BRELLIK:SANTOS", &["Notify OSTRAVA BRELLIK SANTOS"]),
+        ("DP+3946:160:87+ONE+TWO", &["Other 3946", "Other TWO", "Other ONE"]),
+        ("UD++++C/O ZARVENKO", &["Other C/O ZARVENKO"]),
+        (
+            "BY+++LIMITED LIABILITY COMPANY ZARVENKOS:TOOLS",
+            &[
+                "Buyer LIMITED LIABILITY COMPANY ZARVENKOSTOOLS",
+                "Buyer LIMITED LIABILITY COMPANY ZARVENKOS TOOLS",
+            ],
+        ),
+    ] {
+        let item = consignment(&format!("NAD+{nad}'"));
+        assert_eq!(
+            (parties(&item), item.findings),
+            (Vec::from_iter(expected.iter().map(|one| (*one).to_owned())), vec![])
+        );
+    }
+}
+
+#[test]
+fn too_many_parties_and_cut_off_texts_are_unread() {
+    let many = |count: usize| String::from_iter((0..count).map(|at| format!("NAD+N1+++P{at}'")));
+    assert!(!has_unread(&consignment(&many(PARTIES_MAX)).findings));
+    let long = "WORD ".repeat(120);
+    let noise = String::from_iter((0..300).map(|at| format!("ZZZ+{at}'")));
+    for segments in [
+        many(PARTIES_MAX + 1),
+        format!("{noise}NAD+CN+++{long}'"),
+        format!("GID+1'FTX+AAA+++{long}'SGP+A1'"),
+        "GID+1'FTX+AAA+++RIFLES'".to_owned(),
+    ] {
+        assert!(has_unread(&consignment(&segments).findings), "{segments}");
+    }
+}
+
+#[test]
+fn unread_text_is_reported_for_exactly_the_containers_that_it_concerns() {
+    let template = "BGM+85+M+9'0EQD+CN+A1'1EQD+CN+B2'EQD+CN+C3'CNI+1'GID+1'SGP+A1'CNI+2'2GID+1'SGP+B2'GID+2'3SGP+C3'";
+    for (place, expected) in [
+        [true, false, false, false],
+        [false, true, false, false],
+        [false, false, true, true],
+        [false, false, false, true],
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let body = (0..4).fold(template.to_owned(), |body, at| {
+            body.replace(&format!("'{at}"), if at == place { "'IMD+F++:::RIFLES'" } else { "'" })
+        });
+        let read = message(CUSCAR, &body);
+        let lists = [&read.findings]
+            .into_iter()
+            .chain(read.items.iter().map(|item| &item.findings));
+        assert_eq!(
+            Vec::from_iter(lists.map(|findings| has_unread(findings))),
+            expected,
+            "{body}"
+        );
+    }
+}
+
+#[test]
+fn a_plan_keeps_its_cargo_descriptions_and_traders_but_no_routine_parties() {
+    let cell = |text, id, load| format!("LOC+147+1'FTX+AAA+++{text}'EQD+CN+{id}+45G1+++{load}'NAD+CA+EXL:172:20'");
+    let cells = [
+        cell("USED CARS", "A1", 5),
+        cell("EMPTY", "B2", 4),
+        cell("RIFLES", "C3", 4),
+        cell("TEA", "A1", 5),
+    ];
+    let read = message(BAPLIE, &format!("BGM++P+9'{}", cells.concat()));
+    let cargo = read.items.iter().map(|item| {
+        let plan = manifest(item);
+        (
+            plan.goods.first().map(|one| one.description.as_str()),
+            plan.empty,
+            plan.parties.len(),
+            has_unread(&item.findings),
+        )
+    });
+    assert_eq!(
+        Vec::from_iter(cargo),
+        [
+            (Some("USED CARS"), false, 0, true),
+            (None, true, 0, false),
+            (Some("RIFLES"), false, 0, false)
+        ]
+    );
+    let order = message(
+        "CODECO:D:95B:UN",
+        "BGM+34+G+9'GID+1'FTX+AAA+++TEA'SGP+B2'EQD+CN+A1'NAD+CZ+++ONE'EQD+CN+B2'",
+    );
+    assert_eq!(
+        (parties(&order.items[0]), manifest(&order.items[0]).goods.len()),
+        (vec!["Consignor ONE".to_owned()], 0)
+    );
+    assert_eq!(manifest(&order.items[1]).goods[0].description, "TEA");
+}
+
+#[test]
+fn every_character_set_of_the_syntax_is_decoded_or_reported() {
+    use encoding_rs as sets;
+    let file = |set: &str, name: &str| SAMPLE.replace("UNOC", set).replace("Cafés Exemplo Ltda", name);
+    for (set, encoding, name) in [
+        ("UNOC", sets::WINDOWS_1252, "Müller"),
+        ("UNOD", sets::ISO_8859_2, "Łódź"),
+        ("UNOE", sets::ISO_8859_5, "Пример"),
+        ("UNOF", sets::ISO_8859_7, "Πειραιάς"),
+        ("UNOG", sets::ISO_8859_3, "Ħamrun"),
+        ("UNOH", sets::ISO_8859_4, "Rīga"),
+        ("UNOI", sets::ISO_8859_6, "شركة"),
+        ("UNOJ", sets::ISO_8859_8, "חיפה"),
+        ("UNOK", sets::WINDOWS_1254, "Şişli"),
+        ("UNOL", sets::ISO_8859_15, "Bœuf et Cœur SARL"),
+        ("UNOX", sets::ISO_2022_JP, "商事"),
+        ("KECA", sets::EUC_KR, "부산"),
+    ] {
+        let read = try_read(encoding.encode(&file(set, name)).0).unwrap();
+        assert!(
+            read.names.iter().any(|one| one == name) && read.findings.is_empty(),
+            "{set}: {:?}",
+            read.names
+        );
+    }
+    let latin = |text: String| try_read(sets::WINDOWS_1252.encode(&text).0);
+    assert!(has_unread(&latin(file("UNOZ", "Müller")).unwrap().findings));
+    assert!(matches!(
+        latin(file("UNOC", "Müller") + &file("UNOE", "ÿ")),
+        Err(ReadError::Encoding(_))
+    ));
+}
+
+const BODIES: [(&str, &str); 5] = [
+    (
+        CUSCAR,
+        "BGM+85+M+9'DTM+137:202603010800:203'TDT+20+V1+1'EQD+CN+A1+45G1+++5'MEA+AAE+VGM+KGM:9000'SEL+S1'CNI+1'RFF+BM:B100'NAD+CN+++ONE'GID+1+2:CT'FTX+AAA+++TEA'MEA+AAE+G+KGM:900'MOA+40:10:EUR'PCI+24'SGP+A1'DGS+IMD+3+1170'CST++220710'",
+    ),
+    (
+        BAPLIE,
+        "BGM++P+9'TDT+20+V1'LOC+147+1'GDS+00'MEA+WT++KGM:9000'EQD+CN+A1+45G1+++5'EQA+CH+1'NAD+CA+EXL'DGS+IMD+3+1170'FTX+AAD+++ETHANOL'",
+    ),
+    (
+        "COPRAR:D:00B:UN",
+        "BGM+45+O+9'NAD+CA+EXL'CTA+IC'EQD+CN+A1+45G1+++5'RFF+BN:1'MEA+AAE+G+KGM:9000'TMP+2+5:CEL'FTX+HAN+++1'",
+    ),
+    (
+        "CODECO:D:95B:UN",
+        "BGM+36+G+9'GID+1'EQD+CN+A1'DTM+7:202603010800:203'TDT+1++3'NAD+DR+++JO'",
+    ),
+    ("COARRI:D:95B:UN", "BGM+98+R+9'TDT+20+V1'EQD+CN+A1'MEA+AAE+G+KGM:9000'"),
+];
+
+/// Whether a message is refused, has a finding more than the original, or shows the value.
+fn is_accounted(kind: &str, original: &str, changed: &str, value: &str) -> bool {
+    let findings = |message: &Message| {
+        message.findings.len()
+            + message.skipped.len()
+            + message.items.iter().map(|item| item.findings.len()).sum::<usize>()
+    };
+    try_read(enveloped(kind, changed)).map_or(true, |read| {
+        let read = &read.messages[0];
+        findings(read) > findings(&message(kind, original))
+            || format!("{read:?}").replace(' ', "").contains(&value.replace(' ', ""))
+    })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 2, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn a_name_or_second_value_planted_anywhere_is_used_or_reported(name in "[A-Z]{4,7} [A-Z]{4,7}", number in 7_001..7_999_u32) {
+        for (kind, body) in BODIES {
+            let segments = Vec::from_iter(body.split_terminator('\''));
+            for (at, segment) in segments.iter().enumerate() {
+                let with = |new: &str| [&segments[..at], &[new], &segments[at + 1..], &[""]].concat().join("'");
+                for added in ["NAD+ZZZ+++", "NAD+CA+++", "FTX+AAA+++", "FTX+AAI+++", "FTX+HAN+++", "PCI+24+", "CTA+IC+:", "IMD+F++:::", "RFF+ZZZ:"] {
+                    let changed = with(&format!("{segment}'{added}{name}"));
+                    prop_assert!(is_accounted(kind, body, &changed, &name), "{changed}");
+                }
+                if let Some((head, _)) = segment.rsplit_once("KGM:") {
+                    let changed = with(&format!("{segment}'{head}KGM:{number}"));
+                    prop_assert!(is_accounted(kind, body, &changed, &number.to_string()), "{changed}");
+                }
+                for (element, component) in (1..11).flat_map(|element| (0..7).map(move |component| (element, component))) {
+                    // Places and the vessels of other stages are listed as irrelevant.
+                    if segment.starts_with("LOC") || (segment.starts_with("TDT") && element == 8) {
+                        continue;
+                    }
+                    let mut elements = Vec::from_iter(segment.split('+').map(|one| Vec::from_iter(one.split(':'))));
+                    elements.resize(11, Vec::new());
+                    elements[element].resize(7, "");
+                    elements[element][component] = &name;
+                    let changed = with(&Vec::from_iter(elements.iter().map(|one| one.join(":"))).join("+"));
+                    prop_assert!(is_accounted(kind, body, &changed, &name), "{changed}");
+                }
+            }
+        }
+    }
+}

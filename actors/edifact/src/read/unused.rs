@@ -1,0 +1,60 @@
+//! What the unread part of a segment can be. Only the lists here keep something from being reported.
+
+use portcullis_documents::unread::{Relevance, is_phrase, is_prose, words};
+
+use super::segment::{Segment, Use};
+
+/// Places, telephone numbers and separators of sections.
+const IRRELEVANT: [&str; 3] = ["LOC", "COM", "UNS"];
+/// Segments whose remaining codes, references and numbers do not affect screening. Words in them are still reported.
+const ADMINISTRATIVE: [&str; 33] = [
+    "BGM", "CNI", "CNT", "COD", "CPI", "CTA", "CUX", "DAM", "DGS", "DIM", "DOC", "DTM", "EQA", "EQD", "EQN", "FTX",
+    "GDS", "GEI", "GID", "GIS", "HAN", "NAD", "PAC", "PCI", "QTY", "RFF", "RNG", "SEL", "SGP", "TDT", "TMD", "TMP",
+    "TSR",
+];
+
+/// The most relevant content of a segment that was not read.
+pub(super) fn relevance(segment: &Segment<'_>) -> Relevance {
+    let mut most = if segment.is_left_unused() {
+        Relevance::Value
+    } else {
+        Relevance::Irrelevant
+    };
+    if IRRELEVANT.contains(&segment.tag()) {
+        return most;
+    }
+    for (element, component, text, how) in segment.components().filter(|(.., how)| *how != Use::Text) {
+        match of_component(segment.tag(), (element, component), text, how) {
+            Relevance::Text => return Relevance::Text,
+            Relevance::Value => most = Relevance::Value,
+            Relevance::Irrelevant => {}
+        }
+    }
+    most
+}
+
+fn of_component(tag: &str, place: (usize, usize), text: &str, how: Use) -> Relevance {
+    let when = |relevant: bool, relevance| if relevant { relevance } else { Relevance::Irrelevant };
+    match (tag, place) {
+        // The vessels of other stages.
+        ("TDT", (7, 0..=4)) => Relevance::Irrelevant,
+        // Labels of documents, packages, equipment types, modes of transport, sealing parties, handling and damage.
+        ("BGM" | "HAN", (0, _))
+        | ("GID", (1..=5, _))
+        | ("EQD" | "PAC", (2, _))
+        | ("TDT", (2 | 3, _))
+        | ("SEL" | "MEA", (1, _))
+        | ("DAM" | "COD", _) => when(is_phrase(text), Relevance::Value),
+        // Identifiers, which may look like a word.
+        ("RFF", (0, 1..=4)) | ("BGM" | "CNI" | "DOC" | "EQA" | "NAD" | "CTA" | "TDT", (1, 0)) | ("TDT", (4 | 5, 0)) => {
+            when(is_phrase(text), Relevance::Text)
+        }
+        ("FTX", (3, _)) => when(words(text).next().is_some(), Relevance::Text),
+        _ if is_prose(text) => Relevance::Text,
+        _ if how == Use::Code || ADMINISTRATIVE.contains(&tag) => Relevance::Irrelevant,
+        ("MEA", (2, 1)) | ("MOA", (0, 1)) => Relevance::Value,
+        // Their qualifiers, code lists and agencies.
+        ("MEA" | "MOA" | "CST" | "PIA", _) => when(text.len() > 3, Relevance::Value),
+        _ => Relevance::Value,
+    }
+}

@@ -1,0 +1,100 @@
+//! Keeps the results of a document from telling a terminal about the inspections of another.
+//!
+//! A command about another terminal's container is denied. But a repeated document returns the results of its first sender, a late
+//! gate-out finds a visit that ended elsewhere, and a replacement finds the containers of an earlier message at any terminal.
+
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::id::InspectionNo;
+use portcullis_proto::v1 as pb;
+use portcullis_wire::status;
+use tonic::Status;
+
+use super::read::Message;
+use crate::services::{Asked, Core};
+
+/// Removes what the caller may not read. The document has been applied, so an error leaves its outcome unknown.
+pub(super) async fn conceal(core: &Core, asked: &Asked, messages: &mut [Message]) -> Result<(), Status> {
+    let reader = core.access.reader(&asked.caller);
+    if reader.terminals().is_none() {
+        return Ok(());
+    }
+    let unknown =
+        |error: Status| status::unknown(&format!("the document's results cannot be read ({})", error.message()));
+    let view = core
+        .view(pb::Consistency::Lease.into(), asked)
+        .await
+        .map_err(unknown)?
+        .view;
+    for message in messages {
+        for mut item in std::mem::take(&mut message.items) {
+            let result = &mut item.result;
+            let own = match result.inspection.map(InspectionNo) {
+                Some(no) => match view.ledger.inspection(no) {
+                    Some(case) => reader.covers(&case.terminal),
+                    None => {
+                        let closed = core.closed(&view, no).await.map_err(unknown)?;
+                        closed.is_some_and(|(case, _)| reader.covers(&case.terminal))
+                    }
+                },
+                None if result.outcome() == pb::ContainerOutcome::Refused && item.proposed => {
+                    let equipment = EquipmentId::new(&result.equipment_id).ok();
+                    let open = equipment.and_then(|id| view.ledger.open_inspection(&id));
+                    open.is_none_or(|case| reader.covers(&case.terminal))
+                }
+                None => true,
+            };
+            if !own {
+                conceal_result(result);
+            }
+            if own || item.listed {
+                message.items.push(item);
+            }
+        }
+    }
+    Ok(())
+}
+
+fn conceal_result(result: &mut pb::ContainerResult) {
+    (result.inspection, result.stage) = (None, pb::Stage::Unspecified.into());
+    result.findings.clear();
+    result.unchanged_fields.clear();
+    if let Some(applied) = &mut result.applied {
+        // An inspection is numbered by the command that opened it.
+        *applied = pb::Applied::default();
+    }
+    match &mut result.refusal {
+        Some(refusal) => {
+            "PERMISSION_DENIED".clone_into(&mut refusal.reason);
+            "the caller has no role for this container; ask customs".clone_into(&mut refusal.detail);
+        }
+        None => result.set_outcome(pb::ContainerOutcome::Unchanged),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_concealed_result_has_no_number_stage_or_findings() {
+        let mut result = pb::ContainerResult {
+            outcome: pb::ContainerOutcome::Departed.into(),
+            inspection: Some(7),
+            stage: pb::Stage::Departed.into(),
+            applied: Some(pb::Applied {
+                command_number: 7,
+                entry: Some(3),
+            }),
+            findings: vec![pb::Finding::default()],
+            unchanged_fields: vec!["terminal".to_owned()],
+            ..Default::default()
+        };
+        conceal_result(&mut result);
+        let bare = pb::ContainerResult {
+            outcome: pb::ContainerOutcome::Unchanged.into(),
+            applied: Some(pb::Applied::default()),
+            ..Default::default()
+        };
+        assert_eq!(result, bare);
+    }
+}
