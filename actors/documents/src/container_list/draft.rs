@@ -343,6 +343,17 @@ impl Draft {
         for field in fields {
             let (column, at) = (field.meaning.column, field.at);
             match column {
+                // A bill takes its place.
+                Column::Reference
+                    if of(fields, Column::Bill)
+                        .chain(of(fields, Column::HouseBill))
+                        .next()
+                        .is_some() =>
+                {
+                    if long_words(field.text) <= 1 {
+                        self.account.register(at, Relevance::Value);
+                    }
+                }
                 Column::Reference => drop(self.identifier(field, TEXT_MAX)),
                 Column::Bill | Column::HouseBill => self.add_bills(field),
                 Column::Vessel | Column::VesselAndVoyage => {

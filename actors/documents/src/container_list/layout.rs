@@ -7,7 +7,7 @@ use csv::StringRecord;
 use super::ListError;
 use super::columns::{Column, Meaning, among, letters, unit, words};
 use super::mapping::{Mapping, key};
-use super::values::{container, numbers_in, trimmed};
+use super::values::{container, is_placeholder, numbers_in, trimmed};
 use crate::table::{Sheet, shortened};
 
 /// The most columns of a table.
@@ -106,13 +106,26 @@ fn header(sheet: &Sheet, at: usize, free: usize, mapping: &Mapping) -> Result<He
         };
         if filled(upper).all(qualifies) {
             (names, rows.start) = (joined, at - 1);
+        } else {
+            // Even then "Net" or a unit above a mass must not be lost.
+            let is_mass = |name: &str| mapping.meaning(name).is_some_and(|one| one.column.is_mass());
+            let masses = names
+                .iter_mut()
+                .zip(joined)
+                .filter(|(own, both)| is_mass(own) && is_mass(both));
+            masses.for_each(|(own, both)| *own = both);
         }
     }
     for (_, lower) in sheet.rows.iter().skip(at + 1).take(2) {
         let (joined, known) = join(&names, &texts(lower), mapping);
         let is_value =
             |(_, text): (usize, &str)| text.contains(':') || text.bytes().filter(u8::is_ascii_digit).count() > 1;
-        if known == 0 || 2 * known < filled(lower).count() || filled(lower).any(is_value) || lower.len() > COLUMNS_MAX {
+        let has_unit = filled(lower).any(|(at, text)| {
+            let meaning = names.get(at).and_then(|name| mapping.meaning(name));
+            unit(text).is_some() && meaning.is_some_and(|one| one.column.is_mass())
+        });
+        let is_understood = known > 0 && (has_unit || 2 * known >= filled(lower).count());
+        if !is_understood || filled(lower).any(is_value) || lower.len() > COLUMNS_MAX {
             break;
         }
         (names, rows.end) = (joined, rows.end + 1);
@@ -153,7 +166,10 @@ fn join(upper: &[String], lower: &[String], mapping: &Mapping) -> (Vec<String>, 
         let is_mass = |name: &str| mapping.meaning(name).is_some_and(|one| one.column.is_mass());
         let is_group = among("container cargo goods", span.trim_end_matches(" details"));
         let name = match () {
-            () if low.is_empty() || top == low => top.to_owned(),
+            () if is_placeholder(low) || top == low => top.to_owned(),
+            () if unit(low).is_some() && mapping.meaning(top).is_some_and(|one| one.grams == unit(low)) => {
+                top.to_owned()
+            }
             () if is_known(&both) || (!top.is_empty() && !is_group) => both,
             // The unit of a mass may stand in the group's name.
             () if is_mass(low)

@@ -53,7 +53,7 @@ fn rows_of_one_container_are_one_manifest_and_a_row_without_goods_is_a_plan() {
 
 #[test]
 fn other_spellings_separators_and_encodings_give_the_same_containers() {
-    let german = "\u{feff}Discharge list;;\r\n\r\nCONTAINER NO.;ISO;Cargo description;hs_code;Weight in t;Importer;Seal #\r\n\
+    let german = "\u{feff}Discharge list;;\r\n\r\nCONTAINER NO.;ISO;Cargo description;hs_code;Weight in t;Cnee;Seal #\r\n\
         msku 123456-5;45g1;Cafe\u{301} beans;90111;12,0005;Nordlicht GmbH;S1\r\n\
         MSKU1234565;45G1;Cocoa;1804.00;800 kg;Nordlicht GmbH;S1\r\n\
         CBHU6192031;22G1;-;;9;n/a;\r\nTotal;;;;21,8;;\r\n";

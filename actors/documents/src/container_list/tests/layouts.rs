@@ -117,6 +117,8 @@ fn units_are_read_from_any_row_of_the_header_the_cell_its_format_or_the_title() 
         "Container|Goods|N.W.(KGS)|G.W.(KGS)\n#|Pumps|8000|24.5 t",
         "Container|Goods|Net|Gross\n#|Pumps|8000@3|24.5@2",
         "Container|Goods|Net|Gross|Unit\n#|Pumps|8|24.5|MT",
+        "Container|Goods|Net (kg)|Gross (t)\n|-|kg|t\n#|Pumps|8000|24.5",
+        "Details||Weight (t)\nContainer|Goods|Net|Gross\n#|Pumps|8|24.5",
         "All weights in tonnes\nContainer|Goods|Net|Gross\n#|Pumps|8|24.5",
     ] {
         let one = &containers(book(&text.replace('#', A), &[]))[0];
@@ -350,7 +352,7 @@ const ROW: &str =
 proptest! {
     #![proptest_config(ProptestConfig { cases: 400, rng_seed: RngSeed::Fixed(57), ..ProptestConfig::default() })]
 
-    /// Lines 0 and 5 are a title and a footer, line 3 continues line 2, and 6 and 7 are on a visible and a hidden further sheet.
+    /// Lines 0 and 5 are a title and a footer, 3 and 5 may continue the line above, and 6 and 7 are on a visible and a hidden further sheet.
     #[test]
     fn a_name_in_any_cell_is_used_or_reported(line in 0_usize..8, column in 0_usize..29, workbook: bool) {
         let blank = "|".repeat(28);
@@ -367,7 +369,7 @@ proptest! {
             prop_assert!(column == 0 || line == 3 || line == 5);
             return Ok(());
         };
-        let concerned = list.rows.iter().filter(|row| !matches!((line, row.line), (2 | 3, 5) | (4, 3)));
+        let concerned = list.rows.iter().filter(|row| !matches!((line, row.line), (2 | 3, 5) | (4 | 5, 3)));
         for one in concerned.filter_map(|row| row.container.as_ref().ok()) {
             let is_used = format!("{:?}", one.manifest).contains(NAME);
             let is_header = line == 1 && list.findings.iter().any(|finding| finding.field == NAME);
