@@ -115,7 +115,8 @@ Example:
 pub struct GrantArgs {
     /// Name, such as person/ana or system/tos-1.
     name: Name,
-    /// Role: viewer, officer, senior-officer, operator, system, device, auditor, analyst, administrator, observer, monitor or privacy-officer.
+    /// Role: viewer, officer, senior-officer, operator, system, device, auditor, analyst, administrator, observer, monitor, privacy-officer,
+    /// food-safety or police.
     role: Role,
     /// Only at this terminal.
     #[arg(long)]

@@ -165,9 +165,15 @@ Examples:
     /// Add, list, back-test and retire targeting rules.
     #[command(subcommand)]
     Rule(super::RuleCommand),
-    /// Put containers on hold, also before they are announced, and lift holds.
+    /// Put containers and bills of lading on hold, also before they are announced, and lift holds.
     #[command(subcommand)]
     Hold(super::HoldCommand),
+    /// List vessel calls, and show how far their containers are.
+    #[command(subcommand)]
+    Vessel(super::VesselCommand),
+    /// Show the containers and holds of a bill of lading.
+    #[command(subcommand)]
+    Bill(super::BillCommand),
     /// Show why a container was selected and how the scan budget is used, and waive a selection.
     #[command(subcommand)]
     Selection(super::SelectionCommand),

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::case_file;
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, report};
+use super::request::{RequestOptions, context, encode, may, report, require_visits};
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, plain};
@@ -159,13 +159,15 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, target: Target)
 
 /// The parties of an inspection; none for a caller who may not read them.
 async fn parties(cluster: &Cluster, answer: &v1::GetInspectionResponse) -> Result<Vec<v1::NamedParty>, Failure> {
-    let declares = |case: &&v1::Inspection| case.manifest.as_ref().is_some_and(|one| !one.parties.is_empty());
+    let declares = |case: &&v1::Inspection| {
+        let mut collectors = case.visit.iter().flat_map(|visit| &visit.collectors);
+        case.manifest.as_ref().is_some_and(|one| !one.parties.is_empty())
+            || collectors.any(|one| !one.parties.is_empty())
+    };
     let Some(case) = answer.inspection.as_ref().filter(declares) else {
         return Ok(Vec::new());
     };
-    // Trying it without the role would count as a security event.
-    let login = cluster.ask(&v1::GetLoginRequest::default()).await?;
-    if !login.methods.iter().any(|method| method == "PrivacyService/GetParties") {
+    if !may(cluster, "PrivacyService/GetParties").await? {
         return Ok(Vec::new());
     }
     let request = v1::GetPartiesRequest {
@@ -258,29 +260,40 @@ async fn refuse_inspection_number(cluster: &Cluster, text: &str) -> Result<(), F
         .next(format!("portcullis inspection exit {}", case.equipment_id)))
 }
 
+/// `collector` has the request's fields about who collected the container.
 pub(super) async fn exit(
     cluster: &Cluster,
     output: &mut Output,
     container: &str,
     gate: String,
+    collector: v1::RecordExitRequest,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = context(options, None)?;
     let equipment = equipment(container)?;
     refuse_inspection_number(cluster, container).await?;
+    if collector != v1::RecordExitRequest::default() {
+        require_visits(cluster, "--haulier, --plate, --driver and --identity-check").await?;
+    }
     let request = v1::RecordExitRequest {
         context: encode(&context),
         equipment_id: equipment.to_string(),
         gate,
+        ..collector
     };
     let answer = cluster.ask(&request).await?;
     let more = json!({
         "equipment_id": equipment.as_str(), "was_free": answer.was_free, "inspection": answer.inspection,
+        "moving": answer.moving,
     });
-    let done = match answer.was_free {
+    let mut done = match answer.was_free {
+        _ if answer.moving => format!("{equipment} is moving under a permit; its visit goes on"),
         true => format!("{equipment} has left the port"),
         false => format!("{equipment} was NOT cleared to leave; see `portcullis alarm ls`"),
     };
+    if request.identity_check() == v1::IdentityCheck::Failed {
+        done.push_str("; the failed identity check raises an alarm");
+    }
     report(output, answer.applied, &context, more, &done)
 }
 

@@ -10,7 +10,8 @@ use super::examination::ExaminationCommand;
 use super::request::RequestOptions;
 use super::ruling::Ruling;
 use super::search::SearchArgs;
-use super::{amend, casework, examination, inspection, readings, ruling, search};
+use super::visit::{CollectorArgs, VisitCommand};
+use super::{amend, casework, examination, inspection, readings, ruling, search, visit};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -41,7 +42,8 @@ Example:
 Examples:
   portcullis inspection search 4565
   portcullis inspection search --goods \"used tyre\" --origin CN,VN --since 2026-12-01
-  portcullis inspection search --hs 24 --tier review,exam --outcome released")]
+  portcullis inspection search --hs 24 --tier review,exam --outcome released
+  portcullis inspection search --vessel \"Nordic Star\" --voyage 042W --direction import")]
     Search(SearchArgs),
     /// Show an inspection: what is open before its release, the reasons for its decision, the evidence and the timeline.
     Show {
@@ -157,12 +159,18 @@ Examples:
         options: RequestOptions,
     },
     /// Record that a container left through a gate, whether or not it was cleared to leave.
+    #[command(after_help = "\
+Example:
+  portcullis inspection exit MSKU1234565 --haulier \"Road Freight\" --plate HH-AB-123 --driver 4711 --identity-check passed")]
     Exit {
         /// Container ID.
         container: String,
         /// Name of the gate.
         #[arg(long, default_value = "")]
         gate: String,
+        /// Who collected it.
+        #[command(flatten)]
+        collector: CollectorArgs,
         /// Request options.
         #[command(flatten)]
         options: RequestOptions,
@@ -173,12 +181,16 @@ Examples:
     /// Notes and reassignment.
     #[command(flatten)]
     Casework(CaseworkCommand),
+    /// Arrivals, permits to move and closing.
+    #[command(flatten)]
+    Visit(VisitCommand),
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: InspectionCommand) -> Result<Exit, Failure> {
     match command {
         InspectionCommand::Casework(command) => Box::pin(casework::run(cluster, output, command)).await,
         InspectionCommand::Examination(command) => Box::pin(examination::run(cluster, output, command)).await,
+        InspectionCommand::Visit(command) => Box::pin(visit::run(cluster, output, command)).await,
         InspectionCommand::Search(args) => search::run(cluster, output, args).await,
         InspectionCommand::Ls {
             stage,
@@ -234,8 +246,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Inspect
         InspectionCommand::Exit {
             container,
             gate,
+            collector,
             options,
-        } => inspection::exit(cluster, output, &container, gate, &options).await,
+        } => inspection::exit(cluster, output, &container, gate, collector.into_request(), &options).await,
         InspectionCommand::Depart { container, options } => {
             inspection::depart(cluster, output, &container, &options).await
         }

@@ -13,6 +13,7 @@ mod args;
 mod audit;
 mod backup;
 mod bench;
+mod bill;
 mod case_file;
 mod casework;
 mod checkpoint;
@@ -72,6 +73,8 @@ mod this_node;
 mod tiles;
 mod trust;
 mod upgrade;
+mod vessel;
+mod visit;
 mod wait;
 mod watchlist;
 mod webhook;
@@ -95,6 +98,7 @@ pub use bench::{
     DocumentBenchArgs, FailoverArgs, HandoverArgs, InspectArgs, MonthArgs, NodesArgs, OtherSystem, PaceArgs, ReadArgs,
     ReadConsistency, ReportBenchArgs, RestartArgs, SearchBenchArgs, StreamArgs, Target,
 };
+pub use bill::BillCommand;
 pub use casework::CaseworkCommand;
 pub use cluster::ClusterCommand;
 pub use commission::{CommissionArgs, SampleSiteArgs};
@@ -111,7 +115,7 @@ pub use exercise::ExerciseArgs;
 pub use export::ExportArgs;
 pub use fault_spec::{FaultKind, FaultSpec};
 pub use global::GlobalOptions;
-pub use hold::HoldCommand;
+pub use hold::{HoldCommand, HoldScope};
 pub use inspection_command::InspectionCommand;
 pub use lane::LaneCommand;
 pub use learning::{
@@ -139,6 +143,8 @@ pub use sharing::{Reasoned, SharingCommand};
 pub use shell::ShellCommand;
 pub use trust::TrustArgs;
 pub use upgrade::UpgradeCommand;
+pub use vessel::VesselCommand;
+pub use visit::{CollectorArgs, VisitCommand};
 pub use wait::WaitArgs;
 pub use watchlist::{EvaluateNamesArgs, WatchlistCommand};
 pub use webhook::WebhookCommand;
@@ -235,7 +241,9 @@ async fn run(global: &GlobalOptions, command: ClientCommand) -> Result<Exit, Fai
         ClientCommand::Rule(command) => rule::run(cluster, output, command).await,
         ClientCommand::Export(args) => Box::pin(export::run(cluster, output, args)).await,
         ClientCommand::Report(args) => Box::pin(report::run(cluster, output, args)).await,
-        ClientCommand::Hold(command) => hold::run(cluster, output, command).await,
+        ClientCommand::Hold(command) => Box::pin(hold::run(cluster, output, command)).await,
+        ClientCommand::Vessel(command) => Box::pin(vessel::run(cluster, output, command)).await,
+        ClientCommand::Bill(command) => Box::pin(bill::run(cluster, output, command)).await,
         ClientCommand::Webhook(command) => Box::pin(webhook::run(cluster, output, command)).await,
         ClientCommand::Selection(command) => selection::run(cluster, output, command).await,
         ClientCommand::Privacy(command) => privacy::run(cluster, output, command).await,
@@ -363,6 +371,11 @@ mod tests {
             "portcullis node run",
             "portcullis inspection adjudicate 7 maybe --reason x",
             "portcullis inspection adjudicate 7 hold",
+            "portcullis inspection permit 7 --to T2 --within 4 --reason x",
+            "portcullis inspection exit A1 --identity-check maybe",
+            "portcullis hold place --reason x",
+            "portcullis hold lift A1 --bill B1 --reason x",
+            "portcullis hold place A1 --agency navy --reason x",
             "portcullis announce",
             "portcullis announce --declaration a.xml --goods cocoa",
             "portcullis events tail --max 0",

@@ -6,7 +6,9 @@ use portcullis_proto::v1;
 use portcullis_wire::context::{Context, encode_context};
 use serde_json::{Value, json};
 
+use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
+use crate::layout::Layout;
 use crate::output::Output;
 
 /// The sender and the idempotency key of a write.
@@ -78,6 +80,18 @@ pub(super) fn report(
     more: Value,
     done: &str,
 ) -> Result<Exit, Failure> {
+    report_with(output, applied, context, more, done, |_| String::new())
+}
+
+/// The same, followed for people by `details`.
+pub(super) fn report_with(
+    output: &mut Output,
+    applied: Option<v1::Applied>,
+    context: &Context,
+    more: Value,
+    done: &str,
+    details: impl FnOnce(Layout) -> String,
+) -> Result<Exit, Failure> {
     output.document(
         || {
             let mut json = receipt(applied, context);
@@ -86,9 +100,30 @@ pub(super) fn report(
             }
             json
         },
-        |layout| layout.paragraph(&format!("{done} ({})", entry_text(applied))),
+        |layout| layout.paragraph(&format!("{done} ({})", entry_text(applied))) + "\n" + &details(layout),
     )?;
     Ok(Exit::Ok)
+}
+
+/// Whether the caller may call a method. Trying it without the role would count as a security event.
+pub(super) async fn may(cluster: &Cluster, method: &str) -> Result<bool, Failure> {
+    let login = cluster.ask(&v1::GetLoginRequest::default()).await?;
+    Ok(login.methods.iter().any(|one| one == method))
+}
+
+/// Refuses options about visits below cluster version 4, where a node of an older release would ignore their fields.
+pub(super) async fn require_visits(cluster: &Cluster, options: &str) -> Result<(), Failure> {
+    // The roles of other agencies read no status, and exist only from that version on.
+    if !may(cluster, "ClusterService/GetStatus").await? {
+        return Ok(());
+    }
+    let version = cluster.status().await?.cluster_version;
+    if version >= 4 {
+        return Ok(());
+    }
+    let what = format!("{options} need cluster version 4, and this cluster is at version {version}");
+    Err(Failure::new(Exit::Precondition, what)
+        .next("leave them out, or finish the upgrade: portcullis cluster upgrade --help"))
 }
 
 /// The user of this machine, or the program itself if the name cannot stand in the log.

@@ -6,9 +6,10 @@ use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::json;
 
+use super::bill::Related;
 use super::inspection::get;
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, report};
+use super::request::{RequestOptions, context, encode, report, report_with};
 use super::span::show_span;
 use super::words;
 use crate::client::Cluster;
@@ -90,14 +91,21 @@ pub(super) async fn adjudicate(
         ..v1::AdjudicateRequest::default()
     };
     let answer = cluster.ask(&request).await?;
-    let more = json!({
+    let mut more = json!({
         "inspection": inspection, "ruling": words::ruling(ruling as i32), "awaits_officer": answer.awaits_officer,
     });
     let told = match answer.awaits_officer {
         true => format!("insp-{inspection} awaits a second officer, who will not see this ruling"),
         false => format!("insp-{inspection} is {done}"),
     };
-    report(output, answer.applied, &context, more, &told)
+    let mut related = Related::default();
+    if ruling == v1::Ruling::Seize && !answer.awaits_officer {
+        related = Box::pin(Related::of(cluster, inspection)).await;
+        more["same_bill"] = related.json();
+    }
+    report_with(output, answer.applied, &context, more, &told, |layout| {
+        related.text(layout)
+    })
 }
 
 pub(super) async fn reserve(

@@ -1,10 +1,12 @@
 //! `portcullis inspection search`.
 
+use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum};
 use portcullis_proto::v1;
 use serde_json::json;
 
 use super::json::to_json;
+use super::request::require_visits;
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
@@ -37,6 +39,18 @@ pub struct SearchArgs {
     /// Country of origin, such as CN. Repeat or separate with commas.
     #[arg(long, value_name = "COUNTRY", value_delimiter = ',')]
     origin: Vec<String>,
+    /// Number of a master or house bill of lading.
+    #[arg(long, value_name = "NUMBER", value_parser = NonEmptyStringValueParser::new())]
+    bill: Option<String>,
+    /// Part of the name of the inbound or outbound vessel, or its IMO number or call sign.
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    vessel: Option<String>,
+    /// Number of the inbound or outbound voyage.
+    #[arg(long, value_name = "NUMBER", value_parser = NonEmptyStringValueParser::new())]
+    voyage: Option<String>,
+    /// Direction of the cargo. Repeat or separate with commas.
+    #[arg(long, value_enum, ignore_case = true, value_delimiter = ',')]
+    direction: Vec<Direction>,
     #[command(flatten)]
     period: Period,
     /// Tier that the engine concluded. Repeat or separate with commas.
@@ -101,6 +115,18 @@ enum Outcome {
     Withdrawn = v1::InspectionOutcome::Withdrawn as isize,
     /// Scanned on an observe-only lane.
     Observed = v1::InspectionOutcome::Observed as isize,
+    /// The visit was closed without a release.
+    Closed = v1::InspectionOutcome::Closed as isize,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum Direction {
+    Import = v1::Direction::Import as isize,
+    Export = v1::Direction::Export as isize,
+    #[value(alias = "transshipment")]
+    Transhipment = v1::Direction::Transhipment as isize,
+    #[value(alias = "remaining_on_board")]
+    RemainingOnBoard = v1::Direction::RemainingOnBoard as isize,
 }
 
 /// Reads a time, or a date as its first moment.
@@ -117,11 +143,18 @@ pub(super) fn end(text: &str) -> Result<u64, String> {
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: SearchArgs) -> Result<Exit, Failure> {
     let limit = if args.limit == 0 { usize::MAX } else { args.limit };
     let (since_ms, until_ms) = args.period.range()?;
+    if args.bill.is_some() || args.vessel.is_some() || args.voyage.is_some() || !args.direction.is_empty() {
+        require_visits(cluster, "--bill, --vessel, --voyage and --direction").await?;
+    }
     let mut request = v1::SearchInspectionsRequest {
         container: args.container.or(args.container_option).unwrap_or_default(),
         goods: args.goods.unwrap_or_default(),
         hs_codes: args.hs,
         origins: args.origin,
+        bill: args.bill.unwrap_or_default(),
+        vessel: args.vessel.unwrap_or_default(),
+        voyage: args.voyage.unwrap_or_default(),
+        directions: args.direction.into_iter().map(|direction| direction as i32).collect(),
         since_ms,
         until_ms,
         tiers: args.tier.into_iter().map(|tier| tier as i32).collect(),

@@ -131,10 +131,13 @@ fn approvals(approvals: &[v1::PendingApproval], layout: Layout) -> String {
         let action = approval.action.replace('_', " ");
         vec![
             match approval.hit.is_empty() {
+                true if approval.agency > v1::Agency::Customs as i32 => {
+                    format!("{action} ({})", words::agency(approval.agency))
+                }
                 true => action,
                 false => format!("{action} {}", short(&approval.hit)),
             },
-            approval.equipment_id.clone(),
+            words::hold_target(&approval.equipment_id, &approval.bill),
             or_dash(approval.inspection.map(|number| format!("insp-{number}"))),
             approval.requested_by.clone(),
             layout.time(approval.expires_at_ms),

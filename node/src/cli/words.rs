@@ -32,6 +32,38 @@ words! {
     trend DriftTrend "DRIFT_TREND_",
     channel Channel "CHANNEL_",
     party_role PartyRole "PARTY_ROLE_",
+    direction Direction "DIRECTION_",
+    arrival ArrivalMode "ARRIVAL_MODE_",
+    progress CallProgress "CALL_PROGRESS_",
+    agency_keyword Agency "AGENCY_",
+}
+
+/// An agency as `--agency` takes it. Nodes that know no agencies have only customs' holds.
+pub(super) fn agency(number: i32) -> String {
+    agency_keyword(number.max(v1::Agency::Customs as i32)).replace('_', "-")
+}
+
+/// The container of a hold, or else its bill.
+pub(super) fn hold_target(container: &str, bill: &str) -> String {
+    match bill {
+        "" => container.to_owned(),
+        bill => format!("bill {bill}"),
+    }
+}
+
+/// The vessel's name, or else its id, and the voyage.
+pub(super) fn call(call: &v1::VesselCall) -> String {
+    let vessel = if call.vessel_name.is_empty() {
+        &call.vessel_id
+    } else {
+        &call.vessel_name
+    };
+    format!("{vessel} {}", call.voyage).trim().to_owned()
+}
+
+/// A party's name, address and country on one line.
+pub(super) fn party(name: &str, address: &str, country: &str) -> String {
+    Vec::from_iter([name, address, country].into_iter().filter(|part| !part.is_empty())).join(", ")
 }
 
 /// A modality by its `sensor_kind` field if it is custom.
@@ -61,7 +93,14 @@ pub(super) fn standing(inspection: &v1::Inspection) -> String {
     let unselected = matches!(inspection.stage(), v1::Stage::Announced | v1::Stage::Profiled);
     let awaits = unselected && inspection.release_gate.iter().any(|entry| entry.kind == "manifest");
     let manifest = if awaits { ", awaiting manifest" } else { "" };
-    format!("{}{manifest}{hold}{mark}", stage(inspection.stage))
+    let permit = inspection.visit.as_ref().and_then(|visit| visit.permit.as_ref());
+    let visit = match inspection.stage() {
+        v1::Stage::Closed => ", not released",
+        v1::Stage::Departed | v1::Stage::Withdrawn => "",
+        _ if permit.is_some_and(|permit| permit.left_at_ms.is_some()) => ", in transit",
+        _ => "",
+    };
+    format!("{}{visit}{manifest}{hold}{mark}", stage(inspection.stage))
 }
 
 /// Reads a stage as people write it.
@@ -70,7 +109,7 @@ pub(super) fn parse_stage(text: &str) -> Result<i32, Failure> {
     match v1::Stage::from_str_name(&name) {
         Some(stage) if stage != v1::Stage::Unspecified => Ok(stage as i32),
         _ => {
-            let known: Vec<String> = (1..=11).map(stage).collect();
+            let known: Vec<String> = (1..=v1::Stage::Closed as i32).map(stage).collect();
             Err(Failure::usage("--stage", format!("{text:?} is not a valid stage"))
                 .next(format!("stages are {}", known.join(", "))))
         }
@@ -83,7 +122,7 @@ mod tests {
 
     #[test]
     fn stages_read_back_in_any_spelling() {
-        for number in 1..=11 {
+        for number in 1..=v1::Stage::Closed as i32 {
             assert_eq!(parse_stage(&stage(number)).unwrap(), number);
         }
         assert_eq!(parse_stage("Under-Review").unwrap(), v1::Stage::UnderReview as i32);

@@ -42,7 +42,10 @@ impl Outcome {
             .conclusion
             .as_ref()
             .map_or(pb::Tier::Unspecified, pb::Conclusion::tier);
-        self.ended = matches!(case.stage(), pb::Stage::Departed | pb::Stage::Withdrawn);
+        self.ended = matches!(
+            case.stage(),
+            pb::Stage::Departed | pb::Stage::Withdrawn | pb::Stage::Closed
+        );
         let decided = case.adjudications.iter().map(|one| (one.by.clone(), one.ruling()));
         self.decided = decided.collect();
     }

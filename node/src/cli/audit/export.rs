@@ -188,7 +188,12 @@ impl Export<'_> {
             .and_then(|(entry, leaf)| Some((*entry, leaf.event.subjects().equipment?)));
         let (first, equipment) =
             announced.ok_or_else(|| Failure::new(Exit::NotFound, format!("the log has no announcement of {no}")))?;
-        let closes = |(_, leaf): &&(u64, Leaf)| matches!(leaf.event, Event::Departed { .. } | Event::Withdrawn { .. });
+        let closes = |(_, leaf): &&(u64, Leaf)| {
+            matches!(
+                leaf.event,
+                Event::Departed { .. } | Event::Withdrawn { .. } | Event::VisitClosed { .. }
+            )
+        };
         let end = course.iter().find(closes).or(course.last());
         let until_entry = end.map_or(first, |(entry, _)| *entry);
         let mut configuration = Configuration::new(equipment.clone(), first, course.iter().map(|(_, leaf)| leaf));

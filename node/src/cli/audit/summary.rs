@@ -10,7 +10,7 @@ use portcullis_domain::event::Event;
 use portcullis_domain::examination::{ExaminationRecord, Find};
 use portcullis_domain::explanation::decibans;
 use portcullis_domain::id::Digest;
-use portcullis_domain::manifest::Personal;
+use portcullis_domain::manifest::{PartyDetails, Personal};
 use portcullis_domain::rollout::Percent;
 use portcullis_domain::selection::{Ground, Selection};
 use portcullis_proto::v1;
@@ -150,8 +150,16 @@ fn case_sections(pack: &Pack, case: &Case) -> Markup {
         ),
     ];
     let parties = inspection.each_declaration().iter().flat_map(|one| &one.parties);
+    let parties = parties.chain(inspection.visit.collectors.iter().flat_map(|one| &one.parties));
     let parties = parties.filter_map(|party| match party.identity.sealed() {
-        Personal::Sealed(id) => Some((format!("{:?}", party.role), personal_text(pack, id))),
+        Personal::Sealed(id) => {
+            let value = personal_text(pack, id);
+            let PartyDetails { name, address, country } = PartyDetails::of(&value);
+            Some((
+                format!("{:?}", party.role),
+                crate::cli::words::party(name, address, country),
+            ))
+        }
         Personal::Open { .. } => None,
     });
     let parties: Vec<_> = parties.collect();

@@ -2,6 +2,7 @@
 
 mod gate;
 mod selection;
+mod visit;
 mod why;
 
 use portcullis_domain::explanation::decibans;
@@ -26,6 +27,7 @@ pub(super) fn text(answer: &v1::GetInspectionResponse, parties: &[v1::NamedParty
         header,
         layout.section("Why", |layout| why::text(&inspection, layout)),
         layout.section("Selection", |layout| selection::text(&inspection, layout)),
+        layout.section("Visit", |layout| visit::text(&inspection, layout)),
         layout.section("Second look", |layout| second_look(&inspection, layout)),
         layout.section("Goods", |layout| goods(&inspection, layout)),
         layout.section("Parties", |layout| selection::parties(parties, layout)),
@@ -440,10 +442,10 @@ fn score_of(scores: &v1::MilliDecibans, family: v1::ThreatFamily) -> Option<i32>
 /// The conclusion in a few lines; where the inspection stands if there is none yet.
 pub(super) fn conclusion(inspection: &v1::Inspection, layout: Layout) -> String {
     let Some(conclusion) = &inspection.conclusion else {
-        use v1::Stage::{Departed, Held, Released, Seized, UnderReview};
+        use v1::Stage::{Closed, Departed, Held, Released, Seized, UnderReview};
         let stage = words::stage(inspection.stage);
         return match inspection.stage() {
-            Released | UnderReview | Held | Seized | Departed => format!("none: it was not scanned ({stage})"),
+            Released | UnderReview | Held | Seized | Departed | Closed => format!("none: it was not scanned ({stage})"),
             _ => format!("none yet ({stage})"),
         };
     };

@@ -33,7 +33,10 @@ pub(super) fn text(inspection: &v1::Inspection, layout: Layout) -> String {
         ("required sensors", sensors.join(", ")),
         (
             "on hold",
-            only_if(inspection.on_hold, "yes, until two officers lift the hold".to_owned()),
+            only_if(
+                inspection.on_hold,
+                "yes, until two people of its agency lift the hold".to_owned(),
+            ),
         ),
         ("examination", examination.to_owned()),
         (
@@ -47,11 +50,11 @@ pub(super) fn parties(parties: &[v1::NamedParty], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 2] = [Column::key("ROLE"), Column::key("NAME").prose()];
     let rows = parties.iter().map(|party| {
         let name = match party.state() {
-            v1::PersonalDataState::Stored => &party.name,
-            v1::PersonalDataState::Erased => "(erased)",
-            _ => "(unavailable)",
+            v1::PersonalDataState::Stored => words::party(&party.name, &party.address, &party.country),
+            v1::PersonalDataState::Erased => "(erased)".to_owned(),
+            _ => "(unavailable)".to_owned(),
         };
-        vec![words::party_role(party.role), name.to_owned()]
+        vec![words::party_role(party.role), name]
     });
     some_table(&COLUMNS, rows.collect(), layout)
 }

@@ -13,8 +13,9 @@ use serde_json::json;
 
 use super::TargetArg;
 use super::finds::FindArgs;
+use crate::cli::bill::Related;
 use crate::cli::files;
-use crate::cli::request::{RequestOptions, context, encode, entry_text, report};
+use crate::cli::request::{RequestOptions, context, encode, entry_text, report_with};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -140,8 +141,14 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: &ExamineAr
             count => format!(", {count} photos"),
         }
     );
-    let more = json!({ "inspection": inspection, "finds": find_count, "photos": photo_count, "correction": corrected });
-    report(output, applied, &context, more, &told)
+    let mut more =
+        json!({ "inspection": inspection, "finds": find_count, "photos": photo_count, "correction": corrected });
+    let mut related = Related::default();
+    if find_count > 0 {
+        related = Box::pin(Related::of(cluster, inspection)).await;
+        more["same_bill"] = related.json();
+    }
+    report_with(output, applied, &context, more, &told, |layout| related.text(layout))
 }
 
 fn check_room(photos: usize) -> Result<(), Failure> {

@@ -3,6 +3,7 @@
 use portcullis_proto::v1;
 
 use crate::cli::request::entry_text;
+use crate::cli::words;
 use crate::failure::plain;
 use crate::layout::{Column, Layout};
 
@@ -26,7 +27,7 @@ pub(super) fn parties(found: &v1::GetPartiesResponse, layout: Layout) -> String 
     }
     let rows = found.parties.iter().map(|party| {
         let name = match party.state() {
-            v1::PersonalDataState::Stored => plain(&party.name),
+            v1::PersonalDataState::Stored => words::party(&party.name, &party.address, &party.country),
             v1::PersonalDataState::Erased => "(erased)".to_owned(),
             _ => "(unavailable)".to_owned(),
         };
@@ -95,7 +96,10 @@ pub(super) fn records(all: &v1::ExportPersonalDataResponse, layout: Layout) -> S
     ];
     let rows = all.records.iter().map(|record| {
         let (kind, content) = match record.kind() {
-            v1::PersonalRecordKind::Party => (role(record.role()), plain(&record.text)),
+            v1::PersonalRecordKind::Party => (
+                role(record.role()),
+                words::party(&record.text, &record.address, &record.country),
+            ),
             v1::PersonalRecordKind::Hit => ("watch-list hit".to_owned(), plain(&record.text)),
             v1::PersonalRecordKind::Photo => ("photo".to_owned(), format!("{} bytes", record.size_bytes)),
             v1::PersonalRecordKind::Document => (

@@ -1,0 +1,233 @@
+//! `portcullis bill`, and the other containers on the bills of a container with a find.
+
+use std::collections::BTreeSet;
+
+use clap::Subcommand;
+use portcullis_domain::routing::BillNo;
+use portcullis_proto::v1;
+use portcullis_proto::v1::get_inspection_request::Target;
+use serde_json::{Value, json};
+
+use super::json::to_json;
+use super::{hold, search, words};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure, plain};
+use crate::layout::{Column, Layout};
+use crate::output::{Output, remark};
+
+/// The most bills of one container that are looked up after a find. Master bills come first.
+const RELATED_BILLS_MAX: usize = 20;
+
+/// `portcullis bill`.
+#[derive(Debug, Clone, Subcommand)]
+pub enum BillCommand {
+    /// Show a bill of lading: its holds, its containers in the port, and those that have left.
+    #[command(after_help = "\
+Example:
+  portcullis bill show MAEU254861037")]
+    Show {
+        /// Number of a master or house bill. Case, spaces and punctuation are ignored.
+        number: String,
+    },
+}
+
+pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: BillCommand) -> Result<Exit, Failure> {
+    let BillCommand::Show { number: typed } = command;
+    let found = get(cluster, number("NUMBER", &typed)?.as_str()).await?;
+    if !has_containers(&found) && found.holds.is_empty() {
+        let what = format!("no container that you can see is on bill {}", found.bill);
+        return Err(Failure::new(Exit::NotFound, what).next("check the number; its manifest may not have arrived yet"));
+    }
+    output.document(|| to_json("GetBillResponse", &found), |layout| text(&found, layout))?;
+    Ok(Exit::Ok)
+}
+
+/// A bill's number on the command line.
+pub(super) fn number(option: &str, text: &str) -> Result<BillNo, Failure> {
+    BillNo::new(text).map_err(|error| Failure::usage(option, error.to_string()))
+}
+
+/// A bill with all its pages.
+pub(super) async fn get(cluster: &Cluster, bill: &str) -> Result<v1::GetBillResponse, Failure> {
+    let mut request = v1::GetBillRequest {
+        bill: bill.to_owned(),
+        page_token: String::new(),
+        consistency: v1::Consistency::Quorum.into(),
+    };
+    let mut found = cluster.ask(&request).await?;
+    while !found.next_page_token.is_empty() {
+        request.page_token = std::mem::take(&mut found.next_page_token);
+        let page = cluster.ask(&request).await?;
+        found.in_port.extend(page.in_port);
+        found.left.extend(page.left);
+        found.next_page_token = page.next_page_token;
+    }
+    Ok(found)
+}
+
+pub(super) fn has_containers(bill: &v1::GetBillResponse) -> bool {
+    !(bill.in_port.is_empty() && bill.left.is_empty())
+}
+
+fn text(found: &v1::GetBillResponse, layout: Layout) -> String {
+    let holds = layout.section("Holds", |layout| match found.holds.is_empty() {
+        true => String::new(),
+        false => hold::table(&found.holds, layout),
+    });
+    let containers = containers(found, layout);
+    format!("Bill of lading {}\n{holds}{containers}", plain(&found.bill))
+}
+
+/// The containers of a bill, in two sections.
+pub(super) fn containers(found: &v1::GetBillResponse, layout: Layout) -> String {
+    [("In the port or expected", &found.in_port), ("Left", &found.left)]
+        .map(|(title, results)| match results.is_empty() {
+            true => layout.section(title, |_| "none".to_owned()),
+            false => layout.section(title, |layout| table(results, layout)),
+        })
+        .concat()
+}
+
+fn table(results: &[v1::SearchResult], layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 6] = [
+        Column::key("INSPECTION"),
+        Column::key("CONTAINER"),
+        Column::key("STAGE"),
+        Column::main("OUTCOME"),
+        Column::main("TERMINAL"),
+        Column::extra("GOODS").prose(),
+    ];
+    let rows = results.iter().filter_map(|result| {
+        let case = result.inspection.as_ref()?;
+        Some(vec![
+            format!("insp-{}", case.number),
+            case.equipment_id.clone(),
+            words::standing(case),
+            search::outcome(result.outcome()),
+            case.terminal.clone(),
+            result.goods.clone(),
+        ])
+    });
+    match results.is_empty() {
+        true => String::new(),
+        false => layout.table(&COLUMNS, rows.collect()),
+    }
+}
+
+/// The other containers on the bills of a container with a find.
+#[derive(Default)]
+pub(super) struct Related {
+    stopped: Vec<v1::SearchResult>,
+    /// An officer has released them since an earlier find in the same container.
+    released: Vec<v1::SearchResult>,
+    left: Vec<v1::SearchResult>,
+    /// Why the lists may lack containers.
+    incomplete: Option<String>,
+}
+
+impl Related {
+    /// The find is recorded by now, so a failure here is a warning.
+    pub(super) async fn of(cluster: &Cluster, inspection: u64) -> Self {
+        let mut related = Self::default();
+        if let Err(failure) = related.fill(cluster, inspection).await {
+            related.incomplete = Some(plain(&failure.what));
+        }
+        if let Some(why) = &related.incomplete {
+            remark(format!(
+                "warning: not all other containers on its bills of lading are listed: {why}; see `portcullis bill show NUMBER`"
+            ));
+        }
+        related
+    }
+
+    async fn fill(&mut self, cluster: &Cluster, inspection: u64) -> Result<(), Failure> {
+        let request = v1::GetInspectionRequest {
+            target: Some(Target::Inspection(inspection)),
+            consistency: v1::Consistency::Quorum.into(),
+            view: v1::InspectionView::Full.into(),
+        };
+        let case = cluster.ask(&request).await?.inspection;
+        let mut bills = case.and_then(|case| case.visit?.routing).unwrap_or_default().bills;
+        bills.sort_by_key(|bill| bill.house);
+        let mut seen = BTreeSet::from([inspection]);
+        for bill in bills.iter().take(RELATED_BILLS_MAX) {
+            self.add(get(cluster, &bill.number).await?, &mut seen);
+        }
+        self.incomplete = (bills.len() > RELATED_BILLS_MAX)
+            .then(|| format!("only {RELATED_BILLS_MAX} of its {} bills were looked up", bills.len()));
+        Ok(())
+    }
+
+    fn add(&mut self, bill: v1::GetBillResponse, seen: &mut BTreeSet<u64>) {
+        let mut is_new = |one: &v1::SearchResult| one.inspection.as_ref().is_some_and(|case| seen.insert(case.number));
+        self.left.extend(bill.left.into_iter().filter(&mut is_new));
+        for one in bill.in_port.into_iter().filter(is_new) {
+            match one.inspection.as_ref().map(v1::Inspection::stage) {
+                Some(v1::Stage::Released | v1::Stage::Observed) => self.released.push(one),
+                _ => self.stopped.push(one),
+            }
+        }
+    }
+
+    pub(super) fn json(&self) -> Value {
+        let list = |results: &[v1::SearchResult]| -> Value {
+            let entry = |result: &v1::SearchResult| {
+                let case = result.inspection.as_ref()?;
+                Some(json!({
+                    "inspection": case.number, "equipment_id": case.equipment_id, "terminal": case.terminal,
+                    "stage": words::stage(case.stage), "outcome": search::outcome(result.outcome()),
+                }))
+            };
+            results.iter().filter_map(entry).collect()
+        };
+        json!({
+            "stopped": list(&self.stopped), "released": list(&self.released), "left": list(&self.left),
+            "complete": self.incomplete.is_none(),
+        })
+    }
+
+    pub(super) fn text(&self, layout: Layout) -> String {
+        [
+            ("On the same bill of lading, and stopped", &self.stopped),
+            ("On the same bill of lading, and NOT stopped", &self.released),
+            ("On the same bill of lading, and already left", &self.left),
+        ]
+        .map(|(title, results)| layout.section(title, |layout| table(results, layout)))
+        .concat()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_find_lists_each_other_container_once_and_calls_no_released_one_stopped() {
+        let at = |number: u64, stage: v1::Stage| v1::SearchResult {
+            inspection: Some(v1::Inspection {
+                number,
+                stage: stage.into(),
+                ..Default::default()
+            }),
+            ..Default::default()
+        };
+        let bill = v1::GetBillResponse {
+            in_port: vec![
+                at(1, v1::Stage::Seized),
+                at(2, v1::Stage::Held),
+                at(3, v1::Stage::Released),
+            ],
+            left: vec![at(4, v1::Stage::Departed)],
+            ..Default::default()
+        };
+        let (mut related, mut seen) = (Related::default(), BTreeSet::from([1]));
+        related.add(bill.clone(), &mut seen);
+        related.add(bill, &mut seen);
+        let json = related.json();
+        for (list, inspection) in [("stopped", 2), ("released", 3), ("left", 4)] {
+            assert_eq!(json[list].as_array().unwrap().len(), 1, "{json}");
+            assert_eq!(json[list][0]["inspection"], inspection);
+        }
+        assert_eq!(Related::default().text(Layout::unbounded()), "");
+    }
+}

@@ -1,0 +1,145 @@
+//! A container's visit: how it comes and goes, its permit, the agencies' holds, and who collected it.
+
+use portcullis_proto::v1;
+
+use super::super::span::show_span;
+use super::super::words;
+use crate::layout::Layout;
+
+/// Empty if nothing is known.
+pub(super) fn text(inspection: &v1::Inspection, layout: Layout) -> String {
+    let Some(visit) = &inspection.visit else {
+        return String::new();
+    };
+    let routing = visit.routing.clone().unwrap_or_default();
+    let bills = |house: bool| {
+        let bills = routing.bills.iter().filter(|bill| bill.house == house);
+        Vec::from_iter(bills.map(|bill| bill.number.as_str())).join(", ")
+    };
+    let direction = (routing.direction != 0).then(|| words::direction(routing.direction));
+    let arrival = |at| format!("{} by {}", layout.time(at), words::arrival(visit.arrival));
+    let mut facts = vec![
+        ("direction", direction),
+        ("inbound call", routing.inbound.as_ref().map(|one| call(one, layout))),
+        ("outbound call", routing.outbound.as_ref().map(|one| call(one, layout))),
+        ("port of loading", Some(routing.loading_port.clone())),
+        ("port of discharge", Some(routing.discharge_port.clone())),
+        ("master bills", Some(bills(false))),
+        ("house bills", Some(bills(true))),
+        ("arrived", visit.arrived_at_ms.map(arrival)),
+        ("permit to move", visit.permit.as_ref().map(|one| permit(one, layout))),
+    ];
+    facts.extend(visit.holds.iter().map(|one| ("hold", Some(hold(one, layout)))));
+    facts.push(("related find", visit.related_find.as_ref().map(related_find)));
+    facts.extend(visit.collectors.iter().map(|one| ("collector", Some(collector(one)))));
+    facts.push(("closed", visit.closure.as_ref().map(|one| closure(one, inspection))));
+    layout.facts(&Vec::from_iter(
+        facts.into_iter().filter_map(|(name, value)| Some((name, value?))),
+    ))
+}
+
+fn call(call: &v1::VesselCall, layout: Layout) -> String {
+    let id =
+        (!call.vessel_id.is_empty() && !call.vessel_name.is_empty()).then(|| format!("vessel ID {}", call.vessel_id));
+    let arrives = call.arrives_at_ms.map(|at| format!("arrives {}", layout.time(at)));
+    let departs = call.departs_at_ms.map(|at| format!("departs {}", layout.time(at)));
+    Vec::from_iter([Some(words::call(call)), id, arrives, departs].into_iter().flatten()).join(", ")
+}
+
+fn permit(permit: &v1::Permit, layout: Layout) -> String {
+    let back = if permit.returns { " and back" } else { "" };
+    let by = if permit.by.is_empty() { "" } else { ", by " };
+    let state = match permit.left_at_ms.zip(permit.due_at_ms) {
+        Some((left, due)) => format!("left {}, due {}", layout.time(left), layout.time(due)),
+        None => format!("not used, valid until {}", layout.time(permit.expires_at_ms)),
+    };
+    let within = show_span(permit.within_ms);
+    format!(
+        "to {}{back} within {within}{by}{}; {state}",
+        permit.destination, permit.by
+    )
+}
+
+fn hold(hold: &v1::AgencyHold, layout: Layout) -> String {
+    let target = match hold.bill.as_str() {
+        "" => "the container".to_owned(),
+        bill => format!("bill {bill}"),
+    };
+    let (agency, at) = (words::agency(hold.agency), layout.time(hold.placed_at_ms));
+    format!("{agency} on {target}, placed {at} by {}", hold.placed_by)
+}
+
+fn related_find(find: &v1::RelatedFind) -> String {
+    let reviewed = if find.reviewed {
+        "; an officer has reviewed it"
+    } else {
+        ""
+    };
+    format!("insp-{} on bill {}{reviewed}", find.inspection, find.bill)
+}
+
+fn collector(collector: &v1::Collector) -> String {
+    let roles = Vec::from_iter(collector.parties.iter().map(|party| words::party_role(party.role))).join(", ");
+    let check = match collector.identity_check() {
+        v1::IdentityCheck::Passed => "identity check passed",
+        v1::IdentityCheck::Failed => "identity check FAILED",
+        v1::IdentityCheck::Unspecified => "no identity check reported",
+    };
+    let parts = [
+        (!roles.is_empty()).then(|| format!("{roles} reported")),
+        Some(check.to_owned()),
+        (!collector.listed_on.is_empty()).then(|| format!("on watch list {}", collector.listed_on.join(", "))),
+        collector
+            .unscreened
+            .then(|| "not checked against every watch list".to_owned()),
+    ];
+    Vec::from_iter(parts.into_iter().flatten()).join("; ")
+}
+
+fn closure(closure: &v1::Closure, inspection: &v1::Inspection) -> String {
+    let state = match inspection.stage() {
+        v1::Stage::Closed => "without a release",
+        _ => "without a reported departure",
+    };
+    match (closure.later_visit, closure.reason.as_str()) {
+        (true, _) => format!("{state}, because the container arrived again"),
+        (false, "") => format!("{state}, by an officer"),
+        (false, reason) => format!("{state}, by an officer: {reason}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_closed_visit_says_that_it_was_not_released_and_what_stopped_it() {
+        let inspection = v1::Inspection {
+            stage: v1::Stage::Closed.into(),
+            visit: Some(v1::Visit {
+                holds: vec![v1::AgencyHold {
+                    agency: v1::Agency::FoodSafety.into(),
+                    bill: "B1".to_owned(),
+                    ..Default::default()
+                }],
+                collectors: vec![v1::Collector {
+                    identity_check: v1::IdentityCheck::Failed.into(),
+                    ..Default::default()
+                }],
+                closure: Some(v1::Closure::default()),
+                ..Default::default()
+            }),
+            ..Default::default()
+        };
+        let shown = text(&inspection, Layout::unbounded());
+        for part in [
+            "food-safety on bill B1",
+            "identity check FAILED",
+            "without a release, by an officer",
+        ] {
+            assert!(shown.contains(part), "{part}: {shown}");
+        }
+        assert!(!shown.contains("direction"), "{shown}");
+        assert_eq!(words::standing(&inspection), "closed, not released");
+    }
+}

@@ -1,0 +1,242 @@
+//! `portcullis vessel`.
+
+use clap::Subcommand;
+use portcullis_proto::v1;
+
+use super::json::to_json;
+use super::words;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout, or_dash};
+use crate::output::{Output, remark};
+
+/// The most containers of one request.
+const PAGE: u32 = 500;
+/// The most calls that an error names.
+const NAMED_MAX: usize = 10;
+
+/// `portcullis vessel`.
+#[derive(Debug, Clone, Subcommand)]
+pub enum VesselCommand {
+    /// List the vessel calls that have open inspections, earliest first.
+    #[command(after_help = "\
+Example:
+  portcullis vessel ls --terminal T1")]
+    Ls {
+        /// Only calls at this terminal.
+        #[arg(long)]
+        terminal: Option<String>,
+    },
+    /// Show a call and its containers that are still in the port or expected.
+    #[command(after_help = "\
+Examples:
+  portcullis vessel show \"Nordic Star 042W\"
+  portcullis vessel show 9000003 --terminal T1")]
+    Show {
+        /// Part of the vessel's name, its IMO number, the voyage, name or number followed by the voyage, or the ID from `vessel ls`.
+        #[arg(value_name = "TEXT")]
+        vessel: String,
+        /// Only a call at this terminal.
+        #[arg(long)]
+        terminal: Option<String>,
+    },
+}
+
+pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: VesselCommand) -> Result<Exit, Failure> {
+    match command {
+        VesselCommand::Ls { terminal } => {
+            let listed = list(cluster, "", &terminal.unwrap_or_default()).await?;
+            print_calls(output, &listed)
+        }
+        VesselCommand::Show { vessel, terminal } => show(cluster, output, vessel, terminal.unwrap_or_default()).await,
+    }
+}
+
+async fn list(cluster: &Cluster, vessel: &str, terminal: &str) -> Result<v1::ListVesselCallsResponse, Failure> {
+    let request = v1::ListVesselCallsRequest {
+        vessel: vessel.to_owned(),
+        terminal: terminal.to_owned(),
+        consistency: v1::Consistency::Quorum.into(),
+    };
+    cluster.ask(&request).await
+}
+
+fn print_calls(output: &mut Output, listed: &v1::ListVesselCallsResponse) -> Result<Exit, Failure> {
+    output.document(
+        || to_json("ListVesselCallsResponse", listed),
+        |layout| calls(&listed.calls, layout),
+    )?;
+    if listed.truncated {
+        let shown = listed.calls.len();
+        remark(format!("Showing the first {shown} calls; --terminal narrows the list."));
+    }
+    Ok(Exit::Ok)
+}
+
+async fn show(cluster: &Cluster, output: &mut Output, vessel: String, terminal: String) -> Result<Exit, Failure> {
+    let mut request = v1::GetVesselCallRequest {
+        vessel,
+        terminal,
+        page_size: PAGE,
+        page_token: String::new(),
+        consistency: v1::Consistency::Quorum.into(),
+    };
+    let mut found = match cluster.ask(&request).await {
+        Ok(found) => found,
+        Err(mut failure) if failure.exit == Exit::NotFound => {
+            failure.next.clear();
+            let failure = failure.next("list the calls with open inspections: portcullis vessel ls");
+            return Err(failure.next("find containers that have left: portcullis inspection search --vessel NAME"));
+        }
+        Err(failure) if matches!(failure.exit, Exit::Error | Exit::Usage) => {
+            let listed = list(cluster, &request.vessel, &request.terminal).await;
+            let listed = listed.ok().filter(|listed| listed.calls.len() > 1).ok_or(failure)?;
+            print_calls(output, &listed)?;
+            return Err(ambiguous(&request.vessel, &listed.calls));
+        }
+        Err(failure) => return Err(failure),
+    };
+    while !found.next_page_token.is_empty() {
+        request.page_token = std::mem::take(&mut found.next_page_token);
+        let page = cluster.ask(&request).await?;
+        found.containers.extend(page.containers);
+        found.next_page_token = page.next_page_token;
+    }
+    output.document(
+        || to_json("GetVesselCallResponse", &found),
+        |layout| call(&found, layout),
+    )?;
+    Ok(Exit::Ok)
+}
+
+fn ambiguous(text: &str, calls: &[v1::VesselCallSummary]) -> Failure {
+    let failure = Failure::usage("TEXT", format!("{} calls match {text:?}", calls.len()));
+    calls.iter().take(NAMED_MAX).fold(failure, |failure, one| {
+        let name = one.call.as_ref().map(words::call).unwrap_or_default();
+        failure.next(format!(
+            "for {name} at {}: portcullis vessel show {}",
+            one.terminal, one.id
+        ))
+    })
+}
+
+fn calls(calls: &[v1::VesselCallSummary], layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 12] = [
+        Column::key("CALL").prose(),
+        Column::main("TERMINAL"),
+        Column::main("ARRIVES"),
+        Column::extra("DEPARTS"),
+        Column::main("OPEN").number(),
+        Column::main("EXPECTED").number(),
+        Column::key("NO MANIFEST").number(),
+        Column::extra("SCREENING").number(),
+        Column::key("SELECTED").number(),
+        Column::key("HELD").number(),
+        Column::key("RELEASED").number(),
+        Column::extra("ID"),
+    ];
+    if calls.is_empty() {
+        return "No vessel call has open inspections.".to_owned();
+    }
+    let rows = calls.iter().map(|one| {
+        let call = one.call.clone().unwrap_or_default();
+        let mut row = vec![words::call(&call), one.terminal.clone()];
+        row.extend([call.arrives_at_ms, call.departs_at_ms].map(|at| or_dash(at.map(|at| layout.time(at)))));
+        row.extend(counts(one).map(|(_, count)| count));
+        row.push(one.id.clone());
+        row
+    });
+    layout.table(&COLUMNS, rows.collect())
+}
+
+fn counts(call: &v1::VesselCallSummary) -> [(&'static str, String); 7] {
+    [
+        ("open inspections", call.containers),
+        ("expected", call.expected),
+        ("without a manifest", call.without_manifest),
+        ("being screened", call.screening),
+        ("selected", call.selected),
+        ("held", call.held),
+        ("released", call.released),
+    ]
+    .map(|(name, count)| (name, count.to_string()))
+}
+
+fn call(found: &v1::GetVesselCallResponse, layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 7] = [
+        Column::key("INSPECTION"),
+        Column::key("CONTAINER"),
+        Column::key("PROGRESS"),
+        Column::main("ARRIVED"),
+        Column::main("MOVE"),
+        Column::extra("DIRECTION"),
+        Column::extra("STAGE"),
+    ];
+    let summary = found.call.clone().unwrap_or_default();
+    let call = summary.call.clone().unwrap_or_default();
+    let time = |at: Option<u64>| at.map(|at| layout.time(at)).unwrap_or_default();
+    let mut facts = vec![
+        ("call", words::call(&call)),
+        ("vessel ID", call.vessel_id.clone()),
+        ("terminal", summary.terminal.clone()),
+        ("arrives", time(call.arrives_at_ms)),
+        ("departs", time(call.departs_at_ms)),
+    ];
+    facts.extend(counts(&summary));
+    let rows = found.containers.iter().filter_map(|one| {
+        let case = one.inspection.as_ref()?;
+        let routing = case.visit.as_ref().and_then(|visit| visit.routing.as_ref());
+        Some(vec![
+            format!("insp-{}", case.number),
+            case.equipment_id.clone(),
+            words::progress(one.progress),
+            if one.expected { "no" } else { "yes" }.to_owned(),
+            if one.outbound { "outbound" } else { "inbound" }.to_owned(),
+            words::direction(routing.map_or(0, |routing| routing.direction)),
+            words::standing(case),
+        ])
+    });
+    let containers = layout.section("Containers", |layout| layout.table(&COLUMNS, rows.collect()));
+    format!("{}\n{containers}", layout.facts(&facts))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn summary(voyage: &str, id: &str) -> v1::VesselCallSummary {
+        v1::VesselCallSummary {
+            call: Some(v1::VesselCall {
+                vessel_name: "Nordic Star".to_owned(),
+                voyage: voyage.to_owned(),
+                ..Default::default()
+            }),
+            terminal: "T1".to_owned(),
+            containers: 15,
+            expected: 9,
+            without_manifest: 1,
+            screening: 2,
+            selected: 3,
+            held: 4,
+            released: 5,
+            id: id.to_owned(),
+        }
+    }
+
+    #[test]
+    fn each_count_stands_under_its_heading() {
+        let expected = "\
+CALL              TERMINAL  ARRIVES  DEPARTS  OPEN  EXPECTED  NO MANIFEST  SCREENING  SELECTED  HELD  RELEASED  ID
+Nordic Star 042W  T1        -        -          15         9            1          2         3     4         5  a";
+        assert_eq!(calls(&[summary("042W", "a")], Layout::unbounded()), expected);
+    }
+
+    #[test]
+    fn an_ambiguous_text_gives_a_command_for_each_call() {
+        let told = ambiguous("nordic", &[summary("042W", "a"), summary("043W", "b")]).to_string();
+        assert!(
+            told.contains("for Nordic Star 043W at T1: portcullis vessel show b"),
+            "{told}"
+        );
+    }
+}

@@ -1,0 +1,253 @@
+//! `portcullis inspection arrive`, `permit`, `cancel-permit` and `close`, and the collector of an exit.
+
+use clap::{Args, Subcommand, ValueEnum};
+use portcullis_domain::visit::TRANSIT_MAX_MS;
+use portcullis_proto::v1;
+use serde_json::json;
+
+use super::examination::TargetArg;
+use super::inspection::equipment;
+use super::request::{RequestOptions, context, encode, report};
+use super::span::show_span;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure, plain};
+use crate::output::Output;
+use crate::time;
+
+/// The subcommands of `portcullis inspection` about a container's visit.
+#[derive(Debug, Clone, Subcommand)]
+pub enum VisitCommand {
+    /// Report that an announced container has reached a terminal, which makes it available to the lanes.
+    #[command(after_help = "\
+Example:
+  portcullis inspection arrive MSKU1234565 --terminal T1 --discharge")]
+    Arrive {
+        /// Container ID.
+        container: String,
+        /// Its terminal, or the destination of its permit to move.
+        #[arg(long)]
+        terminal: String,
+        /// It was discharged from a vessel. By default it came in through a gate.
+        #[arg(long)]
+        discharge: bool,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Let a container move to another terminal or a scanner site under customs control. This is not a release.
+    #[command(after_help = "\
+Example:
+  portcullis inspection permit MSKU1234565 --to SCAN1 --within 4h --return --reason \"off-terminal scan\"")]
+    Permit {
+        /// The inspection.
+        #[command(flatten)]
+        target: TargetArg,
+        /// Terminal or scanner site that has to report its arrival.
+        #[arg(long, value_name = "TERMINAL")]
+        to: String,
+        /// Transit time from the gate-out, such as 90m or 4h, at most 3d. A later arrival raises an alarm.
+        #[arg(long, value_name = "TIME", value_parser = transit_time)]
+        within: u64,
+        /// The permit also covers the way back.
+        #[arg(long = "return")]
+        returns: bool,
+        /// Reason, kept in the log.
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+        /// Request options; the principal is the officer.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Cancel a permit to move that has not been used.
+    CancelPermit {
+        /// The inspection.
+        #[command(flatten)]
+        target: TargetArg,
+        /// Reason, kept in the log.
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+        /// Request options; the principal is the officer.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// End a visit whose departure will not be reported.
+    ///
+    /// This releases nothing: the container's next visit inherits its open controls and holds. Closing the visit of an
+    /// unreleased container that has arrived raises an alarm for a second officer.
+    #[command(after_help = "\
+Example:
+  portcullis inspection close MSKU1234565 --reason \"stayed on board\"")]
+    Close {
+        /// The inspection.
+        #[command(flatten)]
+        target: TargetArg,
+        /// Reason, kept in the log.
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+        /// Request options; the principal is the officer.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+}
+
+/// Who collected a container.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
+pub struct CollectorArgs {
+    /// Company that collected it. Haulier, plate and driver are screened, and kept in the personal data store.
+    #[arg(long, value_name = "NAME")]
+    haulier: Option<String>,
+    /// Plate of the vehicle.
+    #[arg(long)]
+    plate: Option<String>,
+    /// Name or badge number of the driver.
+    #[arg(long, value_name = "NAME")]
+    driver: Option<String>,
+    /// Result of the gate's own check of the driver's identity. A failed check raises an alarm.
+    #[arg(long, value_enum, ignore_case = true, value_name = "RESULT")]
+    identity_check: Option<IdentityCheck>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum IdentityCheck {
+    Passed = v1::IdentityCheck::Passed as isize,
+    Failed = v1::IdentityCheck::Failed as isize,
+}
+
+impl CollectorArgs {
+    /// An exit with only these fields.
+    pub(super) fn into_request(self) -> v1::RecordExitRequest {
+        v1::RecordExitRequest {
+            haulier: self.haulier.unwrap_or_default(),
+            plate: self.plate.unwrap_or_default(),
+            driver: self.driver.unwrap_or_default(),
+            identity_check: self.identity_check.map_or(0, |check| check as i32),
+            ..Default::default()
+        }
+    }
+}
+
+/// A bare number is refused: `--within 4` would mean seconds.
+fn transit_time(text: &str) -> Result<u64, String> {
+    let ms = time::parse_ahead(text).filter(|ms| *ms <= TRANSIT_MAX_MS && text.ends_with(char::is_alphabetic));
+    ms.ok_or_else(|| "expected a time with its unit, such as 90m, 4h or 2d, above 0 and at most 3d".to_owned())
+}
+
+pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: VisitCommand) -> Result<Exit, Failure> {
+    match command {
+        VisitCommand::Arrive {
+            container,
+            terminal,
+            discharge,
+            options,
+        } => arrive(cluster, output, &container, terminal, discharge, &options).await,
+        VisitCommand::Permit {
+            target,
+            to,
+            within,
+            returns,
+            reason,
+            options,
+        } => {
+            let (context, inspection) = (context(&options, None)?, target.number(cluster).await?);
+            let more = json!({ "inspection": inspection, "destination": to, "within_ms": within, "returns": returns });
+            let (back, time) = (if returns { " and back" } else { "" }, show_span(within));
+            let done = format!(
+                "insp-{inspection} may move to {}{back} within {time}; this is not a release",
+                plain(&to)
+            );
+            let request = v1::PermitMoveRequest {
+                context: encode(&context),
+                inspection,
+                destination: to,
+                within_ms: within,
+                returns,
+                reason,
+            };
+            let applied = cluster.ask(&request).await.map_err(with_option)?.applied;
+            report(output, applied, &context, more, &done)
+        }
+        VisitCommand::CancelPermit {
+            target,
+            reason,
+            options,
+        } => {
+            let (context, inspection) = (context(&options, None)?, target.number(cluster).await?);
+            let request = v1::CancelPermitRequest {
+                context: encode(&context),
+                inspection,
+                reason,
+            };
+            let applied = cluster.ask(&request).await.map_err(with_option)?.applied;
+            let done = format!("The permit to move insp-{inspection} is cancelled");
+            report(output, applied, &context, json!({ "inspection": inspection }), &done)
+        }
+        VisitCommand::Close {
+            target,
+            reason,
+            options,
+        } => {
+            let (context, inspection) = (context(&options, None)?, target.number(cluster).await?);
+            let request = v1::CloseVisitRequest {
+                context: encode(&context),
+                inspection,
+                reason,
+            };
+            let applied = cluster.ask(&request).await.map_err(with_option)?.applied;
+            let done = format!("The visit of insp-{inspection} is closed; this is not a release");
+            report(output, applied, &context, json!({ "inspection": inspection }), &done)
+        }
+    }
+}
+
+async fn arrive(
+    cluster: &Cluster,
+    output: &mut Output,
+    container: &str,
+    terminal: String,
+    discharge: bool,
+    options: &RequestOptions,
+) -> Result<Exit, Failure> {
+    let (container, context) = (equipment(container)?, context(options, None)?);
+    let (mode, word) = match discharge {
+        true => (v1::ArrivalMode::Discharge, "discharge"),
+        false => (v1::ArrivalMode::GateIn, "gate_in"),
+    };
+    let request = v1::RecordArrivalRequest {
+        context: encode(&context),
+        equipment_id: container.to_string(),
+        terminal,
+        mode: mode.into(),
+    };
+    let arrived = cluster.ask(&request).await.map_err(with_option)?;
+    let (inspection, terminal) = (arrived.inspection, &request.terminal);
+    let more =
+        json!({ "equipment_id": request.equipment_id, "inspection": inspection, "terminal": terminal, "mode": word });
+    let done = format!("{container} (insp-{inspection}) has arrived at {terminal}");
+    report(output, arrived.applied, &context, more, &done)
+}
+
+/// Names the option in place of the request's field.
+fn with_option(failure: Failure) -> Failure {
+    let option = match failure.field.as_deref() {
+        Some("destination") => "--to",
+        Some("within_ms") => "--within",
+        Some("terminal") => "--terminal",
+        Some("reason") => "--reason",
+        _ => return failure,
+    };
+    failure.field(option)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_transit_time_has_a_unit_and_is_at_most_three_days() {
+        assert_eq!(transit_time("4h"), Ok(4 * 3_600_000));
+        assert_eq!(transit_time("3d"), Ok(TRANSIT_MAX_MS));
+        for text in ["4", "0h", "73h", "h", ""] {
+            assert!(transit_time(text).is_err(), "{text}");
+        }
+    }
+}
