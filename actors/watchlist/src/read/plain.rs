@@ -237,6 +237,12 @@ fn entry(row: &Row, columns: &[Option<Column>], place: &str, warnings: &mut Vec<
                 if cell.contains('\n') {
                     warnings.push(format!("{place}: the name spans several lines; check the quotes"));
                 }
+                if cell.contains('\u{1b}') {
+                    warnings.push(format!("{place}: the name has terminal colour codes; remove them"));
+                }
+                if ["total", "totals", "grandtotal", "sum", "summe", "gesamt"].contains(&table::fold(cell).as_str()) {
+                    warnings.push(format!("{place} was read as an entry; remove it if it is a total"));
+                }
                 kind.get_or_insert(implied);
                 entry.add_name(cell, false);
             }

@@ -231,6 +231,12 @@ fn ignored_columns_skipped_rows_and_malformed_numbers_are_reported() {
 }
 
 #[test]
+fn a_name_that_may_be_a_total_or_has_colour_codes_is_reported() {
+    assert!(read("Name\nZarvenko\nTotal\n").warnings[0].contains("if it is a total"));
+    assert!(read("Name\n\u{1b}[31mZarvenko\u{1b}[0m\n").warnings[0].contains("colour codes"));
+}
+
+#[test]
 fn every_sheet_of_a_workbook_is_read() {
     let bytes = workbook(&["Title\nName,VAT\nZarvenko,DE1", "Notes", "Ship,IMO\nQuillon,9000003"]);
     let list = read_list(&bytes).unwrap();

@@ -27,7 +27,7 @@ struct Waiting<K>(BTreeMap<K, Instant>);
 impl<K: Ord> Waiting<K> {
     /// Keeps these and forgets the others.
     fn update(&mut self, keys: impl Iterator<Item = K>, now: Instant) {
-        let since = |key| {
+        let since = |key: K| {
             let since = self.0.get(&key).copied().unwrap_or(now);
             (key, since)
         };
