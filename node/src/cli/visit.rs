@@ -73,7 +73,7 @@ Example:
     /// End a visit whose departure will not be reported.
     ///
     /// This releases nothing: the container's next visit inherits its open controls and holds. Closing the visit of an
-    /// unreleased container that has arrived raises an alarm for a second officer.
+    /// unreleased container that has arrived, is on hold or has a watch-list hit raises an alarm for a second officer.
     #[command(after_help = "\
 Example:
   portcullis inspection close MSKU1234565 --reason \"stayed on board\"")]
