@@ -86,7 +86,7 @@ async fn move_under_permit(client: &mut Client) -> Option<()> {
     Some(())
 }
 
-/// A discharged container is announced for another voyage, although its departure was not reported.
+/// A discharged container is announced on another vessel, although its departure was not reported.
 async fn come_again(client: &mut Client, turn: u64) -> Option<()> {
     let case = any(client, &[Released]).await?;
     arrive(client, &case, TERMINAL, pb::ArrivalMode::Discharge).await?;
@@ -96,7 +96,7 @@ async fn come_again(client: &mut Client, turn: u64) -> Option<()> {
     let mut request = announcement(&shared, visit, begin, SOURCE, &turn.to_string());
     if let Request::Announce(asked) = &mut request {
         let routing = asked.announcement.as_mut()?.manifest.as_mut()?.routing.as_mut()?;
-        routing.inbound.as_mut()?.voyage = format!("L{turn}");
+        routing.inbound.as_mut()?.vessel_name = format!("Coral {turn} Tern");
     }
     write(client, request).await
 }

@@ -14,13 +14,14 @@ pub(super) fn is_one_application(record: &Record, entries: &[u64]) -> bool {
     let events = Vec::from_iter(entries.iter().filter_map(|entry| Some(&record.leaf(*entry)?.event)));
     let accompanies = |pair: &[&Event]| match pair {
         [Event::Collected { .. }, second] => !matches!(second, Event::Collected { .. }),
+        [Event::AlarmRaised { .. }, Event::VisitClosed { .. }] => true,
         [Event::VisitClosed { closure, .. }, Event::Announced { .. }] => *closure == Closure::LaterVisit,
         [Event::LeftUnreleased { .. }, second] => !matches!(second, Event::LeftUnreleased { .. }),
         [first, Event::Moved { .. }] => !matches!(first, Event::Moved { .. }),
         _ => false,
     };
     let mut between = entries.windows(2).flat_map(|pair| pair[0] + 1..pair[1]);
-    entries.len() <= 3
+    entries.len() <= 4
         && events.windows(2).all(accompanies)
         && between.all(|entry| record.leaf(entry).is_some_and(|leaf| leaf.actor == Actor::Cluster))
 }
