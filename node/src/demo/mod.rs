@@ -11,6 +11,7 @@ mod report;
 mod run;
 mod selective;
 mod showcase;
+mod vessels;
 
 pub(crate) use cluster::{Blueprint, Cluster};
 pub use cluster::{default_dir, key_file};

@@ -11,6 +11,7 @@ use portcullis_config::{PortClock, all_detectors_policy, selective_policy, shipp
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::{Policy, Tier};
+use portcullis_domain::version::Version;
 use portcullis_proto::v1 as pb;
 use portcullis_server::clock::{PortTime, unix_ms};
 use portcullis_simulator::Assessment;
@@ -26,6 +27,7 @@ use super::progress::Progress;
 use super::report::{Containers, Latency, Report, Truth, decisions, replica};
 use super::selective::Selective;
 use super::showcase::Showcase;
+use super::vessels::on_vessel;
 use crate::certificates::Certificates;
 use crate::cli::{Cargo, DemoArgs, Format, Sensors};
 use crate::simulated_port::{Nodes, Port, announce_all, follow, start_devices};
@@ -207,18 +209,25 @@ impl<'a> Demo<'a> {
         self.report(started, ready_s).await.map(Some)
     }
 
-    fn start_terminal(&self) -> JoinHandle<()> {
+    fn start_terminal(&mut self) -> JoinHandle<()> {
         let (port, count) = (self.port.clone(), self.args.containers.unwrap_or(ENDLESS));
-        match &self.showcase {
-            Some(showcase) => tokio::spawn(announce_all(port.clone(), showcase.arrivals(port, count))),
+        let start = port.plan.options().starts_at;
+        let shipped = move |visit| on_vessel(visit, start);
+        match &mut self.showcase {
+            Some(showcase) => {
+                if self.args.containers.is_none() {
+                    showcase.start_vessels(&port);
+                }
+                tokio::spawn(announce_all(port.clone(), showcase.arrivals(port, count).map(shipped)))
+            }
             None => {
                 let visits = port.plan.visits().to_vec();
-                tokio::spawn(announce_all(port, visits.into_iter()))
+                tokio::spawn(announce_all(port, visits.into_iter().map(shipped)))
             }
         }
     }
 
-    /// Waits until there is a leader, every node is up and every actor has a home.
+    /// Waits until there is a leader, every node is up, every actor has a home and the newest cluster version is active.
     async fn ready(&mut self, started: Instant) -> anyhow::Result<()> {
         let lanes = self.cluster.lanes.len();
         let mut last = "no node responds".to_owned();
@@ -232,10 +241,13 @@ impl<'a> Demo<'a> {
                     let placed = status.placements.iter().filter(|placed| placed.live).count();
                     // Every lane, every fusion shard, and the scheduler of the one terminal.
                     let wanted = lanes + usize::from(portcullis_domain::placement::FUSION_SHARDS) + 1;
-                    if up == self.cluster.nodes.len() && placed == wanted && status.leader.is_some() {
+                    let (version, led) = (status.cluster_version, status.leader.is_some());
+                    if up == self.cluster.nodes.len() && placed == wanted && led && version == Version::NEWEST.number()
+                    {
                         return Ok(());
                     }
-                    last = format!("{up} nodes are up, {placed} of {wanted} actors are placed");
+                    last =
+                        format!("{up} nodes are up, {placed} of {wanted} actors are placed, cluster version {version}");
                 }
                 Err(status) => last = format!("no node responds: {}", status.message()),
             }

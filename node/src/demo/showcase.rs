@@ -11,6 +11,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_simulator::{PortPlan, Shielding, SourceKind, Visit};
 use portcullis_wire::policy::encode_policy;
 
+use super::vessels::{AT_SEA_CONTAINERS, Reporter, documents_at_sea, on_vessel};
 use crate::cli::{DemoArgs, Sensors};
 use crate::simulated_port::{Happened, Nodes, Port, announce, announcement, demo_context, with_names};
 
@@ -41,6 +42,10 @@ pub(super) struct Showcase {
     tip_off: Option<Visit>,
     /// It is on hold and never arrives.
     awaited: Option<Visit>,
+    /// They come days later, on the vessels at sea.
+    at_sea: Vec<Visit>,
+    /// None in a demo that keeps to a number of containers.
+    reporter: Option<Reporter>,
 }
 
 impl Showcase {
@@ -80,17 +85,28 @@ impl Showcase {
             take(Some(FRUIT_IMPORTER), &|visit| honest(visit, is_fruit(visit))),
             take(Some(FRUIT_IMPORTER), &|visit| honest(visit, is_fruit(visit))),
         ];
+        let awaited = take(None, &|visit| Some(visit.index.into()));
+        let last_laden = |visit: &Visit| honest(visit, !visit.announcement.manifest.empty).map(|_| visit.index.into());
         Self {
+            at_sea: Vec::from_iter((0..AT_SEA_CONTAINERS).filter_map(|_| take(None, &last_laden))),
+            reporter: None,
             early: early.into_iter().flatten().collect(),
             held: held.map(|visit| visit.equipment.to_string()),
             tip_off,
-            awaited: take(None, &|visit| Some(visit.index.into())),
+            awaited,
         }
+    }
+
+    /// Sends the documents of the vessels at sea, and from now on reports the discharge of the other containers.
+    pub(super) fn start_vessels(&mut self, port: &Arc<Port>) {
+        let documents = documents_at_sea(&self.at_sea, port.plan.options().starts_at);
+        let early = self.visits().map(|visit| visit.equipment.to_string()).collect();
+        self.reporter = Some(Reporter::start(port.clone(), documents, early));
     }
 
     /// What the terminal announces: the prepared cases, and then the rest of the plan.
     pub(super) fn arrivals(&self, port: Arc<Port>, count: u32) -> impl Iterator<Item = Visit> + use<> {
-        let taken: Vec<u32> = self.visits().map(|visit| visit.index).collect();
+        let taken: Vec<u32> = self.visits().chain(&self.at_sea).map(|visit| visit.index).collect();
         let others = (0..port.plan.visits().len()).filter(move |at| !taken.contains(&(*at as u32)));
         let others = others.map(move |at| with_names(&port.plan.visits()[at], None));
         self.early.clone().into_iter().chain(others).take(count as usize)
@@ -109,8 +125,14 @@ impl Showcase {
         self.tip_off.as_ref().map(|visit| visit.equipment.as_str())
     }
 
-    /// Announces the container of the tip-off once it is on hold. Announcing is idempotent.
+    /// Announces the container of the tip-off once it is on hold. Announcing is idempotent. Reports discharges.
     pub(super) fn take_in(&self, event: &Happened, port: &Arc<Port>) {
+        if let Some(reporter) = self.reporter.as_ref().filter(|_| event.kind == "announced")
+            && let Some(visit) = event.equipment.parse().ok().and_then(|id| port.plan.visit(&id))
+            && self.at_sea.iter().all(|one| one.index != visit.index)
+        {
+            reporter.discharge(visit);
+        }
         let is_named = |visit: &&Visit| event.kind == "hold_placed" && visit.equipment.as_str() == event.equipment;
         if let Some(visit) = self
             .tip_off
@@ -118,7 +140,8 @@ impl Showcase {
             .filter(is_named)
             .filter(|_| event.inspections.is_empty())
         {
-            let (port, request) = (port.clone(), announcement(visit, port.clock.now()));
+            let visit = on_vessel(visit.clone(), port.plan.options().starts_at);
+            let (port, request) = (port.clone(), announcement(&visit, port.clock.now()));
             tokio::spawn(async move { announce(&port, request, 0).await });
         }
     }
@@ -168,6 +191,7 @@ impl Showcase {
                 context: Some(demo_context(&format!("hold-{equipment_id}"))),
                 equipment_id,
                 reason: reason.to_owned(),
+                ..Default::default()
             };
             nodes.write(&request).await.context("placing a hold")?;
         }

@@ -56,7 +56,7 @@ fn name(role: PartyRole, code: &str) -> String {
     let trade = match role {
         PartyRole::Carrier => "Container Line",
         PartyRole::Declarant | PartyRole::Agent => "Customs Brokers",
-        PartyRole::Importer | PartyRole::Exporter => IMPORTERS[number / FAMILIES.len() % IMPORTERS.len()],
+        _ => IMPORTERS[number / FAMILIES.len() % IMPORTERS.len()],
     };
     format!("{} {trade}", FAMILIES[number % FAMILIES.len()])
 }

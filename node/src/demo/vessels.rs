@@ -1,0 +1,247 @@
+//! The demo's invented vessels and their EDIFACT messages.
+//!
+//! The plan's containers are announced with their call and bill, because EDIFACT lacks fields that the risk models read. An
+//! open-ended demo also reports their discharge, and has two vessels at sea that are known from EDIFACT alone.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::manifest::{Manifest, PartyRole, Personal};
+use portcullis_domain::routing::{Bill, BillNo, Direction, Routing, VesselCall};
+use portcullis_proto::v1 as pb;
+use portcullis_simulator::Visit;
+use tokio::sync::mpsc;
+
+use crate::simulated_port::{Port, TERMINAL, demo_context};
+
+/// Names and call signs.
+const FLEET: [(&str, &str); 5] = [
+    ("AMBER PETREL", "ZZA101"),
+    ("CORAL TERN", "ZZB202"),
+    ("SILVER FULMAR", "ZZC303"),
+    ("INDIGO SKUA", "ZZD404"),
+    ("JADE GANNET", "ZZE505"),
+];
+const PORT: &str = "NLRTM";
+/// Port time between two calls.
+const CALL_EVERY_MS: u64 = 3_600_000;
+/// The calls that are at sea when the demo starts, 3 and 5 days ahead, and how many of their containers have a manifest.
+const AT_SEA: [(Call, usize); 2] = [(Call(72), 9), (Call(123), 0)];
+const ON_EACH_VESSEL_AT_SEA: usize = 12;
+/// Containers of the vessels at sea.
+pub(super) const AT_SEA_CONTAINERS: usize = AT_SEA.len() * ON_EACH_VESSEL_AT_SEA;
+const CONTAINERS_OF_A_BILL: usize = 3;
+/// Real time for which discharges are collected into one report.
+const REPORT_EVERY: Duration = Duration::from_secs(3);
+
+/// A vessel call, numbered from the start of the demo.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Call(u64);
+
+impl Call {
+    fn of(visit: &Visit) -> Self {
+        Self(visit.ready_after_ms / CALL_EVERY_MS)
+    }
+
+    fn details(self, start: Timestamp) -> VesselCall {
+        let (name, sign) = FLEET[self.0 as usize % FLEET.len()];
+        VesselCall {
+            vessel_id: sign.into(),
+            vessel_name: name.into(),
+            voyage: format!("{}W", 101 + self.0).into(),
+            arrives_at: Some(start.plus_millis(self.0 * CALL_EVERY_MS)),
+            departs_at: None,
+        }
+    }
+
+    /// An interchange with one message about this call. `place` qualifies the port.
+    fn message(self, start: Timestamp, (kind, document, place): (&str, &str, u8), body: &str) -> String {
+        let call = self.details(start);
+        let arrival = call.arrives_at.and_then(|at| i64::try_from(at.0).ok());
+        let arrival = arrival.and_then(chrono::DateTime::from_timestamp_millis);
+        let arrival = arrival.unwrap_or_default().format("%Y%m%d%H%M");
+        let message = format!(
+            "UNH+1+{kind}:D:95B:UN'BGM+{document}+9'TDT+20+{}+1++EXL:172:20+++{}:103::{}'LOC+{place}+{PORT}'\
+             DTM+132:{arrival}:203'{body}",
+            call.voyage, call.vessel_id, call.vessel_name
+        );
+        let segments = message.matches('\'').count() + 1;
+        format!("UNB+UNOC:3+EXAMPLELINE+CUSTOMS+260105:0600+1'{message}UNT+{segments}+1'UNZ+1+1'")
+    }
+}
+
+/// The visit with its call and a bill of its own, so that a find stops no other container of the plan.
+pub(super) fn on_vessel(mut visit: Visit, start: Timestamp) -> Visit {
+    let mut manifest = Manifest::clone(&visit.announcement.manifest);
+    let bill = BillNo::new(&format!("EXL26{:06}", visit.index + 1)).ok();
+    let bill = bill.filter(|_| !manifest.empty);
+    manifest.routing = Routing {
+        direction: Some(Direction::Import),
+        inbound: Some(Call::of(&visit).details(start)),
+        discharge_port: PORT.into(),
+        bills: Vec::from_iter(bill.map(|number| Bill { number, house: false })),
+        ..Routing::default()
+    };
+    visit.announcement.manifest = manifest.into();
+    visit
+}
+
+/// The stowage plans and manifests of the vessels at sea, which carry these laden containers.
+pub(super) fn documents_at_sea(visits: &[Visit], start: Timestamp) -> Vec<String> {
+    let mut documents = Vec::new();
+    for ((call, declared), visits) in AT_SEA.into_iter().zip(visits.chunks(ON_EACH_VESSEL_AT_SEA)) {
+        let stowed = |(slot, visit)| format!("LOC+147+001{slot:02}82'LOC+11+{PORT}'{}", equipment(visit));
+        let plan = String::from_iter((1..).zip(visits).map(stowed));
+        documents.push(call.message(start, ("BAPLIE", &format!("+PLAN{}", call.0), 61), &plan));
+        let declared = &visits[..declared.min(visits.len())];
+        if !declared.is_empty() {
+            let mut body = String::from_iter(declared.iter().map(equipment));
+            let bills = (1..).zip(declared.chunks(CONTAINERS_OF_A_BILL));
+            body.extend(bills.map(|(number, visits)| consignment(number, visits)));
+            documents.push(call.message(start, ("CUSCAR", &format!("85+MAN{}", call.0), 60), &body));
+        }
+    }
+    documents
+}
+
+fn equipment(visit: &Visit) -> String {
+    let manifest = &visit.announcement.manifest;
+    let load = if manifest.empty { 4 } else { 5 };
+    format!("EQD+CN+{}+{}++3+{load}'", visit.equipment, manifest.size_type)
+}
+
+/// One bill, with the parties of its first container.
+fn consignment(number: u32, visits: &[Visit]) -> String {
+    let mut segments = vec![format!("CNI+{number}'RFF+BM:EXL2690000{number}'LOC+11+{PORT}'")];
+    let first = visits.iter().take(1);
+    for party in first.flat_map(|visit| &visit.announcement.manifest.parties) {
+        let Personal::Open { value, .. } = &party.identity else {
+            continue;
+        };
+        segments.extend(match party.role {
+            PartyRole::Importer => Some(format!("NAD+CN+++{}'", plain(value))),
+            PartyRole::Exporter => Some(format!("NAD+CZ+++{}'", plain(value))),
+            _ => None,
+        });
+    }
+    let mut item = 0;
+    for visit in visits {
+        for goods in &visit.announcement.manifest.goods {
+            item += 1;
+            segments.push(format!("GID+{item}'FTX+AAA+++{}'", plain(&goods.description)));
+            segments.extend(goods.gross_mass_g.map(|g| format!("MEA+AAE+G+KGM:{}'", g / 1_000)));
+            segments.push(format!("SGP+{}'", visit.equipment));
+            segments.extend(goods.dangerous_goods.map(|un| format!("DGS+IMD++{un:04}'")));
+            segments.push(format!("CST++{}'", goods.commodity_code));
+        }
+    }
+    segments.concat()
+}
+
+/// A text without EDIFACT's separators.
+fn plain(text: &str) -> String {
+    text.replace(['\'', '+', ':', '?'], " ")
+}
+
+/// Sends documents and discharge reports in the background. A failure is logged: the demo goes on without them.
+pub(super) struct Reporter {
+    early: BTreeSet<String>,
+    discharged: mpsc::UnboundedSender<(Call, String)>,
+}
+
+impl Reporter {
+    /// `early` containers come with the first call, whatever the plan says.
+    pub(super) fn start(port: Arc<Port>, documents: Vec<String>, early: BTreeSet<String>) -> Self {
+        let (discharged, mut queue) = mpsc::unbounded_channel::<(Call, String)>();
+        tokio::spawn(async move {
+            for (number, document) in documents.into_iter().enumerate() {
+                submit(&port, &format!("at-sea-{number}"), document).await;
+            }
+            let (start, mut batch) = (port.plan.options().starts_at, Vec::new());
+            let mut number = 0;
+            while queue.recv_many(&mut batch, 1_000).await > 0 && !port.stop.is_cancelled() {
+                let mut calls = BTreeMap::<Call, String>::new();
+                for (call, equipment) in batch.drain(..) {
+                    calls.entry(call).or_default().push_str(&equipment);
+                }
+                for (call, body) in calls {
+                    number += 1;
+                    let report = call.message(start, ("COARRI", &format!("98+DIS{number}"), 11), &body);
+                    submit(&port, &format!("discharge-{number}"), report).await;
+                }
+                tokio::time::sleep(REPORT_EVERY).await;
+            }
+        });
+        Self { early, discharged }
+    }
+
+    /// Has the discharge of an announced container reported.
+    pub(super) fn discharge(&self, visit: &Visit) {
+        let call = match self.early.contains(visit.equipment.as_str()) {
+            true => Call(0),
+            false => Call::of(visit),
+        };
+        // The receiver ends only with the demo.
+        let _ = self.discharged.send((call, equipment(visit)));
+    }
+}
+
+async fn submit(port: &Port, request_id: &str, document: String) {
+    let request = pb::SubmitDocumentRequest {
+        context: Some(demo_context(request_id)),
+        content: document.into(),
+        terminal: TERMINAL.to_owned(),
+        ..pb::SubmitDocumentRequest::default()
+    };
+    if let Err(status) = port.nodes.write(&request).await
+        && !port.stop.is_cancelled()
+    {
+        tracing::warn!(%status, request_id, "a vessel's document was not applied");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::finding::FindingCode;
+    use portcullis_edifact::{Action, ReadOptions};
+    use portcullis_simulator::{PortOptions, PortPlan};
+
+    use super::*;
+    use crate::simulated_port::with_names;
+
+    #[test]
+    fn the_messages_are_read_with_their_calls_and_bills_and_without_unscreened_text() {
+        let plan = PortPlan::new(1, 100, PortOptions::for_terminal(TERMINAL).unwrap());
+        let start = plan.options().starts_at;
+        let laden = plan.visits().iter().filter(|visit| {
+            let manifest = &visit.announcement.manifest;
+            !manifest.empty && visit.equipment.findings().is_empty()
+        });
+        let visits = Vec::from_iter(laden.take(AT_SEA_CONTAINERS).map(|visit| with_names(visit, None)));
+        let mut documents = documents_at_sea(&visits, start);
+        documents.push(Call(0).message(start, ("COARRI", "98+DIS1", 11), &equipment(&visits[0])));
+        let expected = [(Call(72), 12), (Call(72), 9), (Call(123), 12), (Call(0), 1)];
+        assert_eq!(documents.len(), expected.len());
+        for (document, (call, containers)) in documents.iter().zip(expected) {
+            let read = portcullis_edifact::read(document.as_bytes(), &ReadOptions::default(), || [0; 16]).unwrap();
+            let message = &read.messages[0];
+            assert_eq!(message.items.len(), containers, "{document}");
+            let of_items = message.items.iter().flat_map(|item| &item.findings);
+            let mut findings = read.findings.iter().chain(&message.findings).chain(of_items);
+            assert_eq!(findings.find(|one| one.code == FindingCode::TextUnread), None);
+            for item in &message.items {
+                let (Action::Plan(manifest) | Action::Declare(manifest) | Action::Discharged(manifest)) = &item.action
+                else {
+                    panic!("{item:?}");
+                };
+                let (stated, own) = (manifest.routing.inbound.clone().unwrap(), call.details(start));
+                assert_eq!((stated.vessel_id, stated.voyage), (own.vessel_id, own.voyage));
+                let declares = matches!(item.action, Action::Declare(_));
+                assert_eq!(manifest.routing.bills.len(), usize::from(declares), "{item:?}");
+                assert_eq!(manifest.parties.is_empty(), !declares, "{item:?}");
+            }
+        }
+    }
+}
