@@ -72,6 +72,7 @@ impl Series {
         let party = |role: pb::PartyRole, name: &str| pb::Party {
             role: role.into(),
             identity: Some(pb::party::Identity::Value(name.to_owned())),
+            ..Default::default()
         };
         let mut request = self.announce();
         request.announcement.get_or_insert_default().manifest = Some(pb::Manifest {

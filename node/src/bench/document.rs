@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
+use portcullis_client::{call, channel};
 use portcullis_config::{PortClock, selective_policy, shipped_models};
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::Timestamp;
@@ -30,7 +31,7 @@ use super::inspect::{CYCLE_S, ROOM, actors_have_homes, announce_all};
 use super::system::{Kind, System};
 use crate::cli::{DocumentBenchArgs, Exit, GlobalOptions, print_document};
 use crate::demo::{Blueprint, Cluster};
-use crate::simulated_port::{Happened, Nodes, Port, demo_context, follow, start_devices};
+use crate::simulated_port::{CALL_WITHIN, Happened, Nodes, Port, demo_context, follow, start_devices};
 
 const LANES: u32 = 8;
 /// Passes that are measured before the document is sent.
@@ -41,11 +42,15 @@ const WITHIN: Duration = Duration::from_secs(120);
 const TRAFFIC_S: f64 = 600.0;
 /// The vessel's containers are still on board: no lane calls them up.
 const ARRIVES_IN_MS: u64 = 365 * 24 * 3600 * 1000;
+/// Generated documents are screened against a generated watch list: 50,000 entries for 10,000 containers.
+const LIST_ENTRIES_PER_CONTAINER: u32 = 5;
 
 #[derive(Debug, Serialize)]
 struct Measured {
     bytes: usize,
     containers: usize,
+    /// Entries of the watch list that every party is screened against.
+    list_entries: u32,
     /// Until the response to the last file.
     call_s: f64,
     /// Until the last container is selected.
@@ -136,6 +141,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
             "document",
             format!("{} containers, {} bytes", measured.containers, measured.bytes),
         ),
+        ("watch list", format!("{} entries", measured.list_entries)),
         ("response after", format!("{:.2} s", measured.call_s)),
         ("all selected after", format!("{:.2} s", measured.selected_s)),
         (
@@ -184,6 +190,15 @@ async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, files: &[Vec<u8>]) -> 
     actors_have_homes(&nodes, lanes.len()).await?;
     activate_selection(&nodes).await?;
 
+    let client = crate::client::Cluster::new(&addresses, WITHIN).map_err(|failure| anyhow::anyhow!("{failure}"))?;
+    let list_entries = match args.file {
+        Some(_) => 0,
+        None => LIST_ENTRIES_PER_CONTAINER * args.containers,
+    };
+    if list_entries > 0 {
+        import_list(&client, &addresses, list_entries).await?;
+    }
+
     let stop = CancellationToken::new();
     let _ended = stop.clone().drop_guard();
     let count = (args.rate * TRAFFIC_S).ceil() as u32;
@@ -210,7 +225,6 @@ async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, files: &[Vec<u8>]) -> 
         ready_at_ms: Some(port.clock.now().0 + ARRIVES_IN_MS),
         ..pb::SubmitDocumentRequest::default()
     };
-    let client = crate::client::Cluster::new(&addresses, WITHIN).map_err(|failure| anyhow::anyhow!("{failure}"))?;
     let send = async |round: &str| {
         let (started, mut responses) = (Instant::now(), Vec::new());
         for (number, file) in files.iter().enumerate() {
@@ -260,6 +274,7 @@ async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, files: &[Vec<u8>]) -> 
     Ok(Measured {
         bytes,
         containers,
+        list_entries,
         call_s,
         selected_s: (last - sent) as f64 / speed / 1000.0,
         server_cpu_s,
@@ -286,6 +301,45 @@ async fn activate_selection(nodes: &Nodes) -> anyhow::Result<()> {
         .activate(&policy, "benchmark")
         .await
         .context("activating the selective policy")
+}
+
+/// Imports a list of invented companies, and waits until every node has indexed it.
+async fn import_list(client: &crate::client::Cluster, addresses: &[String], entries: u32) -> anyhow::Result<()> {
+    let rows = (0..entries).map(|number| format!("{},company\n", company(number)));
+    let request = pb::ImportWatchlistRequest {
+        context: Some(demo_context("watch-list")),
+        name: "generated".to_owned(),
+        files: vec![pb::WatchlistFile {
+            name: "generated.csv".to_owned(),
+            content: format!("Name,Type\n{}", String::from_iter(rows)).into(),
+        }],
+        ..pb::ImportWatchlistRequest::default()
+    };
+    let imported = client.ask(&request).await;
+    imported.map_err(|failure| anyhow::anyhow!("importing the watch list: {}", failure.what))?;
+    let (deadline, request) = (Instant::now() + WITHIN, pb::ListWatchlistsRequest::default());
+    let is_ready = |list: &pb::Watchlist| list.state() == pb::WatchlistState::Ready;
+    for channel in addresses.iter().map(|address| channel(address)) {
+        while !(call(&channel, &request, CALL_WITHIN).await).is_ok_and(|listed| listed.lists.iter().any(is_ready)) {
+            ensure!(Instant::now() < deadline, "a node does not load the watch list");
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    }
+    Ok(())
+}
+
+/// An invented company name. Names share syllables and trade words, so that screening has candidates to compare.
+fn company(number: u32) -> String {
+    const SYLLABLES: [&str; 32] = [
+        "al", "bren", "cor", "dun", "el", "fen", "gra", "hal", "is", "jor", "kes", "lo", "mar", "nor", "os", "pel",
+        "quen", "rau", "sta", "tol", "ul", "varn", "wex", "yar", "zan", "vik", "holm", "dri", "mek", "sun", "tash",
+        "bo",
+    ];
+    const TRADES: [&str; 4] = ["Trading Ltd", "Shipping LLC", "Industries SA", "Logistics GmbH"];
+    // An odd factor permutes the numbers, so that neighbours differ in every syllable.
+    let bits = number.wrapping_mul(0x9E37_79B1);
+    let [a, b, c, d, e, f] = [0, 5, 10, 15, 20, 25].map(|shift| SYLLABLES[(bits >> shift) as usize % SYLLABLES.len()]);
+    format!("{a}{b}{c} {d}{e}{f} {}", TRADES[(bits >> 30) as usize])
 }
 
 /// A stowage plan of laden containers.
@@ -338,11 +392,8 @@ fn manifest_for(content: &[u8]) -> Option<String> {
             .map(|grams| grams / 1_000 / dangerous.len() as u64);
         let mass = share.map(|kg| kg.to_string()).unwrap_or_default();
         for un in dangerous {
-            let exporter = number % 499;
-            let _ = writeln!(
-                list,
-                "{container},{goods},{mass},{un},BR,Importer {importer},Exporter {exporter}"
-            );
+            let [importer, exporter] = [importer, 2_000 + number % 499].map(|party| company(u32::MAX - party as u32));
+            let _ = writeln!(list, "{container},{goods},{mass},{un},BR,{importer},{exporter}");
         }
     }
     (!planned.is_empty()).then_some(list)

@@ -189,7 +189,7 @@ impl Visits {
                 ruling: Ruling::Release,
                 reason: "looked at it".to_owned(),
             })?,
-            Stage::Released | Stage::Observed | Stage::Seized | Stage::Departed | Stage::Withdrawn => {
+            Stage::Released | Stage::Observed | Stage::Seized | Stage::Departed | Stage::Withdrawn | Stage::Closed => {
                 self.external(ExternalBody::ReportDeparture {
                     equipment: case.equipment.clone(),
                 })?
