@@ -119,6 +119,7 @@ async fn a_container_that_leaves_without_permission_raises_an_alarm_and_a_releas
             context: context(request),
             equipment_id: equipment_id.clone(),
             gate: "west".to_owned(),
+            ..pb::RecordExitRequest::default()
         };
         deadline(request, CALL)
     };

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use portcullis_config::policy_to_toml;
+use portcullis_domain::finding::FindingCode;
 use portcullis_domain::policy::{Policy, SelectionPolicy};
 use portcullis_edifact::{Action, ReadOptions};
 use serde_json::{Value, json};
@@ -95,7 +96,7 @@ async fn activate_selection(port: &Port) {
         .good();
 }
 
-/// Sends a plan, then the manifest of its last laden container without dangerous goods, which it returns.
+/// Sends a plan, then the manifest of its last laden container without dangerous goods or unread text, which it returns.
 async fn only_the_manifest_releases(port: &Port, plan: &str) -> String {
     let read = portcullis_edifact::read(plan.as_bytes(), &ReadOptions::default(), || [0; 16]).unwrap();
     let sent = eventually("the plan is applied", async || {
@@ -116,7 +117,7 @@ async fn only_the_manifest_releases(port: &Port, plan: &str) -> String {
             && announced.iter().any(|one| one["equipment_id"] == container)
         {
             laden.insert(container);
-            if stowed.goods.is_empty() {
+            if stowed.goods.is_empty() && item.findings.iter().all(|one| one.code != FindingCode::TextUnread) {
                 container.clone_into(&mut declared);
             }
         }
@@ -297,7 +298,6 @@ async fn documents_combine_apply_once_and_are_erased_with_a_trader() {
             .stdout
             .contains("\"document\"")
     );
-    // No manifest has the notify party.
     let erased = port
         .by(
             BEN,

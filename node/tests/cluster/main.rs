@@ -59,3 +59,4 @@ mod three_nodes;
 mod upgrade;
 mod watchlists;
 mod webhooks;
+mod week;

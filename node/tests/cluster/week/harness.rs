@@ -1,0 +1,302 @@
+//! One node with TLS, and what its two terminals send and are told.
+
+use std::fs;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use portcullis_config::policy_to_toml;
+use portcullis_domain::policy::{Policy, SelectionPolicy};
+use serde_json::Value;
+use tokio::net::TcpListener;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use crate::certified::Port;
+use crate::support::{Finished, eventually};
+use crate::webhooks::scripted::Pending;
+
+const ADMIN: &str = "person-ana";
+/// Also an analyst and a privacy officer.
+pub(super) const OFFICER: &str = "person-ben";
+pub(super) const FOOD_SAFETY: [&str; 2] = ["person-fay", "person-finn"];
+pub(super) const POLICE: [&str; 2] = ["person-pia", "person-paul"];
+
+/// The codes of CUSRES.
+pub(super) const RELEASED: &str = "4";
+pub(super) const WAITS: &str = "5";
+pub(super) const DETAINED: &str = "7";
+
+pub(super) struct Terminal {
+    pub(super) name: &'static str,
+    pub(super) identity: &'static str,
+    index: usize,
+}
+
+pub(super) const T1: Terminal = Terminal {
+    name: "T1",
+    identity: "system-tos-1",
+    index: 0,
+};
+pub(super) const T2: Terminal = Terminal {
+    name: "T2",
+    identity: "system-tos-2",
+    index: 1,
+};
+
+pub(super) struct Week {
+    pub(super) port: Port,
+    /// The events that each terminal's webhook has delivered.
+    delivered: [Arc<Mutex<Vec<Value>>>; 2],
+    interchanges: AtomicU32,
+    _receivers: JoinSet<()>,
+}
+
+impl Week {
+    /// The policy has a scan budget of 0, so it releases whatever the gate lets through.
+    pub(super) async fn start() -> Self {
+        let mut port = Port::prepare().await;
+        let (mut receivers, mut urls) = (JoinSet::new(), Vec::new());
+        let delivered = [Arc::default(), Arc::default()];
+        for events in &delivered {
+            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            urls.push(format!("http://{}/", listener.local_addr().unwrap()));
+            receivers.spawn(receive(listener, Arc::clone(events)));
+        }
+        port.addresses.truncate(1);
+        port.more = format!("[cluster]\nlocodes = [\"NLRTM\"]\n[webhooks]\nallow = {urls:?}\n");
+        port.nodes = vec![port.node(1, true)];
+        port.init(&["--identity", &port.path("person-ana.pem")]).await;
+        port.administered().await;
+        let week = Self {
+            port,
+            delivered,
+            interchanges: AtomicU32::new(1),
+            _receivers: receivers,
+        };
+        week.grant_roles().await;
+        let policy = Policy {
+            selection: Some(SelectionPolicy::with_budget(0)),
+            ..Policy::first()
+        };
+        let file = week.port.path("policy.toml");
+        fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
+        let activate = ["policy", "activate", &file, "--reason", "test"];
+        week.port.by(ADMIN, &activate).await.good();
+        for (terminal, url) in [T1, T2].iter().zip(urls) {
+            week.connect(terminal, &url).await;
+        }
+        week
+    }
+
+    async fn grant_roles(&self) {
+        let (port, pki) = (&self.port, self.port.path("pki"));
+        port.issue(&pki, "system", "tos-2").await;
+        for role in ["officer", "analyst", "privacy-officer"] {
+            port.grant("person/ben", role, &[]).await;
+        }
+        for (role, people) in [("food-safety", FOOD_SAFETY), ("police", POLICE)] {
+            for name in people.map(|person| person.trim_start_matches("person-")) {
+                port.issue(&pki, "person", name).await;
+                port.grant(&format!("person/{name}"), role, &[]).await;
+            }
+        }
+    }
+
+    /// Gives a terminal its role, its webhook and the partner file of its gateway.
+    async fn connect(&self, terminal: &Terminal, url: &str) {
+        let (name, subscriber) = (terminal.name, terminal.identity.replacen('-', "/", 1));
+        self.port.grant(&subscriber, "system", &["--terminal", name]).await;
+        let add = format!("webhook add {} {url} --subscriber {subscriber}", terminal.identity);
+        self.good(ADMIN, &add).await;
+        fs::create_dir_all(self.port.path(&format!("{name}/inbox"))).unwrap();
+        let partners = format!(
+            "id = \"CUSTOMS\"\nstate_dir = \"state\"\nsettle_ms = 100\n[partners.{}]\nid = \"{name}\"\nterminal = \"{name}\"\n\
+             inbox = \"inbox\"\noutbox = \"outbox\"\nstatuses = \"terminal\"\n",
+            name.to_lowercase()
+        );
+        fs::write(self.port.path(&format!("{name}/partners.toml")), partners).unwrap();
+    }
+
+    pub(super) async fn run(&self, who: &str, command: &str) -> Finished {
+        self.port.by(who, &Vec::from_iter(command.split(' '))).await
+    }
+
+    pub(super) async fn good(&self, who: &str, command: &str) -> Value {
+        let finished = self.run(who, command).await;
+        assert_eq!(finished.code, Some(0), "{who}: {command}: {finished:?}");
+        finished.json()
+    }
+
+    pub(super) async fn fails(&self, who: &str, command: &str, reason: &str) {
+        let finished = self.run(who, command).await;
+        assert!(
+            finished.code != Some(0) && finished.stderr.contains(reason),
+            "{who}: {command}: expected {reason}: {finished:?}"
+        );
+    }
+
+    /// Waits until the output of a command contains a text.
+    pub(super) async fn shows(&self, who: &str, command: &str, text: &str) -> String {
+        eventually(&format!("`{command}` shows {text}"), async || {
+            let seen = self.run(who, command).await;
+            match seen.stdout.contains(text) {
+                true => Ok(seen.stdout),
+                false => Err(format!("{seen:?}")),
+            }
+        })
+        .await
+    }
+
+    pub(super) async fn alarm(&self, name: &str) {
+        self.shows(OFFICER, "alarm ls", name).await;
+    }
+
+    /// A container's latest inspection, as an officer sees it.
+    pub(super) async fn case(&self, container: &str) -> Value {
+        self.good(OFFICER, &format!("inspection show {container}")).await["inspection"].take()
+    }
+
+    /// Waits until the release gate has this entry and the documents are screened, and returns the inspection.
+    pub(super) async fn blocked_by(&self, container: &str, kind: &str) -> Value {
+        eventually(&format!("the gate of {container} has {kind}"), async || {
+            let case = self.case(container).await;
+            let gate = case["release_gate"].as_array().cloned().unwrap_or_default();
+            let has = |kind: &str| gate.iter().any(|entry| entry["kind"] == kind);
+            match has(kind) && !has("screening") {
+                true => Ok(case),
+                false => Err(format!("its gate is {gate:?}: {case}")),
+            }
+        })
+        .await
+    }
+
+    async fn run_gateway(&self, terminal: &Terminal) {
+        let partners = self.port.path(&format!("{}/partners.toml", terminal.name));
+        let once = ["edi", "run", "--partners", &partners, "--once"];
+        let ran = self.port.by(terminal.identity, &once).await;
+        assert_eq!(ran.code, Some(0), "the gateway of {}: {ran:?}", terminal.name);
+    }
+
+    /// Has a terminal's gateway take a message. Returns the APERAK.
+    pub(super) async fn deliver(&self, terminal: &Terminal, message: &str) -> String {
+        let (name, number) = (terminal.name, self.interchanges.fetch_add(1, Ordering::Relaxed));
+        let file = self.port.path(&format!("{name}/inbox/{number}.edi"));
+        let interchange = format!("UNB+UNOC:3+{name}+CUSTOMS+260301:0800+{number}'{message}UNZ+1+{number}'");
+        fs::write(&file, interchange).unwrap();
+        let answered = self.outbox(terminal, "APERAK").len();
+        eventually(&format!("{name} gets an APERAK for {message}"), async || {
+            self.run_gateway(terminal).await;
+            let answer = self.outbox(terminal, "APERAK").into_iter().nth(answered);
+            answer.ok_or_else(|| format!("the file is in the inbox: {:?}", fs::exists(&file)))
+        })
+        .await
+    }
+
+    /// The same for a message that has to be accepted.
+    pub(super) async fn send(&self, terminal: &Terminal, message: &str) {
+        let answer = self.deliver(terminal, message).await;
+        assert!(
+            answer.contains("+AP'"),
+            "{} sent {message} and got {answer}",
+            terminal.name
+        );
+    }
+
+    /// The messages of a type in a terminal's outbox, oldest first.
+    fn outbox(&self, terminal: &Terminal, kind: &str) -> Vec<String> {
+        let entries = fs::read_dir(self.port.path(&format!("{}/outbox", terminal.name)));
+        let mut files = Vec::from_iter(entries.into_iter().flatten().map(|entry| entry.unwrap().path()));
+        files.retain(|path| path.is_file());
+        files.sort();
+        let text = |path| String::from_utf8_lossy(&fs::read(path).unwrap()).into_owned();
+        let all = String::from_iter(files.iter().map(text));
+        let messages = all.split("'UNH+").filter(|one| one.contains(&format!("+{kind}:")));
+        messages.map(str::to_owned).collect()
+    }
+
+    /// The codes that a terminal got for a container, oldest first.
+    fn codes(&self, terminal: &Terminal, container: &str) -> Vec<String> {
+        let messages = self.outbox(terminal, "CUSRES");
+        let about = messages
+            .iter()
+            .filter(|one| one.contains(&format!("EQD+CN+{container}")));
+        let code = |one: &String| Some(one.split('\'').find_map(|one| one.strip_prefix("GIS+"))?.to_owned());
+        about.filter_map(code).collect()
+    }
+
+    fn events(&self, terminal: &Terminal, container: &str) -> Vec<Value> {
+        let delivered = self.delivered[terminal.index].lock().unwrap();
+        delivered
+            .iter()
+            .filter(|one| one["subject"] == container)
+            .cloned()
+            .collect()
+    }
+
+    /// Waits until the last CUSRES about each container has this code, and the webhook agrees.
+    pub(super) async fn told(&self, terminal: &Terminal, containers: &[&str], code: &str) {
+        eventually(&format!("{} gets CUSRES {code}", terminal.name), async || {
+            self.run_gateway(terminal).await;
+            let mut each = containers.iter().map(|one| (one, self.codes(terminal, one)));
+            match each.find(|(_, codes)| codes.last().is_none_or(|last| last != code)) {
+                None => Ok(()),
+                Some((container, codes)) => Err(format!("{container} has {codes:?}: {}", self.case(container).await)),
+            }
+        })
+        .await;
+        for container in containers {
+            self.webhook_says(terminal, container, code == RELEASED).await;
+        }
+    }
+
+    /// Waits until a receiver that acts on `mayLeave` alone has this state.
+    pub(super) async fn webhook_says(&self, terminal: &Terminal, container: &str, may_leave: bool) {
+        let what = format!(
+            "the webhook of {} has mayLeave {may_leave} for {container}",
+            terminal.name
+        );
+        eventually(&what, async || {
+            let events = self.events(terminal, container);
+            let last = events.iter().rev().find_map(|one| one["data"]["mayLeave"].as_bool());
+            let said = events
+                .iter()
+                .map(|one| format!("{} {}", one["type"], one["data"]["mayLeave"]));
+            (last == Some(may_leave))
+                .then_some(())
+                .ok_or_else(|| Vec::from_iter(said).join(", "))
+        })
+        .await;
+    }
+
+    pub(super) async fn never_released(&self, terminal: &Terminal, container: &str) {
+        self.run_gateway(terminal).await;
+        let (codes, events) = (self.codes(terminal, container), self.events(terminal, container));
+        let releases = |one: &Value| one["data"]["mayLeave"] == true || one["superseded"] == true;
+        assert!(
+            codes.iter().all(|code| code != RELEASED) && !events.iter().any(releases),
+            "{} was told of a release of {container}: {codes:?}, {events:?}",
+            terminal.name
+        );
+    }
+
+    /// Every CUSRES that a terminal got, and every event about a container.
+    pub(super) fn all_told(&self, terminal: &Terminal) -> String {
+        let delivered = self.delivered[terminal.index].lock().unwrap();
+        let events = delivered.iter().filter(|one| one["subject"].is_string());
+        self.outbox(terminal, "CUSRES").concat() + &String::from_iter(events.map(Value::to_string))
+    }
+}
+
+async fn receive(listener: TcpListener, events: Arc<Mutex<Vec<Value>>>) {
+    loop {
+        // `accept` fails after a long silence, which is normal here. A request that is cut off comes again.
+        if let Ok(request) = timeout(Duration::from_secs(20), Pending::accept(&listener)).await {
+            let event = request.answer(200).await;
+            let mut events = events.lock().unwrap();
+            if events.iter().all(|known| known["id"] != event["id"]) {
+                events.push(event);
+            }
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! The EDIFACT messages of the week, without their envelope.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+const TWO_DAYS_MS: u64 = 48 * 3_600_000;
+
+pub(super) fn now_ms() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as u64
+}
+
+fn message(kind: &str, body: &str) -> String {
+    let message = format!("UNH+1+{kind}:D:95B:UN'{body}");
+    format!("{message}UNT+{}+1'", message.matches('\'').count() + 1)
+}
+
+fn equipment(container: &str) -> String {
+    format!("EQD+CN+{container}+45G1+++5'")
+}
+
+/// A CODECO: 34 is a gate-in, 36 a gate-out.
+pub(super) fn gate_move(code: u8, number: &str, container: &str) -> String {
+    message("CODECO", &format!("BGM+{code}+{number}+9'{}", equipment(container)))
+}
+
+/// A call that is due in two days.
+pub(super) struct Vessel {
+    name: &'static str,
+    call_sign: &'static str,
+    voyage: &'static str,
+}
+
+impl Vessel {
+    pub(super) const fn new(name: &'static str, call_sign: &'static str, voyage: &'static str) -> Self {
+        Self {
+            name,
+            call_sign,
+            voyage,
+        }
+    }
+
+    fn transport(&self) -> String {
+        let (voyage, call_sign, name) = (self.voyage, self.call_sign, self.name);
+        format!("TDT+20+{voyage}+1++EXL:172:20+++{call_sign}:103::{name}'")
+    }
+
+    fn arriving(&self, place: u8) -> String {
+        let at = chrono::DateTime::from_timestamp_millis(i64::try_from(now_ms() + TWO_DAYS_MS).unwrap()).unwrap();
+        let day = at.format("%Y%m%d");
+        format!("{}LOC+{place}+NLRTM'DTM+132:{day}0600:203'", self.transport())
+    }
+
+    /// One of the containers has explosives, and a further one stays on board.
+    pub(super) fn stowage_plan(&self, containers: &[&str], explosive: &str, for_hamburg: &str) -> String {
+        let ports = containers.iter().map(|one| (*one, "NLRTM"));
+        let stowed = (10..).zip(ports.chain([(for_hamburg, "DEHAM")]));
+        let stowed = stowed.map(|(bay, (container, port))| {
+            let dangerous = if container == explosive {
+                "DGS+IMD+1.1+0081'"
+            } else {
+                ""
+            };
+            format!(
+                "LOC+147+0{bay}0182::5'LOC+11+{port}'{}{dangerous}",
+                equipment(container)
+            )
+        });
+        let body = format!("BGM++P1+9'{}{}", self.arriving(61), String::from_iter(stowed));
+        message("BAPLIE", &body)
+    }
+
+    /// `function` is 9 for an original, 5 for a replacement and 1 for a cancellation.
+    pub(super) fn manifest(&self, number: &str, function: u8, cargo: &[Cargo]) -> String {
+        cuscar(&format!("BGM+85+{number}+{function}'{}", self.arriving(60)), cargo)
+    }
+
+    pub(super) fn export_manifest(&self, number: &str, cargo: &[Cargo]) -> String {
+        cuscar(&format!("BGM+85+{number}+9'{}LOC+5+NLRTM'", self.transport()), cargo)
+    }
+
+    pub(super) fn discharge(&self, number: &str, containers: &[&str]) -> String {
+        self.report(&format!("98+{number}"), 11, containers)
+    }
+
+    pub(super) fn loading(&self, number: &str, containers: &[&str]) -> String {
+        self.report(&format!("270+{number}"), 9, containers)
+    }
+
+    fn report(&self, document: &str, place: u8, containers: &[&str]) -> String {
+        let moved = String::from_iter(containers.iter().map(|one| equipment(one)));
+        let body = format!("BGM+{document}+9'{}LOC+{place}+NLRTM'{moved}", self.transport());
+        message("COARRI", &body)
+    }
+}
+
+fn cuscar(header: &str, cargo: &[Cargo]) -> String {
+    let containers = cargo.iter().flat_map(|one| &one.containers);
+    let mut segments = Vec::from_iter(containers.map(|one| equipment(one)));
+    segments.extend((1..).zip(cargo).map(|(number, one)| one.consignment(number)));
+    message("CUSCAR", &format!("{header}{}", segments.concat()))
+}
+
+/// The goods of one bill of lading.
+pub(super) struct Cargo {
+    bill: &'static str,
+    containers: Vec<&'static str>,
+    goods: &'static str,
+    consignor: &'static str,
+    consignee: &'static str,
+    ports: [&'static str; 2],
+}
+
+impl Cargo {
+    pub(super) fn new(bill: &'static str, containers: &[&'static str], goods: &'static str) -> Self {
+        Self {
+            bill,
+            containers: containers.to_vec(),
+            goods,
+            consignor: "Brenholm Exportadora Ltda",
+            consignee: "Yarrowden Wholesale BV",
+            ports: ["BRSSZ", "NLRTM"],
+        }
+    }
+
+    pub(super) fn shipped_by(self, consignor: &'static str) -> Self {
+        Self { consignor, ..self }
+    }
+
+    pub(super) fn consigned_to(self, consignee: &'static str) -> Self {
+        Self { consignee, ..self }
+    }
+
+    pub(super) fn between(self, loading: &'static str, discharge: &'static str) -> Self {
+        let ports = [loading, discharge];
+        Self { ports, ..self }
+    }
+
+    fn consignment(&self, number: u32) -> String {
+        let (bill, goods, [loading, discharge]) = (self.bill, self.goods, self.ports);
+        let (consignee, consignor) = (self.consignee, self.consignor);
+        let placed = String::from_iter(self.containers.iter().map(|one| format!("SGP+{one}'")));
+        format!(
+            "CNI+{number}'RFF+BM:{bill}'LOC+9+{loading}'LOC+11+{discharge}'NAD+CN+++{consignee}'NAD+CZ+++{consignor}'\
+             GID+1'FTX+AAA+++{goods}'{placed}"
+        )
+    }
+}
