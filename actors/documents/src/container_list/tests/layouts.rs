@@ -397,6 +397,8 @@ fn a_second_value_in_any_column_is_used_or_reported() {
                 )
             }))
         };
-        assert_ne!(bare(with(&cells.join("|"))), bare(with(ROW)), "{value}");
+        let (changed, column) = (bare(with(&cells.join("|"))), format!("column {}", letters(at)));
+        let is_reported = changed[0].0.iter().any(|finding| finding.field == column);
+        assert!(is_reported || changed != bare(with(ROW)), "{value}");
     }
 }
