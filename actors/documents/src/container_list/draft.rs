@@ -350,9 +350,12 @@ impl Draft {
                         .next()
                         .is_some() =>
                 {
-                    if long_words(field.text) <= 1 {
-                        self.account.register(at, Relevance::Value);
-                    }
+                    let relevance = if long_words(field.text) > 1 {
+                        Relevance::Text
+                    } else {
+                        Relevance::Value
+                    };
+                    self.account.register(at, relevance);
                 }
                 Column::Reference => drop(self.identifier(field, TEXT_MAX)),
                 Column::Bill | Column::HouseBill => self.add_bills(field),
