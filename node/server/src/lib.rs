@@ -76,6 +76,7 @@ pub mod stamps;
 pub mod taken;
 mod tasks;
 pub mod telemetry;
+mod vague_goods;
 mod webhooks;
 
 /// The former path of [`log_throttle`].

@@ -21,6 +21,7 @@ use std::time::Duration;
 
 use portcullis_config::NodeConfig;
 use portcullis_consensus::{Connector, Consensus, Disk};
+use portcullis_detectors::manifest::VagueGoods;
 use portcullis_domain::id::{ClusterId, Digest};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Refusal, RefusalReason};
@@ -66,6 +67,7 @@ struct Shared {
     in_flight: Mutex<InFlight>,
     /// The watch lists that collectors are checked against.
     lists: OnceLock<Lists>,
+    vague_goods: VagueGoods,
     /// When a history last waited for the replica.
     history_synced: Mutex<Option<Instant>>,
     /// How many log entries the replica has applied, and the most that a query has waited for.
@@ -103,6 +105,7 @@ impl PersonalData {
             pins: Mutex::default(),
             in_flight: Mutex::default(),
             lists: OnceLock::new(),
+            vague_goods: VagueGoods::new(&config.goods.vague_terms),
             history_synced: Mutex::default(),
             consumed: watch::Sender::new(0),
             awaited: watch::Sender::new(0),

@@ -295,7 +295,11 @@ async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
         ..Default::default()
     };
     let mut listed = cluster.ask(&request).await?;
-    while let Some(last) = listed.holds.last().filter(|_| listed.more) {
+    while let Some(last) = listed
+        .holds
+        .last()
+        .filter(|_| listed.more || !listed.next_after.is_empty())
+    {
         // Older nodes send no `next_after`.
         request.after = match std::mem::take(&mut listed.next_after) {
             none if none.is_empty() => last.equipment_id.clone(),

@@ -18,7 +18,7 @@ from browser import DESKTOP, MARKUP, PHONE, Officer, keep_priority
 from image_tools import use_image_tools
 from playwright.sync_api import Browser, FilePayload, expect, sync_playwright
 
-VIEWS = ["Lanes", "Alarms", "Policies", "Rollout", "Cluster", "Log"]
+VIEWS = ["Vessels", "Lanes", "Alarms", "Policies", "Rollout", "Cluster", "Log"]
 PHOTO_MAX = 16 << 20
 
 

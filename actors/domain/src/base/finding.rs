@@ -403,6 +403,10 @@ impl Exercise {
 pub(crate) fn in_first_words(findings: &Vec<Finding>) -> Cow<'_, Vec<Finding>> {
     let mut findings = Cow::Borrowed(findings);
     if findings.iter().any(|finding| finding.code.since() > Version::V1) {
+        // The node adds this one, by its own list and only from cluster version 4 on.
+        findings
+            .to_mut()
+            .retain(|finding| finding.code != FindingCode::GoodsVague);
         for finding in findings.to_mut() {
             finding.code = finding.code.in_words_of(Version::V1);
         }

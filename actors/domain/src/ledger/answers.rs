@@ -9,6 +9,7 @@ use std::sync::Arc;
 use super::digest_map::{DigestMap, Key};
 use super::{ANSWERS_KEPT_MS, Ledger};
 use crate::base::codec::{Canonical, CodecError, Reader, canonical};
+use crate::base::finding::FindingCode;
 use crate::base::hashing;
 use crate::base::id::{CommandNo, Digest, EntryNo, InspectionNo, RequestId, Timestamp};
 use crate::log::command::{Command, CommandBody, ExternalBody, ExternalCommand};
@@ -252,7 +253,10 @@ fn put_comparable(body: &ExternalBody, out: &mut Vec<u8>) {
                 None => out.push(0),
             }
             replaces.put(out);
-            findings.put(out);
+            let of_caller = findings
+                .iter()
+                .filter(|finding| finding.code != FindingCode::GoodsVague);
+            Vec::from_iter(of_caller.cloned()).put(out);
         }
         // As the programs before knew it: a request that was sent to one of them is asked again here.
         ExternalBody::Decide {

@@ -152,6 +152,9 @@ impl Ledger {
         };
         let mut findings =
             Vec::from_iter(findings.map(|detail| Finding::new(FindingCode::PlanDiffers, "manifest", detail)));
+        if self.holds(Rule::VisitsAreTracked) {
+            findings.extend(unused_description(open, &manifest));
+        }
         if self.holds(Rule::ReleasesAreGated) {
             if let at @ Some(_) = rolled(open, &manifest) {
                 // It takes the old manifest's place, so that cancelling that one withdraws nothing.
@@ -323,7 +326,7 @@ impl Ledger {
     /// The finding about a document that belongs to a visit which has just ended, and declares other goods than it left with.
     pub(super) fn contradicts_departed(&self, announcement: &Announcement) -> Option<Finding> {
         let departed = self.departures.manifests.get(&announcement.equipment)?;
-        let no = self.recent_departure(&announcement.equipment)?;
+        self.recent_departure(&announcement.equipment)?;
         let manifest = &announcement.manifest;
         let (old, new) = (&departed.routing, &manifest.routing);
         let is_same_call = |(old, new): (&VesselCall, &VesselCall)| old.may_be(new);
@@ -336,12 +339,13 @@ impl Ledger {
                 .zip(new.outbound.as_ref())
                 .is_some_and(is_same_call)
             || new.bills.iter().any(|bill| old.has_bill(&bill.number));
-        let what = match DocumentKind::of(manifest) {
+        match DocumentKind::of(manifest) {
             _ if !same_visit => None,
             DocumentKind::Plan => plan_differences(manifest, departed),
             _ => contradiction(manifest, departed),
         }?;
-        let detail = format!("{what}; it left as {no} before this document came");
+        // The sender may be another terminal, so the difference is not spelled out.
+        let detail = "it contradicts the documents that the container has just left with; see its previous inspection";
         Some(Finding::new(FindingCode::GoodsLate, "manifest", detail))
     }
 }
@@ -372,6 +376,22 @@ pub(super) fn rolled(open: &Inspection, manifest: &PackedManifest) -> Option<usi
 /// A transhipment has one voyage in and another out.
 fn is_same_leg(one: &PackedManifest, other: &PackedManifest) -> bool {
     one.routing.is_outbound() == other.routing.is_outbound()
+}
+
+/// The finding about a plan's description of the cargo, which a manifest replaces in the case and for rules.
+fn unused_description(open: &Inspection, new: &PackedManifest) -> Option<Finding> {
+    let all = || open.each_declaration().iter().chain([new]);
+    let (plans, manifests): (Vec<_>, Vec<_>) = all().partition(|one| DocumentKind::of(one) == DocumentKind::Plan);
+    let declared = Vec::from_iter(
+        manifests
+            .iter()
+            .flat_map(|one| &one.goods)
+            .map(|item| &item.description),
+    );
+    let mut planned = plans.iter().flat_map(|one| &one.goods).map(|item| &item.description);
+    let unused = !declared.is_empty() && planned.any(|text| !text.is_empty() && !declared.contains(&text));
+    let detail = "a plan describes the cargo in other words than the manifest; rules and the case use the manifest's";
+    unused.then(|| Finding::new(FindingCode::ElementUnused, "plan.description", detail))
 }
 
 fn omits_dangerous_goods(plan: &PackedManifest, earlier: &PackedManifest) -> bool {

@@ -118,10 +118,7 @@ impl Ledger {
         if self.journey(open, announcement) != Journey::Later {
             return self.unreported_exit(open, &announcement.terminal, announcement.manifest.routing().arrived);
         }
-        let detail = format!(
-            "no loading or gate-out was reported for {}, which is now closed",
-            open.no
-        );
+        let detail = "no loading or gate-out was reported for its previous visit, which is now closed";
         // A list that is too long stays so, and is refused.
         if announcement.findings.len() == FINDINGS_MAX {
             announcement.findings.pop();
@@ -173,8 +170,10 @@ impl Ledger {
             return Outcome::Applied(applied);
         };
         self.take_number();
-        if let Outcome::Applied(moved) = self.carry_out(by.clone(), Decision::event(event), leaves) {
-            applied.entry = applied.entry.or(moved.entry);
+        if let Outcome::Applied(moved) = self.carry_out(by.clone(), Decision::event(event), leaves)
+            && applied.entry.is_none()
+        {
+            (applied.number, applied.entry) = (moved.number, moved.entry);
         }
         if let Answer::Announced {
             inspection,

@@ -550,6 +550,22 @@ fn cargo_for_another_port_and_unread_text_are_not_released() {
 }
 
 #[test]
+fn a_plans_description_that_the_manifest_replaces_is_reported_in_either_order() {
+    let mut cars = plan("P", 12);
+    cars.goods = vec![GoodsItem {
+        description: "USED CARS".into(),
+        ..GoodsItem::default()
+    }];
+    for documents in [[cars.clone(), manifest("1")], [manifest("1"), cars]] {
+        let mut port = selective();
+        for document in documents {
+            send(&mut port, BOX, document);
+        }
+        assert!(has_finding(&port, FindingCode::ElementUnused));
+    }
+}
+
+#[test]
 fn equal_lots_of_two_declarants_or_on_two_bills_add_up() {
     let lot = |number: &str, declarant: &str| Manifest {
         parties: vec![party(PartyRole::Declarant, declarant)],

@@ -96,7 +96,7 @@ async fn show(asking: &Asking, frame: &Frame, draft: &Draft) -> Response {
                     header { h2 { (say!("holds-title")) } }
                     @if listed.holds.is_empty() { p.m { (say!("holds-none")) } }
                     (list(frame, &listed.holds, &pending))
-                    @if listed.more {
+                    @if !listed.next_after.is_empty() {
                         p.gap { a.btn href=(address(HOLDS, &[("after", &listed.next_after)])) { (say!("input-next-page")) } }
                     }
                 }

@@ -40,7 +40,7 @@ impl InFlight {
 pub(super) struct Known {
     /// Those of its open inspection, and those that the request has sealed.
     pub(super) parties: Vec<NamedParty>,
-    /// The declarations of its open inspection.
+    /// The declarations of its open inspection, if that is older than the active cluster version.
     pub(super) declarations: Vec<PackedManifest>,
 }
 

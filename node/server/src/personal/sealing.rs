@@ -5,7 +5,7 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use portcullis_consensus::Consistency;
-use portcullis_domain::command::{DocumentCommand, ExternalBody, ExternalCommand, VisitCommand};
+use portcullis_domain::command::{DocumentCommand, ExternalBody, ExternalCommand, Revision, VisitCommand};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
@@ -84,7 +84,10 @@ enum Sensitive<'a> {
 }
 
 fn sensitive(body: &mut ExternalBody) -> Option<Sensitive<'_>> {
-    let amends = matches!(body, ExternalBody::Amend { .. });
+    let amends = match &*body {
+        ExternalBody::Document(DocumentCommand::Declare { revision, .. }) => *revision != Revision::Original,
+        other => matches!(other, ExternalBody::Amend { .. }),
+    };
     let (equipment, manifest) = match body {
         ExternalBody::Announce(announcement)
         | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => {
@@ -121,8 +124,13 @@ fn sensitive(body: &mut ExternalBody) -> Option<Sensitive<'_>> {
 
 impl PersonalData {
     /// Replaces parties by commitments whose records are durable on a quorum, in one round, and redacts reasons. Collectors
-    /// are screened first. Every command from outside passes through here.
+    /// and goods descriptions are screened first. Every command from outside passes through here.
     pub(crate) async fn seal(&self, commands: &mut [&mut ExternalCommand], within: Duration) -> Sealed<'_> {
+        if self.0.consensus.peek(|ledger| ledger.holds(Rule::VisitsAreTracked)) {
+            for command in commands.iter_mut() {
+                crate::vague_goods::note(&self.0.vague_goods, &mut command.body);
+            }
+        }
         let found = commands.iter_mut().enumerate();
         let found = found.filter_map(|(at, command)| Some((at, sensitive(&mut command.body)?)));
         let (affected, parts): (Vec<usize>, Vec<Sensitive<'_>>) = found.unzip();
@@ -258,9 +266,11 @@ impl PersonalData {
                 records.push(Arc::new(Record::new(Kind::Party(party.role), salt, value.as_bytes())));
             }
         }
+        let upgraded_at = consensus.peek(|ledger| ledger.version_activation().map(|one| one.at));
+        let is_older = upgraded_at.is_some_and(|at| open.announced_at < at);
         Ok(Known {
             parties: self.parties(&open).await.map_err(not_applied)?,
-            declarations: open.each_declaration().to_vec(),
+            declarations: Vec::from_iter(open.each_declaration().iter().filter(|_| is_older).cloned()),
         })
     }
 

@@ -46,8 +46,9 @@ pub(super) async fn gather(
         let importer = parties.iter().find(|party| party.role == PartyRole::Importer);
         let is_receiver = |role: PartyRole| role.in_words_of(Version::V3) == PartyRole::Importer;
         let consignee = parties.iter().find(|party| is_receiver(party.role));
-        // A carrier's history says nothing about the goods.
-        let other = parties.iter().find(|party| party.role != PartyRole::Carrier);
+        // A carrier's history says nothing about the goods, and remarks are no trader.
+        let is_trader = |role| !matches!(role, PartyRole::Carrier | PartyRole::Other);
+        let other = parties.iter().find(|party| is_trader(party.role));
         if let Some(trader) = importer.or(consignee).or(other) {
             let history = in_time(personal.history(trader.id)).await;
             gathered.lacks_history = history.is_none();

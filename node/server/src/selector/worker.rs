@@ -37,6 +37,8 @@ const AWAITING_GRACE: Duration = Duration::from_secs(5);
 const RECHECK_GRACE: Duration = Duration::from_secs(30);
 /// The interval of further attempts after that.
 const OVERDUE_RETRY: Duration = Duration::from_secs(60);
+/// For this long after its import, containers go to their controls while a list is being indexed, in milliseconds.
+const NEW_LIST_MS: u64 = 5 * 60 * 1000;
 
 /// What selections depend on, apart from the inspection. After a change every open inspection is checked again.
 #[derive(Default, PartialEq)]
@@ -282,7 +284,15 @@ impl Worker<'_> {
                 }))
             )
         };
-        if awaiting && self.lists.len() < self.criteria.lists.len() && releases(ledger.selection_for(case, &inputs)) {
+        // So does every selection if the list has long been in force, as after a restart.
+        let lacks_old_list = || {
+            let mut old = ledger
+                .watch_lists()
+                .filter(|one| ledger.now().millis_since(one.at) > NEW_LIST_MS);
+            old.any(|one| self.lists.iter().all(|(list, _)| list.name != one.list.name))
+        };
+        let lacks_list = awaiting && self.lists.len() < self.criteria.lists.len();
+        if lacks_list && (lacks_old_list() || releases(ledger.selection_for(case, &inputs))) {
             self.queue.done(no);
             return None;
         }

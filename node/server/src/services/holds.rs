@@ -103,10 +103,15 @@ impl Core {
                 }
             });
         }
+        if asked.caller.proved().is_some() && !self.access.has_role(&asked.caller, CUSTOMS) {
+            // Or a hold would tell another agency what customs has seized.
+            holds.iter_mut().for_each(|hold| hold.set_stage(pb::Stage::Unspecified));
+        }
         let last = page.last().filter(|_| page.len() < wanted.len());
         Ok(pb::ListHoldsResponse {
             holds,
-            more: last.is_some(),
+            // Clients of 0.3.0 continue after the last container, and would start again after a bill.
+            more: last.is_some_and(|(key, _)| matches!(key.target, StopTarget::Container(_))),
             next_after: last.map(|(key, _)| encode_position(&key.target)).unwrap_or_default(),
             read_point: Some(read_point),
         })
