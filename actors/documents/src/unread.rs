@@ -21,10 +21,19 @@ pub enum Relevance {
 }
 
 impl Relevance {
-    /// For a place that the reader does not know: anything with a word of three letters may be a name.
+    /// For a place that the reader does not know: anything with a word of three letters may be a name. `MAEU123456` is no word.
     pub fn of_unknown(content: &str) -> Self {
-        let mut words = content.split(|c: char| !c.is_alphabetic());
-        match words.any(|word| word.chars().count() >= 3 || !word.is_ascii()) {
+        let is_word = |token: &str| {
+            let letters_max = match token.bytes().filter(u8::is_ascii_digit).count() {
+                0 => 2,
+                1..=3 => 3,
+                _ if token.contains(char::is_lowercase) => 4,
+                _ => 7,
+            };
+            let mut runs = token.split(|c: char| !c.is_alphabetic());
+            runs.any(|run| run.len() > letters_max || !run.is_ascii())
+        };
+        match content.split(|c: char| !c.is_alphanumeric()).any(is_word) {
             true => Self::Text,
             false => Self::Value,
         }
@@ -51,6 +60,11 @@ impl<P: Ord> Account<P> {
         if relevance != Relevance::Irrelevant {
             self.unused.insert(place, relevance);
         }
+    }
+
+    /// What is registered for a place that is not marked as used.
+    pub(crate) fn unused(&self, place: &P) -> Option<Relevance> {
+        self.unused.get(place).copied()
     }
 
     /// Marks a place whose content is part of the result.

@@ -45,6 +45,8 @@ pub(super) enum Column {
     Country(Option<PartyRole>),
     /// It cannot affect screening.
     Irrelevant,
+    /// Numbers and codes in it cannot affect screening. Words are reported.
+    Codes,
     /// Its content is reported.
     Unknown,
 }
@@ -57,7 +59,7 @@ pub(super) struct Meaning {
 }
 
 /// The name in mappings, then others: in lower case, without punctuation, a unit, or a closing word such as "number".
-const NAMES: [(Column, &str, &str); 32] = [
+const NAMES: [(Column, &str, &str); 33] = [
     (
         Column::Container,
         "container",
@@ -160,7 +162,12 @@ const NAMES: [(Column, &str, &str); 32] = [
     (
         Column::Irrelevant,
         "ignore",
-        "no nr sn sno slno srno serial seq sequence item pos position row index stowage stow slot bay tier cell bayrowtier cbm volume volumecbm volumem3 m3 measurement measurementcbm meas teu temperature temp temperaturec tempc date phone tel telephone fax booking invoice po order currency incoterms freightterms packagetype packaging imoclass imdgclass dgclass",
+        "stowage stow slot bay tier cell bayrowtier cbm volume volumecbm volumem3 m3 measurement measurementcbm meas teu temperature temp temperaturec tempc date phone tel telephone fax currency incoterms freightterms",
+    ),
+    (
+        Column::Codes,
+        "ignore codes",
+        "no nr sn sno slno srno serial seq sequence item pos position row index booking bookingref bookingreference invoice po order packagetype packaging imoclass imdgclass dgclass",
     ),
     (Column::Unknown, "unread", ""),
 ];
@@ -200,6 +207,10 @@ const ADDRESS: &str = "address addr street city town state zip postcode postal";
 /// Words after a role under which a name or number stands.
 const IDENTITY: &str = "party name company and eori vat tax id code no nr number contact email full";
 
+/// Words for a mass in other scripts. Any other word there may be a unit.
+const FOREIGN_MASS: &str =
+    "毛重 净重 淨重 皮重 重量 总重 總重 总重量 總重量 総重量 总毛重 总净重 вес масса брутто нетто тара в";
+
 static BY_NAME: LazyLock<BTreeMap<String, Column>> = LazyLock::new(|| {
     let names = NAMES.iter().flat_map(|(column, first, others)| {
         let all = others
@@ -234,8 +245,9 @@ pub(super) fn words(text: &str) -> Vec<String> {
 pub(super) fn unit(name: &str) -> Option<f64> {
     Some(match words(name).concat().as_str() {
         "g" | "grams" => 1.0,
-        "kg" | "kgs" | "kgm" | "kilo" | "kilos" | "kilogram" | "kilograms" => 1e3,
-        "t" | "mt" | "mts" | "tne" | "tonne" | "tonnes" | "metricton" | "metrictons" => 1e6,
+        "kg" | "kgs" | "kgm" | "kilo" | "kilos" | "kilogram" | "kilograms" | "кг" | "公斤" | "千克" => 1e3,
+        "t" | "mt" | "mts" | "tne" | "tonne" | "tonnes" | "metricton" | "metrictons" | "tonnen" => 1e6,
+        "т" | "тн" | "тонн" | "тонны" | "тоннах" | "吨" | "噸" | "公吨" | "公噸" => 1e6,
         "lb" | "lbs" | "lbr" | "pounds" => 453.592_37,
         _ => return None,
     })
@@ -252,7 +264,7 @@ fn by_name(words: &[String]) -> Option<Column> {
         stems.filter_map(|stem| BY_NAME.get(stem).copied()).find(|column| {
             !column.is_mass()
                 && (*column != Column::Goods || joined.ends_with("name"))
-                && (*column != Column::Irrelevant || !joined.ends_with("name"))
+                && (!column.is_ignored() || !joined.ends_with("name"))
         })
     };
     whole.or_else(numbered).or_else(stem)
@@ -295,11 +307,21 @@ impl Meaning {
         if name.len() > 100 {
             return None;
         } else if name.trim() == "#" {
-            return Some(Self::of(Column::Irrelevant));
+            return Some(Self::of(Column::Codes));
         }
-        let mut words = words(name);
-        // The translation in a bilingual header.
-        words.retain(|word| word.is_ascii());
+        // The translation in a bilingual header counts only for the unit of a mass. With an unknown unit, the column is unknown.
+        let (words, mut foreign): (Vec<_>, Vec<_>) = words(name).into_iter().partition(|word| word.is_ascii());
+        let mut meaning = Self::of_words(name, words)?;
+        if meaning.column.is_mass() && meaning.grams.is_none() {
+            foreign.retain(|word| !among(FOREIGN_MASS, word));
+            if !foreign.is_empty() {
+                meaning.grams = Some(foreign.iter().find_map(|word| unit(word))?);
+            }
+        }
+        Some(meaning)
+    }
+
+    fn of_words(name: &str, mut words: Vec<String>) -> Option<Self> {
         if let Some(column) = by_name(&words).or_else(|| of_party(&words)) {
             return Some(Self::of(column));
         }
@@ -328,6 +350,19 @@ impl Column {
         matches!(self, Self::Gross | Self::Net | Self::Tare | Self::Vgm)
     }
 
+    pub(super) fn is_ignored(self) -> bool {
+        matches!(self, Self::Irrelevant | Self::Codes)
+    }
+
+    /// The role of the party that it describes.
+    pub(super) fn role(self) -> Option<PartyRole> {
+        match self {
+            Self::Party(role) => Some(role),
+            Self::Address(role) | Self::Country(role) => role,
+            _ => None,
+        }
+    }
+
     /// Whether it names parties or goods.
     pub(super) fn is_screened(self) -> bool {
         matches!(self, Self::Goods | Self::HsCode | Self::UnNumber | Self::Party(_))
@@ -335,7 +370,9 @@ impl Column {
 
     /// Whether a list may have several of it, such as a consignee's number and name.
     pub(super) fn may_repeat(self) -> bool {
-        use Column::{Address, Country, Goods, Irrelevant, Packages, Party, Remarks, Seal, SizeType, Status, Unknown};
+        use Column::{
+            Address, Codes, Country, Goods, Irrelevant, Packages, Party, Remarks, Seal, SizeType, Status, Unknown,
+        };
         matches!(
             self,
             Seal | Goods
@@ -347,6 +384,7 @@ impl Column {
                 | Address(_)
                 | Country(_)
                 | Irrelevant
+                | Codes
                 | Unknown
         )
     }

@@ -1,5 +1,7 @@
 //! Builds one manifest from the cells that concern it, and accounts for each. Findings name a cell and never quote it.
 
+use std::collections::BTreeMap;
+
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Timestamp;
@@ -7,16 +9,16 @@ use portcullis_domain::manifest::{
     Document, FINDINGS_MAX, GOODS_ITEMS_MAX, GoodsItem, Manifest, PARTIES_MAX, Party, PartyDetails, PartyRole,
     Personal, SEALS_MAX, TEXT_MAX,
 };
-use portcullis_domain::routing::{BILLS_MAX, Bill, BillNo, Direction, NAME_MAX, VesselCall, search_key};
+use portcullis_domain::routing::{BILLS_MAX, Direction, NAME_MAX, VesselCall, search_key};
 
-use super::columns::{Column, Meaning, among, unit};
+use super::columns::{Column, Meaning, among, unit, words};
 use super::values::{self, cut, long_words, one_line};
 use super::{ListError, dates};
 use crate::country;
 use crate::decimal::{DecimalMark, NotPlain, plain};
 use crate::declaration::DeclaredContainer;
 use crate::table::{Place, code, shortened};
-use crate::unread::{Account, Relevance};
+use crate::unread::{Account, Relevance, is_phrase};
 
 /// More than any container or its goods weigh, grams.
 const MASS_MAX_G: f64 = 200e6;
@@ -61,7 +63,8 @@ pub(super) struct Draft {
     parties: Vec<(PartyRole, String)>,
     /// The names of the last row, by column.
     names_above: Vec<(usize, String)>,
-    remarks: Vec<(At, String)>,
+    /// Roles that are the same as another one, such as the notify party and the consignee.
+    same: BTreeMap<(PartyRole, PartyRole), At>,
     /// The sheet of each goods item.
     sheets: Vec<usize>,
     empty: bool,
@@ -81,6 +84,13 @@ fn once<T: PartialEq>(account: &mut Account<At>, slot: &mut Option<T>, value: Op
         (Some(first), Some((value, at))) if *first != value => account.register(at, Relevance::Value),
         _ => {}
     }
+}
+
+/// What a text is that stands where a bill or reference belongs, and is none.
+fn unkept(text: &str) -> Relevance {
+    let is_name = values::has_prose(text)
+        || (text.contains(' ') && long_words(text) == 0 && !text.contains(|c: char| c.is_ascii_digit()));
+    if is_name { Relevance::Text } else { Relevance::Value }
 }
 
 impl Draft {
@@ -118,15 +128,6 @@ impl Draft {
         Some((value?, field.at))
     }
 
-    /// A number or code. It is not screened as a name, so one with several words is reported too.
-    fn identifier(&mut self, field: &Field<'_>, bytes: usize) -> String {
-        let text = one_line(field.text);
-        if text.len() <= bytes && long_words(&text) <= 1 {
-            self.account.mark_used(&field.at);
-        }
-        cut(&text, bytes).to_owned()
-    }
-
     /// Kilograms unless the cell, the row or the header names another unit.
     fn grams(
         &mut self,
@@ -144,8 +145,10 @@ impl Draft {
         };
         let (number, of_cell) = values::split_unit(&text);
         let of_row = of(fields, Column::MassUnit).next().map(|one| one.text);
-        let per_unit = of_cell.or(of_row.and_then(unit)).or(field.meaning.grams);
-        let per_unit = per_unit.or((!of_row.is_some_and(|text| among("ton tons st lt", text))).then_some(1e3));
+        let per_unit = of_cell.or(match of_row.filter(|text| !values::is_count(text)) {
+            Some(text) => unit(text),
+            None => field.meaning.grams.or(Some(1e3)),
+        });
         let number = match plain(number, notation.mark) {
             Err(NotPlain::Ambiguous) if long_words(number) == 0 => {
                 return Err(ListError::Ambiguous(Place {
@@ -158,9 +161,11 @@ impl Draft {
         };
         let grams = number.zip(per_unit).map(|(number, unit)| number * unit);
         let grams = grams.filter(|grams| (0.0..=MASS_MAX_G).contains(grams));
-        Ok(self.parse(Some(field), "a mass of up to 200 t", |_| {
-            grams.map(|grams| grams.round() as u64)
-        }))
+        let expected = match per_unit.is_some_and(f64::is_finite) {
+            true => "a mass of up to 200 t",
+            false => "in a clear unit; write kg, t or lb",
+        };
+        Ok(self.parse(Some(field), expected, |_| grams.map(|grams| grams.round() as u64)))
     }
 
     /// Adds a row, or the fields of a title block.
@@ -168,6 +173,8 @@ impl Draft {
         for field in fields {
             let relevance = match field.meaning.column {
                 Column::Irrelevant | Column::Container => Relevance::Irrelevant,
+                Column::Codes if values::has_prose(field.text) => Relevance::Text,
+                Column::Codes => Relevance::Irrelevant,
                 Column::MassUnit if long_words(field.text) <= 1 => Relevance::Irrelevant,
                 _ => Relevance::of_unknown(field.text),
             };
@@ -181,7 +188,11 @@ impl Draft {
         self.add_goods(fields, wraps || source == Source::Title, notation)?;
         self.add_equipment(fields);
         self.add_routing(fields, notation);
-        self.add_parties(fields, wraps);
+        let above = std::mem::take(&mut self.names_above);
+        self.add_parties(fields, if wraps { &above } else { &[] });
+        if source == Source::Title {
+            self.names_above = above;
+        }
         let limit = |what, limit| Err(ListError::Limit { what, limit });
         if self.manifest.goods.len() > GOODS_ITEMS_MAX {
             limit("goods items for one container", GOODS_ITEMS_MAX)
@@ -269,16 +280,10 @@ impl Draft {
             self.manifest.goods.push(item);
             self.sheets.push(sheet);
         }
-        // A remark may describe goods or name a party, but it does not declare goods.
-        for field in of(fields, Column::Remarks) {
-            let text = one_line(field.text);
+        // Remarks often hold names, and only a party can be erased.
+        for field in of(fields, Column::Remarks).filter(|field| field.text.contains(char::is_alphabetic)) {
             self.account.mark_used(&field.at);
-            if !self.extend_description(&text) {
-                self.remarks.push((field.at, text.clone()));
-            }
-            if !values::is_common(&text) {
-                self.add_party(PartyRole::Other, [&text, "", ""], &[field.at]);
-            }
+            self.add_party(PartyRole::Other, [&one_line(field.text), "", ""], field.at);
         }
         Ok(())
     }
@@ -331,8 +336,9 @@ impl Draft {
                 if seal.len() > TEXT_MAX || long_words(&seal) > 1 {
                     self.account.register(field.at, Relevance::Text);
                 }
+                let is_name = is_phrase(&seal);
                 let (seal, seals) = (cut(&seal, TEXT_MAX).into(), &mut self.manifest.seals);
-                if seals.len() <= SEALS_MAX && !seals.contains(&seal) {
+                if seals.len() <= SEALS_MAX && !is_name && !seals.contains(&seal) {
                     seals.push(seal);
                 }
             }
@@ -340,24 +346,25 @@ impl Draft {
     }
 
     fn add_routing(&mut self, fields: &[Field<'_>], notation: Notation) {
-        for field in fields {
+        let mut bills = of(fields, Column::Bill).chain(of(fields, Column::HouseBill));
+        let has_bill = bills.any(|field| values::bills(field.text, false).any(|(_, bill)| bill.is_some()));
+        // The first value counts: an actual time before an estimate, and an IMO number before a call sign.
+        let mut ordered = Vec::from_iter(fields);
+        ordered.sort_by_cached_key(|field| match field.meaning.column {
+            Column::Eta | Column::Etd => !words(field.header).iter().any(|word| among("ata atd", word)),
+            Column::Imo => words(field.header).concat().contains("callsign"),
+            _ => false,
+        });
+        let mut has_imo = false;
+        for field in ordered {
             let (column, at) = (field.meaning.column, field.at);
             match column {
+                Column::Reference if !values::is_reference(field.text) => self.account.register(at, unkept(field.text)),
                 // A bill takes its place.
-                Column::Reference
-                    if of(fields, Column::Bill)
-                        .chain(of(fields, Column::HouseBill))
-                        .next()
-                        .is_some() =>
-                {
-                    let relevance = if long_words(field.text) > 1 {
-                        Relevance::Text
-                    } else {
-                        Relevance::Value
-                    };
-                    self.account.register(at, relevance);
+                Column::Reference if has_bill || field.text.len() > TEXT_MAX => {
+                    self.account.register(at, Relevance::Value)
                 }
-                Column::Reference => drop(self.identifier(field, TEXT_MAX)),
+                Column::Reference => self.account.mark_used(&at),
                 Column::Bill | Column::HouseBill => self.add_bills(field),
                 Column::Vessel | Column::VesselAndVoyage => {
                     let text = one_line(field.text);
@@ -387,7 +394,14 @@ impl Draft {
                 }
                 Column::Imo => {
                     let id = self.parse(Some(field), "a vessel's IMO number or call sign", values::vessel_id);
-                    once(&mut self.account, &mut self.vessel[0], id);
+                    // A call sign beside the number names the same vessel.
+                    let is_number = id.as_ref().is_some_and(|(id, _)| id.parse::<u32>().is_ok());
+                    once(
+                        &mut self.account,
+                        &mut self.vessel[0],
+                        id.filter(|_| is_number || !has_imo),
+                    );
+                    has_imo |= is_number;
                 }
                 Column::Eta | Column::Etd => {
                     let (time, expected) = match [true, false].map(|order| dates::read(field.text, order)) {
@@ -423,28 +437,24 @@ impl Draft {
 
     fn add_bills(&mut self, field: &Field<'_>) {
         self.account.mark_used(&field.at);
-        for text in field
-            .text
-            .split([',', ';', '\n'])
-            .map(one_line)
-            .filter(|text| !text.is_empty())
-        {
-            let (number, bills) = (BillNo::new(&text).ok(), &mut self.manifest.routing.bills);
-            if number.is_none() || (long_words(&text) > 1 && text.contains(' ')) {
-                self.account.register(field.at, Relevance::of_unknown(&text));
-            }
-            if let Some(number) = number
-                && bills.len() <= BILLS_MAX
-                && bills.iter().all(|bill| bill.number != number)
-            {
-                let house = field.meaning.column == Column::HouseBill;
-                bills.push(Bill { number, house });
+        for (text, bill) in values::bills(field.text, field.meaning.column == Column::HouseBill) {
+            let bills = &mut self.manifest.routing.bills;
+            let Some(bill) = bill else {
+                if self.account.unused(&field.at) != Some(Relevance::Text) {
+                    self.account.register(field.at, unkept(&text));
+                }
+                continue;
+            };
+            if let Some(known) = bills.iter_mut().find(|known| known.number == bill.number) {
+                known.house &= bill.house;
+            } else if bills.len() <= BILLS_MAX {
+                bills.push(bill);
             }
         }
     }
 
-    /// An address and a country belong to the names of their role before them. With `wraps`, a name may continue the one above it.
-    fn add_parties(&mut self, fields: &[Field<'_>], wraps: bool) {
+    /// An address and a country belong to the names of their role before them. A name may continue the one `above` it.
+    fn add_parties(&mut self, fields: &[Field<'_>], above: &[(usize, String)]) {
         let mut groups: Vec<(PartyRole, [Vec<&Field<'_>>; 3])> = Vec::new();
         for field in fields {
             let (role, part) = match field.meaning.column {
@@ -455,6 +465,11 @@ impl Draft {
                 Column::Country(role) => (role.unwrap_or(PartyRole::Other), 2),
                 _ => continue,
             };
+            if let Some(other) = values::same_as(field.text, field.meaning.column) {
+                self.account.mark_used(&field.at);
+                self.same.extend((part == 0).then_some(((role, other), field.at)));
+                continue;
+            }
             let open = groups.iter().rposition(|(of, _)| *of == role).filter(|at| {
                 let [names, addresses, countries] = &groups[*at].1;
                 part > 0 || names.is_empty() || (addresses.is_empty() && countries.is_empty())
@@ -465,7 +480,6 @@ impl Draft {
             });
             groups[at].1[part].push(field);
         }
-        let above = std::mem::take(&mut self.names_above);
         for (role, [mut names, mut addresses, countries]) in groups {
             if names.is_empty() {
                 names = std::mem::take(&mut addresses);
@@ -485,34 +499,41 @@ impl Draft {
                 .iter()
                 .chain(&addresses)
                 .for_each(|field| self.account.mark_used(&field.at));
+            let mut is_whole = true;
             for field in names {
                 let mut name = one_line(field.text);
                 if let Some((_, start)) = above
                     .iter()
-                    .find(|(column, start)| wraps && *column == field.at.2 && *start != name)
+                    .find(|(column, start)| *column == field.at.2 && *start != name)
                 {
-                    self.add_party(role, [&name, "", ""], &[field.at]);
+                    self.add_party(role, [&name, "", ""], field.at);
                     name = format!("{} {name}", cut(start, TEXT_MAX));
                 }
-                let cells = Vec::from_iter(addresses.iter().map(|field| field.at).chain([field.at]));
-                self.add_party(role, [&name, &address, country.unwrap_or_default()], &cells);
+                // Enough of the address to notice that it is too long.
+                let address = cut(&address, 2 * TEXT_MAX);
+                is_whole &= self.add_party(role, [&name, address, country.unwrap_or_default()], field.at);
                 self.names_above.push((field.at.2, name));
+            }
+            for field in addresses.iter().filter(|_| !is_whole) {
+                self.account.register(field.at, Relevance::Text);
             }
         }
     }
 
-    /// The cells stay unread if the party is cut, or is one too many.
-    pub(super) fn add_party(&mut self, role: PartyRole, [name, address, country]: [&str; 3], cells: &[At]) {
+    /// Returns false, and leaves the cell unread, if the party is cut or is one too many.
+    fn add_party(&mut self, role: PartyRole, [name, address, country]: [&str; 3], at: At) -> bool {
         let whole = PartyDetails { name, address, country }.to_value();
         let party = (role, cut(&whole, TEXT_MAX).to_owned());
         let is_new = !self.parties.contains(&party);
         let is_full = is_new && self.parties.len() >= PARTIES_MAX;
-        if is_full || whole.len() > TEXT_MAX {
-            cells.iter().for_each(|at| self.account.register(*at, Relevance::Text));
+        let is_whole = !is_full && whole.len() <= TEXT_MAX;
+        if !is_whole {
+            self.account.register(at, Relevance::Text);
         }
         if is_new && !is_full && !whole.is_empty() {
             self.parties.push(party);
         }
+        is_whole
     }
 
     pub(super) fn finish(
@@ -522,10 +543,17 @@ impl Draft {
         salt: &mut impl FnMut() -> [u8; 16],
         describe: impl Fn(&At) -> (String, String),
     ) -> DeclaredContainer {
-        for (at, remark) in std::mem::take(&mut self.remarks) {
-            // Without goods, a laden container waits for a manifest anyway.
-            if !self.extend_description(&remark) && !self.manifest.goods.is_empty() {
-                self.account.register(at, Relevance::of_unknown(&remark));
+        for ((role, other), at) in std::mem::take(&mut self.same) {
+            let named = self.parties.iter().filter(|(of, _)| *of == other);
+            let copies = Vec::from_iter(named.map(|(_, value)| (role, value.clone())));
+            if copies.is_empty() || self.parties.len() + copies.len() > PARTIES_MAX {
+                self.account.register(at, Relevance::Value);
+                continue;
+            }
+            for copy in copies {
+                if !self.parties.contains(&copy) {
+                    self.parties.push(copy);
+                }
             }
         }
         if self.empty && self.manifest.routing.full {

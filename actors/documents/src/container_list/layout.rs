@@ -7,6 +7,7 @@ use csv::StringRecord;
 use super::ListError;
 use super::columns::{Column, Meaning, among, letters, unit, words};
 use super::mapping::{Mapping, key};
+use super::notes::unit_in;
 use super::values::{container, is_placeholder, numbers_in, trimmed};
 use crate::table::{Sheet, shortened};
 
@@ -173,16 +174,19 @@ fn join(upper: &[String], lower: &[String], mapping: &Mapping) -> (Vec<String>, 
             () if is_known(&both) || (!top.is_empty() && !is_group) => both,
             // The unit of a mass may stand in the group's name.
             () if is_mass(low)
-                && words(span)
-                    .iter()
-                    .any(|word| unit(word).is_some() || among("ton tons", word)) =>
+                && (unit_in(span).is_some()
+                    || words(span)
+                        .iter()
+                        .any(|word| unit(word).is_some() || among("ton tons", word))) =>
             {
                 both
             }
             () if is_known(low) || top.is_empty() => low.to_owned(),
             () => both,
         };
-        let is_unit = unit(low).is_some() || among("ton tons cbm m3", &words(low).concat());
+        let is_unit = unit(low).is_some()
+            || among("ton tons cbm m3", &words(low).concat())
+            || (is_mass(top) && words(low).len() == 1 && !is_placeholder(low));
         known += usize::from(!low.is_empty() && (is_unit || is_known(&name)));
         names.push(name);
     }
@@ -195,24 +199,31 @@ fn settle(columns: &mut [(String, Meaning)]) -> Result<(), ListError> {
     let has_strong = columns
         .iter()
         .any(|(name, one)| one.column == Column::Container && !is_weak(name));
+    let is_master = |name: &str| key(name).starts_with('m');
+    let has_master = columns
+        .iter()
+        .any(|(name, one)| one.column == Column::Bill && is_master(name));
+    let has_house = columns.iter().any(|(_, one)| one.column == Column::HouseBill);
+    let is_plain_bill = |name: &str| key(name).starts_with('b');
     let mut party = None;
     for (name, Meaning { column, .. }) in columns.iter_mut() {
         *column = match *column {
             Column::Container if has_strong && words(name) == ["unit"] => Column::MassUnit,
             Column::Container if has_strong && is_weak(name) => Column::Unknown,
+            Column::Bill if has_master && !has_house && is_plain_bill(name) => Column::HouseBill,
             Column::Address(None) if party.is_some() => Column::Address(party),
             Column::Country(None) if party.is_some() => Column::Country(party),
             column => column,
         };
-        party = match *column {
-            Column::Party(role) => Some(role),
-            Column::Address(role) | Column::Country(role) => role,
-            _ => None,
-        };
+        party = column.role();
     }
     for (at, (name, meaning)) in columns.iter().enumerate() {
         let mut earlier = columns[..at].iter().filter(|_| !meaning.column.may_repeat());
-        if let Some((first, _)) = earlier.find(|(_, one)| one.column == meaning.column) {
+        // Such as ETA and ATA, or IMO number and call sign.
+        let has_kinds = matches!(meaning.column, Column::Eta | Column::Etd | Column::Bill | Column::Imo);
+        if let Some((first, _)) =
+            earlier.find(|(other, one)| one.column == meaning.column && (!has_kinds || key(other) == key(name)))
+        {
             return Err(ListError::Twice(shortened(first), shortened(name)));
         }
     }

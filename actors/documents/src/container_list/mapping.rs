@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::ColumnRead;
-use super::columns::{Column, Meaning, words};
+use super::columns::{Meaning, words};
 use crate::table::{Table, shortened};
 
 /// What headers mean, where their names do not say it.
@@ -43,9 +43,7 @@ impl Mapping {
                     shortened(meaning)
                 ));
             };
-            if meaning.column == Column::Irrelevant
-                && Meaning::named(header).is_some_and(|own| own.column.is_screened())
-            {
+            if meaning.column.is_ignored() && Meaning::named(header).is_some_and(|own| own.column.is_screened()) {
                 return refuse(format!(
                     "{:?} names parties or goods and cannot be ignored",
                     shortened(header)

@@ -201,8 +201,13 @@ pub fn read_mapped(
     }
     let mut reader = Reader::new(mapping, notation(&sheets, &headers)?);
     let all = || sheets.iter().zip(&headers).enumerate();
+    let covers = all().filter(|(_, (sheet, headers))| headers.is_empty() && !sheet.hidden);
+    let unit = notes::agreed(covers.flat_map(|(_, (sheet, _))| {
+        let rows = sheet.rows.iter().filter_map(|(_, row)| notes::general_unit(row));
+        rows.chain(sheet.annotations.texts.iter().filter_map(|text| notes::unit_in(text)))
+    }));
     for (number, (sheet, headers)) in all().filter(|(_, (_, headers))| !headers.is_empty()) {
-        reader.tables(number, sheet, headers)?;
+        reader.tables(number, sheet, headers, unit)?;
     }
     for (number, (sheet, _)) in all().filter(|(_, (_, headers))| headers.is_empty()) {
         reader.aside(number, sheet)?;

@@ -7,15 +7,15 @@ use super::columns::{Column, Meaning, among, unit, words};
 use super::draft::Field;
 use super::layout::filled;
 use super::mapping::Mapping;
-use super::values::{is_common, is_placeholder, trimmed};
+use super::values::{is_common, is_placeholder, mentions_total, trimmed};
 
 /// What a label means. An amount outside the table is a total, and belongs to no container.
 fn label(text: &str, mapping: &Mapping) -> Option<Meaning> {
-    use Column::{Container, Irrelevant, MassUnit, Packages, Seal, SizeType, Status, Unknown};
+    use Column::{Codes, Container, Irrelevant, MassUnit, Packages, Seal, SizeType, Status, Unknown};
     let meaning = mapping.meaning(text)?;
     let of_one = matches!(
         meaning.column,
-        Container | Irrelevant | MassUnit | Packages | Seal | SizeType | Status | Unknown
+        Codes | Container | Irrelevant | MassUnit | Packages | Seal | SizeType | Status | Unknown
     );
     (!of_one && !meaning.column.is_mass()).then_some(meaning)
 }
@@ -56,22 +56,85 @@ pub(super) fn fields<'a>(sheet: usize, line: u64, row: &'a StringRecord, mapping
     fields
 }
 
-/// The unit that a row such as "All weights in tonnes" gives to the masses of its sheet. Tons give no number.
-pub(super) fn stated_unit(row: &StringRecord) -> Option<f64> {
-    let words: Vec<String> = filled(row).flat_map(|(_, text)| words(text)).collect();
-    let is_about_mass = words
-        .iter()
-        .any(|word| among("weight weights mass masses unit units", word));
-    let is_plain = |word: &String| is_common(word) || unit(word).is_some() || among("ton tons stated given", word);
-    let is_about_mass = is_about_mass && words.iter().all(is_plain);
-    let tons = if words.iter().any(|word| word == "metric") {
-        1e6
-    } else {
-        f64::NAN
+/// Takes the lines such as `Notify: X` out of a cell of the table. Returns the text before them, their fields, and whether the
+/// rest is clear: a label without a value, or a line after it, may belong to either.
+pub(super) fn labelled<'a>(cell: Field<'a>, mapping: &Mapping) -> (&'a str, Vec<Field<'a>>, bool) {
+    let (mut end, mut fields, mut is_clear) = (0, Vec::new(), true);
+    for line in cell.text.split_inclusive('\n') {
+        let field = line.split_once([':', '\u{ff1a}']).and_then(|(name, value)| {
+            let meaning = label(name, mapping)
+                .filter(|one| matches!(one.column, Column::Party(_) | Column::Address(_) | Column::Remarks))?;
+            Some(Field {
+                meaning,
+                text: trimmed(value),
+                ..cell
+            })
+        });
+        match field {
+            Some(field) => fields.push(field),
+            None if fields.is_empty() => end += line.len(),
+            None => is_clear &= trimmed(line).is_empty(),
+        }
+    }
+    is_clear &= fields.iter().all(|field| !field.text.is_empty());
+    fields.retain(|field| !is_placeholder(field.text));
+    (trimmed(&cell.text[..end]), fields, is_clear)
+}
+
+/// The cells of a row as one text.
+pub(super) fn joined(row: &StringRecord) -> String {
+    Vec::from_iter(filled(row).map(|(_, text)| text)).join(" ")
+}
+
+/// The grams of the unit that a text such as "All weights in tonnes" states. Tons and unknown units give no number.
+pub(super) fn unit_in(text: &str) -> Option<f64> {
+    const MASS: &str = "weight weights mass masses gewicht gewichte вес масса 重量 重量单位";
+    const UNIT: &str = "unit units uom 单位 單位";
+    let words = words(text);
+    let has = |list| words.iter().any(|word| among(list, word));
+    let is_plain = |word: &String| {
+        is_common(word)
+            || unit(word).is_some()
+            || [MASS, UNIT, "ton tons stated given в"]
+                .iter()
+                .any(|list| among(list, word))
     };
+    let (last, before) = words.split_last().filter(|_| has(MASS) || has(UNIT))?;
+    let all_plain = words.iter().all(is_plain);
+    let tons = if has("metric") { 1e6 } else { f64::NAN };
     // A unit after a number is that of a total.
-    let mut pairs = words
-        .windows(2)
-        .filter(|pair| is_about_mass && !pair[0].ends_with(|c: char| c.is_ascii_digit()));
-    pairs.find_map(|pair| unit(&pair[1]).or(among("ton tons", &pair[1]).then_some(tons)))
+    let mut pairs = words.windows(2).filter(|pair| match all_plain {
+        true => !pair[0].ends_with(|c: char| c.is_ascii_digit()),
+        false => has(MASS) && among("in metric short long", &pair[0]),
+    });
+    let known = pairs.find_map(|pair| unit(&pair[1]).or(among("ton tons", &pair[1]).then_some(tons)));
+    let is_unit = before
+        .last()
+        .is_some_and(|word| among("in unit uom", word) || (among(MASS, word) && text.ends_with(')')));
+    let is_unknown = is_unit
+        && has(MASS)
+        && before.iter().all(is_plain)
+        && last.chars().all(char::is_alphabetic)
+        && (last.len() < 3 || !is_common(last));
+    known.or(is_unknown.then_some(f64::NAN))
+}
+
+/// The unit that a footer or a cover sheet states for all masses. A total or the header of another table does not.
+pub(super) fn general_unit(row: &StringRecord) -> Option<f64> {
+    let text = joined(row);
+    let is_general = || {
+        filled(row).count() == 1
+            || words(&text)
+                .iter()
+                .any(|word| among("weights masses gewichte unit uom", word))
+    };
+    let is_amount = || !text.to_lowercase().contains("weights") && text.contains(|c: char| c.is_ascii_digit());
+    unit_in(&text).filter(|_| is_general() && !is_amount() && !mentions_total(&text))
+}
+
+/// The unit of several statements. If they differ, it is no number.
+pub(super) fn agreed(units: impl IntoIterator<Item = f64>) -> Option<f64> {
+    units
+        .into_iter()
+        .reduce(|one, other| if one == other { one } else { f64::NAN })
 }

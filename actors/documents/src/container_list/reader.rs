@@ -22,6 +22,10 @@ const TEXT_BYTES_MAX: usize = 256 << 20;
 const FIELD_BYTES: usize = 32;
 /// So many free texts of a sheet are screened as names. More are reported.
 const FREE_TEXTS_MAX: usize = 20;
+/// The most labelled values outside a table that apply to a container at once.
+const LABELS_MAX: usize = 1_000;
+/// The most texts about particular containers, counted for each container.
+const MENTIONS_MAX: usize = 500_000;
 
 /// A manifest, or a row with no valid container number.
 pub(super) struct Entry {
@@ -53,6 +57,8 @@ struct Walk<'a> {
     between: BTreeSet<Column>,
     free: Vec<Field<'a>>,
     unit: Option<f64>,
+    /// The unit that is stated below the last container.
+    footer_unit: Option<f64>,
     /// The cells of the last container's row, its entry, and its last line if the next row may continue it.
     above: Vec<&'a str>,
     last: Option<(usize, Option<u64>)>,
@@ -87,6 +93,39 @@ fn free<'a>(text: &'a str, at: At) -> Field<'a> {
     }
 }
 
+fn check_labels(count: usize) -> Result<(), ListError> {
+    let (what, limit) = ("labelled values in titles, footers or a cover sheet", LABELS_MAX);
+    (count <= limit).then_some(()).ok_or(ListError::Limit { what, limit })
+}
+
+impl Walk<'_> {
+    /// Starts with the unit that is stated further down, or else on a cover sheet.
+    fn new(sheet: &Sheet, headers: &[Header], cover: Option<f64>) -> Self {
+        let (mut below, mut between, mut in_table) = (Vec::new(), Vec::new(), false);
+        for (at, (_, row)) in sheet.rows.iter().enumerate() {
+            let header = headers[..headers.partition_point(|header| header.rows.start <= at)].last();
+            match header.filter(|header| !header.rows.contains(&at)) {
+                Some(header) if container(cell(row, header.container)).is_some() => {
+                    between.append(&mut below);
+                    in_table = true;
+                }
+                Some(_) if in_table => below.extend(notes::general_unit(row)),
+                _ => {}
+            }
+        }
+        below.extend(sheet.annotations.texts.iter().filter_map(|text| notes::unit_in(text)));
+        let footer_unit = notes::agreed(below);
+        // A statement between containers may or may not be meant for those above it.
+        let above = footer_unit.or(cover);
+        let unit = notes::agreed(between.into_iter().chain([above.unwrap_or(1e3)]));
+        Self {
+            unit,
+            footer_unit,
+            ..Self::default()
+        }
+    }
+}
+
 impl<'a> Reader<'a> {
     pub(super) fn new(mapping: &'a Mapping, notation: Notation) -> Self {
         Self {
@@ -101,8 +140,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Gives fields to an entry's manifest, if it has one.
-    fn give(&mut self, entry: usize, fields: &[Field<'_>], source: Source) -> Result<Option<&mut Draft>, ListError> {
+    fn spend(&mut self, fields: &[Field<'_>]) -> Result<(), ListError> {
         self.spent += fields.iter().map(|field| field.text.len() + FIELD_BYTES).sum::<usize>();
         if self.spent > TEXT_BYTES_MAX {
             let what = "bytes of text, counting merged cells and titles for each container";
@@ -111,6 +149,25 @@ impl<'a> Reader<'a> {
                 limit: TEXT_BYTES_MAX,
             });
         }
+        Ok(())
+    }
+
+    /// Keeps a text until all containers are known.
+    fn mention(&mut self, id: EquipmentId, field: Field<'a>) -> Result<(), ListError> {
+        if self.mentions.len() >= MENTIONS_MAX {
+            let (what, limit) = (
+                "notes about containers, counting each for every container that it names",
+                MENTIONS_MAX,
+            );
+            return Err(ListError::Limit { what, limit });
+        }
+        self.mentions.push((id, field));
+        self.spend(&[field])
+    }
+
+    /// Gives fields to an entry's manifest, if it has one.
+    fn give(&mut self, entry: usize, fields: &[Field<'_>], source: Source) -> Result<Option<&mut Draft>, ListError> {
+        self.spend(fields)?;
         let Ok((.., draft)) = &mut self.entries[entry].container else {
             return Ok(None);
         };
@@ -122,11 +179,12 @@ impl<'a> Reader<'a> {
 
     /// Remembers the texts that may be names, for erasure.
     fn remember(&mut self, fields: &[Field<'_>]) {
-        use Column::{Address, Irrelevant, Party, Remarks, Unknown};
+        use Column::{Address, Bill, Codes, HouseBill, Irrelevant, Party, Reference, Remarks, Unknown};
         for field in fields {
             let column = field.meaning.column;
             if matches!(column, Party(_))
-                || (matches!(column, Address(_) | Remarks | Unknown | Irrelevant)
+                || (matches!(column, Bill | HouseBill | Reference) && !values::is_reference(field.text))
+                || (matches!(column, Address(_) | Remarks | Unknown | Irrelevant | Codes)
                     && field.text.contains(char::is_alphabetic))
             {
                 self.names.insert(one_line(cut(field.text, TEXT_MAX)));
@@ -134,9 +192,15 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads a sheet that has tables.
-    pub(super) fn tables(&mut self, number: usize, sheet: &'a Sheet, headers: &'a [Header]) -> Result<(), ListError> {
-        let (mut walk, mut listed) = (Walk::default(), BTreeMap::new());
+    /// Reads a sheet that has tables. `unit` is that of the cover sheets.
+    pub(super) fn tables(
+        &mut self,
+        number: usize,
+        sheet: &'a Sheet,
+        headers: &'a [Header],
+        unit: Option<f64>,
+    ) -> Result<(), ListError> {
+        let (mut walk, mut listed) = (Walk::new(sheet, headers, unit), BTreeMap::new());
         for (at, (line, row)) in sheet.rows.iter().enumerate() {
             match headers[..headers.partition_point(|header| header.rows.start <= at)].last() {
                 Some(header) if header.rows.contains(&at) => {
@@ -147,7 +211,7 @@ impl<'a> Reader<'a> {
                     self.row(&mut walk, number, sheet, header, at)?
                         .map(|entry| (*line, entry)),
                 ),
-                None => self.note(&mut walk, number, *line, row),
+                None => self.note(&mut walk, number, *line, row)?,
             }
         }
         for ((line, column), text) in &sheet.annotations.asides {
@@ -195,20 +259,20 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a row that is not part of a table.
-    fn note(&mut self, walk: &mut Walk<'a>, sheet: usize, line: u64, row: &'a StringRecord) {
+    fn note(&mut self, walk: &mut Walk<'a>, sheet: usize, line: u64, row: &'a StringRecord) -> Result<(), ListError> {
         walk.last = walk.last.map(|(entry, _)| (entry, None));
-        walk.unit = notes::stated_unit(row).or(walk.unit);
+        let text = notes::joined(row);
+        if let Some(unit) = notes::unit_in(&text).filter(|_| walk.last.is_none() || !mentions_total(&text)) {
+            walk.unit = notes::agreed(walk.footer_unit.into_iter().chain([unit]));
+        }
         let fields = notes::fields(sheet, line, row, self.mapping);
         self.remember(&fields);
-        let named: Vec<_> = filled(row)
-            .flat_map(|(_, text)| numbers_in(text))
-            .take(FREE_TEXTS_MAX)
-            .collect();
+        let named: Vec<_> = filled(row).flat_map(|(_, text)| numbers_in(text)).collect();
         for mut field in fields {
             let is_free = field.meaning.column == Column::Unknown;
             if is_free && !named.is_empty() {
                 field.meaning = Meaning::of(Column::Remarks);
-                self.mentions.extend(named.iter().map(|id| (id.clone(), field)));
+                named.iter().try_for_each(|id| self.mention(id.clone(), field))?;
             } else if is_free {
                 walk.free.push(field);
             } else {
@@ -218,6 +282,7 @@ impl<'a> Reader<'a> {
         for (column, _) in filled(row).filter(|(_, text)| numbers_in(text).next().is_some()) {
             self.account.register((sheet, line, column), Relevance::Value);
         }
+        check_labels(walk.block.len())
     }
 
     /// Reads a row below a header, and returns its entry if it has one.
@@ -239,6 +304,12 @@ impl<'a> Reader<'a> {
         let mut texts: Vec<&str> = (0..header.columns.len().max(row.len()))
             .map(|at| cell(row, at))
             .collect();
+        let has_consignee = || {
+            let titles = walk.title.iter().chain(&walk.block).map(|field| field.meaning);
+            let mut all = header.columns.iter().map(|(_, meaning)| *meaning).chain(titles);
+            all.any(|meaning| meaning.column == Column::Party(PartyRole::Consignee))
+        };
+        let continues = texts[header.container].is_empty();
         for (column, text) in texts.iter_mut().enumerate() {
             let origin = merged(sheet, line, column).map_or(line, |(first, _)| first);
             if let Some((_, row)) = sheet
@@ -257,7 +328,12 @@ impl<'a> Reader<'a> {
                 .filter(|_| column_of(column).is_mass())
             {
                 *text = shown;
-            } else if values::is_ditto(text) && column_of(column) != Column::Irrelevant {
+            } else if continues && text.is_empty() && column_of(column) == Column::MassUnit {
+                *text = walk.above.get(column).copied().unwrap_or_default();
+            } else if values::is_ditto(text)
+                && !column_of(column).is_ignored()
+                && !(values::same_as(text, column_of(column)).is_some() && has_consignee())
+            {
                 let why = "a ditto mark has no value above it; write the value";
                 let above = walk.above.get(column).filter(|text| !text.is_empty());
                 *text = above.ok_or_else(|| ListError::layout(sheet, line, why))?;
@@ -304,19 +380,27 @@ impl<'a> Reader<'a> {
         let follows = walk.last.filter(|(_, last)| last.is_some_and(|last| last + 1 >= line));
         let has =
             |wanted: fn(Column) -> bool| filled(row).any(|(at, _)| wanted(column_of(at)) && !texts[at].is_empty());
-        let has_text = || filled(row).any(|(at, text)| long_words(text) > 0 && column_of(at) != Column::Irrelevant);
+        let has_text = || {
+            filled(row).any(|(at, text)| match column_of(at) {
+                Column::Irrelevant => false,
+                Column::Codes => values::has_prose(text),
+                _ => long_words(text) > 0,
+            })
+        };
+        let states_unit = || filled(row).all(|(_, text)| is_common(text)) && notes::general_unit(row).is_some();
         let is_loose = written.is_empty()
             && !has(Column::is_screened)
             && (follows.is_none() || !(has_text() || has(|column| column == Column::Seal)));
-        if is_total || (id.is_none() && (is_label() || is_loose)) {
+        if is_total || (id.is_none() && (is_label() || is_loose || states_unit())) {
             let first = filled(row).next().map_or(0, |(at, _)| at);
             self.account.register((number, line, first), Relevance::Value);
-            self.note(walk, number, line, row);
+            self.note(walk, number, line, row)?;
             return Ok(None);
         }
         check_width(sheet, header, at, id.is_some())?;
 
         let (mut fields, mut shared_mass, mut unusable) = (Vec::new(), false, Vec::new());
+        let mut labelled = Vec::new();
         for (column, text) in texts.iter().copied().enumerate().filter(|(_, text)| !text.is_empty()) {
             let (name, mut meaning) = header
                 .columns
@@ -325,7 +409,7 @@ impl<'a> Reader<'a> {
             let at = (number, line, column);
             meaning.grams = meaning.grams.or(walk.unit);
             let adds_up = matches!(meaning.column, Column::Gross | Column::Net | Column::Packages);
-            if values::is_error(text) && column != header.container {
+            if values::is_error(text) && !matches!(meaning.column, Column::Container | Column::MassUnit) {
                 let may_name = meaning.column.is_screened();
                 unusable.push((at, if may_name { Relevance::Text } else { Relevance::Value }));
                 continue;
@@ -343,14 +427,23 @@ impl<'a> Reader<'a> {
                     continue;
                 }
             }
-            fields.push(Field {
+            let mut field = Field {
                 meaning,
                 header: name,
                 text,
                 at,
-            });
+            };
+            if meaning.column == Column::Goods || (continues && meaning.column.is_screened()) {
+                let (rest, found, is_clear) = notes::labelled(field, self.mapping);
+                field.text = rest;
+                labelled.extend(found);
+                unusable.extend((!is_clear).then_some((at, Relevance::Text)));
+            }
+            fields.extend((!field.text.is_empty()).then_some(field));
         }
+        check_labels(labelled.len())?;
         self.remember(&fields);
+        self.remember(&labelled);
 
         let (entry, source) = if written.is_empty() {
             let starts_another = fields.iter().any(|field| {
@@ -367,10 +460,11 @@ impl<'a> Reader<'a> {
                 let labels: BTreeSet<Column> = walk.block.iter().map(|field| field.meaning.column).collect();
                 walk.title.retain(|field| !labels.contains(&field.meaning.column));
                 walk.title.append(&mut walk.block);
+                check_labels(walk.title.len())?;
                 walk.between.extend(labels.into_iter().filter(|_| walk.last.is_some()));
                 walk.titled.clear();
             }
-            (self.entry(id, written, line, &fields, &walk.title), Source::Row)
+            (self.entry(id, written, line, &fields, &walk.title)?, Source::Row)
         };
         // A sheet with merged cells looks like this when it is saved as text.
         let is_party = |at: usize| matches!(column_of(at), Column::Party(_));
@@ -382,7 +476,19 @@ impl<'a> Reader<'a> {
                 .columns
                 .iter()
                 .any(|(_, meaning)| matches!(meaning.column, Column::Party(_)));
-        if let Some(draft) = self.give(entry, &fields, source)? {
+        self.give(entry, &fields, source)?;
+        // They share their cell with other text, whose account they must not settle.
+        let was_unread = |draft: &Draft| {
+            Vec::from_iter(
+                labelled
+                    .iter()
+                    .filter_map(|field| Some((field.at, draft.account.unused(&field.at)?))),
+            )
+        };
+        if let Ok((.., draft)) = &self.entries[entry].container {
+            unusable.extend(was_unread(draft));
+        }
+        if let Some(draft) = self.give(entry, &labelled, Source::Title)? {
             if lost_party {
                 draft.note(
                     FindingCode::ElementMissing,
@@ -399,13 +505,14 @@ impl<'a> Reader<'a> {
             }
         } else {
             // The row is refused, but a container that it names may be announced from another one.
-            let named = numbers_in(written).take(FREE_TEXTS_MAX);
-            let unread = fields.iter().filter(|field| field.meaning.column != Column::Irrelevant);
-            self.mentions.extend(named.flat_map(|id| {
-                unread
-                    .clone()
-                    .map(move |field| (id.clone(), free(field.text, field.at)))
-            }));
+            fields.retain(|field| match field.meaning.column {
+                Column::Codes => values::has_prose(field.text),
+                column => column != Column::Irrelevant,
+            });
+            for id in numbers_in(written) {
+                let mut unread = fields.iter().chain(&labelled);
+                unread.try_for_each(|field| self.mention(id.clone(), free(field.text, field.at)))?;
+            }
         }
         if walk.titled.insert(entry) {
             self.give(entry, &walk.title, Source::Title)?;
@@ -430,22 +537,35 @@ impl<'a> Reader<'a> {
         line: u64,
         fields: &[Field<'_>],
         title: &[Field<'_>],
-    ) -> usize {
+    ) -> Result<usize, ListError> {
         let next = self.entries.len();
         let Some(id) = id else {
             self.entries.push(Entry {
                 line,
                 container: Err(shortened(written)),
             });
-            return next;
+            return Ok(next);
         };
+        let usable = |field: &Field<'_>| match field.meaning.column {
+            Column::Reference => values::is_reference(field.text).then(|| one_line(field.text)),
+            _ if values::bills(field.text, false).all(|(_, bill)| bill.is_some()) => Some(one_line(field.text)),
+            _ => values::bills(field.text, false).find_map(|(part, bill)| bill.map(|_| part)),
+        };
+        // They are read again for each row.
+        let sources = [Column::HouseBill, Column::Bill, Column::Reference];
+        for field in title.iter().filter(|field| sources.contains(&field.meaning.column)) {
+            self.spend(&[*field])?;
+        }
         let reference = [fields, title].into_iter().find_map(|fields| {
-            let of = |column| fields.iter().find(|field| field.meaning.column == column);
-            [Column::HouseBill, Column::Bill, Column::Reference]
-                .into_iter()
-                .find_map(of)
+            let of = |column| {
+                fields
+                    .iter()
+                    .filter(|field| field.meaning.column == column)
+                    .find_map(usable)
+            };
+            sources.into_iter().find_map(of)
         });
-        let reference = reference.map(|field| cut(&one_line(field.text), TEXT_MAX).to_owned());
+        let reference = reference.map(|text| cut(&text, TEXT_MAX).to_owned());
         let entry = *self
             .positions
             .entry(id.clone())
@@ -458,7 +578,7 @@ impl<'a> Reader<'a> {
                 container: Ok((id, reference, Draft::default())),
             });
         }
-        entry
+        Ok(entry)
     }
 
     /// Accounts for a sheet that is hidden or has no table. A row concerns the containers that it names, else those that the sheet
@@ -493,9 +613,10 @@ impl<'a> Reader<'a> {
                 self.remember(&known);
                 general.extend(unknown);
                 labelled.extend(known);
+                check_labels(labelled.len())?;
             } else if let Some(text) = cells.iter().copied().find(is_text) {
                 general.extend(ids.is_empty().then_some(text));
-                self.mentions.extend(ids.into_iter().map(|id| (id, text)));
+                ids.into_iter().try_for_each(|id| self.mention(id, text))?;
             }
         }
         general.truncate(FREE_TEXTS_MAX);

@@ -1,11 +1,13 @@
 //! The values of cells, as people and spreadsheets spell them.
 
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::routing::Direction;
+use portcullis_domain::manifest::PartyRole;
+use portcullis_domain::routing::{Bill, Direction};
 
-use super::columns::{among, unit, words};
+use super::columns::{Column, Meaning, among, unit, words};
 use crate::country;
 use crate::table::code;
+use crate::unread::{self, Relevance};
 
 /// Words of titles, labels and totals, which name neither a party nor goods.
 const COMMON: &str = "a all and as at by for from in no of on per the to are list lists container containers cntr cntrs cargo \
@@ -17,6 +19,9 @@ const COMMON: &str = "a all and as at by for from in no of on per the to are lis
 const TOTALS: &str = "total totals subtotal sum summe gesamt ttl";
 const PACKAGES: &str = "ctn ctns carton cartons pkg pkgs package packages pcs pieces plt plts pallet pallets bag bags box boxes \
     case cases drum drums roll rolls bale bales crate crates bundle bundles units";
+/// Further words for packaging, and for what is not known yet.
+const HARMLESS: &str = "wooden wood plastic steel paper cardboard jumbo big bulk loose sack sacks ibc ibcs palletized palletised \
+    class pending follow follows advised confirmed not yet issued tba tbc tbd tbn";
 /// Ports whose names look like a UN/LOCODE.
 const PORT_NAMES: &str =
     "AQABA BASRA BEIRA BREST CADIZ COLON GENOA GHENT GIJON LAGOS MALMO NATAL PERTH SINES SOHAR TOKYO";
@@ -52,6 +57,60 @@ pub(super) fn is_ditto(text: &str) -> bool {
         || ["same as above", "as above", "see above"]
             .iter()
             .any(|one| text.eq_ignore_ascii_case(one))
+}
+
+/// The role that `SAME AS CONSIGNEE` and the like refer to. For a notify party, `SAME` alone means the consignee.
+pub(super) fn same_as(text: &str, column: Column) -> Option<PartyRole> {
+    let own = column.role().filter(|_| text.len() <= 40)?;
+    let words = words(text);
+    let rest = words.iter().position(|word| !among("the same as see", word));
+    match &words[rest.unwrap_or(words.len())..] {
+        rest if rest.len() == words.len() => None,
+        rest if rest == ["above"] || (rest.is_empty() && words.iter().any(|word| word == "same")) => {
+            (own == PartyRole::Notify).then_some(PartyRole::Consignee)
+        }
+        rest if words.iter().any(|word| word == "as") && text.is_ascii() => Meaning::named(&rest.join(" "))?
+            .column
+            .role()
+            .filter(|role| ![own, PartyRole::Other].contains(role)),
+        _ => None,
+    }
+}
+
+/// Whether a cell that should hold a number or code has words that may name a party or goods. `INV 2027-1` has none.
+pub(super) fn has_prose(text: &str) -> bool {
+    let is_number = text.bytes().filter(u8::is_ascii_digit).count() >= 3;
+    let mut words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| {
+        Relevance::of_unknown(word) == Relevance::Text
+            && ![COMMON, PACKAGES, HARMLESS].iter().any(|list| among(list, word))
+    });
+    let is_prefix = |word: &str| is_number && word.len() <= 4 && word.bytes().all(|byte| byte.is_ascii_uppercase());
+    words.any(|word| !is_prefix(word))
+        || (unread::is_phrase(text) && text.split_whitespace().filter(|word| is_prefix(word)).count() > 1)
+}
+
+/// Whether a text may be kept as a reference. The log cannot be erased, so what may be a name is not.
+pub(super) fn is_reference(text: &str) -> bool {
+    !unread::is_phrase(text)
+        && (text.contains(|c: char| c.is_ascii_digit())
+            || !(unread::is_prose(text) || text.contains(char::is_whitespace)))
+}
+
+/// The parts of a cell with bills of lading, each with its bill unless it is a phrase or a placeholder.
+pub(super) fn bills(text: &str, house: bool) -> impl Iterator<Item = (String, Option<Bill>)> {
+    let parts = text
+        .split([',', ';', '\n'])
+        .map(one_line)
+        .filter(|part| !part.is_empty());
+    parts.map(move |part| {
+        let bill = unread::bill(&part, house).filter(|_| is_reference(&part));
+        (part, bill)
+    })
+}
+
+/// Whether a cell of a unit column is a count or a kind of package, and so says nothing about masses.
+pub(super) fn is_count(text: &str) -> bool {
+    !text.contains(char::is_alphabetic) || among(PACKAGES, text) || among("ea each pc pce set sets", text)
 }
 
 /// Whether a text has only numbers, codes and the usual words of a title.

@@ -47,6 +47,10 @@ struct Consignment {
     /// The equipment that it names for all its goods.
     equipment: BTreeSet<usize>,
     goods: Vec<Goods>,
+    /// The masses that it states for all its goods.
+    total: Goods,
+    /// Further bills follow under its CNI, and its total may include them.
+    is_continued: bool,
     bills: Bills,
     /// The document number of CNI.
     number: String,
@@ -58,6 +62,30 @@ struct Consignment {
 impl Consignment {
     fn names_traders(&self) -> bool {
         self.parties.iter().any(|party| party.role != PartyRole::Other)
+    }
+
+    /// Gives its total to its only goods item. A total that the items do not repeat within 1 % is reported.
+    fn settle_total(&mut self) {
+        let total = &self.total.item;
+        let mass = |goods: &Goods| {
+            let placed = goods.placements.iter().filter_map(|one| one.gross_mass_g);
+            goods.item.gross_mass_g.or(placed.reduce(u64::saturating_add))
+        };
+        if let ([only], false) = (&mut self.goods[..], self.is_continued) {
+            only.item.gross_mass_g = only
+                .item
+                .gross_mass_g
+                .or(total.gross_mass_g.filter(|_| mass(only).is_none()));
+            only.item.net_mass_g = only.item.net_mass_g.or(total.net_mass_g);
+        }
+        let sum = self.goods.iter().filter_map(mass).fold(0, u64::saturating_add);
+        if total
+            .gross_mass_g
+            .is_some_and(|total| total.abs_diff(sum) > total / 100)
+        {
+            let detail = "the gross mass of a consignment is not the sum of its goods items, and was not used";
+            self.notes.add(FindingCode::ElementUnused, "MEA", detail);
+        }
     }
 
     fn is_placed(&self) -> bool {
@@ -163,6 +191,7 @@ impl Cuscar {
             // Under one CNI, each further bill of lading begins with its reference.
             ("RFF", kind @ ("BM" | "BH" | "MB")) if self.group == Group::Goods => {
                 let last = self.consignments.len() - 1;
+                self.consignment().is_continued = true;
                 let master = match self.consignment() {
                     unnamed if !unnamed.names_traders() => unnamed.master,
                     _ => Some(last),
@@ -210,8 +239,7 @@ impl Cuscar {
                     self.consignment().origin = country_of(&segment.place()).unwrap_or_default();
                 }
                 Group::Consignment if tag == "LOC" => self.consignment().route.take(segment, header.ports),
-                // The totals of a consignment repeat those of its goods.
-                Group::Consignment if tag == "MEA" => _ = segment.get(2, 1),
+                Group::Consignment if tag == "MEA" => self.consignment().total.take(segment, &mut header.notes),
                 Group::Consignment => take_bill(segment, &mut self.consignment().bills),
                 Group::Goods => {
                     if let Some(goods) = self.consignment().goods.last_mut() {
@@ -309,6 +337,7 @@ impl Cuscar {
         let mut loads: Vec<Load> = self.equipment.iter().map(|_| Load::default()).collect();
         let mut has_unplaced = false;
         for (number, consignment) in self.consignments.iter_mut().enumerate() {
+            consignment.settle_total();
             let is_placed = consignment.is_placed();
             if !is_placed && consignment.goods.is_empty() {
                 // It may be the master bill of those that follow.

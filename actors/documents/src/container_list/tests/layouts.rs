@@ -138,7 +138,7 @@ fn units_are_read_from_any_row_of_the_header_the_cell_its_format_or_the_title() 
 #[test]
 fn a_title_block_is_no_header_and_names_the_vessel_bill_and_parties() {
     let text = format!(
-        "Packing list\nVessel:|EXAMPLE STAR|Listed by:|BOX\nShipper: {NAME}||B/L No.|X-1\n\nContainer No.|F/E|ISO|Commodity\n\
+        "Packing list\nVessel:|EXAMPLE STAR|Listed by:|BOX\nShipper: {NAME}||B/L No.|X-10\n\nContainer No.|F/E|ISO|Commodity\n\
          {A}|F|40HC|Felt\nShipper:|Other Ltd\n{B}|F|22G1|Tea"
     );
     let all = containers(book(&text, &[]));
@@ -150,7 +150,7 @@ fn a_title_block_is_no_header_and_names_the_vessel_bill_and_parties() {
             routing.full,
             all[0].manifest.size_type.as_str()
         ),
-        ("X1", true, "45G1")
+        ("X10", true, "45G1")
     );
     assert_eq!(
         [parties(&all[0])[0], parties(&all[1])[0]],
@@ -231,7 +231,20 @@ fn ambiguous_layouts_are_refused_with_their_cause() {
 #[test]
 fn a_remark_is_screened_but_declares_no_goods() {
     let all = containers(format!("Container,Goods,Remarks\n{A},Pumps,with rifles\n{B},,keep dry"));
-    assert_eq!(all[0].manifest.goods[0].description.as_str(), "Pumps with rifles");
+    assert_eq!(all[0].manifest.goods[0].description.as_str(), "Pumps");
+    assert_eq!(parties(&all[0]), [(PartyRole::Other, "with rifles")]);
+    for rest in [
+        format!("Marks: {NAME}"),
+        format!("\nAttention: {A} is for {NAME}"),
+        format!(",Marks: {NAME}"),
+    ] {
+        let one = &containers(format!("Container,Goods\n{A},Pumps\n{rest}"))[0];
+        assert_eq!(one.manifest.goods[0].description.as_str(), "Pumps");
+        assert!(
+            matches!(parties(one)[..], [(PartyRole::Other, name)] if name.contains(NAME)),
+            "{rest}"
+        );
+    }
     assert_eq!(
         (all[1].manifest.goods.len(), parties(&all[1])),
         (0, vec![(PartyRole::Other, "keep dry")])
@@ -267,7 +280,7 @@ fn comments_text_boxes_hidden_rows_and_uncalculated_formulas_are_not_lost() {
 fn routing_is_read_and_an_exports_call_is_outbound() {
     let all = containers(format!(
         "Container,Vessel/Voyage,IMO No,ETA,ETD,Direction,POL,POD,MBL,HBL\n\
-         {A},NORDIC STAR V.042W,IMO 9074729,01/03/2027,13/02/2027,Import,CNSHA,Rotterdam (NLRTM),M-1,H-1\n\
+         {A},NORDIC STAR V.042W,IMO 9074729,01/03/2027,13/02/2027,Import,CNSHA,Rotterdam (NLRTM),M-10,H-10\n\
          {B},NORDIC STAR / 043E,,,1 Mar 2027,EXP,NL RTM,Tokyo,,"
     ));
     let (import, export) = (&all[0].manifest.routing, &all[1].manifest.routing);
@@ -282,7 +295,7 @@ fn routing_is_read_and_an_exports_call_is_outbound() {
     );
     assert_eq!(
         Vec::from_iter(import.bills.iter().map(|bill| (bill.number.as_str(), bill.house))),
-        [("H1", true), ("M1", false)]
+        [("H10", true), ("M10", false)]
     );
     assert_eq!((export.direction, &export.inbound), (Some(Direction::Export), &None));
     assert_eq!(
@@ -342,6 +355,135 @@ fn a_mapping_names_odd_columns_and_its_template_reads_back() {
         read_mapped(CLEAN.as_bytes(), &other, || [0; 16]),
         Err(ListError::MappingUnused)
     );
+}
+
+#[test]
+fn a_labelled_party_among_the_goods_belongs_to_the_container_above() {
+    for rows in [
+        format!("Pumps\n,Notify: {NAME}"),
+        format!("\"Pumps\nNotify party: {NAME}\""),
+    ] {
+        let all = containers(format!("Container,Description\n{A},{rows}\n{B},Tea"));
+        assert_eq!(all[0].manifest.goods[0].description.as_str(), "Pumps");
+        assert_eq!(
+            (parties(&all[0]), parties(&all[1])),
+            (vec![(PartyRole::Notify, NAME)], vec![])
+        );
+        assert_eq!(all[0].findings, []);
+    }
+    for rows in [
+        format!("Pumps\n,Notify:\n,{NAME}"),
+        "\"Pumps\nNotify: X\nRifles\"".to_owned(),
+    ] {
+        assert!(
+            is_unread(&containers(format!("Container,Description\n{A},{rows}"))[0]),
+            "{rows}"
+        );
+    }
+}
+
+#[test]
+fn phrases_and_placeholders_are_neither_bills_nor_references() {
+    for (text, unread) in [
+        ("Ref: Mr John Smith\nContainer,Goods\n#,Tea", true),
+        ("Container,Ref\n#,Mr Smith", true),
+        ("Container,B/L\n#,to order of John Smith", true),
+        ("Container,HBL\n#,John Smith 123", true),
+        ("Container,B/L\n#,1", false),
+        ("Container,B/L\n#,000", false),
+        ("Container,B/L\n#,PENDING", false),
+    ] {
+        let one = &containers(text.replace('#', A))[0];
+        let reference = &one.manifest.document.as_ref().unwrap().reference;
+        assert_eq!((reference, one.manifest.routing.bills.len()), (&None, 0), "{text}");
+        assert_eq!((one.findings.len(), is_unread(one)), (1, unread), "{text}");
+    }
+}
+
+#[test]
+fn a_mass_is_in_kilograms_only_if_no_unit_is_stated() {
+    for (text, kilograms) in [
+        ("Weight|Weight Unit\n#|24.5|Tonnen", Some(24_500)),
+        ("Weight|Weight Unit\n#|24.5|TO", None),
+        ("Weight (kg)|Weight Unit\n#|24.5|Ton(s)", None),
+        ("Weight (kg)|UOM\n#|24500|PCS", Some(24_500)),
+        ("G.W.(吨)\n#|24.5", Some(24_500)),
+        ("Weight (т)\n#|24.5", Some(24_500)),
+        ("Weight (トン)\n#|24.5", None),
+        ("毛重 G.W.\n#|24500", Some(24_500)),
+        ("Weight\n||TO\n#|24.5", None),
+        ("Weight\n#|24.5\nAll weights in tonnes", Some(24_500)),
+        ("Weight\n#|24.5\n|All weights in tonnes", Some(24_500)),
+        ("Weight\n#|24.5\nNote: weights are shown in metric tons", Some(24_500)),
+        ("Weight\n#|24.5\nAll weights in TO", None),
+        ("Weight\n#|24500\nTotal weight (t)||24.5", Some(24_500)),
+    ] {
+        let text = format!("Container|Goods|{}", text.replace('#', &format!("{A}|Pumps")));
+        let one = &containers(book(&text, &[]))[0];
+        assert_eq!(
+            (masses(one)[0], one.manifest.goods[0].description.as_str()),
+            (kilograms, "Pumps"),
+            "{text}"
+        );
+        assert_eq!(one.findings.is_empty(), kilograms.is_some(), "{text}");
+    }
+    let table = format!("Container|Goods|Weight\n{A}|Pumps|24.5");
+    let covered = package(&[sheet("All weights in tonnes", &[]), sheet(&table, &[])], &[], &[]);
+    assert_eq!(masses(&containers(covered)[0])[0], Some(24_500));
+    let both = book(&format!("Weights in kg\n{table}\nWeights in tonnes"), &[]);
+    assert_eq!(masses(&containers(both)[0])[0], None);
+}
+
+#[test]
+fn words_in_a_column_of_codes_are_reported_and_codes_are_not() {
+    for (header, text, unread) in [
+        ("Item", "Centrifuge rotors", true),
+        ("Order", "Tea", true),
+        ("Packaging", "Drums of acetone", true),
+        ("Handler", "Zarvenko1", true),
+        ("Item", "12", false),
+        ("Packaging", "Wooden cases", false),
+        ("Invoice", "INV-2027-1", false),
+        ("Booking Ref", "MAEU123456", false),
+        ("Job", "HLCUSHA2701234", false),
+    ] {
+        let one = &containers(format!("Container,{header}\n{A},{text}"))[0];
+        assert_eq!(is_unread(one), unread, "{text}");
+    }
+}
+
+#[test]
+fn related_columns_may_stand_together() {
+    let one = &containers(format!(
+        "Container,Call sign,IMO,ETA,ATA,ETD,ATD,MBL,B/L\n{A},OXAB2,9074729,2027-02-27,2027-03-01,2027-03-01,,M100,H100"
+    ))[0];
+    let (routing, march) = (&one.manifest.routing, Some(Timestamp(1_803_859_200_000)));
+    let call = routing.inbound.as_ref().unwrap();
+    assert_eq!(
+        (call.vessel_id.as_str(), call.arrives_at, call.departs_at),
+        ("9074729", march, march)
+    );
+    let bills = Vec::from_iter(routing.bills.iter().map(|bill| (bill.number.as_str(), bill.house)));
+    assert_eq!((bills, is_unread(one)), (vec![("H100", true), ("M100", false)], false));
+}
+
+#[test]
+fn a_notify_party_that_is_the_same_is_the_consignee() {
+    for same in ["SAME", "Same as above", "SAME AS CONSIGNEE", "same as cnee."] {
+        let all = containers(format!("Container,Consignee,Notify\n{A},One,{same}\n{B},Two,{same}"));
+        for (one, name) in all.iter().zip(["One", "Two"]) {
+            assert_eq!(parties(one), [(PartyRole::Consignee, name), (PartyRole::Notify, name)]);
+            assert_eq!(one.findings, []);
+        }
+    }
+}
+
+#[test]
+fn too_many_labels_and_notes_are_refused() {
+    let titles = "Shipper: a\n".repeat(600) + &"Shipper address: b\n".repeat(600);
+    assert!(error(&format!("{titles}Container,Goods\n{A},Tea")).contains("more than 1000 labelled values"));
+    let note = format!("{}{}", format!("{B} ").repeat(3_000), ",word".repeat(200));
+    assert!(error(&format!("{note}\nContainer,Goods\n{A},Tea")).contains("more than 500000 notes"));
 }
 
 const HEADER: &str = "Container|ISO|F/E|Seal|Ref|B/L|Goods|Remarks|HS code|UN|Packages|Origin|Dispatch country|Gross|Net|Tare|\

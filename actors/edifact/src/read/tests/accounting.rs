@@ -54,6 +54,30 @@ fn a_party_has_its_role_all_lines_of_its_name_and_its_address() {
 }
 
 #[test]
+fn the_mass_of_a_consignment_is_used_or_reported() {
+    let (pumps, weighed) = (
+        "GID+1'FTX+AAA+++PUMPS'SGP+A1'",
+        "GID+1'FTX+AAA+++TEA'MEA+AAE+G+KGM:9000'SGP+A1'",
+    );
+    for (goods, grams, is_reported) in [
+        (pumps.to_owned(), Some(18_000_000), false),
+        (weighed.repeat(2), Some(18_000_000), false),
+        (weighed.to_owned(), Some(9_000_000), true),
+        (pumps.repeat(2), None, true),
+        (format!("{pumps}RFF+BM:B200'{pumps}"), None, true),
+    ] {
+        let body = format!("BGM+85+M+9'EQD+CN+A1'CNI+1+X'MEA+AAE+G+KGM:18000'{goods}");
+        let item = message(CUSCAR, &body).items.remove(0);
+        let reported = codes(&item.findings).contains(&"ELEMENT_UNUSED MEA".to_owned());
+        assert_eq!(
+            (manifest(&item).declared_mass_g(), reported),
+            (grams, is_reported),
+            "{goods}"
+        );
+    }
+}
+
+#[test]
 fn too_many_parties_and_cut_off_texts_are_unread() {
     let many = |count: usize| String::from_iter((0..count).map(|at| format!("NAD+N1+++P{at}'")));
     assert!(!has_unread(&consignment(&many(PARTIES_MAX)).findings));
