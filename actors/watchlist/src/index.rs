@@ -82,12 +82,15 @@ impl Index {
             }
         }
         identifiers.sort_unstable();
-        let names = lists
-            .iter()
-            .flat_map(|list| &list.entries)
-            .flat_map(|entry| &entry.names);
+        let entries = lists.iter().flat_map(|list| &list.entries);
+        let names = entries.flat_map(|entry| {
+            entry
+                .names
+                .iter()
+                .map(|name| (name.text.as_str(), entry.kind, name.weak))
+        });
         Self {
-            names: Names::new(names.map(|name| name.text.as_str())),
+            names: Names::new(names),
             lists,
             locations,
             identifiers,

@@ -1,11 +1,15 @@
 //! Finds the listed names that are worth comparing with a query. It holds numbers and distinct words, and no parsed names.
 
 use std::collections::HashMap;
+use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
 
-use crate::matching::name::{Name, Role, Span, Word, range};
-use crate::matching::query::{LEAST_LETTERS, Passage};
-use crate::matching::spelling::{self, Signature, hash};
+use crate::list::EntryKind;
+use crate::matching::bound::{Bound, Outline};
+use crate::matching::most_edits;
+use crate::matching::name::{Name, Span, Word, range};
+use crate::matching::query::Passage;
+use crate::matching::spelling::{self, LEAST_ABBREVIATION, Signature, hash};
 
 /// Bits of a name's number.
 const NAME_BITS: u32 = 27;
@@ -17,12 +21,14 @@ const SPAN_BITS: u32 = NAME_BITS + POSITION_BITS + LENGTH_BITS;
 const OPTIONAL: u64 = 0x9e37_79b9_7f4a_7c15;
 /// Sets apart the keys of words without their first letter.
 const TAIL: u64 = 0xc2b2_ae3d_27d4_eb4f;
-/// Above this threshold, one shared word cannot make up for a distinctive word that one name lacks.
-const ONE_WORD_SCORE: u8 = 60;
 
 /// Values by key, each pair packed into eight bytes. Keys are truncated, so a lookup can return further values.
 #[derive(Debug, Default)]
-struct Table<const VALUE_BITS: u32>(Vec<u64>);
+struct Table<const VALUE_BITS: u32> {
+    pairs: Vec<u64>,
+    /// Where each bucket of keys begins, and the last one ends. A search of all pairs would mostly wait for memory.
+    starts: Vec<u32>,
+}
 
 impl<const VALUE_BITS: u32> Table<VALUE_BITS> {
     fn slot(key: u64) -> u64 {
@@ -30,19 +36,34 @@ impl<const VALUE_BITS: u32> Table<VALUE_BITS> {
     }
 
     fn push(&mut self, key: u64, value: u64) {
-        self.0.push(Self::slot(key) << VALUE_BITS | value);
+        self.pairs.push(Self::slot(key) << VALUE_BITS | value);
     }
 
     fn finish(&mut self) {
-        self.0.sort_unstable();
-        self.0.dedup();
-        self.0.shrink_to_fit();
+        self.pairs.sort_unstable();
+        self.pairs.dedup();
+        self.pairs.shrink_to_fit();
+        let mut starts = vec![0; self.bucket(u64::MAX) + 2];
+        for pair in &self.pairs {
+            starts[self.bucket(pair >> VALUE_BITS) + 1] += 1;
+        }
+        (1..starts.len()).for_each(|at| starts[at] += starts[at - 1]);
+        self.starts = starts;
+    }
+
+    /// Grows with the slot. A bucket has 16 pairs on average.
+    fn bucket(&self, slot: u64) -> usize {
+        (((slot << VALUE_BITS >> 32) * (self.pairs.len() as u64 / 16)) >> 32) as usize
     }
 
     fn get(&self, key: u64) -> impl Iterator<Item = u64> {
         let slot = Self::slot(key);
-        let start = self.0.partition_point(|pair| pair >> VALUE_BITS < slot);
-        let pairs = self.0[start..]
+        let bucket = match self.starts.get(self.bucket(slot)..) {
+            Some(&[start, end, ..]) => &self.pairs[start as usize..end as usize],
+            _ => &[],
+        };
+        let start = bucket.partition_point(|pair| pair >> VALUE_BITS < slot);
+        let pairs = bucket[start..]
             .iter()
             .take_while(move |pair| *pair >> VALUE_BITS == slot);
         pairs.map(|pair| pair & ((1 << VALUE_BITS) - 1))
@@ -55,6 +76,8 @@ struct Traits {
     required: bool,
     shortened: bool,
     unvowelled: bool,
+    /// Its name may be a person's, whose words can differ more.
+    personal: bool,
 }
 
 /// A distinct listed word. Its text and its postings end where those of the next begin.
@@ -62,7 +85,15 @@ struct Traits {
 struct Term {
     text: u32,
     postings: u32,
+}
+
+/// Consecutive terms with the same initial, length and traits.
+#[derive(Debug)]
+struct Group {
+    /// That of its first term.
+    signature: Signature,
     traits: Traits,
+    terms: Range<usize>,
 }
 
 /// For each listed name: the words of the query, and its own, that may have a partner.
@@ -70,11 +101,12 @@ type Covered = Vec<(u32, u32)>;
 
 #[derive(Debug, Default)]
 pub(super) struct Names {
-    /// The required and the distinctive words of each name.
-    roles: Vec<(u32, u32)>,
-    /// Sorted by text.
+    outlines: Vec<Outline>,
     terms: Vec<Term>,
-    signatures: Vec<Signature>,
+    /// Sorted by initial.
+    groups: Vec<Group>,
+    /// The set of letters of each term.
+    letters: Vec<u32>,
     texts: String,
     /// The name and the position of each use of each term.
     postings: Vec<u32>,
@@ -87,18 +119,21 @@ pub(super) struct Names {
 }
 
 impl Names {
-    pub(super) fn new<'t>(texts: impl Iterator<Item = &'t str>) -> Self {
+    /// Takes the text of each name, the kind of its entry, and whether it is a weak alias.
+    pub(super) fn new<'t>(names: impl Iterator<Item = (&'t str, EntryKind, bool)>) -> Self {
         let mut index = Self::default();
         let mut terms: HashMap<(Box<str>, Traits), u32> = HashMap::new();
         let mut uses: Vec<(u32, u32)> = Vec::new();
-        for (text, number) in texts.zip(0_u32..) {
+        for ((text, kind, weak), number) in names.zip(0_u32..) {
             let name = Name::parse(text);
-            (index.roles).push((name.required, name.with_role(|role| role == Role::Distinctive)));
+            let outline = Outline::of(&name, kind, weak);
+            let personal = outline.may_be_personal();
+            index.outlines.push(outline);
             for span in name.spans.iter().filter(|span| !span.words.is_power_of_two()) {
                 let key = match (span.acronym, span.words & name.required) {
                     (true, _) => !span.text,
                     (false, 0) => span.text ^ OPTIONAL,
-                    (false, _) => span.coarse_key(),
+                    (false, _) => span.joined_key(personal),
                 };
                 let start = u64::from(number << POSITION_BITS | span.words.trailing_zeros());
                 (index.spans).push(key, start << LENGTH_BITS | u64::from(span.words.count_ones()));
@@ -108,6 +143,7 @@ impl Names {
                     required: name.required >> at & 1 == 1,
                     shortened: word.shortened,
                     unvowelled: word.unvowelled,
+                    personal,
                 };
                 let next = terms.len() as u32;
                 let term = *terms.entry((word.text.into(), traits)).or_insert(next);
@@ -115,13 +151,13 @@ impl Names {
             }
         }
         index.spans.finish();
-        index.roles.shrink_to_fit();
+        index.outlines.shrink_to_fit();
         let mut terms = Vec::from_iter(terms);
-        terms.sort_unstable();
+        terms.sort_unstable_by_key(|((text, traits), term)| (text.bytes().next(), text.len(), *traits, *term));
         uses.sort_unstable();
         index.postings.reserve_exact(uses.len());
         index.terms.reserve_exact(terms.len());
-        index.signatures.reserve_exact(terms.len());
+        index.letters.reserve_exact(terms.len());
         for ((text, traits), term) in terms {
             index.add_term(&text, traits);
             let start = uses.partition_point(|(other, _)| *other < term);
@@ -138,16 +174,27 @@ impl Names {
         let span = Span::new(1, text, traits.unvowelled, false);
         if traits.required {
             let spellings = [span.text, hash(text.bytes().skip(1)) ^ TAIL];
-            (span.index_keys().chain(spellings)).for_each(|key| self.keys.push(key, number));
+            (span.index_keys(traits.personal).chain(spellings)).for_each(|key| self.keys.push(key, number));
         } else {
             self.keys.push(span.text ^ OPTIONAL, number);
         }
         self.terms.push(Term {
             text: self.texts.len() as u32,
             postings: self.postings.len() as u32,
-            traits,
         });
-        self.signatures.push(Signature::of(text));
+        let (signature, end) = (Signature::of(text), self.terms.len());
+        let is_alike = |group: &Group| {
+            (group.signature.first, group.signature.length, group.traits) == (signature.first, signature.length, traits)
+        };
+        match self.groups.last_mut() {
+            Some(group) if is_alike(group) => group.terms.end = end,
+            _ => self.groups.push(Group {
+                signature,
+                traits,
+                terms: end - 1..end,
+            }),
+        }
+        self.letters.push(signature.letters);
         self.texts.push_str(text);
     }
 
@@ -172,27 +219,23 @@ impl Names {
         let query = &passage.name;
         let spare = || self.spare.lock().unwrap_or_else(PoisonError::into_inner);
         let reused = spare().pop();
-        let mut covered = reused.unwrap_or_else(|| vec![(0, 0); self.roles.len()]);
-        let mut touched = Vec::new();
-        let mut cover = |words: u32, (name, listed): (usize, u32)| {
-            let sets = &mut covered[name];
-            if sets.0 == 0 {
-                touched.push(name);
-            }
-            *sets = (sets.0 | words, sets.1 | listed);
-        };
-        let (mut terms, mut short_forms) = (Vec::new(), Vec::new());
+        let mut covered = reused.unwrap_or_else(|| vec![(0, 0); self.outlines.len()]);
+        let bound = Bound::new(passage, threshold);
+        let minor = bound.minor_words();
+        // Terms and keys of spans, each with the words of the query that it may pair with.
+        let (mut terms, mut short_forms, mut span_keys) = (Vec::new(), Vec::new(), Vec::new());
         for span in &query.spans {
             let optional = (span.words & query.required != 0).then_some(span.text ^ OPTIONAL);
             let found = span.query_keys().chain(optional).flat_map(|key| self.keys.get(key));
             terms.extend(found.map(|term| (term as usize, span.words)));
             let acronym = span.words.is_power_of_two().then_some(!span.text);
-            let keys = [Some(span.coarse_key()).filter(|_| !span.acronym), optional, acronym];
-            for value in keys.into_iter().flatten().flat_map(|key| self.spans.get(key)) {
-                let (posting, length) = ((value >> LENGTH_BITS) as usize, value as usize % (1 << LENGTH_BITS));
-                let start = posting % 32;
-                cover(span.words, (posting >> POSITION_BITS, range(start, start + length)));
-            }
+            let [fine, coarse] = [span.sound, span.coarse_key()].map(|key| (!span.acronym).then_some(key));
+            span_keys.extend(
+                [fine, coarse, optional, acronym]
+                    .into_iter()
+                    .flatten()
+                    .map(|key| (key, span.words)),
+            );
         }
         for (word, at) in query
             .words
@@ -200,70 +243,87 @@ impl Names {
             .zip(0..)
             .filter(|(_, at)| query.required >> at & 1 == 1)
         {
-            self.spellings(word, |term, is_short_form| match is_short_form {
-                true => short_forms.push((term, 1_u32 << at)),
-                false => terms.push((term, 1 << at)),
+            // Short forms alone make no match, but they can together with minor words.
+            self.spellings(word, |term, is_short_form| {
+                match is_short_form && minor & query.required == 0 {
+                    true => short_forms.push((term, 1_u32 << at)),
+                    false => terms.push((term, 1 << at)),
+                }
             });
         }
         terms.sort_unstable();
-        for same in terms.chunk_by(|a, b| a.0 == b.0) {
-            let words = same.iter().fold(0, |set, (_, words)| set | words);
-            self.uses(same[0].0).for_each(|posting| cover(words, posting));
-        }
-        // Short forms alone make no match.
-        for (term, words) in short_forms {
-            for (name, listed) in self.uses(term) {
+        let terms = terms.chunk_by(|a, b| a.0 == b.0);
+        let terms = Vec::from_iter(terms.map(|same| (same[0].0, same.iter().fold(0, |set, (_, words)| set | words))));
+        let mut touched = Vec::new();
+        // The first round finds names. The second only adds to those what is known of minor words and short forms.
+        for finds in [true, false] {
+            let mut cover = |words: u32, (name, listed): (usize, u32)| {
                 let sets = &mut covered[name];
-                if sets.0 != 0 {
-                    *sets = (sets.0 | words, sets.1 | listed);
+                if sets.0 == 0 {
+                    if !finds {
+                        return;
+                    }
+                    touched.push(name);
+                }
+                *sets = (sets.0 | words, sets.1 | listed);
+            };
+            let is_due = |words: u32| finds == (words & !minor != 0);
+            for &(key, words) in span_keys.iter().filter(|(_, words)| is_due(*words)) {
+                for value in self.spans.get(key) {
+                    let (posting, length) = ((value >> LENGTH_BITS) as usize, value as usize % (1 << LENGTH_BITS));
+                    let start = posting % 32;
+                    cover(words, (posting >> POSITION_BITS, range(start, start + length)));
                 }
             }
+            let terms = terms.iter().filter(|(_, words)| is_due(*words));
+            for &(term, words) in terms.chain(short_forms.iter().filter(|_| !finds)) {
+                self.uses(term).for_each(|posting| cover(words, posting));
+            }
         }
-        let fragment = if query.cut { query.last() } else { 0 };
-        let (distinctive, is_strict) = (
-            query.with_role(|role| role == Role::Distinctive),
-            threshold > ONE_WORD_SCORE,
-        );
         touched.retain(|&name| {
             let (in_query, in_list) = std::mem::take(&mut covered[name]);
-            let (required, listed_distinctive) = self.roles[name];
-            let (is_complete, is_one_word) = (required & !in_list == 0, is_strict && required.is_power_of_two());
-            let may_match = |&(part, _): &(u32, u8)| {
-                let (words, missing) = (part & query.required, part & query.required & !in_query & !fragment);
-                let too_little = is_strict && words.is_power_of_two() && listed_distinctive & !in_list != 0;
-                let begins_it = missing == 0 && (!too_little || part & fragment != 0);
-                words & in_query != 0 && (begins_it || is_complete && !(is_one_word && missing & distinctive != 0))
-            };
-            let may_be_inside =
-                || is_complete && query.letters(in_query) >= LEAST_LETTERS[if is_one_word { 1 } else { 2 }];
-            passage.parts.iter().any(may_match) || may_be_inside()
+            bound.admits(self.outlines[name], in_query, in_list)
         });
         spare().push(covered);
         touched
     }
 
     /// Reports the required terms that differ from a word by a few edits, and those of which one is a short form of the other.
+    /// [`Bound::admits`] accounts for the many terms that a single letter stands for.
     fn spellings(&self, word: &Word, mut found: impl FnMut(usize, bool)) {
         let (text, signature) = (word.text.as_str(), word.signature);
         let [first, rest @ ..] = text.as_bytes() else { return };
-        let is_close =
-            |term: usize| spelling::edits((text, signature), (self.text(term), self.signatures[term])).is_some();
-        let initial = |term: &Term| self.texts.as_bytes().get(term.text as usize);
-        let start = self.terms.partition_point(|term| initial(term) < Some(first));
-        let end = self.terms.partition_point(|term| initial(term) <= Some(first));
-        for (&other, term) in self.signatures[start..end].iter().zip(start..) {
-            if !(signature.may_be_close(other) | signature.may_shorten(other) | other.may_shorten(signature)) {
-                continue;
+        let edits = |listed: &str| spelling::edits((text, signature), (listed, Signature::of(listed)));
+        let start = self.groups.partition_point(|group| group.signature.first < *first);
+        let groups = self.groups[start..]
+            .iter()
+            .take_while(|group| group.signature.first == *first);
+        for group in groups.filter(|group| group.traits.required) {
+            let (length, shortened) = (group.signature.length, group.traits.shortened);
+            let terms = self.letters[group.terms.clone()].iter().zip(group.terms.clone());
+            let terms = terms.map(|(&letters, term)| {
+                (
+                    Signature {
+                        letters,
+                        ..group.signature
+                    },
+                    term,
+                )
+            });
+            if let Some(most) = most_edits(signature, group.signature, group.traits.personal) {
+                let close = terms.clone().filter(|(other, _)| signature.may_be_close(*other, most));
+                let close = close.filter(|(_, term)| edits(self.text(*term)).is_some_and(|edits| edits <= most));
+                close.for_each(|(_, term)| found(term, false));
             }
-            let (traits, listed) = (self.terms[term].traits, self.text(term));
-            if traits.required && is_close(term) {
-                found(term, false);
-            } else if traits.required
-                && (word.shortened && listed.starts_with(text)
-                    || traits.shortened && text.starts_with(listed)
-                    || spelling::abbreviates(text, listed))
-            {
-                found(term, true);
+            if length > signature.length && (word.shortened && !rest.is_empty() || text.len() >= LEAST_ABBREVIATION) {
+                let is_full =
+                    |listed: &str| word.shortened && listed.starts_with(text) || spelling::abbreviates(text, listed);
+                let full = terms.filter(|(other, term)| signature.may_shorten(*other) && is_full(self.text(*term)));
+                full.for_each(|(_, term)| found(term, true));
+            } else if length < signature.length && shortened {
+                let short =
+                    terms.filter(|(other, term)| other.may_shorten(signature) && text.starts_with(self.text(*term)));
+                short.for_each(|(_, term)| found(term, true));
             }
         }
         // With another first letter there is only one edit: that letter is replaced, dropped, added, or swapped with the second.
@@ -271,6 +331,9 @@ impl Names {
         let swapped = hash(rest.iter().take(1).chain([first]).chain(rest.iter().skip(1)).copied());
         let keys = [tail ^ TAIL, tail, hash(text.bytes()) ^ TAIL, swapped];
         let terms = keys.into_iter().flat_map(|key| self.keys.get(key));
-        (terms.map(|term| term as usize).filter(|term| is_close(*term))).for_each(|term| found(term, false));
+        (terms
+            .map(|term| term as usize)
+            .filter(|term| edits(self.text(*term)).is_some()))
+        .for_each(|term| found(term, false));
     }
 }

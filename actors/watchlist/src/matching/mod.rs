@@ -2,8 +2,9 @@
 //!
 //! Words are paired, best pairs first. The score starts at 100 and loses points for each difference. The index relies on
 //! two rules: at least one name has a partner for each of its required words, and at least one pair of required words
-//! is not merely a shortened form.
+//! is not merely a shortened form. It also relies on [`bound`], which has to follow any change that lowers a cost.
 
+pub(crate) mod bound;
 pub(crate) mod name;
 pub(crate) mod query;
 pub(crate) mod spelling;
@@ -13,12 +14,17 @@ use serde::Serialize;
 
 use self::name::{MIN_PATTERN_LETTERS, Name, Role, Span, Word};
 use self::query::Query;
+use self::spelling::Signature;
 use crate::list::{EntryKind, MAX_NAME_CHARS};
 
 /// Increases whenever a change can alter a score. Record it with every hit.
 pub const MATCHER_VERSION: u32 = 2;
 /// The lowest score that counts as a hit by default.
 pub const DEFAULT_THRESHOLD: u8 = 70;
+
+/// The cost of listed words that the end of a field has cut off.
+const CUT_OFF: u32 = 10;
+const WEAK_ALIAS: u32 = 20;
 
 /// The similarity of two names.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -74,17 +80,17 @@ struct Comparison {
     differences: Vec<Difference>,
 }
 
-fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<Comparison> {
-    let is_business = |name: &Name| {
-        name.words
-            .iter()
-            .any(|word| matches!(word.role, Role::Generic | Role::LegalForm(_)))
-    };
-    let personal = match kind {
-        EntryKind::Person => !is_business(query) || is_business(listed),
-        EntryKind::Party => !is_business(query) && !is_business(listed),
+/// Whether two names are compared by the rules for persons.
+fn is_personal(kind: EntryKind, query_is_business: bool, listed_is_business: bool) -> bool {
+    match kind {
+        EntryKind::Person => !query_is_business || listed_is_business,
+        EntryKind::Party => !query_is_business && !listed_is_business,
         _ => false,
-    };
+    }
+}
+
+fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<Comparison> {
+    let personal = is_personal(kind, query.business_words() != 0, listed.business_words() != 0);
     let pairs = pair_words(query, listed, personal);
     let (in_query, in_list) = pairs
         .iter()
@@ -112,7 +118,7 @@ fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<C
         })
     };
     if let Some(end) = lost_end {
-        add(Kind::CutOff, 0, end, 10);
+        add(Kind::CutOff, 0, end, CUT_OFF);
     }
     let mut extra_words = 0;
     for (name, paired, kind) in [
@@ -123,7 +129,7 @@ fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<C
         if extra != 0 {
             extra_words = name
                 .select(extra)
-                .map(|word| extra_word_cost(word, personal, main.len()))
+                .map(|word| extra_word_cost(word.role, personal, main.len()))
                 .sum();
             let (query, listed) = if kind == Kind::OnlyInQuery {
                 (extra, 0)
@@ -167,12 +173,15 @@ fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<C
         || lost_end.is_some()
         || numbers != [0, 0]
         || main.iter().any(|pair| !matches!(pair.kind, Kind::Same | Kind::Spacing));
-    let cost = evidence_cost(query, listed, &main, extra_words > 0 || lost_end.is_some());
+    let cost = evidence_cost(
+        shared_letters(query, listed, &main),
+        extra_words > 0 || lost_end.is_some(),
+    );
     if inexact && cost > 0 {
         add(Kind::LittleEvidence, 0, 0, cost);
     }
     if weak {
-        add(Kind::WeakAlias, 0, 0, 20);
+        add(Kind::WeakAlias, 0, 0, WEAK_ALIAS);
     }
     let lost: u32 = differences.iter().map(|difference| difference.cost).sum();
     let score = u8::try_from(100_u32.saturating_sub(lost))
@@ -220,8 +229,8 @@ fn legal_forms_conflict(query: &Name, listed: &Name) -> bool {
 }
 
 /// The cost of a word that only one name has. People often omit middle names; an extra word usually names another company.
-fn extra_word_cost(word: &Word, personal: bool, pairs: usize) -> u32 {
-    match (personal, word.role, pairs) {
+fn extra_word_cost(role: Role, personal: bool, pairs: usize) -> u32 {
+    match (personal, role, pairs) {
         (true, _, 2..) => 7,
         (false, Role::Generic, _) => 12,
         (false, _, 3..) => 18,
@@ -232,26 +241,16 @@ fn extra_word_cost(word: &Word, personal: bool, pairs: usize) -> u32 {
 
 /// The distinctive letters that two names share. A generic or abbreviated word counts as one.
 fn shared_letters(query: &Name, listed: &Name, pairs: &[Difference]) -> usize {
-    let letters = |name: &Name, set: u32| -> usize {
-        let weight = |word: &Word| {
-            if word.role == Role::Distinctive {
-                word.text.len()
-            } else {
-                1
-            }
-        };
-        name.select(set).map(weight).sum()
-    };
     let shared = pairs.iter().map(|pair| match pair.kind {
         Kind::Abbreviated => 1,
-        _ => letters(query, pair.query).min(letters(listed, pair.listed)),
+        _ => query.weight(pair.query).min(listed.weight(pair.listed)),
     });
     shared.sum()
 }
 
 /// The additional cost of an inexact match that rests on few distinctive letters.
-fn evidence_cost(query: &Name, listed: &Name, pairs: &[Difference], has_extra_words: bool) -> u32 {
-    match (shared_letters(query, listed, pairs), has_extra_words) {
+fn evidence_cost(letters: usize, has_extra_words: bool) -> u32 {
+    match (letters, has_extra_words) {
         (0..=3, _) => 28,
         (4, _) | (5..=6, true) => 22,
         (5..=6, false) => 16,
@@ -331,20 +330,31 @@ fn relate_spans(a: &Span, b: &Span, personal: bool) -> Option<(Kind, u32)> {
     }
 }
 
+/// The most typing errors by which words of these lengths and initials can match.
+pub(crate) fn most_edits(a: Signature, b: Signature, personal: bool) -> Option<u32> {
+    let gap = u32::from(a.length.abs_diff(b.length));
+    let letters = usize::from(a.length.min(b.length));
+    (gap..=a.tolerance(b)).rfind(|edits| misspelling_cost(*edits, letters, personal).is_some())
+}
+
+fn misspelling_cost(edits: u32, letters: usize, personal: bool) -> Option<u32> {
+    match (edits, letters, personal) {
+        (1, 5.., _) => Some(12),
+        (1, 4, _) => Some(18),
+        (1, 3, true) => Some(26),
+        (2, 8.., true) | (2, 10.., false) => Some(22),
+        (2, _, true) => Some(28),
+        _ => None,
+    }
+}
+
 fn relate_words(a: &Word, b: &Word, personal: bool) -> Option<(Kind, u32)> {
     if a.role == Role::Number || b.role == Role::Number {
         return None;
     }
     let letters = a.text.len().min(b.text.len());
     let edits = spelling::edits((&a.text, a.signature), (&b.text, b.signature));
-    let misspelt = match (edits, letters, personal) {
-        (Some(1), 5.., _) => Some(12),
-        (Some(1), 4, _) => Some(18),
-        (Some(1), 3, true) => Some(26),
-        (Some(2), 8.., true) | (Some(2), 10.., false) => Some(22),
-        (Some(2), _, true) => Some(28),
-        _ => None,
-    };
+    let misspelt = edits.and_then(|edits| misspelling_cost(edits, letters, personal));
     let shortened = (a.shortens(b) || b.shortens(a)).then_some(match (letters, personal) {
         (3.., _) => 10,
         (_, true) => 16,

@@ -3,7 +3,7 @@
 use std::ops::Bound::{Included, Unbounded};
 
 use super::spelling::{Signature, Sounds, hash, is_vowel};
-use super::vocabulary::VOCABULARY;
+use super::vocabulary::{CONTACT_MARKERS, VOCABULARY};
 
 /// Later words are ignored. A set of words is a `u32` bit mask.
 pub(super) const MAX_WORDS: usize = 32;
@@ -18,7 +18,7 @@ const FIELD_WIDTHS: [usize; 2] = [35, 70];
 
 /// The function of a word in a name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Role {
+pub(super) enum Role {
     Distinctive,
     Generic,
     Number,
@@ -34,7 +34,7 @@ pub(crate) struct Word {
     /// As it was written, if `text` is a synonym or a number.
     written: Option<String>,
     pub(crate) signature: Signature,
-    pub(crate) role: Role,
+    pub(super) role: Role,
     /// An initial, a word followed by a full stop, or a word cut by a field width.
     pub(crate) shortened: bool,
     /// Written in Arabic or Hebrew script, which omit most vowels.
@@ -54,6 +54,19 @@ impl Word {
         matches!(self.role, Role::LegalForm(_))
     }
 
+    pub(super) fn introduces_contact(&self) -> bool {
+        self.marker && CONTACT_MARKERS.contains(&self.text.as_str())
+    }
+
+    /// The letters that count as evidence. A word that is not distinctive counts as one.
+    pub(super) fn weight(&self) -> usize {
+        if self.role == Role::Distinctive {
+            self.text.len()
+        } else {
+            1
+        }
+    }
+
     /// Whether this word may stand for the other one.
     pub(super) fn shortens(&self, other: &Self) -> bool {
         self.shortened && other.text.starts_with(&self.text)
@@ -66,7 +79,7 @@ pub(crate) struct Span {
     pub(crate) words: u32,
     pub(super) letters: usize,
     pub(crate) text: u64,
-    pub(super) sound: u64,
+    pub(crate) sound: u64,
     pub(super) pattern: u64,
     pub(super) consonants: Option<u64>,
     pub(super) unvowelled: bool,
@@ -99,12 +112,25 @@ impl Span {
         self.consonants.unwrap_or(self.pattern)
     }
 
+    /// The one key under which several listed words are indexed. Only those of a person can match with other vowels.
+    pub(crate) fn joined_key(&self, personal: bool) -> u64 {
+        match personal && (self.consonants.is_some() || self.letters >= 2 * MIN_PATTERN_LETTERS) {
+            true => self.coarse_key(),
+            false => self.sound,
+        }
+    }
+
     /// The keys under which a listed word is indexed. Spans that match without edits share a key with [`Self::query_keys`].
-    pub(crate) fn index_keys(&self) -> impl Iterator<Item = u64> + use<> {
+    pub(crate) fn index_keys(&self, personal: bool) -> impl Iterator<Item = u64> + use<> {
         let unvowelled = self.consonants.filter(|_| self.unvowelled).map(|key| !key);
-        [Some(self.sound), self.pattern_key(), self.consonants, unvowelled]
-            .into_iter()
-            .flatten()
+        [
+            Some(self.sound),
+            self.pattern_key().filter(|_| personal),
+            self.consonants,
+            unvowelled,
+        ]
+        .into_iter()
+        .flatten()
     }
 
     /// The keys to look up for a span of a query. Short words that are joined do not match by their vowel pattern.
@@ -125,7 +151,7 @@ pub(crate) struct Name {
     /// The distinctive and generic words. One of two matching names has a partner for each of them.
     pub(crate) required: u32,
     /// The text is as long as a field, so it may have been cut off in or after its last word.
-    pub(crate) cut: bool,
+    pub(super) cut: bool,
 }
 
 impl Name {
@@ -165,16 +191,26 @@ impl Name {
         }
     }
 
-    pub(crate) fn letters(&self, set: u32) -> usize {
+    pub(super) fn letters(&self, set: u32) -> usize {
         self.select(set).map(|word| word.text.len()).sum()
     }
 
+    /// The letters of these words that count as evidence.
+    pub(super) fn weight(&self, set: u32) -> usize {
+        self.select(set).map(Word::weight).sum()
+    }
+
+    /// The words that suggest a company.
+    pub(super) fn business_words(&self) -> u32 {
+        self.with_role(|role| matches!(role, Role::Generic | Role::LegalForm(_)))
+    }
+
     /// The set of the last word.
-    pub(crate) fn last(&self) -> u32 {
+    pub(super) fn last(&self) -> u32 {
         self.words.len().checked_sub(1).map_or(0, |at| 1 << at)
     }
 
-    pub(crate) fn with_role(&self, wanted: fn(Role) -> bool) -> u32 {
+    pub(super) fn with_role(&self, wanted: fn(Role) -> bool) -> u32 {
         set_of(&self.words, |word| wanted(word.role))
     }
 

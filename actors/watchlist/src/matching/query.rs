@@ -10,15 +10,15 @@ use crate::list::EntryKind;
 /// The cost of a match with a part that punctuation or a phrase such as "c/o" sets off.
 const SET_OFF: u8 = 6;
 /// The cost of a match with words anywhere in the text.
-const INSIDE: u8 = 22;
+pub(super) const INSIDE: u8 = 22;
 /// The distinctive letters that such a match needs: in one word, in two, and in more. A legal form counts as a word.
-pub(crate) const LEAST_LETTERS: [usize; 3] = [12, 8, 5];
+pub(super) const LEAST_LETTERS: [usize; 3] = [12, 8, 5];
 
 /// Up to [`MAX_WORDS`] consecutive words of a text.
 pub(crate) struct Passage {
     pub(crate) name: Name,
     /// The sets of words that may be a whole name, each with its cost.
-    pub(crate) parts: Vec<(u32, u8)>,
+    pub(super) parts: Vec<(u32, u8)>,
 }
 
 /// A text prepared for matching, as overlapping passages.
@@ -66,7 +66,8 @@ impl Query {
                     continue;
                 };
                 let score = found.score.saturating_sub(cost);
-                if score < least || cost == INSIDE && !stands_out(&part, listed, &found) {
+                let may_be_chance = cost == INSIDE || is_lone_contact(name, set);
+                if score < least || may_be_chance && !stands_out(&part, listed, &found) {
                     continue;
                 }
                 let mut reason = found.reason(&part, listed);
@@ -106,6 +107,13 @@ fn parts(name: &Name, begins_text: bool) -> Vec<(u32, u8)> {
         }
     }
     parts
+}
+
+/// Whether a part is one word after a phrase such as "attn", without a legal form.
+fn is_lone_contact(name: &Name, set: u32) -> bool {
+    (set & name.required).is_power_of_two()
+        && name.select(set >> 1 & !set).any(Word::introduces_contact)
+        && !name.select(set).any(Word::is_legal_form)
 }
 
 /// The words of the text that may pair with a listed word.

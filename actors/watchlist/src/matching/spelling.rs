@@ -86,9 +86,9 @@ pub(crate) fn hash(bytes: impl IntoIterator<Item = u8>) -> u64 {
 /// The length and letter set of a word. They rule out most pairs of words at a small cost.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Signature {
-    letters: u32,
-    length: u16,
-    first: u8,
+    pub(crate) letters: u32,
+    pub(crate) length: u16,
+    pub(crate) first: u8,
 }
 
 impl Signature {
@@ -101,7 +101,7 @@ impl Signature {
     }
 
     /// The most edits that two words may differ by.
-    fn tolerance(self, other: Self) -> u32 {
+    pub(super) fn tolerance(self, other: Self) -> u32 {
         match self.length.min(other.length) {
             0..=2 | 65.. => 0,
             6.. if self.first == other.first => 2,
@@ -109,16 +109,17 @@ impl Signature {
         }
     }
 
-    /// False if [`edits`] is certain to return `None`.
+    /// False if the words differ by more than `most` edits, which is 1 or 2.
     #[inline]
-    pub(crate) fn may_be_close(self, other: Self) -> bool {
-        let at_most_two = |set: u32| {
-            let rest = set & set.wrapping_sub(1);
-            rest & rest.wrapping_sub(1) == 0
+    pub(crate) fn may_be_close(self, other: Self, most: u32) -> bool {
+        // Each letter that only one word has takes an edit, besides those that make that word as long as the other.
+        let excess = |a: Self, b: Self| {
+            let spare = most.saturating_sub(b.length.saturating_sub(a.length).into());
+            let set = a.letters & !b.letters;
+            let set = set & set.wrapping_sub(u32::from(spare > 0));
+            set & set.wrapping_sub(u32::from(spare > 1))
         };
-        (self.length.abs_diff(other.length) <= 2)
-            & at_most_two(self.letters & !other.letters)
-            & at_most_two(other.letters & !self.letters)
+        (u32::from(self.length.abs_diff(other.length)) <= most) & (excess(self, other) | excess(other, self) == 0)
     }
 
     /// False if this word cannot be a short form of the other.
@@ -131,7 +132,7 @@ impl Signature {
 /// The number of insertions, deletions, substitutions and transpositions between two words, if they are close.
 pub(crate) fn edits(a: (&str, Signature), b: (&str, Signature)) -> Option<u32> {
     let tolerance = a.1.tolerance(b.1);
-    if tolerance == 0 || !a.1.may_be_close(b.1) {
+    if tolerance == 0 || !a.1.may_be_close(b.1, tolerance) {
         return None;
     }
     distance(a.0.as_bytes(), b.0.as_bytes(), tolerance)
@@ -161,10 +162,13 @@ fn distance(mut a: &[u8], mut b: &[u8], most: u32) -> Option<u32> {
     best
 }
 
+/// The fewest letters of a word that [`abbreviates`] another.
+pub(crate) const LEAST_ABBREVIATION: usize = 3;
+
 /// Whether a word without a full stop may stand for a longer one: as its beginning ("marit"), or its consonants ("mchnry").
 pub(crate) fn abbreviates(short: &str, full: &str) -> bool {
     let (short, full) = (short.as_bytes(), full.as_bytes());
-    if short.len() < 3 || short.len() >= full.len() || short[0] != full[0] {
+    if short.len() < LEAST_ABBREVIATION || short.len() >= full.len() || short[0] != full[0] {
         return false;
     }
     let mut rest = full[1..].iter();

@@ -37,9 +37,11 @@ const SHORTENED_FORMS: [&str; 5] = [
 const MARKERS: &str = "totheorderof toorderof toorder orderof byorderof untoorderof careof incareof onbehalfof \
     forandonbehalfof foraccountof fortheaccountof asagentfor asagentsfor asagentof asagentsof agentfor agentsfor \
     infavourof infavorof tradingas doingbusinessas dba aka fka formerly attn attention notify alsonotify consignee \
-    consignedto shipper via obo";
+    consignedto shipper obo";
 /// The same, if written with slashes, such as "c/o".
 const SLASHED_MARKERS: [&str; 6] = ["co", "ob", "ta", "pa", "ac", "fao"];
+/// The markers that introduce a contact person, often by a first name alone.
+pub(super) const CONTACT_MARKERS: [&str; 3] = ["attn", "attention", "fao"];
 
 /// Articles, conjunctions, name particles, titles and ship prefixes.
 const PARTICLES: &str = "the of and for und et de del della di da do dos du des la le les los van von der den al el ul ur \

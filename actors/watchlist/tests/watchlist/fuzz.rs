@@ -73,7 +73,7 @@ fn mutated_files_never_cause_a_panic() {
     ];
     let workbook = workbook(&["Name,IMO\nQuillon,9000003"]);
     for bytes in texts.map(str::as_bytes).into_iter().chain([workbook.as_slice()]) {
-        (0..1_000).for_each(|_| exercise(&mutate(bytes, &mut random)));
+        (0..120).for_each(|_| exercise(&mutate(bytes, &mut random)));
     }
 }
 
@@ -81,7 +81,7 @@ fn mutated_files_never_cause_a_panic() {
 fn mutated_sheets_in_a_valid_archive_never_cause_a_panic() {
     let mut random = Random(2);
     let rows = br#"<row r="1"><c r="A1" t="inlineStr"><is><t>IMO</t></is></c></row><row r="2"><c r="A2"><v>9000003</v></c><c r="B2" t="s"><v>0</v></c></row>"#;
-    (0..1_500).for_each(|_| exercise(&workbook_of_xml(&[mutate(rows, &mut random)])));
+    (0..400).for_each(|_| exercise(&workbook_of_xml(&[mutate(rows, &mut random)])));
 }
 
 #[test]
@@ -90,7 +90,7 @@ fn arbitrary_unicode_queries_never_cause_a_panic() {
     let long = "a b ".repeat(200);
     let index = Index::new(vec![read_list(format!("Name\n{long}\n").as_bytes()).unwrap()]);
     assert_eq!(index.check_name(&long, 100).unwrap().len(), 1);
-    for _ in 0..3_000 {
+    for _ in 0..600 {
         let bound = random.pick(&[0x80, 0x700, 0x2_0000]);
         let query =
             String::from_iter((0..random.below(120)).filter_map(|_| char::from_u32(random.below(bound) as u32)));

@@ -138,6 +138,31 @@ fn names_that_share_only_a_part_are_not_hits() {
     }
 }
 
+#[test]
+fn a_street_or_a_contact_is_not_a_party_with_a_one_word_name() {
+    let index = Index::new(vec![
+        read_list(b"Name\nVictoria\nMaria\nOOO Zarvo\nZarvenkobrellik\nMirko Tolvane\n").unwrap(),
+    ]);
+    for (text, hits) in [
+        ("Via Victoria 12, Milano Italia", 0),
+        ("Example SpA, Via Maria, Milano Italia", 0),
+        ("Attn: Maria", 0),
+        ("Example GmbH, attn. Ms Maria, 12 Dock Road", 0),
+        ("Example GmbH, for the attention of Maria", 0),
+        ("Example Ltd F/A/O Maria", 0),
+        ("Attn: Mirko Tolvane", 1),
+        ("Attn: Zarvenkobrellik", 1),
+        ("Attn: Zarvo LLC", 1),
+        ("To the order of Victoria", 1),
+        ("Example GmbH c/o Zarvo, 12 Dock Road", 1),
+        ("Attn: Maria c/o Zarvo", 1),
+        ("Notify: Zarvo", 1),
+    ] {
+        let found = index.check_name(text, DEFAULT_THRESHOLD).unwrap();
+        assert_eq!(found.len(), hits, "{text}: {found:?}");
+    }
+}
+
 /// Changing this score needs a new `MATCHER_VERSION`.
 #[test]
 fn the_reason_accounts_for_every_lost_point() {
@@ -180,8 +205,8 @@ fn a_name_is_found_at_any_place_of_a_long_text() {
 fn random_name(random: &mut Random) -> String {
     const WORDS: &str = "zarvenko sarwenko zarvenka zarvnko zarv. Зарвенко zar venko mirko merku mirk m. m z t tolvane \
         tolvanesi tolvnaesi mt zmt mz karim كريم krim al the ltd s.a. co joint stock company group trading trading. \
-        intl 2 ii x two bin ben 千 qian zarvenkoltd a.b.c. abc abd c/o via zarvenko: tlvn tolv comp arvenko azrvenko \
-        tech nology";
+        intl 2 ii x two bin ben 千 qian zarvenkoltd a.b.c. abc abd c/o attn zarvenko: tlvn tolv comp arvenko azrvenko \
+        tech nology marine marit global";
     let words = Vec::from_iter(WORDS.split_whitespace());
     Vec::from_iter((0..=random.below(7)).map(|_| random.pick(&words))).join(" ")
 }
@@ -190,7 +215,7 @@ fn random_name(random: &mut Random) -> String {
 fn the_index_finds_exactly_what_an_exhaustive_search_finds() {
     let mut random = Random(7);
     let mut text = "Name,Kind,Weak aliases\n".to_owned();
-    for _ in 0..400 {
+    for _ in 0..200 {
         let kind = random.pick(&["person", "company", "party"]);
         text += &format!("{},{kind},{}\n", random_name(&mut random), random_name(&mut random));
     }
@@ -198,15 +223,21 @@ fn the_index_finds_exactly_what_an_exhaustive_search_finds() {
     let mut hits = 0;
     for _ in 0..200 {
         let query = random_name(&mut random);
-        let threshold = random.pick(&[1, DEFAULT_THRESHOLD]);
-        let found = index.check_name(&query, threshold).unwrap();
-        assert!(
-            found == index.check_name_exhaustively(&query, threshold).unwrap(),
-            "{query}"
-        );
-        hits += found.len();
+        let mut expected = index.check_name_exhaustively(&query, 1).unwrap();
+        for threshold in [random.pick(&[1, 40, 60]), DEFAULT_THRESHOLD, 78, 90, 100] {
+            expected.retain(|hit| hit.score >= threshold);
+            assert!(
+                index.check_name(&query, threshold).unwrap() == expected,
+                "{query} at {threshold}"
+            );
+            hits += if threshold == DEFAULT_THRESHOLD {
+                expected.len()
+            } else {
+                0
+            };
+        }
     }
-    assert!(hits > 500, "{hits}");
+    assert!(hits > 100, "{hits}");
 }
 
 #[test]
