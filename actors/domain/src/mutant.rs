@@ -5,8 +5,6 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use crate::screening::gate::Blocker;
-
 /// What a planted mistake breaks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Planted {
@@ -93,24 +91,6 @@ mutants! {
     GateOverlooksOtherPort "gate-overlooks-other-port" "P19" "The release gate overlooks that cargo is for another port.";
     GateOverlooksManifest "gate-overlooks-manifest" "P19" "A container is selected and released without a manifest.";
     GateOverlooksExamination "gate-overlooks-examination" "P15" "The release gate overlooks an outstanding examination.";
-}
-
-/// Whether the planted mistake hides this entry of the release gate. Holds, scans and missing manifests have theirs where they are
-/// decided.
-pub(crate) fn overlooks(blocker: Blocker) -> bool {
-    planted(match blocker {
-        Blocker::Find => Mutant::GateOverlooksFind,
-        Blocker::Radiation => Mutant::GateOverlooksRadiation,
-        Blocker::Stop => Mutant::GateOverlooksStop,
-        Blocker::WatchlistHit => Mutant::GateOverlooksHit,
-        Blocker::RelatedFind => Mutant::GateOverlooksRelatedFind,
-        Blocker::UnreleasedExit => Mutant::GateOverlooksExit,
-        Blocker::Contradiction => Mutant::GateOverlooksContradiction,
-        Blocker::UnreadText => Mutant::GateOverlooksUnreadText,
-        Blocker::OtherPort => Mutant::GateOverlooksOtherPort,
-        Blocker::Examination => Mutant::GateOverlooksExamination,
-        _ => return false,
-    })
 }
 
 static CHOSEN: AtomicUsize = AtomicUsize::new(usize::MAX);

@@ -22,7 +22,6 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("services/access.rs", "explain", "evaluates the server's RBAC table"),
     ("services/cluster.rs", "encode_stages", "converts portcullis-consensus's `CommitStages`"),
     ("services/cluster.rs", "node", "reads live Raft and heartbeat state; wire encodes the ledger's record"),
-    ("services/documents/discharge.rs", "availability", "decides on an amendment, and notes a refusal in the response"),
     ("services/drills.rs", "decode_harm", "converts the server's `Harm`"),
     ("services/drills.rs", "encode_fault", "converts the server's `Fault`"),
     ("services/inspections.rs", "cut_to_fit", "truncates a page that is already encoded"),

@@ -42,7 +42,6 @@ use self::replica::Replica;
 pub(crate) use self::sealing::Target;
 pub(crate) use self::serve::ReplicaService;
 use crate::heartbeat::Heartbeats;
-use crate::selector::Lists;
 use crate::tasks::supervise;
 
 /// The reason of an error after which the call can be retried.
@@ -50,6 +49,9 @@ const UNAVAILABLE: &str = "PERSONAL_DATA_UNAVAILABLE";
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 /// How long a query waits for the replica to catch up with the log.
 const CATCH_UP_WITHIN: Duration = Duration::from_secs(2);
+
+/// Returns the watch lists that have one of the names, and whether any list could not be checked.
+type Screen = Box<dyn Fn(&Ledger, &[&str]) -> (Vec<portcullis_domain::id::ListName>, bool) + Send + Sync>;
 
 /// The store, as one node uses it. Clones share it.
 #[derive(Clone)]
@@ -66,7 +68,7 @@ struct Shared {
     /// The parties of the commands that this node has sealed and not answered yet.
     in_flight: Mutex<InFlight>,
     /// The watch lists that collectors are checked against.
-    lists: OnceLock<Lists>,
+    lists: OnceLock<Screen>,
     vague_goods: VagueGoods,
     /// When a history last waited for the replica.
     history_synced: Mutex<Option<Instant>>,
@@ -126,8 +128,8 @@ impl PersonalData {
     }
 
     /// Sets the watch lists, which are loaded from this store and so start after it. Until then collectors count as unscreened.
-    pub(crate) fn screen_collectors_with(&self, lists: Lists) {
-        let _ = self.0.lists.set(lists);
+    pub(crate) fn screen_collectors_with(&self, screen: Screen) {
+        let _ = self.0.lists.set(screen);
     }
 
     /// Stores a record on a quorum and returns its commitment. It is deleted unless a log entry refers to it within a minute.

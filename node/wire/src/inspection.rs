@@ -162,7 +162,7 @@ pub fn encode_inspection_for(
         on_hold: inspection.targeting.hold.is_some() || !inspection.visit.stops.is_empty(),
         examination: encode_examination_result(inspection, audience).into(),
         release_gate: Vec::new(),
-        visit: encode_visit(audience, inspection, view),
+        visit: encode_visit(audience, inspection, full),
     }
 }
 

@@ -11,7 +11,6 @@ use portcullis_proto::v1 as pb;
 use crate::announcement::{decode_equipment, encode_party, salt_of};
 use crate::audience::Audience;
 use crate::context::decode_context;
-use crate::inspection::InspectionView;
 use crate::invalid::{self, InvalidField};
 use crate::routing::{encode_arrival, encode_routing};
 use crate::stop::encode_stop;
@@ -119,10 +118,10 @@ pub fn decode_exit(request: pb::RecordExitRequest, salt: &[u8; 16]) -> Result<Ex
 }
 
 /// Writes as much of a visit as an audience may know; none if nothing is known.
-pub(crate) fn encode_visit(audience: Audience, case: &Inspection, view: InspectionView) -> Option<pb::Visit> {
+pub(crate) fn encode_visit(audience: Audience, case: &Inspection, all_bills: bool) -> Option<pb::Visit> {
     let (visit, customs) = (&case.visit, audience == Audience::Customs);
     let mut routing = case.routing();
-    if view == InspectionView::Basic {
+    if !all_bills {
         routing.bills.sort_by_key(|bill| bill.house);
         routing.bills.truncate(BASIC_BILLS);
     }
@@ -190,7 +189,7 @@ mod tests {
 
     use super::*;
     use crate::context::encode_context;
-    use crate::inspection::encode_inspection_for;
+    use crate::inspection::{InspectionView, encode_inspection_for};
     use crate::samples::{self, SECRET};
 
     #[test]

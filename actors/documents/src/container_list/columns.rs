@@ -322,6 +322,14 @@ impl Meaning {
     }
 
     fn of_words(name: &str, mut words: Vec<String>) -> Option<Self> {
+        // The letters of "G.W. (t)" are those of "G.Wt.", so a unit that is set off counts first.
+        let set_off = name.trim().rsplit_once(['(', '[', ' ', '_', '/', ',', '-', '\n']);
+        if let Some((mass, grams)) = set_off.and_then(|(mass, last)| Some((mass, unit(last)?)))
+            && let Some(column) = by_name(&self::words(mass)).filter(|column| column.is_mass())
+        {
+            let grams = Some(grams);
+            return Some(Self { column, grams });
+        }
         if let Some(column) = by_name(&words).or_else(|| of_party(&words)) {
             return Some(Self::of(column));
         }
@@ -412,4 +420,23 @@ impl fmt::Display for Meaning {
 pub(super) fn letters(column: usize) -> String {
     let before = (column / 26).checked_sub(1).map(letters).unwrap_or_default();
     format!("{before}{}", char::from(b'A' + (column % 26) as u8))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_unit_after_an_abbreviation_is_no_part_of_it() {
+        for (header, meaning) in [
+            ("G.W. (t)", "gross mass (t)"),
+            ("GW [T]", "gross mass (t)"),
+            ("N.W. t", "net mass (t)"),
+            ("gw_t", "gross mass (t)"),
+            ("G.Wt.", "gross mass"),
+            ("G.W.T", "gross mass"),
+        ] {
+            assert_eq!(Meaning::named(header).unwrap().to_string(), meaning, "{header}");
+        }
+    }
 }

@@ -184,6 +184,26 @@ pub(crate) fn needs_review(finding: &Finding) -> bool {
     is_contradiction(finding) || finding.code == FindingCode::TextUnread
 }
 
+/// Whether the planted mistake hides this entry of the release gate. Holds, scans and missing manifests have theirs where they are
+/// decided.
+#[cfg(feature = "mutants")]
+fn is_overlooked(blocker: Blocker) -> bool {
+    use crate::mutant::{Mutant, planted};
+    planted(match blocker {
+        Blocker::Find => Mutant::GateOverlooksFind,
+        Blocker::Radiation => Mutant::GateOverlooksRadiation,
+        Blocker::Stop => Mutant::GateOverlooksStop,
+        Blocker::WatchlistHit => Mutant::GateOverlooksHit,
+        Blocker::RelatedFind => Mutant::GateOverlooksRelatedFind,
+        Blocker::UnreleasedExit => Mutant::GateOverlooksExit,
+        Blocker::Contradiction => Mutant::GateOverlooksContradiction,
+        Blocker::UnreadText => Mutant::GateOverlooksUnreadText,
+        Blocker::OtherPort => Mutant::GateOverlooksOtherPort,
+        Blocker::Examination => Mutant::GateOverlooksExamination,
+        _ => return false,
+    })
+}
+
 impl Inspection {
     /// The open entries. A release closes them all; whatever opens one later also revokes the release.
     pub(crate) fn blockers(&self, pending: Pending) -> Vec<Blocker> {
@@ -225,7 +245,7 @@ impl Inspection {
         let drawn = targeting.selection.as_ref().is_some_and(|one| one.draw.is_some());
         let unscreened = self.stage == Stage::Announced || pending != Pending::Nothing;
         #[cfg(feature = "mutants")]
-        if crate::mutant::overlooks(blocker) {
+        if is_overlooked(blocker) {
             return false;
         }
         match blocker {

@@ -224,7 +224,7 @@ impl PersonalData {
             return;
         }
         let view = self.0.consensus.view();
-        let screened = self.0.lists.get().map(|lists| lists.screen_names(&view.ledger, &names));
+        let screened = self.0.lists.get().map(|screen| screen(&view.ledger, &names));
         (collector.listed_on, collector.unscreened) = screened.unwrap_or((Vec::new(), true));
         for party in &mut collector.parties {
             if let Personal::Open { value, .. } = &party.identity {

@@ -171,7 +171,8 @@ impl Gateway {
             &parts.config.partners,
             &parts.stop,
         );
-        personal.screen_collectors_with(lists.clone());
+        let screening = lists.clone();
+        personal.screen_collectors_with(Box::new(move |ledger, names| screening.screen_names(ledger, names)));
         let webhooks = crate::webhooks::Webhooks::start(
             parts.cluster,
             &parts.config,

@@ -35,7 +35,7 @@ impl VisitService for Gateway {
         &self,
         request: Request<pb::RecordArrivalRequest>,
     ) -> Result<Response<pb::RecordArrivalResponse>, Status> {
-        let applied = self.core.decode_and_write(request, decode_record_arrival).await?;
+        let applied = self.core.write_request(request, decode_record_arrival).await?;
         Ok(Response::new(pb::RecordArrivalResponse {
             applied: Some(encode_applied(&applied)),
             inspection: applied.answer.announced().map_or(0, |(no, _)| no.0),
@@ -46,7 +46,7 @@ impl VisitService for Gateway {
         &self,
         request: Request<pb::PermitMoveRequest>,
     ) -> Result<Response<pb::PermitMoveResponse>, Status> {
-        let applied = self.core.decode_and_write(request, decode_permit_move).await?;
+        let applied = self.core.write_request(request, decode_permit_move).await?;
         let applied = Some(encode_applied(&applied));
         Ok(Response::new(pb::PermitMoveResponse { applied }))
     }
@@ -55,7 +55,7 @@ impl VisitService for Gateway {
         &self,
         request: Request<pb::CancelPermitRequest>,
     ) -> Result<Response<pb::CancelPermitResponse>, Status> {
-        let applied = self.core.decode_and_write(request, decode_cancel_permit).await?;
+        let applied = self.core.write_request(request, decode_cancel_permit).await?;
         let applied = Some(encode_applied(&applied));
         Ok(Response::new(pb::CancelPermitResponse { applied }))
     }
@@ -64,7 +64,7 @@ impl VisitService for Gateway {
         &self,
         request: Request<pb::CloseVisitRequest>,
     ) -> Result<Response<pb::CloseVisitResponse>, Status> {
-        let applied = self.core.decode_and_write(request, decode_close_visit).await?;
+        let applied = self.core.write_request(request, decode_close_visit).await?;
         let applied = Some(encode_applied(&applied));
         Ok(Response::new(pb::CloseVisitResponse { applied }))
     }
@@ -164,7 +164,7 @@ impl VisitService for Gateway {
 }
 
 impl Core {
-    async fn decode_and_write<T>(
+    async fn write_request<T>(
         &self,
         request: Request<T>,
         decode: fn(T) -> Result<ExternalCommand, InvalidField>,
