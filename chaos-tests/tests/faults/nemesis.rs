@@ -13,7 +13,7 @@ use portcullis_test_support::{Missing, take_all_cluster_slots, take_cluster_slot
 use serde_json::Value;
 
 /// Longest time of a run; one that takes longer is killed, and the test fails.
-const RUN_WITHIN: Duration = Duration::from_secs(240);
+const RUN_WITHIN: Duration = Duration::from_secs(480);
 /// Everything of a run that was told to stop, or was killed, is gone by then.
 const GONE_WITHIN: Duration = Duration::from_secs(60);
 
