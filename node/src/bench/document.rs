@@ -319,7 +319,7 @@ async fn import_list(client: &crate::client::Cluster, addresses: &[String], entr
     imported.map_err(|failure| anyhow::anyhow!("importing the watch list: {}", failure.what))?;
     let (deadline, request) = (Instant::now() + WITHIN, pb::ListWatchlistsRequest::default());
     let is_ready = |list: &pb::Watchlist| list.state() == pb::WatchlistState::Ready;
-    for channel in addresses.iter().map(|address| channel(address)) {
+    for channel in addresses.iter().map(channel) {
         while !(call(&channel, &request, CALL_WITHIN).await).is_ok_and(|listed| listed.lists.iter().any(is_ready)) {
             ensure!(Instant::now() < deadline, "a node does not load the watch list");
             tokio::time::sleep(Duration::from_millis(100)).await;

@@ -70,6 +70,7 @@ pub struct Cli {
 
 /// All commands.
 #[derive(Debug, Clone, Subcommand)]
+#[allow(clippy::large_enum_variant, reason = "a process has one of these")]
 pub enum Command {
     /// Start a complete port on this machine: three nodes, eight lanes and simulated trucks.
     #[command(after_help = "\
