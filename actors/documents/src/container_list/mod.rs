@@ -12,6 +12,7 @@ mod notes;
 mod reader;
 #[cfg(test)]
 mod tests;
+mod totals;
 mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -229,6 +230,7 @@ pub fn read_mapped(
         }
     };
     let (columns, mut findings) = survey(&sheets, &headers, mapping)?;
+    findings.append(&mut reader.wrong_totals);
     findings.extend(reader.account.findings(describe));
     let document = Document {
         digest: Digest::of(bytes),

@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use csv::StringRecord;
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::finding::FindingCode;
+use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{PartyRole, TEXT_MAX};
 
 use super::columns::{Column, Meaning};
 use super::draft::{At, Draft, Field, Notation, Source};
 use super::layout::{Header, cell, filled};
 use super::mapping::Mapping;
+use super::totals::{self, Totals};
 use super::values::{self, container, cut, is_common, long_words, mentions_total, numbers_in, one_line};
 use super::{ListError, notes};
 use crate::table::{Sheet, TableError, shortened};
@@ -26,6 +27,8 @@ const FREE_TEXTS_MAX: usize = 20;
 const LABELS_MAX: usize = 1_000;
 /// The most texts about particular containers, counted for each container.
 const MENTIONS_MAX: usize = 500_000;
+/// The most findings about totals.
+const WRONG_TOTALS_MAX: usize = 5;
 
 /// A manifest, or a row with no valid container number.
 pub(super) struct Entry {
@@ -38,6 +41,8 @@ pub(super) struct Reader<'a> {
     /// What concerns no container, and what is reported for some.
     pub(super) account: Account<At>,
     pub(super) names: BTreeSet<String>,
+    pub(super) wrong_totals: Vec<Finding>,
+    totals: Totals,
     mapping: &'a Mapping,
     notation: Notation,
     positions: BTreeMap<EquipmentId, BTreeMap<Option<String>, usize>>,
@@ -132,6 +137,8 @@ impl<'a> Reader<'a> {
             entries: Vec::new(),
             account: Account::default(),
             names: BTreeSet::new(),
+            wrong_totals: Vec::new(),
+            totals: Totals::default(),
             mapping,
             notation,
             positions: BTreeMap::new(),
@@ -204,6 +211,7 @@ impl<'a> Reader<'a> {
         for (at, (line, row)) in sheet.rows.iter().enumerate() {
             match headers[..headers.partition_point(|header| header.rows.start <= at)].last() {
                 Some(header) if header.rows.contains(&at) => {
+                    self.totals.start_section();
                     walk.above.clear();
                     walk.last = walk.last.map(|(entry, _)| (entry, None));
                 }
@@ -391,13 +399,24 @@ impl<'a> Reader<'a> {
         let is_loose = written.is_empty()
             && !has(Column::is_screened)
             && (follows.is_none() || !(has_text() || has(|column| column == Column::Seal)));
+        let amounts = totals::Row {
+            cells: row,
+            texts: &texts,
+            header,
+            unit: walk.unit,
+            mark: self.notation.mark,
+        };
         if is_total || (id.is_none() && (is_label() || is_loose || states_unit())) {
             let first = filled(row).next().map_or(0, |(at, _)| at);
-            self.account.register((number, line, first), Relevance::Value);
+            if !(is_total && self.check_total(walk, sheet, line, &amounts)) {
+                self.account.register((number, line, first), Relevance::Value);
+            }
             self.note(walk, number, line, row)?;
             return Ok(None);
         }
         check_width(sheet, header, at, id.is_some())?;
+        self.totals
+            .add(&amounts, id.as_ref().is_some_and(|id| !self.positions.contains_key(id)));
 
         let (mut fields, mut shared_mass, mut unusable) = (Vec::new(), false, Vec::new());
         let mut labelled = Vec::new();
@@ -527,6 +546,29 @@ impl<'a> Reader<'a> {
         }
         walk.above = texts;
         Ok(Some(entry))
+    }
+
+    /// Reports a wrong total for the file, and for the containers above it on its sheet. Returns whether it could be checked.
+    fn check_total(&mut self, walk: &Walk<'_>, sheet: &Sheet, line: u64, row: &totals::Row<'_>) -> bool {
+        let checked = self.totals.check(row);
+        let wrong = checked.iter().filter(|(_, agrees)| !agrees);
+        for (what, _) in wrong.take(WRONG_TOTALS_MAX - self.wrong_totals.len()) {
+            let place = match sheet.separator {
+                Some(_) => format!("line {line}"),
+                None => format!("sheet {}, row {line}", sheet.number),
+            };
+            let detail = format!(
+                "the {what} in {place} is not the sum of the rows above; check for a missing row or a wrong unit"
+            );
+            for entry in &walk.entries {
+                if let Ok((.., draft)) = &mut self.entries[*entry].container {
+                    draft.note(FindingCode::CountDiffers, "total", &detail);
+                }
+            }
+            self.wrong_totals
+                .push(Finding::new(FindingCode::CountDiffers, "total", detail));
+        }
+        !checked.is_empty()
     }
 
     /// The entry of a container and its reference: the house bill, else the master bill, else the column of that name.

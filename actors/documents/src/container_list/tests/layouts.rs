@@ -208,6 +208,29 @@ fn continuation_rows_and_ditto_marks_add_up_and_totals_do_not() {
 }
 
 #[test]
+fn totals_are_compared_with_the_rows_above() {
+    let rows = format!("Container|Goods|Weight|Packages\n{A}|Tea|9000|10\n{B}|Rice|2 t|5\n|Oats|520|1\n");
+    for (totals, wrong) in [
+        ("Total: 2 containers||11520|16", None),
+        ("Subtotal||2520|6\n|Grand total|11.5 t|16 CTNS", None),
+        ("Total||2520|16", Some("gross mass")),
+        ("Total||11520 lb|16", Some("gross mass")),
+        ("Total||11520|17", Some("number of packages")),
+        ("Total containers: 3|||", Some("number of containers")),
+    ] {
+        let text = format!("{rows}{totals}");
+        for bytes in [book(&text, &[]), text.replace('|', ",").into_bytes()] {
+            let list = read(&bytes, || [0; 16]).unwrap();
+            for findings in [&list.findings, &list.rows[0].container.as_ref().unwrap().findings] {
+                let found = Vec::from_iter(findings.iter().filter(|one| one.code == FindingCode::CountDiffers));
+                assert_eq!(found.len(), usize::from(wrong.is_some()), "{totals}: {found:?}");
+                assert!(wrong.is_none_or(|what| found[0].detail.contains(what)), "{found:?}");
+            }
+        }
+    }
+}
+
+#[test]
 fn ambiguous_layouts_are_refused_with_their_cause() {
     for (text, cause) in [
         (format!("Container,Goods\n{A},ditto"), "line 2: a ditto mark"),

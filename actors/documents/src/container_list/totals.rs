@@ -1,0 +1,143 @@
+//! Compares the totals of a list with its rows. A difference suggests a lost row or a misread unit.
+
+use csv::StringRecord;
+
+use super::columns::{Column, among, unit, words};
+use super::layout::{Header, cell};
+use super::{notes, values};
+use crate::decimal::{DecimalMark, plain};
+
+/// What is added up, and its name in findings.
+const SUMMED: [(Column, &str); 4] = [
+    (Column::Gross, "gross mass"),
+    (Column::Net, "net mass"),
+    (Column::Packages, "number of packages"),
+    (Column::Container, "number of containers"),
+];
+/// The share by which the rounded masses of the rows may differ from their total.
+const MASS_TOLERANCE: f64 = 0.001;
+
+/// In the order of [`SUMMED`]; masses in grams.
+type Sums = [f64; SUMMED.len()];
+
+/// A row as it is written, so that a merged cell counts once.
+pub(super) struct Row<'a> {
+    pub(super) cells: &'a StringRecord,
+    /// With merged cells, ditto marks and number formats resolved.
+    pub(super) texts: &'a [&'a str],
+    pub(super) header: &'a Header,
+    /// The grams of the unit that a title or footer states.
+    pub(super) unit: Option<f64>,
+    pub(super) mark: Option<DecimalMark>,
+}
+
+impl Row<'_> {
+    /// The number in a column, the unit that the row states for it, and the unit of the column.
+    fn amount(&self, column: Column) -> Option<(f64, Option<f64>, f64)> {
+        let position = |column| self.header.columns.iter().position(|(_, one)| one.column == column);
+        let at = position(column).filter(|at| !cell(self.cells, *at).is_empty())?;
+        let (text, own, general) = if column.is_mass() {
+            let (text, of_cell) = values::split_unit(self.texts[at]);
+            let of_row = position(Column::MassUnit).and_then(|at| unit(self.texts[at]));
+            (
+                text,
+                of_cell.or(of_row),
+                self.header.columns[at].1.grams.or(self.unit).unwrap_or(1e3),
+            )
+        } else {
+            (values::without_package(self.texts[at]), None, 1.0)
+        };
+        let number: f64 = plain(text, self.mark).ok()?.parse().ok()?;
+        (number >= 0.0 && (number * own.unwrap_or(general)).is_finite()).then_some((number, own, general))
+    }
+}
+
+/// The number in "3 containers" or "Total containers: 3".
+fn container_count(row: &StringRecord) -> Option<f64> {
+    let is_label = |word: &str| among("containers cntrs", word);
+    row.iter().find_map(|text| {
+        let words = words(text);
+        let mut numbers = words.iter().filter_map(|word| word.parse::<u32>().ok());
+        let only = numbers.next().filter(|_| numbers.next().is_none())?;
+        let is_plain = |word: &String| {
+            is_label(word)
+                || values::mentions_total(word)
+                || word.parse::<u32>().is_ok()
+                || among("grand sub number no of", word)
+        };
+        (words.iter().any(|word| is_label(word)) && words.iter().all(is_plain)).then_some(f64::from(only))
+    })
+}
+
+/// The running sums of a file.
+#[derive(Default)]
+pub(super) struct Totals {
+    sums: Sums,
+    /// The sums at each header and total, ascending. A total may cover the rows from any of them on.
+    starts: Vec<Sums>,
+    /// The sums before the last container, for its subtotal.
+    container_start: Sums,
+    /// The units of the last amounts, which a total need not repeat.
+    units: Sums,
+}
+
+impl Totals {
+    pub(super) fn start_section(&mut self) {
+        self.starts.push(self.sums);
+    }
+
+    pub(super) fn add(&mut self, row: &Row<'_>, is_new_container: bool) {
+        if is_new_container {
+            self.container_start = self.sums;
+        }
+        for (at, (column, _)) in SUMMED.into_iter().enumerate() {
+            if column == Column::Container {
+                self.sums[at] += f64::from(is_new_container);
+            } else if let Some((number, own, general)) = row.amount(column) {
+                self.units[at] = own.unwrap_or(general);
+                self.sums[at] += number * self.units[at];
+            }
+        }
+    }
+
+    /// What a total row states that can be checked, each with whether it is the sum of the rows above.
+    pub(super) fn check(&mut self, row: &Row<'_>) -> Vec<(&'static str, bool)> {
+        let text = notes::joined(row.cells);
+        let of_label = row.cells.iter().find_map(notes::unit_in);
+        let is_subtotal = text.to_lowercase().contains("sub") || values::numbers_in(&text).next().is_some();
+        let mut checked = Vec::new();
+        for (at, (column, name)) in SUMMED.into_iter().enumerate() {
+            let amount = match column {
+                Column::Container => container_count(row.cells).map(|count| (count, Some(1.0), 1.0)),
+                _ => row.amount(column),
+            };
+            let Some((number, own, general)) = amount.filter(|_| self.sums[at] > 0.0) else {
+                continue;
+            };
+            let agrees = |unit: f64| {
+                let rounding = unit * if number.fract() == 0.0 { 0.5 } else { 0.05 };
+                let tolerance = if column.is_mass() {
+                    rounding.max(MASS_TOLERANCE * number * unit)
+                } else {
+                    rounding
+                };
+                let start = self.sums[at] - number * unit;
+                let nearest = self
+                    .starts
+                    .get(self.starts.partition_point(|sums| sums[at] < start - tolerance));
+                let mut starts = nearest.into_iter().chain(is_subtotal.then_some(&self.container_start));
+                starts.any(|sums| (sums[at] - start).abs() <= tolerance)
+            };
+            let stated = own.or(of_label.filter(|_| column.is_mass()));
+            checked.push((
+                name,
+                stated
+                    .map_or([general, self.units[at]], |unit| [unit; 2])
+                    .into_iter()
+                    .any(agrees),
+            ));
+        }
+        self.start_section();
+        checked
+    }
+}
