@@ -6,7 +6,7 @@ use std::str::FromStr;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::Finding;
 use portcullis_domain::id::{Digest, InvalidId};
-use portcullis_domain::manifest::{Manifest, Party};
+use portcullis_domain::manifest::{Manifest, Party, PartyRole};
 use portcullis_domain::visit::Collector;
 
 /// A UN/LOCODE, such as `NLRTM`.
@@ -125,6 +125,8 @@ pub struct Message {
     pub skipped: Vec<Skipped>,
     /// Deviations that concern no single container. Unread text among them concerns all.
     pub findings: Vec<Finding>,
+    /// Those that concern all its containers.
+    pub asides: Vec<Aside>,
 }
 
 /// What a message says about one container.
@@ -140,6 +142,17 @@ pub struct Item {
     pub arrival: Option<DateTime>,
     /// Deviations that concern this container. Those of its number (`EquipmentId::findings`) are not among them.
     pub findings: Vec<Finding>,
+    /// Those that concern this container.
+    pub asides: Vec<Aside>,
+}
+
+/// Routine text that is left out of the manifests, and that the caller should check against its watch lists.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Aside {
+    /// The role of a party, such as the carrier in a plan. None for other text, such as a handling instruction.
+    pub role: Option<PartyRole>,
+    /// In the form of a party's value.
+    pub value: String,
 }
 
 /// What to do about a container.

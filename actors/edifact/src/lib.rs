@@ -11,7 +11,7 @@ mod write;
 
 pub use error::ReadError;
 pub use interchange::{
-    Action, Address, DateTime, Envelope, Function, GateMove, Interchange, Item, Locode, Message, MessageType,
+    Action, Address, Aside, DateTime, Envelope, Function, GateMove, Interchange, Item, Locode, Message, MessageType,
     ReadOptions, SkipReason, Skipped,
 };
 pub use limits::{BYTES_MAX, CONTAINERS_MAX};

@@ -2,6 +2,7 @@
 //!
 //! - `measure names QUERIES LIST...` checks each line of QUERIES against the lists. It prints the hits on standard output,
 //!   and hit rates and timings on standard error.
+//! - `measure goods QUERIES LIST...` does the same for goods descriptions.
 //! - `measure recall LIST` declares the primary name of each entry in several ways, and counts how often that entry is a hit.
 //! - `measure pairs FILE` scores labelled pairs: all of them, and each half of the split by row hash.
 
@@ -23,9 +24,10 @@ const COMPARISONS: usize = 1_000_000;
 fn main() -> Result<(), Box<dyn Error>> {
     match Vec::from_iter(std::env::args().skip(1)).as_slice() {
         [mode, file] if mode == "pairs" => pairs(file),
-        [mode, queries, lists @ ..] if mode == "names" && !lists.is_empty() => names(queries, lists),
+        [mode, queries, lists @ ..] if mode == "names" && !lists.is_empty() => names(queries, lists, false),
+        [mode, queries, lists @ ..] if mode == "goods" && !lists.is_empty() => names(queries, lists, true),
         [mode, list] if mode == "recall" => recall(list),
-        _ => Err("usage: measure names QUERIES LIST... | measure recall LIST | measure pairs FILE".into()),
+        _ => Err("usage: measure names|goods QUERIES LIST... | measure recall LIST | measure pairs FILE".into()),
     }
 }
 
@@ -93,7 +95,7 @@ fn memory() -> String {
     Vec::from_iter(lines.flat_map(str::split_whitespace)).join(" ")
 }
 
-fn names(queries: &str, paths: &[String]) -> Result<(), Box<dyn Error>> {
+fn names(queries: &str, paths: &[String], are_goods: bool) -> Result<(), Box<dyn Error>> {
     let contents = paths.iter().map(|path| read(path)).collect::<Result<Vec<_>, _>>()?;
     let files = Vec::from_iter(
         paths
@@ -131,7 +133,10 @@ fn names(queries: &str, paths: &[String]) -> Result<(), Box<dyn Error>> {
     let (mut times, mut best_scores) = (Vec::new(), Vec::new());
     for query in &queries {
         let start = Instant::now();
-        let hits = index.check_name(query, DEFAULT_THRESHOLD)?;
+        let hits = match are_goods {
+            true => index.check_prose(query, DEFAULT_THRESHOLD)?,
+            false => index.check_name(query, DEFAULT_THRESHOLD)?,
+        };
         times.push(start.elapsed());
         if let Some(hit) = hits.first() {
             println!("{}\t{query}\t{}\t{}", hit.score, hit.matched, hit.reason);

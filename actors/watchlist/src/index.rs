@@ -130,12 +130,24 @@ impl Index {
     /// # Errors
     /// The name is empty or too long.
     pub fn check_name(&self, name: &str, threshold: u8) -> Result<Vec<Hit<'_>>, QueryError> {
-        let query = parse_query(name)?;
+        Ok(self.search(&parse_query(name)?, threshold))
+    }
+
+    /// The same for a text that is not expected to name anybody, such as a goods description. A name has to be complete and
+    /// distinctive, or follow a phrase such as "notify". Vessels and aircraft are left out.
+    ///
+    /// # Errors
+    /// The text is empty or too long.
+    pub fn check_prose(&self, text: &str, threshold: u8) -> Result<Vec<Hit<'_>>, QueryError> {
+        Ok(self.search(&parse_query(text)?.into_prose(), threshold))
+    }
+
+    fn search(&self, query: &Query, threshold: u8) -> Vec<Hit<'_>> {
         let passages = query.passages.iter();
         let mut candidates = Vec::from_iter(passages.flat_map(|passage| self.names.candidates(passage, threshold)));
         candidates.sort_unstable();
         candidates.dedup();
-        Ok(self.score(&query, candidates, threshold))
+        self.score(query, candidates, threshold)
     }
 
     /// Returns the same hits as [`Self::check_name`] by comparing with every name. Use it to verify the index.

@@ -260,6 +260,7 @@ impl Heartbeats {
         let leadership = *inner.consensus.leadership().borrow();
         let host = inner.host.load();
         let space = *inner.space.borrow();
+        let memory_bytes = (inner.memory)();
         Heartbeat {
             cluster: inner.cluster,
             node: inner.node,
@@ -277,7 +278,13 @@ impl Heartbeats {
                     .as_ref()
                     .map_or(0, |host| u32::try_from(host.running().len()).unwrap_or(u32::MAX)),
                 devices: inner.devices.load(Ordering::Relaxed),
-                memory_bytes: (inner.memory)(),
+                memory_bytes,
+                // A simulated node has no memory of its own.
+                memory_limit_bytes: if memory_bytes == 0 {
+                    0
+                } else {
+                    crate::memory::own_limit()
+                },
                 disk_free_bytes: space.free,
                 disk_bytes: space.total,
             },

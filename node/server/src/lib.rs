@@ -59,6 +59,7 @@ pub mod login;
 )]
 pub mod looks;
 pub mod members;
+mod memory;
 pub mod neighbours;
 mod overdue;
 pub mod peer;

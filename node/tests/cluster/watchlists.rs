@@ -69,6 +69,9 @@ async fn a_hit_leads_to_review_and_a_dismissal_outlasts_new_versions_visits_and_
     at_stage(&port, LISTED, "queued").await;
     assert_eq!(hits(&port, LISTED).await[0]["listed"]["exact"], true);
 
+    names_in_goods_and_plans_are_hits(&port).await;
+    a_visit_that_ends_before_its_screening_raises_an_alarm(&port).await;
+
     // The next leader has the lists, the dismissal and the key of the draw.
     let leader = port.by(BEN, &["cluster", "status"]).await.good()["leader"].as_u64();
     port.nodes[leader.unwrap() as usize - 1].kill().await.unwrap();
@@ -106,6 +109,54 @@ async fn a_hit_leads_to_review_and_a_dismissal_outlasts_new_versions_visits_and_
         "{looks}"
     );
     assert!(!looks.contains("Sarwenko"), "{looks}");
+}
+
+async fn send(port: &Port, kind: &str, body: &str) {
+    let file = port.path("message.edi");
+    let count = body.matches('\'').count() + 2;
+    std::fs::write(&file, format!("UNH+1+{kind}:D:95B:UN'{body}UNT+{count}+1'")).unwrap();
+    port.by(TERMINAL, &["announce", "--declaration", &file]).await.good();
+}
+
+async fn names_in_goods_and_plans_are_hits(port: &Port) {
+    let [described, planned, replanned, honest] = ["MSKU0000011", "MSKU0000027", "MSKU0000032", "MSKU0000048"];
+    let declare = async |id: &str, goods: &str| {
+        let body = format!("BGM+85+M{id}+9'EQD+CN+{id}'CNI+1'GID+1'FTX+AAA+++{goods}'SGP+{id}'");
+        send(port, "CUSCAR", &body).await;
+    };
+    declare(described, "Bilge pumps for Brellik Marine in crates").await;
+    declare(replanned, "Cocoa butter").await;
+    declare(honest, "Cocoa butter").await;
+    let cells = [
+        (planned, "Dorvath Metals"),
+        (replanned, "Dorvath Metals"),
+        (honest, "Example Line"),
+    ];
+    let cells = cells.map(|(id, carrier)| format!("LOC+147+1'EQD+CN+{id}+45G1+++5'NAD+CA+++{carrier}'"));
+    send(port, "BAPLIE", &format!("BGM++P1+9'{}", cells.concat())).await;
+    declare(planned, "Cocoa butter").await;
+    for (id, field) in [(described, "goods"), (planned, "carrier")] {
+        at_stage(port, id, "under_review").await;
+        assert_eq!(hits(port, id).await[0]["field"], field);
+    }
+    at_stage(port, replanned, "under_review").await;
+    at_stage(port, honest, "released").await;
+}
+
+/// A container that waits for its manifest is not screened yet, however fast the machine is.
+async fn a_visit_that_ends_before_its_screening_raises_an_alarm(port: &Port) {
+    let id = "MSKU0000053";
+    send(
+        port,
+        "COPRAR",
+        &format!("BGM+43+O1+9'EQD+CN+{id}+45G1+++5'NAD+CN+++Dorvath Metals'"),
+    )
+    .await;
+    port.by(TERMINAL, &["inspection", "exit", id]).await;
+    port.by(BEN, &["inspection", "close", id, "--reason", "it has left"])
+        .await
+        .good();
+    until_alarm_stands(port, &format!("late:{id}"), true).await;
 }
 
 async fn an_overdue_manifest_raises_an_alarm_until_it_comes(port: &Port) {

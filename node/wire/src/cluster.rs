@@ -43,6 +43,7 @@ pub fn encode_node_load(load: &NodeLoad) -> pb::NodeLoad {
         memory_bytes,
         disk_free_bytes,
         disk_bytes,
+        memory_limit_bytes: _,
     } = *load;
     pb::NodeLoad {
         actors,

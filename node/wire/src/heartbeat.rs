@@ -95,6 +95,8 @@ pub struct NodeLoad {
     pub disk_free_bytes: u64,
     /// Size of that disk, bytes; 0 if it does not say.
     pub disk_bytes: u64,
+    /// The memory that its process may use, bytes; 0 if it does not say.
+    pub memory_limit_bytes: u64,
 }
 
 /// What the receiver of a heartbeat answers.
@@ -131,6 +133,7 @@ pub fn decode_heartbeat(heartbeat: pb::BeatRequest) -> Result<Heartbeat, Invalid
             memory_bytes: load.memory_bytes,
             disk_free_bytes: load.disk_free_bytes,
             disk_bytes: load.disk_bytes,
+            memory_limit_bytes: load.memory_limit_bytes,
         },
         term: heartbeat.term,
         leads: heartbeat.leads,
@@ -161,6 +164,7 @@ pub fn encode_heartbeat(heartbeat: &Heartbeat) -> pb::BeatRequest {
         memory_bytes,
         disk_free_bytes,
         disk_bytes,
+        memory_limit_bytes,
     } = heartbeat.load;
     pb::BeatRequest {
         cluster_id: Bytes::copy_from_slice(&heartbeat.cluster.0),
@@ -177,6 +181,7 @@ pub fn encode_heartbeat(heartbeat: &Heartbeat) -> pb::BeatRequest {
             memory_bytes,
             disk_free_bytes,
             disk_bytes,
+            memory_limit_bytes,
         }),
         term: heartbeat.term,
         leads: heartbeat.leads,

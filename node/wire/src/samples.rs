@@ -584,6 +584,7 @@ pub(crate) fn heartbeat() -> Heartbeat {
             memory_bytes: 40 << 20,
             disk_free_bytes: 3 << 30,
             disk_bytes: 9 << 30,
+            memory_limit_bytes: 2 << 30,
         },
         term: 2,
         leads: true,

@@ -13,7 +13,7 @@ use portcullis_domain::text::Text;
 use super::equipment::Equipment;
 use super::goods::{Goods, Placement};
 use super::header::Header;
-use super::notes::Notes;
+use super::notes::{Notes, Shared};
 use super::parties::{self, Parties, Salt, role_of};
 use super::ports::Itinerary;
 use super::routing::{Bills, Route, country_of, routing, take_bill};
@@ -110,6 +110,9 @@ pub(super) struct Cuscar {
     /// Parties of the whole message, such as the carrier.
     parties: Vec<Party>,
     consignments: Vec<Consignment>,
+    /// The numbers of containers and of consignments according to CNT before the first consignment.
+    stated: [Option<usize>; 2],
+    cni_count: usize,
 }
 
 fn unplaced() -> Finding {
@@ -117,10 +120,14 @@ fn unplaced() -> Finding {
     Finding::new(FindingCode::TextUnread, "GID", detail)
 }
 
-/// Gives a container the findings of a group that it is in.
-fn share(findings: &[Finding], notes: &mut Notes, budget: &mut Budget) -> Result<(), ReadError> {
-    notes.extend(findings.iter().cloned());
-    budget.manifest_bytes.add(findings.len() * ENTRY_BYTES)
+/// Gives a container the notes of a group that it is in.
+fn share(shared: &Shared, notes: &mut Notes, budget: &mut Budget) -> Result<(), ReadError> {
+    for aside in &shared.asides {
+        budget.manifest_bytes.add(ENTRY_BYTES + aside.value.len())?;
+        notes.add_aside(aside.clone());
+    }
+    notes.extend(shared.findings.iter().cloned());
+    budget.manifest_bytes.add(shared.findings.len() * ENTRY_BYTES)
 }
 
 impl Cuscar {
@@ -184,7 +191,14 @@ impl Cuscar {
                 }
                 self.group = Group::Equipment(index);
             }
+            ("CNT", kind @ ("16" | "10")) if !in_consignment => {
+                segment.keep(
+                    &mut self.stated[usize::from(kind == "10")],
+                    segment.get(0, 1).parse().ok(),
+                );
+            }
             ("CNI", _) => {
+                self.cni_count += 1;
                 self.begin(None, header, budget)?;
                 segment.code(1, 0).clone_into(&mut self.consignment().number);
             }
@@ -343,7 +357,7 @@ impl Cuscar {
                 // It may be the master bill of those that follow.
                 self.parties.append(&mut consignment.parties);
                 self.parties.append(&mut consignment.remarks);
-                notes.extend(std::mem::take(&mut consignment.notes).finish());
+                share(&consignment.notes.take_shared(), notes, budget)?;
             }
             if consignment.bills.len() == 0 && consignment.number.len() >= CNI_BILL_MIN {
                 consignment.bills.plain.extend(unread::bill(&consignment.number, false));
@@ -357,7 +371,7 @@ impl Cuscar {
                 });
             }
             for (position, goods) in consignment.goods.iter_mut().enumerate() {
-                let findings = std::mem::take(&mut goods.notes).finish();
+                let shared = goods.notes.take_shared();
                 let placements = if goods.placements.is_empty() {
                     &default
                 } else {
@@ -373,7 +387,7 @@ impl Cuscar {
                     consignment.notes.extend(is_placed.then(unplaced));
                 }
                 for placement in placements {
-                    share(&findings, &mut self.equipment[placement.equipment].notes, budget)?;
+                    share(&shared, &mut self.equipment[placement.equipment].notes, budget)?;
                     let item = goods.share(*placement, placements.len());
                     let copies = 1 + goods.more_dangerous.len();
                     budget
@@ -405,10 +419,7 @@ impl Cuscar {
                 }
             }
         }
-        let of_consignments = self
-            .consignments
-            .iter_mut()
-            .map(|one| std::mem::take(&mut one.notes).finish());
+        let of_consignments = self.consignments.iter_mut().map(|one| one.notes.take_shared());
         let of_consignments = Vec::from_iter(of_consignments);
         for (equipment, load) in self.equipment.iter_mut().zip(&loads) {
             for number in &load.consignments {
@@ -469,6 +480,8 @@ impl Cuscar {
         digest: Digest,
         budget: &mut Budget,
     ) -> Result<(), ReadError> {
+        header.check_count("containers", self.stated[0], self.equipment.len());
+        header.check_count("consignments", self.stated[1], self.cni_count);
         let loads = self.loads(&mut header.notes, budget)?;
         let document = header.document(digest);
         for (mut equipment, mut load) in std::mem::take(&mut self.equipment).into_iter().zip(loads) {

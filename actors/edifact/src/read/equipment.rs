@@ -171,12 +171,13 @@ impl Equipment {
         }
     }
 
-    pub(super) fn into_item(self, equipment: EquipmentId, action: Action, arrival: Option<DateTime>) -> Item {
+    pub(super) fn into_item(mut self, equipment: EquipmentId, action: Action, arrival: Option<DateTime>) -> Item {
         Item {
             segment: self.segment,
             equipment,
             action,
             arrival,
+            asides: self.notes.take_asides(),
             findings: self.notes.finish(),
         }
     }

@@ -65,6 +65,7 @@ impl<'a> Header<'a> {
             items: Vec::new(),
             skipped: Vec::new(),
             findings: Vec::new(),
+            asides: Vec::new(),
         };
         Ok(Self {
             message,
@@ -208,6 +209,14 @@ impl<'a> Header<'a> {
         }
     }
 
+    /// Compares a control total with what the message has.
+    pub(super) fn check_count(&mut self, what: &str, stated: Option<usize>, count: usize) {
+        if let Some(stated) = stated.filter(|stated| *stated != count) {
+            let detail = format!("CNT states {stated} {what}, the message has {count}");
+            self.notes.add(FindingCode::CountDiffers, "CNT", detail);
+        }
+    }
+
     /// Whether its containers are retracted.
     pub(super) fn retracts(&self) -> bool {
         matches!(self.message.function, Function::Delete | Function::Cancel)
@@ -235,6 +244,7 @@ impl<'a> Header<'a> {
             self.notes
                 .add(FindingCode::EquipmentMissing, "EQD", "the message names no container");
         }
+        self.message.asides = self.notes.take_asides();
         self.message.findings = self.notes.finish();
         self.message
     }

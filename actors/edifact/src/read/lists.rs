@@ -58,9 +58,9 @@ fn take_party(
     match (segment.tag(), segment.qualifier(), gate_out) {
         ("NAD", "GA", Some(_)) => parties.nad(segment, PartyRole::Haulier),
         ("NAD", "DR", Some(_)) => parties.nad(segment, PartyRole::Driver),
-        ("NAD", role, _) if matches!(role, "GA" | "DR") || ROUTINE.contains(&role) => parties::skip(segment),
+        ("NAD", role, _) if matches!(role, "GA" | "DR") || ROUTINE.contains(&role) => parties.set_aside(segment),
         ("NAD", role, _) => parties.nad(segment, role_of(role)),
-        ("CTA", ..) if in_header => parties::skip(segment),
+        ("CTA", ..) if in_header => parties.set_aside(segment),
         // Mode 1 is by sea.
         ("TDT", stage, Some(_)) if stage != "20" && segment.get(2, 0) != "1" => {
             for (element, role) in [(4, PartyRole::Haulier), (7, PartyRole::Vehicle)] {
@@ -68,7 +68,7 @@ fn take_party(
                 parties.component(segment, (element, 3), role);
             }
         }
-        ("TDT", ..) => parties::skip(segment),
+        ("TDT", ..) => parties.set_aside(segment),
         ("FTX", "ZZZ", check) if segment.get(2, 0) == "IDC" => {
             let text = segment.free_text().to_ascii_uppercase();
             let known = matches!(text.as_str(), "PASSED" | "FAILED");
@@ -265,10 +265,7 @@ impl List {
     ) -> Result<(), ReadError> {
         self.begin(Route::default(), &mut header.notes);
         self.place_goods(budget)?;
-        if let Some(stated) = self.stated.filter(|stated| *stated != self.done.len()) {
-            let detail = format!("CNT states {stated} containers, the message has {}", self.done.len());
-            header.notes.add(FindingCode::CountDiffers, "CNT", detail);
-        }
+        header.check_count("containers", self.stated, self.done.len());
         let message_type = header.message.message_type;
         let report = report(header)?;
         let foreign = foreign_port(header, report);
@@ -321,6 +318,7 @@ fn repeat(first: &mut Item, again: &Item, notes: &mut Notes) {
         "{} is listed again in segment {}; segment {} was used",
         again.equipment, again.segment, first.segment
     );
+    first.asides.extend_from_slice(&again.asides);
     let is_unread = |item: &Item| item.findings.iter().any(|one| one.code == FindingCode::TextUnread);
     let adds = first
         .action

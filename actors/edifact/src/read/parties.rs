@@ -8,6 +8,7 @@ use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal};
 use super::notes::Notes;
 use super::segment::{Segment, joined};
 use crate::error::ReadError;
+use crate::interchange::Aside;
 use crate::limits::{Budget, ENTRY_BYTES};
 
 /// The lengths of a full line of a name (data elements 3036 and 3124), in earlier and later directories.
@@ -78,23 +79,6 @@ fn readings(nad: &Segment<'_>, element: usize) -> Vec<String> {
     readings.dedup();
     readings.retain(|name| !name.is_empty());
     readings
-}
-
-/// Passes over a party that is the same on every voyage, or has no place in the result. Its name is reported; its code is not.
-pub(super) fn skip(segment: &Segment<'_>) {
-    let elements = match segment.tag() {
-        "NAD" => 1..9,
-        "CTA" => 1..2,
-        _ => 4..5,
-    };
-    let is_named = |(element, component, text, _): (usize, usize, &str, _)| {
-        elements.contains(&element)
-            && (unread::is_phrase(text) || (element, component) != (elements.start, 0) && unread::is_prose(text))
-    };
-    if segment.components().any(is_named) {
-        segment.leave_unused();
-    }
-    elements.for_each(|element| segment.use_lines(element));
 }
 
 /// Each party once, in the order of roles, and no more than a manifest holds.
@@ -175,14 +159,66 @@ impl Parties<'_> {
         }
     }
 
+    /// Sets a party aside that is the same on every voyage. Its name is reported and screened; a mere code is neither.
+    pub(super) fn set_aside(&mut self, segment: &Segment<'_>) {
+        let (elements, role) = match segment.tag() {
+            "NAD" => (1..9, role_of(segment.qualifier())),
+            "CTA" => (1..2, PartyRole::Other),
+            _ => (4..5, PartyRole::Carrier),
+        };
+        let is_name = |&(element, component, text, _): &(usize, usize, &str, _)| {
+            elements.contains(&element)
+                && (unread::is_phrase(text) || (element, component) != (elements.start, 0) && unread::is_prose(text))
+        };
+        let names = Vec::from_iter(segment.components().filter(is_name));
+        if !names.is_empty() {
+            segment.leave_unused();
+        }
+        for &(element, _, name, _) in &names {
+            if element == elements.start {
+                // A contact is often a first name or a department.
+                let role = Some(role).filter(|_| segment.tag() != "CTA");
+                self.notes.set_aside(
+                    role,
+                    PartyDetails {
+                        name,
+                        ..PartyDetails::default()
+                    },
+                    segment.tag(),
+                );
+            }
+        }
+        if segment.tag() == "NAD" && (2..9).any(|element| segment.lines(element).any(|line| !line.is_empty())) {
+            let known = self.list.len();
+            self.nad(segment, role);
+            let taken = self.list.split_off(known);
+            for value in taken.iter().map(value_of).filter(|value| *value != segment.peek(1, 0)) {
+                self.notes.add_aside(Aside {
+                    role: Some(role),
+                    value: value.to_owned(),
+                });
+            }
+        }
+        elements.for_each(|element| segment.use_lines(element));
+    }
+
     /// Takes a contact, shipping marks or a remark as a party without a role, so that watch lists see it. Returns whether the
     /// segment is one of these.
     pub(super) fn remark(&mut self, segment: &Segment<'_>) -> bool {
         let text = match segment.tag() {
             "FTX" if describes_goods(segment) => return false,
             "FTX" if INSTRUCTIONS.contains(&segment.qualifier()) => {
-                if unread::is_prose(&segment.free_text()) {
+                let name = &segment.free_text();
+                if unread::is_prose(name) {
                     segment.leave_unused();
+                    self.notes.set_aside(
+                        None,
+                        PartyDetails {
+                            name,
+                            ..PartyDetails::default()
+                        },
+                        "FTX",
+                    );
                 }
                 return true;
             }

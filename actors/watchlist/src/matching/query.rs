@@ -24,6 +24,8 @@ pub(crate) struct Passage {
 /// A text prepared for matching, as overlapping passages.
 pub(crate) struct Query {
     pub(crate) passages: Vec<Passage>,
+    /// The text is about something else than a party.
+    is_prose: bool,
 }
 
 impl Query {
@@ -40,11 +42,24 @@ impl Query {
         });
         Self {
             passages: passages.collect(),
+            is_prose: false,
         }
+    }
+
+    /// Reads the text as one about something else, such as goods: its beginning is no more likely to be a name than the rest.
+    pub(crate) fn into_prose(mut self) -> Self {
+        for passage in &mut self.passages {
+            passage.parts.retain(|(set, _)| set & 1 == 0);
+        }
+        Self { is_prose: true, ..self }
     }
 
     /// The best reading of the text as the listed name, if it scores at least `threshold`.
     pub(crate) fn best_match(&self, listed: &Name, kind: EntryKind, weak: bool, threshold: u8) -> Option<NameMatch> {
+        // Ships are named after anything, including their cargo.
+        if self.is_prose && matches!(kind, EntryKind::Vessel | EntryKind::Aircraft) {
+            return None;
+        }
         let mut best: Option<NameMatch> = None;
         for Passage { name, parts } in &self.passages {
             let related = related(name, listed);

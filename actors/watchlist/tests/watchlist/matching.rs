@@ -163,6 +163,26 @@ fn a_street_or_a_contact_is_not_a_party_with_a_one_word_name() {
     }
 }
 
+#[test]
+fn a_goods_description_hits_a_party_that_it_names_and_not_one_that_is_named_after_goods() {
+    let list = "Name,Type\nZarvenko Shipping LLC,company\nOOO Zarvo,company\nGranite LLC,company\nGolden Wheat,vessel\n\
+                Brellik Frozen Herring Fillets,company\nMirko Tolvane,person\n";
+    let index = Index::new(vec![read_list(list.as_bytes()).unwrap()]);
+    for (text, hits) in [
+        ("Zarvenko Shipping LLC", 1),
+        ("12 pumps for Sarwenko Shipping, on pallets", 1),
+        ("Personal effects of Mirko Tolvane", 1),
+        ("Pumps. Notify: Zarvo", 1),
+        ("Granite", 0),
+        ("Granite, polished slabs", 0),
+        ("Golden wheat", 0),
+        ("Frozen herring fillets", 0),
+    ] {
+        let found = index.check_prose(text, DEFAULT_THRESHOLD).unwrap();
+        assert_eq!(found.len(), hits, "{text}: {found:?}");
+    }
+}
+
 /// Changing this score needs a new `MATCHER_VERSION`.
 #[test]
 fn the_reason_accounts_for_every_lost_point() {

@@ -138,6 +138,7 @@ fn field(field: &str) -> String {
     ) {
         (Some(party), _) => role(party),
         (_, "container") => say!("holds-container"),
+        (_, "goods") => say!("goods"),
         (_, "seal") => say!("hits-seal"),
         _ => say!("declared"),
     }

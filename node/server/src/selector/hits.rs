@@ -26,10 +26,12 @@ pub(super) enum Field {
     /// The reference of the declaration, such as its MRN.
     Reference,
     Vessel,
+    /// A goods description.
+    Goods,
 }
 
 impl Field {
-    fn as_str(self) -> &'static str {
+    pub(super) fn as_str(self) -> &'static str {
         match self {
             Self::Party(PartyRole::Importer) => "importer",
             Self::Party(PartyRole::Exporter) => "exporter",
@@ -50,6 +52,7 @@ impl Field {
             Self::Seal => "seal",
             Self::Reference => "reference",
             Self::Vessel => "vessel",
+            Self::Goods => "goods",
         }
     }
 }
@@ -57,7 +60,7 @@ impl Field {
 /// A declared value. Only a party has an address and a country.
 #[derive(Debug, Clone)]
 pub(super) struct Declared {
-    field: Field,
+    pub(super) field: Field,
     value: String,
     address: String,
     country: String,
@@ -69,11 +72,11 @@ impl Declared {
         Self {
             address: address.to_owned(),
             country: country.to_owned(),
-            ..Self::number(Field::Party(role), if name.is_empty() { address } else { name })
+            ..Self::new(Field::Party(role), if name.is_empty() { address } else { name })
         }
     }
 
-    pub(super) fn number(field: Field, value: &str) -> Self {
+    pub(super) fn new(field: Field, value: &str) -> Self {
         Self {
             field,
             value: value.to_owned(),
@@ -105,6 +108,7 @@ impl Declared {
         match (self.field, listed.kind) {
             (Field::Container, _) => true,
             (Field::Seal | Field::Reference, _) => general,
+            (Field::Goods, _) => false,
             // A call sign, or an IMO number in a list that does not label its numbers.
             (Field::Vessel, kind) => matches!(kind, IdentifierKind::Imo | IdentifierKind::Other),
             (Field::Party(PartyRole::Carrier), IdentifierKind::Imo) => true,
@@ -225,6 +229,8 @@ pub(super) fn find(name: &ListName, list: &Indexed, declared: &Declared) -> Vec<
         by_address.retain(|hit| !known.contains(&std::ptr::from_ref(hit.entry)));
         hits.extend(by_name.into_iter().map(|hit| ("name", hit)));
         hits.extend(by_address.into_iter().map(|hit| ("address", hit)));
+    } else if *field == Field::Goods {
+        hits.extend(list.prose_hits(value).into_iter().map(|hit| ("name", hit)));
     }
     let found = hits.iter().map(|(basis, hit)| {
         let record = HitRecord {
@@ -279,7 +285,7 @@ mod tests {
         let list = Indexed::new(vec![read_list(csv.as_bytes()).unwrap()]);
         let declared = match field {
             Field::Party(role) => Declared::party(role, value),
-            _ => Declared::number(field, value),
+            _ => Declared::new(field, value),
         };
         let found = find(&"local".parse().unwrap(), &list, &declared);
         found.into_iter().map(|(key, _)| key).collect()

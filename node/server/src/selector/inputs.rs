@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures::future::join_all;
+use portcullis_domain::id::{InspectionNo, ListName};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::selection::{HITS_MAX, Inputs, ListHit};
@@ -14,6 +15,7 @@ use tonic::Status;
 
 use super::ListState;
 use super::hits::{self, Declared, Field, HitRecord};
+use super::lists::Indexed;
 use crate::personal::{KnownHit, Lookup, PersonalData};
 
 /// The longest wait for one call to the store.
@@ -58,7 +60,7 @@ pub(super) async fn gather(
     if lists.is_empty() {
         return gathered;
     }
-    let mut values = identifiers(case);
+    let mut values = impersonal(case);
     for party in parties {
         match party.name {
             Lookup::Found(name) => values.push(Declared::party(party.role, &String::from_utf8_lossy(&name))),
@@ -84,16 +86,19 @@ pub(super) async fn gather(
     gathered
 }
 
-/// The declared identifiers that are not parties.
-fn identifiers(case: &Inspection) -> Vec<Declared> {
+/// The declared values that are not parties: identifiers and goods descriptions.
+pub(super) fn impersonal(case: &Inspection) -> Vec<Declared> {
     let mut values = vec![(Field::Container, case.equipment.to_string())];
     for manifest in case.each_declaration() {
         values.extend(manifest.seals.iter().map(|seal| (Field::Seal, seal.to_string())));
         let reference = manifest.document.iter().flat_map(|document| &document.reference);
         values.extend(reference.map(|reference| (Field::Reference, reference.to_string())));
     }
+    let goods = case.each_declaration().iter().flat_map(|manifest| &manifest.goods);
+    let descriptions = BTreeSet::from_iter(goods.map(|item| item.description.as_str()));
+    values.extend(descriptions.into_iter().map(|text| (Field::Goods, text.to_owned())));
     values.extend(vessels(case).into_iter().map(|vessel| (Field::Vessel, vessel)));
-    Vec::from_iter(values.iter().map(|(field, value)| Declared::number(*field, value)))
+    Vec::from_iter(values.iter().map(|(field, value)| Declared::new(*field, value)))
 }
 
 /// The IMO numbers or call signs of the vessels that bring it and take it away.
@@ -101,6 +106,22 @@ pub(super) fn vessels(case: &Inspection) -> Vec<String> {
     let routing = case.routing();
     let calls = routing.inbound.iter().chain(&routing.outbound);
     Vec::from_iter(calls.map(|call| call.vessel_id.to_string()).filter(|id| !id.is_empty()))
+}
+
+/// Whether a value has a hit that is neither dismissed nor logged for this inspection. In doubt it has.
+pub(super) async fn has_new_hit(
+    personal: &PersonalData,
+    (name, list): (&ListName, &Indexed),
+    value: &Declared,
+    no: InspectionNo,
+) -> bool {
+    for (key, record) in hits::find(name, list, value) {
+        let known = in_time(personal.known_hits(&record.declared, &key, no)).await;
+        if !matches!(known, Some(KnownHit::Logged | KnownHit::Dismissed)) {
+            return true;
+        }
+    }
+    false
 }
 
 /// Stores the hits that are neither dismissed nor logged, strongest first. Also returns whether nothing failed.

@@ -22,7 +22,7 @@ use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{sleep, timeout};
 
 use super::hits::{self, Declared};
-use super::memory::{self, LOAD_RESERVE, Shortage};
+use crate::memory::{self, LOAD_RESERVE, Shortage};
 use crate::personal::{Lookup, PersonalData};
 
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -68,8 +68,8 @@ impl Files {
 /// One version of a list, ready for queries.
 pub(crate) struct Indexed {
     pub(crate) index: Index,
-    /// Digests of names without a hit: most containers repeat the parties of earlier ones.
-    clean: Mutex<BTreeSet<Digest>>,
+    /// Digests of texts without a hit, and whether each was prose: most containers repeat the parties of earlier ones.
+    clean: Mutex<BTreeSet<(bool, Digest)>>,
 }
 
 impl Indexed {
@@ -82,12 +82,24 @@ impl Indexed {
 
     /// The hits of a declared name, or of a text with names in it. A text without letters or digits has none.
     pub(super) fn name_hits(&self, name: &str) -> Vec<Hit<'_>> {
-        let digest = Digest::of(name.as_bytes());
+        self.hits(name, false)
+    }
+
+    /// The hits of a text that is about something else than a party.
+    pub(super) fn prose_hits(&self, text: &str) -> Vec<Hit<'_>> {
+        self.hits(text, true)
+    }
+
+    fn hits(&self, text: &str, is_prose: bool) -> Vec<Hit<'_>> {
+        let digest = (is_prose, Digest::of(text.as_bytes()));
         if self.clean().contains(&digest) {
             return Vec::new();
         }
-        let check = |text: String| self.index.check_name(&text, DEFAULT_THRESHOLD).unwrap_or_default();
-        let hits = block_in_place(|| Vec::from_iter(pieces(name).into_iter().flat_map(check)));
+        let check = |text: String| match is_prose {
+            true => self.index.check_prose(&text, DEFAULT_THRESHOLD).unwrap_or_default(),
+            false => self.index.check_name(&text, DEFAULT_THRESHOLD).unwrap_or_default(),
+        };
+        let hits = block_in_place(|| Vec::from_iter(pieces(text).into_iter().flat_map(check)));
         if hits.is_empty() {
             let mut clean = self.clean();
             if clean.len() >= CLEAN_NAMES_MAX {
@@ -98,7 +110,7 @@ impl Indexed {
         hits
     }
 
-    fn clean(&self) -> MutexGuard<'_, BTreeSet<Digest>> {
+    fn clean(&self) -> MutexGuard<'_, BTreeSet<(bool, Digest)>> {
         self.clean.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

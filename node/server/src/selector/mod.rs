@@ -2,11 +2,12 @@
 //! history. It runs on the leader and proposes them; the ledger decides.
 
 mod alarms;
+mod asides;
+mod departures;
 mod draw_key;
 mod hits;
 mod inputs;
 mod lists;
-pub(crate) mod memory;
 mod partners;
 mod queue;
 mod worker;
@@ -17,6 +18,7 @@ use portcullis_domain::outcome::Outcome;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::asides::listed_asides;
 pub(crate) use self::hits::{HitRecord, Listed};
 pub(crate) use self::lists::{Files, ListState, Lists};
 use crate::actor_ports::unstamped;
@@ -84,6 +86,7 @@ impl Selector {
             Box::pin(alarms::watch_progress(self)),
             Box::pin(self.partners.lead(self)),
         );
+        let work = futures::future::join(work, Box::pin(departures::watch(self)));
         ended.run_until_cancelled(work).await;
     }
 

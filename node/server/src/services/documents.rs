@@ -1,6 +1,7 @@
 //! Documents: applying a file, and reading its stored original.
 
 mod apply;
+mod asides;
 mod foreign;
 mod list;
 mod omitted;
@@ -27,6 +28,7 @@ use tonic::{Request, Response, Status};
 use self::apply::Attempt;
 use super::{Asked, Core, Gateway, Viewed};
 use crate::personal::{Lookup, not_applied};
+use crate::selector::Lists;
 
 /// The most bytes of an original in one response.
 const PAGE_BYTES: usize = 2 << 20;
@@ -78,9 +80,15 @@ impl DocumentService for Gateway {
         request: Request<pb::SubmitDocumentRequest>,
     ) -> Result<Response<pb::SubmitDocumentResponse>, Status> {
         let asked = Asked::of(&self.core, &request);
-        submit(&self.core, &self.documents, asked, request.into_inner())
-            .await
-            .map(Response::new)
+        submit(
+            &self.core,
+            &self.documents,
+            self.lists.clone(),
+            asked,
+            request.into_inner(),
+        )
+        .await
+        .map(Response::new)
     }
 
     async fn get_document(
@@ -144,6 +152,7 @@ impl DocumentService for Gateway {
 async fn submit(
     core: &Arc<Core>,
     intake: &Intake,
+    lists: Lists,
     asked: Asked,
     request: pb::SubmitDocumentRequest,
 ) -> Result<pb::SubmitDocumentResponse, Status> {
@@ -162,7 +171,7 @@ async fn submit(
     let (core, within) = (Arc::clone(core), core.config.limits.call);
     let work = tokio::spawn(async move {
         let (_permits, asked) = (permits, Asked { within, ..asked });
-        let work = Box::pin(read_and_apply(&core, &asked, &submission, original, begin));
+        let work = Box::pin(read_and_apply(&core, &lists, &asked, &submission, original, begin));
         core.stop.run_until_cancelled(work).await
     });
     match timeout_at(deadline, work).await {
@@ -174,6 +183,7 @@ async fn submit(
 
 async fn read_and_apply(
     core: &Core,
+    lists: &Lists,
     asked: &Asked,
     submission: &Submission,
     original: Arc<Record>,
@@ -186,6 +196,7 @@ async fn read_and_apply(
     };
     let document = block_in_place(|| read::read(submission, &port));
     let mut document = document.map_err(|invalid| status::invalid(&invalid))?;
+    Box::pin(asides::screen(core, lists, &mut document)).await?;
     let names = block_in_place(|| Record::document_names(&original, document.names.iter().map(String::as_str)));
     let begun = core.write(begin, asked).await?;
     let viewed = core.view(pb::Consistency::Lease.into(), asked).await;

@@ -159,6 +159,33 @@ fn a_plan_keeps_its_cargo_descriptions_and_traders_but_no_routine_parties() {
 }
 
 #[test]
+fn routine_parties_instructions_and_labels_are_set_aside_for_their_containers() {
+    let texts =
+        |asides: &[crate::Aside]| Vec::from_iter(asides.iter().map(|one| format!("{:?} {}", one.role, one.value)));
+    let plan = message(
+        BAPLIE,
+        "BGM++P+9'TDT+20+V1+++EXL:172:20:EXAMPLE LINE'LOC+147+1'EQD+CN+A1'NAD+CA+ZVK:172:20++ZARVENKO:SHIPPING'\
+         LOC+147+2'EQD+CN+B2'NAD+CA+EXL:172:20'",
+    );
+    assert_eq!(texts(&plan.asides), ["Some(Carrier) EXAMPLE LINE"]);
+    assert_eq!(texts(&plan.items[0].asides), ["Some(Carrier) ZARVENKO SHIPPING"]);
+    assert!(plan.items[1].asides.is_empty());
+    let item = consignment("FTX+HAN+++DELIVER TO ZARVENKO'GID+1+2:CT:::CRATES OF BRELLIK'SGP+A1'");
+    assert_eq!(
+        texts(&item.asides),
+        ["None CRATES OF BRELLIK", "None DELIVER TO ZARVENKO"]
+    );
+}
+
+#[test]
+fn the_control_totals_of_a_manifest_are_checked() {
+    for (total, differs) in [("16:1", false), ("16:2", true), ("10:1", false), ("10:3", true)] {
+        let read = message(CUSCAR, &format!("BGM+85+M+9'EQD+CN+A1'CNT+{total}'CNI+1'GID+1'SGP+A1'"));
+        assert_eq!(codes(&read.findings) == ["COUNT_DIFFERS CNT"], differs, "{total}");
+    }
+}
+
+#[test]
 fn every_character_set_of_the_syntax_is_decoded_or_reported() {
     use encoding_rs as sets;
     let file = |set: &str, name: &str| SAMPLE.replace("UNOC", set).replace("Cafés Exemplo Ltda", name);

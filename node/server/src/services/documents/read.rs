@@ -9,7 +9,7 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::manifest::{Announcement, FINDINGS_MAX, Manifest, PartyDetails};
 use portcullis_domain::visit::Collector;
-use portcullis_edifact::{self as edifact, Action, Function, ReadOptions, SkipReason};
+use portcullis_edifact::{self as edifact, Action, Aside, Function, ReadOptions, SkipReason};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::ContainerOutcome::{Refused, Skipped};
 use portcullis_wire::InvalidField;
@@ -23,8 +23,8 @@ const ARRIVAL_DAYS_MAX: u64 = 90;
 const VISITS_VERSION: u32 = 4;
 /// So many findings about a file and its message are copied to each of its inspections, those about unread text first.
 const SHARED_FINDINGS_MAX: usize = 5;
-/// Leaves room for the mark of an exercise and for two findings of the ledger, which drops the last to make room.
-const OWN_FINDINGS_MAX: usize = FINDINGS_MAX - 3;
+/// Leaves room for the mark of an exercise, for the finding about asides, and for two findings of the ledger, which drops the last to make room.
+const OWN_FINDINGS_MAX: usize = FINDINGS_MAX - 4;
 
 /// What reading depends on besides the request.
 pub(super) struct Port<'a> {
@@ -47,6 +47,7 @@ pub(super) struct Message {
     /// The reference of the earlier message whose unlisted containers it cancels.
     pub(super) supersedes: Option<String>,
     pub(super) items: Vec<Item>,
+    pub(super) asides: Vec<Aside>,
 }
 
 /// One container of a message.
@@ -58,6 +59,7 @@ pub(super) struct Item {
     pub(super) listed: bool,
     /// It had a command, so its result comes from the cluster.
     pub(super) proposed: bool,
+    pub(super) asides: Vec<Aside>,
 }
 
 impl Item {
@@ -79,6 +81,7 @@ impl Item {
             command,
             listed: true,
             proposed: false,
+            asides: Vec::new(),
         }
     }
 
@@ -100,6 +103,7 @@ impl Item {
             command: None,
             listed: true,
             proposed: false,
+            asides: Vec::new(),
         }
     }
 }
@@ -225,6 +229,7 @@ pub(super) fn only_message(
     vec![Message {
         header,
         supersedes: None,
+        asides: Vec::new(),
         items,
     }]
 }
@@ -357,6 +362,7 @@ fn message(submission: &Submission, port: &Port<'_>, mut message: edifact::Messa
             action,
             arrival,
             findings,
+            asides,
         } = item;
         let with = |command| Item::new(&equipment, segment as u64, &findings, Some(command));
         let declined = |outcome, reason, why: &str| {
@@ -401,6 +407,7 @@ fn message(submission: &Submission, port: &Port<'_>, mut message: edifact::Messa
                 findings: findings.clone(),
             };
             let mut item = declare(submission, container, segment as u64, &shared, revision);
+            item.asides.clone_from(&asides);
             if let Some(DocumentCommand::Declare { announcement, .. }) = &mut item.command {
                 announcement.ready_at = announcement.ready_at.or(arrival.and(arrives_at));
             }
@@ -459,6 +466,7 @@ fn message(submission: &Submission, port: &Port<'_>, mut message: edifact::Messa
     Message {
         header,
         supersedes: whole.then_some(earlier),
+        asides: message.asides,
         items,
     }
 }

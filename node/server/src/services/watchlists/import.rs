@@ -2,6 +2,7 @@
 
 use portcullis_actors::block_in_place;
 use portcullis_domain::command::{ExternalBody, TargetingCommand};
+use portcullis_domain::id::NodeId;
 use portcullis_domain::targeting::ListVersion;
 use portcullis_proto::v1 as pb;
 use portcullis_watchlist::{
@@ -14,8 +15,8 @@ use prost::Message as _;
 use tonic::Status;
 
 use super::{Asked, Gateway, count, invalid, list_name};
+use crate::memory::{self, IMPORT_RESERVE, Shortage};
 use crate::personal::{Kind, Lookup};
-use crate::selector::memory::{self, IMPORT_RESERVE, Shortage};
 use crate::selector::{Files, ListState};
 
 const DEFAULT_MAX_AGE_DAYS: u32 = 30;
@@ -34,6 +35,7 @@ pub(super) async fn import(
     }
     check_sizes(&request.files)?;
     let files = Files { files: request.files };
+    let too_large = |shortage| too_large_for(NodeId(core.consensus.node()), shortage);
     let parsed = lists.parse(move || {
         let read = memory::check(files.memory_to_read(), IMPORT_RESERVE).map(|()| read_lists(&files.named()));
         (files.version(), read, files)
@@ -73,7 +75,15 @@ pub(super) async fn import(
     if same.is_none() {
         // The new entries and the old index are in memory now. Storing the files copies them twice.
         let needed = block_in_place(|| memory_to_index(&new)) + 2 * files.encoded_len() as u64;
-        memory::check(needed + lists.memory_promised(&view.ledger), IMPORT_RESERVE).map_err(too_large)?;
+        let needed = needed + lists.memory_promised(&view.ledger);
+        memory::check(needed, IMPORT_RESERVE).map_err(too_large)?;
+        // The other nodes have yet to read the files.
+        let needed = needed + block_in_place(|| files.memory_to_read());
+        for node in core.consensus.members().into_keys().map(NodeId) {
+            if let Some(heard) = core.heartbeats.heard(node) {
+                memory::check_peer(needed, &heard.heartbeat.load).map_err(|shortage| too_large_for(node, shortage))?;
+            }
+        }
     }
     block_in_place(|| drop(new));
 
@@ -118,10 +128,13 @@ fn check_sizes(files: &[pb::WatchlistFile]) -> Result<(), Status> {
     Err(invalid("files", why))
 }
 
-fn too_large(shortage: Shortage) -> Status {
+fn too_large_for(node: NodeId, shortage: Shortage) -> Status {
     let remedy =
         "raise the memory limit of every node, remove a list, or wait until `watchlist ls` shows all lists ready";
-    invalid("files", format!("the list does not fit: {shortage}; {remedy}"))
+    invalid(
+        "files",
+        format!("the list does not fit on {node}: {shortage}; {remedy}"),
+    )
 }
 
 fn suspicious(why: &str) -> Status {

@@ -1,0 +1,157 @@
+//! How much memory a node has left for watch lists.
+
+use std::fmt;
+use std::path::Path;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use portcullis_wire::heartbeat::NodeLoad;
+use tokio::time::Instant;
+
+/// The share of the limit that an import leaves free, in percent.
+pub(crate) const IMPORT_RESERVE: u64 = 25;
+/// The same for a list that is already imported. It is smaller, so that a list that was accepted also loads.
+pub(crate) const LOAD_RESERVE: u64 = 10;
+/// A limit can be changed while the node runs, so it is read again after this time.
+const LIMIT_KEPT: Duration = Duration::from_secs(5);
+/// So little is granted even from the reserve: a node that is short of memory gains nothing by not screening.
+const ALWAYS: u64 = 8 << 20;
+
+/// Memory that is needed and not there, in bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Shortage {
+    needed: u64,
+    room: u64,
+}
+
+impl fmt::Display for Shortage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (needed, room) = (self.needed.div_ceil(1 << 20), self.room >> 20);
+        write!(
+            f,
+            "it needs about {needed} MiB more memory, and the node has {room} MiB to spare"
+        )
+    }
+}
+
+/// Checks that `needed` more bytes leave `reserve` percent of the limit free. Passes where the system does not state a limit.
+pub(crate) fn check(needed: u64, reserve: u64) -> Result<(), Shortage> {
+    fit(needed, room(read_kernel, reserve))
+}
+
+/// The same for an import on another node, by its heartbeat.
+pub(crate) fn check_peer(needed: u64, load: &NodeLoad) -> Result<(), Shortage> {
+    let limit = Some(load.memory_limit_bytes).filter(|limit| *limit > 0);
+    fit(
+        needed,
+        limit.map(|limit| spare(limit, IMPORT_RESERVE, load.memory_bytes)),
+    )
+}
+
+/// This node's limit in bytes, for its heartbeats; 0 if the system states none.
+pub(crate) fn own_limit() -> u64 {
+    static LAST: Mutex<Option<(Instant, u64)>> = Mutex::new(None);
+    let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
+    last.take_if(|(at, _)| at.elapsed() > LIMIT_KEPT);
+    last.get_or_insert_with(|| (Instant::now(), limit(&read_kernel).unwrap_or(0)))
+        .1
+}
+
+fn fit(needed: u64, room: Option<u64>) -> Result<(), Shortage> {
+    match room {
+        Some(room) if needed > room.max(ALWAYS) => Err(Shortage { needed, room }),
+        _ => Ok(()),
+    }
+}
+
+fn spare(limit: u64, reserve: u64, resident: u64) -> u64 {
+    (limit - limit / 100 * reserve).saturating_sub(resident)
+}
+
+#[allow(
+    clippy::disallowed_methods,
+    reason = "the kernel's figures, which no simulated list comes near"
+)]
+fn read_kernel(path: &Path) -> Option<String> {
+    std::fs::read_to_string(path).ok()
+}
+
+/// The bytes of a line such as `MemTotal: 16384000 kB`.
+fn bytes_of(read: &impl Fn(&Path) -> Option<String>, file: &str, key: &str) -> Option<u64> {
+    let text = read(Path::new(file))?;
+    let value = text.lines().find_map(|line| line.strip_prefix(key))?;
+    Some(value.split_whitespace().next()?.parse::<u64>().ok()? << 10)
+}
+
+/// The machine's memory or the lowest limit of the process's cgroups, version 1 or 2.
+fn limit(read: &impl Fn(&Path) -> Option<String>) -> Option<u64> {
+    let mut limit = bytes_of(read, "/proc/meminfo", "MemTotal:")?;
+    for line in read(Path::new("/proc/self/cgroup")).unwrap_or_default().lines() {
+        let (root, file, group) = match Vec::from_iter(line.splitn(3, ':'))[..] {
+            [_, "", group] => ("/sys/fs/cgroup", "memory.max", group),
+            [_, "memory", group] => ("/sys/fs/cgroup/memory", "memory.limit_in_bytes", group),
+            _ => continue,
+        };
+        let groups = Path::new(group.trim_start_matches('/')).ancestors();
+        let limits = groups.filter_map(|group| read(&Path::new(root).join(group).join(file))?.trim().parse().ok());
+        limit = limits.fold(limit, u64::min);
+    }
+    Some(limit)
+}
+
+fn room(read: impl Fn(&Path) -> Option<String>, reserve: u64) -> Option<u64> {
+    let own = spare(limit(&read)?, reserve, bytes_of(&read, "/proc/self/status", "VmRSS:")?);
+    Some(own.min(bytes_of(&read, "/proc/meminfo", "MemAvailable:").unwrap_or(u64::MAX)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn room_mib(files: &[(&str, &str)]) -> Option<u64> {
+        let machine = [
+            ("/proc/meminfo", "MemTotal: 16384000 kB\nMemAvailable: 8192000 kB\n"),
+            ("/proc/self/status", "Name: portcullis\nVmRSS:\t  512000 kB\n"),
+        ];
+        let read = |path: &Path| {
+            let found = files.iter().chain(&machine).find(|(name, _)| Path::new(name) == path);
+            found.map(|(_, text)| (*text).to_owned())
+        };
+        room(read, IMPORT_RESERVE).map(|bytes| bytes >> 20)
+    }
+
+    #[test]
+    fn a_peer_keeps_the_same_reserve_unless_it_states_no_limit() {
+        let load = |limit_mib: u64| NodeLoad {
+            memory_bytes: 250 << 20,
+            memory_limit_bytes: limit_mib << 20,
+            ..NodeLoad::default()
+        };
+        assert_eq!(check_peer(500 << 20, &load(1000)), Ok(()));
+        assert_eq!(
+            check_peer(501 << 20, &load(1000)),
+            Err(Shortage {
+                needed: 501 << 20,
+                room: 500 << 20
+            })
+        );
+        assert_eq!(check_peer(501 << 20, &load(0)), Ok(()));
+    }
+
+    #[test]
+    fn the_lowest_limit_counts_less_the_reserve_and_what_is_in_use() {
+        assert_eq!(room_mib(&[]), Some(8000));
+        let nested = [
+            ("/proc/self/cgroup", "0::/pod/node\n"),
+            ("/sys/fs/cgroup/pod/node/memory.max", "max\n"),
+            ("/sys/fs/cgroup/pod/memory.max", "2097152000\n"),
+        ];
+        assert_eq!(room_mib(&nested), Some(1000));
+        let container = [
+            ("/proc/self/cgroup", "5:cpu:/other\n4:memory:/docker/1\n"),
+            ("/sys/fs/cgroup/memory/memory.limit_in_bytes", "524288000\n"),
+        ];
+        assert_eq!(room_mib(&container), Some(0));
+        assert_eq!(room(|_| None, IMPORT_RESERVE), None);
+    }
+}

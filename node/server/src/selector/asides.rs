@@ -1,0 +1,52 @@
+//! Screens the routine text of a document, such as the carrier of a plan, which is stored only if it has a hit.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use portcullis_domain::id::InspectionNo;
+use portcullis_domain::targeting::ListVersion;
+use portcullis_edifact::Aside;
+use portcullis_wire::status;
+use tonic::Status;
+
+use super::hits::{Declared, Field};
+use super::inputs::has_new_hit;
+use super::{ListState, Lists};
+use crate::personal::PersonalData;
+
+/// The longest wait for the index of a list.
+const INDEX_WAIT: Duration = Duration::from_secs(120);
+
+/// Those with a hit that is not dismissed. A list that cannot be read counts as a hit.
+pub(crate) async fn listed_asides(
+    lists: &Lists,
+    personal: &PersonalData,
+    versions: &[ListVersion],
+    asides: &BTreeSet<&Aside>,
+) -> Result<BTreeSet<Aside>, Status> {
+    let mut listed = BTreeSet::new();
+    for list in versions {
+        let state = lists.loaded(list, INDEX_WAIT).await;
+        for &aside in asides {
+            let value = match aside.role {
+                Some(role) => Declared::party(role, &aside.value),
+                None => Declared::new(Field::Goods, &aside.value),
+            };
+            let has_hit = match &state {
+                ListState::Ready(indexed) => {
+                    has_new_hit(personal, (&list.name, indexed), &value, InspectionNo(0)).await
+                }
+                ListState::Unreadable | ListState::TooLarge(_) => true,
+                ListState::Loading | ListState::Building => {
+                    let why = format!(
+                        "this node is still indexing watch list {}; send the document again",
+                        list.name
+                    );
+                    return Err(status::unavailable("INDEX_NOT_READY", &why, Duration::from_secs(5)));
+                }
+            };
+            listed.extend(has_hit.then(|| aside.clone()));
+        }
+    }
+    Ok(listed)
+}
