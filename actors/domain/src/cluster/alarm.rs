@@ -56,6 +56,8 @@ pub enum AlarmKey {
     Observing(LaneId),
     /// A node cannot use an external algorithm that a policy names.
     Algorithm(NodeId),
+    /// A node has rejected a certificate revocation list.
+    Revocation(NodeId),
     /// A group of containers is treated worse than others of equal risk. Only the detail, which is confidential, says which.
     Fairness,
     /// The radiation portal has stopped a container.
@@ -127,7 +129,7 @@ canonical!(enum AlarmKey {
     19 => Partner(name),
     13 => Rollout(what), 14 => Observing(lane), 15 => Algorithm(node),
     16 => Radiation(equipment),
-    20 => Witness(name),
+    20 => Witness(name), 32 => Revocation(node),
     18 => Webhook(name),
     12 => List(name),
     22 => Late(equipment), 23 => Manifest(equipment), 24 => Storage(equipment), 25 => Transit(equipment),
@@ -155,6 +157,7 @@ impl AlarmKey {
             Self::Rollout(_) => "rollout",
             Self::Observing(_) => "observe",
             Self::Algorithm(_) => "algorithm",
+            Self::Revocation(_) => "revocation",
             Self::Radiation(_) => "radiation",
             Self::Witness(_) => "witness",
             Self::Webhook(_) => "webhook",
@@ -173,6 +176,7 @@ impl AlarmKey {
             Self::Lost(_) | Self::Archive(_) | Self::Security(_) | Self::Draw | Self::List(_) => Version::V3,
             Self::Rollout(_) | Self::Observing(_) | Self::Algorithm(_) | Self::Radiation(_) => Version::V3,
             Self::Partner(_) => Version::V3,
+            Self::Revocation(_) => Version::V4,
             Self::Webhook(_) => Version::V3,
             Self::Witness(_) => Version::V3,
             Self::Fairness => Version::V3,
@@ -197,6 +201,7 @@ impl fmt::Display for AlarmKey {
             }
             Self::Lost(readings) => write!(f, "{readings}"),
             Self::Security(threat) => f.write_str(threat.as_str()),
+            Self::Revocation(node) => write!(f, "{}", node.0),
             Self::Draw => f.write_str("changed"),
             Self::Fairness => f.write_str("disparity"),
             Self::Witness(name) => write!(f, "{name}"),
@@ -216,7 +221,7 @@ impl FromStr for AlarmKey {
         let invalid = || {
             let why = "expected exit:<container>, alone:<container>, drift:<chart>, node:<id>, clock:<id>, disk:<id>, archive:<id>, \
                        lane:<id>, lost:<count>, security:<kind>, list:<name>, algorithm:<id>, observe:<lane>, rollout:canary, \
-                       rollout:checkpoints, witness:<name>, partner:<name>, webhook:<name>, radiation:<container>, \
+                       rollout:checkpoints, witness:<name>, partner:<name>, webhook:<name>, revocation:<id>, radiation:<container>, \
                        late:<container>, manifest:<container>, storage:<container>, transit:<container>, collector:<container>, \
                        selection:stalled, fairness:disparity or draw:changed";
             InvalidId::new("alarm", text, why)
@@ -241,6 +246,7 @@ impl FromStr for AlarmKey {
             Some(("draw", "changed")) => Ok(Self::Draw),
             Some(("fairness", "disparity")) => Ok(Self::Fairness),
             Some(("algorithm", node)) => node.parse().map(Self::Algorithm),
+            Some(("revocation", node)) => node.parse().map(Self::Revocation),
             Some(("observe", lane)) => lane.parse().map(Self::Observing),
             Some(("rollout", "canary")) => Ok(Self::Rollout(RolloutAlarm::Canary)),
             Some(("rollout", "checkpoints")) => Ok(Self::Rollout(RolloutAlarm::Checkpoints)),
@@ -417,6 +423,7 @@ impl Alarms {
                     | AlarmKey::Disk(_)
                     | AlarmKey::Archive(_)
                     | AlarmKey::Algorithm(_)
+                    | AlarmKey::Revocation(_)
             )
         };
         self.0 = std::mem::take(&mut self.0)
@@ -506,6 +513,7 @@ mod tests {
             "storage:MSKU1234565",
             "transit:MSKU1234565",
             "collector:MSKU1234565",
+            "revocation:2",
             "selection:stalled",
         ] {
             assert_eq!(name.parse::<AlarmKey>().unwrap().to_string(), name);

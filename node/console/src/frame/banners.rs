@@ -148,6 +148,7 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         "partner" => say!("remedy-partner"),
         "webhook" => say!("remedy-webhook"),
         "witness" => say!("remedy-witness"),
+        "revocation" => say!("remedy-revocation"),
         "algorithm" => say!("remedy-algorithm"),
         "rollout" | "observe" => say!("remedy-second-person"),
         "draw" => say!("remedy-draw"),

@@ -95,6 +95,7 @@ impl Ledger {
                     AlarmKey::Disk(node),
                     AlarmKey::Archive(node),
                     AlarmKey::Algorithm(node),
+                    AlarmKey::Revocation(node),
                 ] {
                     self.alarms.forget(&key);
                 }
