@@ -407,6 +407,40 @@ tests:
               runbook_url: docs/runbook.md#portcullisclientcertificateends
   - interval: 5m
     input_series:
+      - series: 'portcullis_crl_rejected{instance="a"}'
+        values: '0 0 1x10'
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: PortcullisRevocationListRejected
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: PortcullisRevocationListRejected
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: "a" }
+            exp_annotations:
+              summary: "A revocation list was rejected: a"
+              description: "The previous lists stay in force, but this node may miss new revocations."
+              runbook_url: docs/runbook.md#portcullisrevocationlistrejected
+  - interval: 5m
+    input_series:
+      - series: 'portcullis_crl_this_update_seconds{instance="a"}'
+        values: '100x12'
+      - series: 'portcullis_crl_this_update_seconds{instance="b"}'
+        values: '100 200x11'
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: PortcullisRevocationListBehind
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: PortcullisRevocationListBehind
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: "a" }
+            exp_annotations:
+              summary: "Another node has a newer revocation list: a"
+              description: "This node may accept certificates that the others refuse."
+              runbook_url: docs/runbook.md#portcullisrevocationlistbehind
+  - interval: 5m
+    input_series:
       - series: 'portcullis_crl_next_update_seconds{instance="a"}'
         values: '3600x50'
     alert_rule_test:

@@ -308,6 +308,24 @@ groups:
           summary: "A revocation list is out of date: {{ $labels.instance }}"
           description: "This node still accepts certificates that were revoked after the list was issued."
           runbook_url: docs/runbook.md#portcullisrevocationliststale
+      - alert: PortcullisRevocationListRejected
+        expr: portcullis_crl_rejected == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A revocation list was rejected: {{ $labels.instance }}"
+          description: "The previous lists stay in force, but this node may miss new revocations."
+          runbook_url: docs/runbook.md#portcullisrevocationlistrejected
+      - alert: PortcullisRevocationListBehind
+        expr: portcullis_crl_this_update_seconds < scalar(max(portcullis_crl_this_update_seconds))
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Another node has a newer revocation list: {{ $labels.instance }}"
+          description: "This node may accept certificates that the others refuse."
+          runbook_url: docs/runbook.md#portcullisrevocationlistbehind
       - alert: PortcullisBackupOld
         expr: time() - max(portcullis_backup_timestamp_seconds) > 26 * 3600 and on() max(portcullis_uptime_seconds) > 26 * 3600 or time() - (max(portcullis_backup_timestamp_seconds) > 0) > 26 * 3600
         for: 10m

@@ -16,6 +16,7 @@ use rustls::pki_types::pem::PemObject as _;
 use x509_cert::der::Decode as _;
 
 use crate::files::{FileError, certificates};
+use crate::revoked::ListFile;
 use crate::tls::describe;
 
 /// A certificate that was issued holds from a little earlier, for clocks that are behind.
@@ -319,10 +320,16 @@ impl Authority {
     /// Writes the list of certificates that do not count any more, by their numbers in hex.
     fn write_list(&self, serials: &[&str]) -> Result<PathBuf, FileError> {
         let now = SystemTime::now();
+        let path = self.folder.join(REVOKED);
+        // Nodes reject a lower number, so it has to grow even if the clock was set back.
+        let previous = std::fs::read(&path)
+            .ok()
+            .and_then(|content| ListFile::parse(&content).ok()?.highest_number());
+        let seconds = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
         let list = CertificateRevocationListParams {
             this_update: now.into(),
             next_update: (now + AUTHORITY_LIVES).into(),
-            crl_number: SerialNumber::from(now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs()),
+            crl_number: SerialNumber::from(seconds.max(previous.unwrap_or(0).saturating_add(1))),
             issuing_distribution_point: None,
             revoked_certs: serials
                 .iter()
@@ -335,7 +342,6 @@ impl Authority {
                 .collect(),
             key_identifier_method: KeyIdMethod::Sha256,
         };
-        let path = self.folder.join(REVOKED);
         let list = list.signed_by(&self.issuer).and_then(|list| list.pem());
         let list = list.map_err(|error| failed(&path, error))?;
         replace(&path, &list)?;

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use x509_cert::der::Decode as _;
 
-use crate::revoked::Revocations;
+use crate::revoked::{ListFile, Revocations};
 use crate::validity::Validity;
 
 /// No file of certificates is longer, bytes.
@@ -45,6 +45,15 @@ pub struct FileError {
     pub why: String,
 }
 
+impl FileError {
+    pub(crate) fn at(path: &Path, why: String) -> Self {
+        Self {
+            path: path.to_owned(),
+            why,
+        }
+    }
+}
+
 /// What the files hold.
 #[derive(Debug)]
 pub(crate) struct Material {
@@ -53,6 +62,13 @@ pub(crate) struct Material {
     pub(crate) key: PrivateKeyDer<'static>,
     pub(crate) authorities: Vec<CertificateDer<'static>>,
     pub(crate) revoked: Arc<Revocations>,
+}
+
+/// The state of the files; `None` stands for one that cannot be read.
+#[derive(PartialEq, Eq)]
+pub(crate) struct Fingerprint {
+    certificates: Vec<Option<Vec<u8>>>,
+    pub(crate) lists: Option<(u64, u64, i64, i64)>,
 }
 
 impl Material {
@@ -74,27 +90,56 @@ impl Files {
     }
 
     /// What changes when one of them does: their bytes, and of the revocation lists, which can be large, the file's metadata.
-    pub(crate) fn fingerprint(&self) -> Result<Vec<Vec<u8>>, FileError> {
+    pub(crate) fn fingerprint(&self) -> Fingerprint {
         let more = [&self.key, &self.authorities].into_iter().flatten();
-        let contents = std::iter::once(&self.certificate).chain(more).map(|path| read(path));
-        let stamp = self.revoked.iter().map(|path| {
-            let about = std::fs::metadata(path).map_err(|failed| FileError {
-                path: path.clone(),
-                why: failed.to_string(),
-            })?;
-            Ok(format!(
-                "{} {} {} {}",
-                about.ino(),
-                about.len(),
-                about.ctime(),
-                about.ctime_nsec()
-            )
-            .into_bytes())
-        });
-        contents.chain(stamp).collect()
+        let lists = self.revoked.as_ref().and_then(|path| std::fs::metadata(path).ok());
+        Fingerprint {
+            certificates: std::iter::once(&self.certificate)
+                .chain(more)
+                .map(|path| read(path).ok())
+                .collect(),
+            lists: lists.map(|about| (about.ino(), about.len(), about.ctime(), about.ctime_nsec())),
+        }
     }
 
-    pub(crate) fn material(&self) -> Result<Material, FileError> {
+    /// Reads the files at a start. `saved` has the lists that were accepted before it.
+    pub(crate) fn material(&self, saved: Option<&Path>) -> Result<Material, FileError> {
+        let known = match saved.filter(|_| self.revoked.is_some()) {
+            Some(path) => Revocations::load(path).map_err(|why| FileError::at(path, why))?,
+            None => Revocations::default(),
+        };
+        let material = self.material_after(&known)?;
+        match self.list_problem(&material.revoked) {
+            // There is no list to fall back on.
+            Some(problem) if material.revoked.issued().is_none() => Err(problem),
+            _ => Ok(material),
+        }
+    }
+
+    pub(crate) fn list_problem(&self, revoked: &Revocations) -> Option<FileError> {
+        Some(FileError::at(self.revoked.as_ref()?, revoked.problem.clone()?))
+    }
+
+    /// The lists in force after reading their file.
+    pub(crate) fn revocations(
+        &self,
+        known: &Revocations,
+        authorities: &[CertificateDer<'_>],
+        chain: &[CertificateDer<'_>],
+    ) -> Arc<Revocations> {
+        let Some(path) = &self.revoked else {
+            return Arc::default();
+        };
+        let content = read_up_to(path, LISTS_LONGEST).map_err(|error| error.why);
+        Arc::new(known.update(
+            content.and_then(|content| ListFile::parse(&content)),
+            authorities,
+            chain,
+        ))
+    }
+
+    /// Reads the files. A bad list is no error here, so that it cannot block the renewal of a certificate.
+    pub(crate) fn material_after(&self, known: &Revocations) -> Result<Material, FileError> {
         let error = |path: &Path, why: &str| FileError {
             path: path.to_owned(),
             why: why.to_owned(),
@@ -122,31 +167,7 @@ impl Files {
                 "the file contains no CA certificate, so no peer would be trusted",
             ));
         }
-        let revoked = match &self.revoked {
-            None => Arc::default(),
-            Some(path) => {
-                let read = read_up_to(path, LISTS_LONGEST)?;
-                let lists = match is_der(&read) {
-                    true => Some(vec![CertificateRevocationListDer::from(&read[..])]),
-                    false => CertificateRevocationListDer::pem_slice_iter(&read)
-                        .collect::<Result<_, _>>()
-                        .ok(),
-                };
-                if lists.as_ref().is_some_and(Vec::is_empty) {
-                    return Err(error(
-                        path,
-                        "the file contains no PEM or DER revocation list; get the CA's current list",
-                    ));
-                }
-                let revoked = lists.and_then(|lists| Revocations::read(&lists));
-                Arc::new(revoked.ok_or_else(|| {
-                    error(
-                        path,
-                        "a revocation list in the file is corrupt; get the CA's current list",
-                    )
-                })?)
-            }
-        };
+        let revoked = self.revocations(known, &authorities, &chain);
         Ok(Material {
             chain,
             key,
@@ -258,7 +279,7 @@ mod tests {
         let issued = authority.issue(&"node/1".parse().unwrap(), &[], std::time::Duration::from_secs(60));
         let path = folder.path().join("node-1.pem");
         write_secret(&path, &issued.unwrap().pem).unwrap();
-        let material = |path: &Path| Files::one(path).material().map(|_| ()).map_err(|error| error.why);
+        let material = |path: &Path| Files::one(path).material(None).map(|_| ()).map_err(|error| error.why);
         assert_eq!(material(&path), Ok(()));
         let only = |mode| std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode)).unwrap();
         only(0o640);
@@ -291,7 +312,7 @@ mod tests {
             revoked: Some(folder.path().join("revoked.pem")),
             ..Files::one(&path)
         };
-        let refused = files.material().map(|_| ()).unwrap_err();
+        let refused = files.material(None).map(|_| ()).unwrap_err();
         assert!(refused.why.contains("no PEM or DER revocation list"), "{refused}");
         assert!(material(Path::new("/dev/zero")).unwrap_err().contains("limit of 1 MiB"));
     }

@@ -1,89 +1,252 @@
-//! Certificate revocation lists (RFC 5280, 5), of versions 1 and 2.
+//! Decides which certificate revocation lists are in force.
 //!
-//! A certificate is revoked if any list has its issuer's name and its serial number. So lists of a CA's old and new key add up.
-//! Their signatures are not checked: the file is trusted like that of the CAs beside it, and a forged entry can only refuse.
+//! A list is *accepted* if a trusted CA has signed it and it is the newest of its series: the lists of one name, key and scope.
+//! Only a newer list of that series, or the removal of its CA, ends it. A wrong file therefore never readmits a certificate.
 
-use std::collections::HashSet;
+mod list;
+mod saved;
+mod signer;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
 use std::time::SystemTime;
 
+use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer};
 use x509_cert::Certificate;
 use x509_cert::der::asn1::AnyRef;
-use x509_cert::der::{Decode as _, Encode as _, Tag, Tagged as _};
-use x509_cert::time::Time;
+use x509_cert::der::{Decode as _, Encode as _};
+
+use self::list::{List, Number};
+use self::signer::Signer;
 
 /// One certificate of one CA.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Serial {
     authority: Vec<u8>,
-    number: Vec<u8>,
+    number: Number,
 }
 
 impl Serial {
-    fn new(authority: Vec<u8>, number: &[u8]) -> Self {
-        let number = number.iter().copied().skip_while(|byte| *byte == 0).collect();
-        Self { authority, number }
-    }
-
     /// That of a certificate.
     pub(crate) fn of(certificate: &CertificateDer<'_>) -> Option<Self> {
         let certificate = Certificate::from_der(certificate).ok()?;
         let certificate = certificate.tbs_certificate();
-        Some(Self::new(
-            certificate.issuer().to_der().ok()?,
-            certificate.serial_number().as_bytes(),
-        ))
+        Some(Self {
+            authority: certificate.issuer().to_der().ok()?,
+            number: Number::new(certificate.serial_number().as_bytes()),
+        })
     }
 }
 
-/// What some lists say together.
+/// The content of a file: lists, and the certificates of intermediate CAs that may have signed them.
+#[derive(Default)]
+pub(crate) struct ListFile {
+    lists: Vec<Arc<List>>,
+    intermediates: Vec<Signer>,
+}
+
+impl ListFile {
+    /// One list in DER, or any number in PEM.
+    pub(crate) fn parse(content: &[u8]) -> Result<Self, String> {
+        if let Some(list) = List::parse(content) {
+            return Ok(Self {
+                lists: vec![Arc::new(list)],
+                intermediates: Vec::new(),
+            });
+        }
+        let lists =
+            CertificateRevocationListDer::pem_slice_iter(content).map(|der| List::parse(&der.ok()?).map(Arc::new));
+        let lists: Option<Vec<_>> = lists.collect();
+        let lists = lists.ok_or("a revocation list in the file is corrupt; get the CA's current list")?;
+        if lists.is_empty() {
+            return Err("the file contains no PEM or DER revocation list; get the CA's current list".to_owned());
+        }
+        let certificates = CertificateDer::pem_slice_iter(content).map_while(Result::ok);
+        let intermediates = certificates.filter_map(|der| Signer::parse(&der)).collect();
+        Ok(Self { lists, intermediates })
+    }
+
+    pub(crate) fn highest_number(&self) -> Option<u64> {
+        self.lists
+            .iter()
+            .filter_map(|list| list.number.as_ref()?.to_u64())
+            .max()
+    }
+}
+
+/// A list with the CA that has signed it.
+#[derive(Debug, Clone)]
+struct Verified {
+    signer: Signer,
+    list: Arc<List>,
+}
+
+impl Verified {
+    fn has_scope_of(&self, other: &Self) -> bool {
+        self.list.issuer == other.list.issuer && self.list.scope == other.list.scope
+    }
+
+    /// Whether both are complete lists, or both delta lists, of one name and scope.
+    fn has_role_of(&self, other: &Self) -> bool {
+        self.has_scope_of(other) && self.list.base.is_some() == other.list.base.is_some()
+    }
+
+    fn has_series_of(&self, other: &Self) -> bool {
+        self.has_role_of(other) && self.signer.key == other.signer.key
+    }
+
+    /// The number of the complete list that this delta list extends.
+    fn complete_number<'a>(&self, accepted: &'a [Self]) -> Option<&'a Number> {
+        let mut complete = accepted.iter().filter(|one| one.list.base.is_none());
+        let complete = complete.find(|one| one.has_scope_of(self) && one.signer.key == self.signer.key)?;
+        complete.list.number.as_ref()
+    }
+}
+
+/// The lists in force.
 #[derive(Debug, Default)]
 pub(crate) struct Revocations {
-    serials: HashSet<Serial>,
+    accepted: Vec<Verified>,
+    /// Other lists of the file that refuse certificates for as long as they are in it.
+    provisional: Vec<Arc<List>>,
+    /// The first thing that is wrong with the file, and what to do.
+    pub(crate) problem: Option<String>,
     /// The earliest `nextUpdate`.
     pub(crate) next_update: Option<SystemTime>,
 }
 
 impl Revocations {
-    /// Reads the lists; none if one is not a CRL.
-    pub(crate) fn read(lists: &[CertificateRevocationListDer<'_>]) -> Option<Self> {
-        let mut all = Self::default();
-        lists.iter().try_for_each(|list| all.add(list))?;
-        Some(all)
+    /// The state after reading a file, or failing to. `chain` may have intermediate CAs.
+    pub(crate) fn update(
+        &self,
+        file: Result<ListFile, String>,
+        authorities: &[CertificateDer<'_>],
+        chain: &[CertificateDer<'_>],
+    ) -> Self {
+        let problem = file.as_ref().err().cloned();
+        let ListFile {
+            mut lists,
+            mut intermediates,
+        } = file.unwrap_or_default();
+        intermediates.extend(chain.iter().filter_map(|der| Signer::parse(der)));
+        intermediates.extend(self.accepted.iter().map(|one| one.signer.clone()));
+        let signers = Signer::trusted(
+            authorities.iter().filter_map(|der| Signer::parse(der)).collect(),
+            intermediates,
+        );
+        let mut next = Self {
+            accepted: self.accepted.clone(),
+            problem,
+            ..Self::default()
+        };
+        next.accepted
+            .retain(|one| signers.iter().any(|signer| signer.key == one.signer.key));
+
+        lists.sort_by_key(|list| list.base.is_some());
+        let offered: Vec<_> = lists
+            .into_iter()
+            .filter_map(|list| next.verify(list, &signers))
+            .collect();
+        for one in &offered {
+            next.accept(one);
+        }
+        // A complete list includes the delta lists up to its number.
+        let accepted = next.accepted.clone();
+        next.accepted
+            .retain(|one| one.list.base.is_none() || one.complete_number(&accepted) < one.list.number.as_ref());
+        next.compare_with_file(&offered);
+        next
     }
 
-    fn add(&mut self, list: &[u8]) -> Option<()> {
-        let signed = *fields(AnyRef::from_der(list).ok()?)?.first()?;
-        let signed = fields(signed)?;
-        // A list of version 1 has no version field. The signature algorithm comes before the issuer.
-        let mut rest = signed
-            .into_iter()
-            .skip_while(|field| field.tag() == Tag::Integer)
-            .skip(1)
-            .peekable();
-        let issuer = rest.next()?.to_der().ok()?;
-        let time = |field: AnyRef<'_>| Some(Time::from_der(&field.to_der().ok()?).ok()?.to_system_time());
-        time(rest.next()?)?;
-        if let Some(next_update) = rest.peek().copied().and_then(time) {
-            rest.next();
-            self.next_update = Some(self.next_update.map_or(next_update, |known| known.min(next_update)));
-        }
-        if let Some(entries) = rest.next().filter(|field| field.tag() == Tag::Sequence) {
-            for entry in fields(entries)? {
-                self.serials
-                    .insert(Serial::new(issuer.clone(), fields(entry)?.first()?.value()));
+    fn report(&mut self, list: &List, what: &str) {
+        self.problem
+            .get_or_insert_with(|| format!("{} {what}", list.describe()));
+    }
+
+    fn verify(&mut self, list: Arc<List>, signers: &[Signer]) -> Option<Verified> {
+        let what = match signers.iter().find(|signer| signer.has_issued(&list)) {
+            Some(signer) if !list.is_unsupported => {
+                return Some(Verified {
+                    signer: signer.clone(),
+                    list,
+                });
+            }
+            Some(_) => "is indirect or has an unknown critical extension; get a plain list from the CA",
+            None if signers.iter().any(|signer| signer.subject == list.issuer) => {
+                // Its entries are ignored, or a forged list could lock everybody out.
+                let what = "has no valid signature of a trusted key with the usage cRLSign; get the CA's current list";
+                self.report(&list, what);
+                return None;
+            }
+            // It may be from an intermediate CA that only clients present.
+            None => {
+                "is not from a trusted CA; get your CA's list, or append the intermediate CA's certificate to the file"
+            }
+        };
+        self.report(&list, what);
+        self.provisional.push(list);
+        None
+    }
+
+    fn accept(&mut self, offered: &Verified) {
+        let list = &offered.list;
+        if list.base.is_some()
+            && (list.number.is_none() || offered.complete_number(&self.accepted) < list.base.as_ref())
+        {
+            self.report(list, "lacks the complete list that it extends; put both into the file");
+        } else {
+            match self.accepted.iter().position(|one| one.has_series_of(offered)) {
+                Some(at) if list.supersedes(&self.accepted[at].list) => self.accepted[at] = offered.clone(),
+                Some(_) => {}
+                None => self.accepted.push(offered.clone()),
             }
         }
-        Some(())
+        // A CA that was restored from a backup revokes under numbers that it has used before.
+        self.provisional.push(Arc::clone(list));
     }
 
+    /// Reports the accepted lists that the file has lost, and notes when the next list is due.
+    fn compare_with_file(&mut self, offered: &[Verified]) {
+        for kept in self.accepted.clone() {
+            let list = &kept.list;
+            if !offered.iter().any(|one| Arc::ptr_eq(&one.list, list)) {
+                let what = if offered.iter().any(|one| one.has_series_of(&kept)) {
+                    "stays in force, because the file has an older one; get the CA's current list"
+                } else if offered
+                    .iter()
+                    .any(|one| one.has_role_of(&kept) && one.list.this_update >= list.this_update)
+                {
+                    // The CA goes on under a new key, so no successor of this list is due.
+                    continue;
+                } else {
+                    "stays in force, but is missing from the file; add the CA's current list"
+                };
+                self.report(list, what);
+            }
+            self.next_update = self.next_update.into_iter().chain(list.next_update).min();
+        }
+    }
+
+    /// When the newest accepted list was issued; none if there is no such list.
+    pub(crate) fn issued(&self) -> Option<SystemTime> {
+        self.accepted.iter().map(|one| one.list.this_update).max()
+    }
+
+    fn lists(&self) -> impl Iterator<Item = &Arc<List>> {
+        self.accepted.iter().map(|one| &one.list).chain(&self.provisional)
+    }
+
+    /// Whether any list has its issuer's name and its number. The lists of a CA's old and new key therefore add up.
     pub(crate) fn contains(&self, serial: &Serial) -> bool {
-        self.serials.contains(serial)
+        self.lists()
+            .any(|list| list.issuer == serial.authority && list.serials.contains(&serial.number))
     }
 
     /// Whether any certificate of a chain is revoked.
     pub(crate) fn any<'a>(&self, chain: impl IntoIterator<Item = &'a CertificateDer<'a>>) -> bool {
-        !self.serials.is_empty()
+        self.lists().any(|list| !list.serials.is_empty())
             && chain
                 .into_iter()
                 .filter_map(Serial::of)
@@ -93,41 +256,4 @@ impl Revocations {
 
 fn fields(sequence: AnyRef<'_>) -> Option<Vec<AnyRef<'_>>> {
     sequence.decode_as().ok()
-}
-
-#[cfg(test)]
-mod tests {
-    use rand::{RngExt as _, SeedableRng as _};
-    use rustls::pki_types::pem::PemObject as _;
-
-    use super::*;
-    use crate::authority::Authority;
-
-    #[test]
-    fn a_damaged_list_is_refused_or_read_and_never_panics() {
-        let folder = tempfile::tempdir().unwrap();
-        let authority = Authority::found(folder.path(), "north").unwrap();
-        let name = "person/ana".parse().unwrap();
-        let issued = authority.issue(&name, &[], std::time::Duration::from_secs(60)).unwrap();
-        let certificate = CertificateDer::from_pem_slice(issued.pem.as_bytes()).unwrap();
-        let list = CertificateRevocationListDer::from_pem_file(authority.revoke(&name).unwrap().1).unwrap();
-        assert!(
-            Revocations::read(std::slice::from_ref(&list))
-                .unwrap()
-                .any([&certificate])
-        );
-        assert!(
-            Revocations::read(&[certificate.to_vec().into()]).is_none(),
-            "a certificate is no list"
-        );
-        let mut random = rand::rngs::StdRng::seed_from_u64(5);
-        for _ in 0..20_000 {
-            let mut damaged = list.to_vec();
-            for _ in 0..random.random_range(1..4) {
-                damaged[random.random_range(0..list.len())] = random.random();
-            }
-            Revocations::read(&[damaged.into()]);
-        }
-        assert!((0..list.len()).all(|cut| Revocations::read(&[list[..cut].into()]).is_none()));
-    }
 }

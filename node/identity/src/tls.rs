@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::future::{Future, pending};
 use std::io;
+use std::path::Path;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
@@ -24,7 +25,7 @@ use tokio::sync::watch;
 use tokio_rustls::{TlsAcceptor, TlsConnector, client, server};
 use webpki::EndEntityCert;
 
-use crate::files::{FileError, Files, Material, certificates};
+use crate::files::{FileError, Files, Fingerprint, Material, certificates};
 use crate::names::{NameRule, Naming, domains_of, name_of};
 use crate::revoked::{Revocations, Serial};
 use crate::validity::Validity;
@@ -58,7 +59,7 @@ struct Inner {
     rules: Vec<NameRule>,
     now: ArcSwap<Current>,
     /// The bytes that `now` was made of.
-    read: Mutex<Vec<Vec<u8>>>,
+    read: Mutex<Fingerprint>,
     /// Certificates that are revoked.
     revoked: watch::Sender<Arc<Revocations>>,
     /// The longest-lasting certificate that each client has shown.
@@ -73,7 +74,7 @@ struct Current {
     is_revoked: bool,
     server: Arc<ServerConfig>,
     client: Arc<ClientConfig>,
-    revoked: Arc<Revocations>,
+    material: Material,
 }
 
 impl fmt::Debug for Identity {
@@ -88,12 +89,20 @@ impl Identity {
     /// # Errors
     /// Which file cannot be used, and why.
     pub fn read(files: Files, rules: Vec<NameRule>) -> Result<Self, FileError> {
-        let read = files.fingerprint()?;
-        let now = Current::of(&files, &rules)?;
+        Self::read_with_saved_lists(files, rules, None)
+    }
+
+    /// As [`Identity::read`]. The revocation lists that [`Identity::save_lists`] wrote stay in force until newer ones replace them.
+    ///
+    /// # Errors
+    /// Which file cannot be used, and why.
+    pub fn read_with_saved_lists(files: Files, rules: Vec<NameRule>, saved: Option<&Path>) -> Result<Self, FileError> {
+        let read = files.fingerprint();
+        let now = Current::of(&files, &rules, files.material(saved)?)?;
         Ok(Self(Arc::new(Inner {
             files,
             rules,
-            revoked: watch::Sender::new(Arc::clone(&now.revoked)),
+            revoked: watch::Sender::new(Arc::clone(&now.material.revoked)),
             now: ArcSwap::from_pointee(now),
             read: Mutex::new(read),
             clients: Mutex::default(),
@@ -103,26 +112,68 @@ impl Identity {
     /// Reads the files again if they have changed, and says whether they had. New connections follow what stands there then.
     ///
     /// # Errors
-    /// As for [`Identity::read`]; everything stays as it was.
+    /// When the certificates cannot be used. The previous ones then stay, and new revocation lists apply nonetheless. A bad list
+    /// is reported by [`Identity::list_problem`] instead.
     pub fn reread(&self) -> Result<bool, FileError> {
-        let read = self.0.files.fingerprint()?;
+        let (files, read) = (&self.0.files, self.0.files.fingerprint());
         let mut known = self.0.read.lock().unwrap_or_else(PoisonError::into_inner);
         if *known == read {
             return Ok(false);
         }
-        let now = Current::of(&self.0.files, &self.0.rules)?;
-        let name = self.name();
-        if now.name != name {
-            return Err(FileError {
-                path: self.0.files.certificate.clone(),
-                why: format!("the certificate belongs to {}, but this is {name}", now.name),
-            });
+        let bad = |why: String| FileError::at(&files.certificate, why);
+        let before = self.0.now.load_full();
+        let now = files.material_after(&before.material.revoked);
+        let error = match now.and_then(|material| Current::of(files, &self.0.rules, material)) {
+            Ok(now) if now.name == before.name => {
+                self.switch_to(now);
+                *known = read;
+                return Ok(true);
+            }
+            Ok(now) => bad(format!(
+                "the certificate belongs to {}, but this is {}",
+                now.name, before.name
+            )),
+            Err(error) => error,
+        };
+        if known.lists != read.lists {
+            self.switch_to(
+                before
+                    .with_current_lists(files)
+                    .map_err(|error| bad(error.to_string()))?,
+            );
+            known.lists = read.lists;
         }
-        let revoked = Arc::clone(&now.revoked);
+        Err(error)
+    }
+
+    fn switch_to(&self, now: Current) {
+        let revoked = Arc::clone(&now.material.revoked);
         self.0.now.store(Arc::new(now));
         self.0.revoked.send_replace(revoked);
-        *known = read;
-        Ok(true)
+    }
+
+    /// Writes the accepted revocation lists for [`Identity::read_with_saved_lists`].
+    ///
+    /// # Errors
+    /// When the file cannot be written.
+    pub fn save_lists(&self, path: &Path) -> Result<(), FileError> {
+        self.0
+            .now
+            .load()
+            .material
+            .revoked
+            .save(path)
+            .map_err(|why| FileError::at(path, why))
+    }
+
+    /// What is wrong with the file of revocation lists. The lists that were accepted before stay in force.
+    pub fn list_problem(&self) -> Option<FileError> {
+        self.0.files.list_problem(&self.0.now.load().material.revoked)
+    }
+
+    /// When the newest accepted revocation list was issued.
+    pub fn lists_issued(&self) -> Option<SystemTime> {
+        self.0.now.load().material.revoked.issued()
     }
 
     /// Who this process is.
@@ -153,12 +204,12 @@ impl Identity {
 
     /// When the CA wanted the revocation lists replaced. Older lists still hold.
     pub fn lists_due(&self) -> Option<SystemTime> {
-        self.0.now.load().revoked.next_update
+        self.0.now.load().material.revoked.next_update
     }
 
     /// The certificates of the clients that have connected, unless they are revoked or expired over a day ago.
     pub fn clients(&self) -> Vec<(Name, Validity)> {
-        let revoked = Arc::clone(&self.0.now.load().revoked);
+        let revoked = Arc::clone(&self.0.now.load().material.revoked);
         let mut clients = self.0.clients.lock().unwrap_or_else(PoisonError::into_inner);
         clients.retain(|_, (validity, serial)| {
             validity.ends + CLIENTS_KEPT > SystemTime::now()
@@ -375,8 +426,7 @@ fn refused(why: &str) -> io::Error {
 }
 
 impl Current {
-    fn of(files: &Files, rules: &[NameRule]) -> Result<Self, FileError> {
-        let material = files.material()?;
+    fn of(files: &Files, rules: &[NameRule], material: Material) -> Result<Self, FileError> {
         let bad = |why: String| FileError {
             path: files.certificate.clone(),
             why,
@@ -406,7 +456,33 @@ impl Current {
             is_revoked: material.revoked.any(&material.chain),
             server: Arc::new(server_config(&material, Arc::clone(&verifier)).map_err(unusable)?),
             client: Arc::new(client_config(Some(&material), verifier).map_err(unusable)?),
-            revoked: material.revoked,
+            material,
+        })
+    }
+
+    /// The same certificates with the lists that their file has now.
+    fn with_current_lists(&self, files: &Files) -> Result<Self, Error> {
+        let Material {
+            chain,
+            key,
+            authorities,
+            revoked,
+        } = &self.material;
+        let material = Material {
+            chain: chain.clone(),
+            key: key.clone_key(),
+            authorities: authorities.clone(),
+            revoked: files.revocations(revoked, authorities, chain),
+        };
+        let verifier = Arc::new(Verifier::new(authorities, Arc::clone(&material.revoked), &provider())?);
+        Ok(Self {
+            name: self.name.clone(),
+            naming: self.naming.clone(),
+            validity: self.validity.clone(),
+            is_revoked: material.revoked.any(chain),
+            server: Arc::new(server_config(&material, Arc::clone(&verifier))?),
+            client: Arc::new(client_config(Some(&material), verifier)?),
+            material,
         })
     }
 }
@@ -415,7 +491,7 @@ impl Current {
 ///
 /// # Errors
 /// When there is no certificate in it, or it names nobody.
-pub fn describe(path: &std::path::Path) -> Result<(Name, SystemTime), FileError> {
+pub fn describe(path: &Path) -> Result<(Name, SystemTime), FileError> {
     let bad = |why: String| FileError {
         path: path.to_owned(),
         why,
@@ -464,7 +540,6 @@ pub(crate) fn client_config(own: Option<&Material>, verifier: Arc<Verifier>) -> 
 #[cfg(test)]
 mod tests {
     use std::future::poll_fn;
-    use std::path::Path;
     use std::task::Poll;
 
     use tokio::io::duplex;

@@ -47,7 +47,21 @@ impl Visitor {
     /// # Errors
     /// When they cannot be used, or the certificate has expired.
     pub fn presenting(files: &Files) -> Result<Self, FileError> {
-        let material = files.material()?;
+        Self::presenting_with_saved_lists(files, None)
+    }
+
+    /// As [`Visitor::presenting`], and keeps the accepted revocation lists in `saved`.
+    ///
+    /// # Errors
+    /// Also when a revocation list is older than the saved one.
+    pub fn presenting_with_saved_lists(files: &Files, saved: Option<&Path>) -> Result<Self, FileError> {
+        let material = files.material(saved)?;
+        if let Some(problem) = files.list_problem(&material.revoked) {
+            return Err(problem);
+        }
+        if let Some(path) = saved {
+            material.revoked.save(path).map_err(|why| FileError::at(path, why))?;
+        }
         let valid = material.validity().and_then(|validity| validity.check());
         let visitor = valid.and_then(|()| Self::new(&material.authorities, Some(&material)));
         visitor.map_err(|why| FileError {

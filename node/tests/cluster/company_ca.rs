@@ -284,3 +284,42 @@ async fn revocation_lists_count_in_every_form_and_after_the_ca_has_renewed_its_k
         .await;
     company.by("ana", &["access", "ls"]).await.good();
 }
+
+#[tokio::test]
+async fn an_older_list_raises_an_alarm_and_readmits_nobody_even_after_a_restart() {
+    let Some(company) = Company::new().await else { return };
+    company
+        .issue("ben", "root", "URI:spiffe://corp.example/person/ben", BOTH)
+        .await;
+    company
+        .sh(
+            r"printf '[ca]\ndefault_ca=c\n[c]\ndatabase=index\ndefault_md=sha256\ncrlnumber=number\n' > ca.cnf
+             : > index; echo 01 > number; ca='openssl ca -config ca.cnf -keyfile root.key -cert root.crt -crldays 7'
+             $ca -gencrl -out older; $ca -revoke ben.crt; $ca -gencrl -out current; cp current list",
+        )
+        .await;
+    company.configure(&[("revoked", "list")]);
+    let mut node = company.start().await;
+    let alarm_is_listed = async |wanted: bool| {
+        eventually("the alarm follows the file", async || {
+            let alarms = company.by("ana", &["alarm", "ls"]).await;
+            let as_wanted = alarms.code == Some(0) && alarms.stdout.contains("revocation:1") == wanted;
+            as_wanted.then_some(()).ok_or(alarms.stdout)
+        })
+        .await;
+    };
+    company.sh("mv older list").await;
+    alarm_is_listed(true).await;
+    refused(&company.by("ben", &["access", "ls"]).await, "CERTIFICATE_REFUSED");
+
+    node.kill().await.unwrap();
+    assert!(company.doctor().await.contains("the file has an older one"));
+    let _node = company.start().await;
+    refused(&company.by("ben", &["access", "ls"]).await, "CERTIFICATE_REFUSED");
+    company
+        .by("ana", &["alarm", "ack", "revocation:1", "--reason", "stale mirror"])
+        .await
+        .good();
+    company.sh("mv current list").await;
+    alarm_is_listed(false).await;
+}

@@ -5,7 +5,7 @@ use portcullis_domain::readiness::NotReady;
 use tokio::sync::watch;
 use tonic_health::server::HealthReporter;
 
-use super::certificate::reread;
+use super::certificate::{report_lists, reread};
 use super::identity::places;
 use super::serving::report_health;
 use super::startup::{Peers, Startup};
@@ -100,7 +100,20 @@ fn start_credentials(startup: &Startup, tasks: &Tasks) {
         );
     }
     if let Some(identity) = identity {
-        supervise!(tasks, "certificate-reload", stop, [identity], reread(identity, stop));
+        supervise!(
+            tasks,
+            "certificate-reload",
+            stop,
+            [identity, data_dir],
+            reread(identity, data_dir, stop)
+        );
+        supervise!(
+            tasks,
+            "revocation-alarm",
+            stop,
+            [identity, consensus],
+            report_lists(identity, node, consensus, stop)
+        );
     }
 }
 

@@ -1,26 +1,35 @@
 //! The node's certificate: who it is, connections to other nodes by it, and reading it again when its files change.
 
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use portcullis_actors::block_in_place;
 use portcullis_config::{NodeConfig, TlsSection};
-use portcullis_consensus::Connector;
+use portcullis_consensus::{Connector, Consensus};
+use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::id::NodeId;
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_identity::{Expected, FileError, Files, Identity, NameRule};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use crate::actor_ports::unstamped;
 use crate::platform::Stream;
 use crate::platform::faults::Faults;
 
+/// The accepted revocation lists, in the data directory.
+const SAVED_LISTS: &str = "revocation-lists.der";
 /// Between two looks at the files.
 const LOOK: Duration = Duration::from_secs(2);
 /// Between two warnings that the certificate ends soon.
 const WARN_EVERY: Duration = Duration::from_secs(6 * 3600);
 
 /// Reads and validates the files of a `[tls]` section, as a node does at its start and at each reload.
-fn read_identity(tls: &TlsSection) -> Result<Identity, FileError> {
+fn read_identity(tls: &TlsSection, data_dir: &Path) -> Result<Identity, FileError> {
     let files = Files {
         certificate: tls.certificate.clone(),
         key: tls.key.clone(),
@@ -31,7 +40,11 @@ fn read_identity(tls: &TlsSection) -> Result<Identity, FileError> {
         certificate: certificate.clone(),
         name: name.clone(),
     };
-    Identity::read(files, tls.names.iter().map(rule).collect())
+    Identity::read_with_saved_lists(
+        files,
+        tls.names.iter().map(rule).collect(),
+        Some(&data_dir.join(SAVED_LISTS)),
+    )
 }
 
 /// Reads who this node is, if its file names a certificate. A node that joins gets the number that stands there.
@@ -40,7 +53,7 @@ fn read_identity(tls: &TlsSection) -> Result<Identity, FileError> {
 /// When the files cannot be used, or are another node's.
 pub fn identify(config: &mut NodeConfig) -> anyhow::Result<Option<Identity>> {
     let Some(tls) = &config.tls else { return Ok(None) };
-    let identity = read_identity(tls).context("tls")?;
+    let identity = read_identity(tls, &config.node.data_dir).context("tls")?;
     let name = identity.name();
     let Some(node) = name.node() else {
         bail!("tls.certificate: it belongs to {name}, but a node needs a certificate for node/NUMBER");
@@ -79,11 +92,17 @@ pub(super) fn tls_connector(identity: Identity, faults: &Faults) -> Connector {
 }
 
 /// Follows the files until `stop`, and says when the certificate ends soon.
-pub(super) async fn reread(identity: Identity, stop: CancellationToken) {
+pub(super) async fn reread(identity: Identity, data_dir: PathBuf, stop: CancellationToken) {
     let mut warned = None;
     let mut told = None;
+    let save = || block_in_place(|| identity.save_lists(&data_dir.join(SAVED_LISTS))).err();
+    let mut unsaved = save();
     while tokio::time::timeout(LOOK, stop.cancelled()).await.is_err() {
-        match identity.reread() {
+        let changed = block_in_place(|| identity.reread());
+        if changed != Ok(false) || unsaved.is_some() {
+            unsaved = save();
+        }
+        match changed {
             Ok(false) => {}
             Ok(true) => {
                 tracing::info!(name = %identity.name(), "new certificates hold for connections from now on");
@@ -100,7 +119,8 @@ pub(super) async fn reread(identity: Identity, stop: CancellationToken) {
                 }
             }
         }
-        let problems = warnings(&identity);
+        let mut problems = warnings(&identity);
+        problems.extend(unsaved.iter().map(ToString::to_string));
         if !problems.is_empty()
             && warned.is_none_or(|(at, count): (Instant, usize)| at.elapsed() >= WARN_EVERY || count != problems.len())
         {
@@ -109,6 +129,33 @@ pub(super) async fn reread(identity: Identity, stop: CancellationToken) {
             }
             warned = Some((Instant::now(), problems.len()));
         }
+    }
+}
+
+/// Keeps this node's alarm raised for as long as its file of revocation lists has a problem.
+pub(super) async fn report_lists(identity: Identity, node: NodeId, consensus: Consensus, stop: CancellationToken) {
+    while tokio::time::timeout(LOOK, stop.cancelled()).await.is_err() {
+        if let Some(command) = consensus.peek(|ledger| alarm_change(ledger, node, identity.list_problem())) {
+            // The next round repeats a proposal that fails.
+            let command = unstamped(CommandBody::Cluster(command), String::new());
+            stop.run_until_cancelled(consensus.propose(vec![command])).await;
+        }
+    }
+}
+
+fn alarm_change(ledger: &Ledger, node: NodeId, problem: Option<FileError>) -> Option<ClusterCommand> {
+    let alarm = AlarmKey::Revocation(node);
+    let can_raise = ledger.version() >= alarm.since().number() && !ledger.alarms().is_full();
+    match (problem, ledger.alarms().stands(&alarm)) {
+        (Some(problem), false) if can_raise => {
+            let mut detail = format!("tls.revoked of {node}: {}", problem.why);
+            while detail.len() > TEXT_MAX {
+                detail.pop();
+            }
+            Some(ClusterCommand::RaiseAlarm { alarm, detail })
+        }
+        (None, true) => Some(ClusterCommand::ClearAlarm { alarm }),
+        _ => None,
     }
 }
 
@@ -128,6 +175,7 @@ pub fn warnings(identity: &Identity) -> Vec<String> {
     if identity.is_invalid() {
         warnings.push("the certificate of this node is expired or revoked, so the node is not ready".to_owned());
     }
+    warnings.extend(identity.list_problem().map(|problem| format!("tls.revoked: {problem}")));
     if identity.lists_due().is_some_and(|due| due.elapsed().is_ok()) {
         warnings
             .push("tls.revoked is past its nextUpdate and may lack revocations; get the CA's current list".to_owned());

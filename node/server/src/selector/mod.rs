@@ -44,7 +44,7 @@ pub(crate) fn start(
     personal: &PersonalData,
     heartbeats: &Heartbeats,
     port_time: &PortTime,
-    partners: &[portcullis_config::PartnerSection],
+    config: &portcullis_config::NodeConfig,
     stop: &CancellationToken,
 ) -> Lists {
     let lists = Lists::default();
@@ -63,7 +63,7 @@ pub(crate) fn start(
         heartbeats: heartbeats.clone(),
         port_time: port_time.clone(),
         lists: lists.clone(),
-        partners: partners::Partners::new(consensus, &lists, partners),
+        partners: partners::Partners::new(consensus, &lists, config),
     };
     supervise!(heartbeats.tasks(), "selector", stop, [selector], async move {
         let consensus = &selector.consensus;

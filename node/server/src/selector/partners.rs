@@ -5,11 +5,12 @@ mod remote;
 mod session;
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::future::join_all;
-use portcullis_config::PartnerSection;
+use portcullis_config::{NodeConfig, PartnerSection};
 use portcullis_consensus::Consensus;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::ClusterCommand;
@@ -45,6 +46,7 @@ pub(super) struct Partners {
     consensus: Consensus,
     lists: Lists,
     sections: Arc<[PartnerSection]>,
+    data_dir: PathBuf,
     links: Arc<Mutex<Links>>,
 }
 
@@ -58,11 +60,12 @@ impl Drop for Term<'_> {
 }
 
 impl Partners {
-    pub(super) fn new(consensus: &Consensus, lists: &Lists, sections: &[PartnerSection]) -> Self {
+    pub(super) fn new(consensus: &Consensus, lists: &Lists, config: &NodeConfig) -> Self {
         Self {
             consensus: consensus.clone(),
             lists: lists.clone(),
-            sections: sections.into(),
+            sections: config.partners.as_slice().into(),
+            data_dir: config.node.data_dir.clone(),
             links: Arc::default(),
         }
     }
@@ -143,7 +146,12 @@ impl Partners {
                 let section = self.sections.iter().find(|one| one.name == name.as_str());
                 let wait = Duration::from_millis(section.map_or(0, |one| one.wait_ms));
                 let link = Arc::new(Link::new(name.clone(), partner, wait));
-                let session = session::run(Arc::clone(&link), section.cloned(), self.lists.clone());
+                let session = session::run(
+                    Arc::clone(&link),
+                    section.cloned(),
+                    self.lists.clone(),
+                    self.data_dir.clone(),
+                );
                 self.lists.recheck();
                 (link, AbortOnDropHandle::new(tokio::spawn(Box::pin(session))))
             });

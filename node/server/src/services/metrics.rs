@@ -201,6 +201,16 @@ impl Metrics {
                 "Next scheduled update of the certificate revocation lists, as Unix time.",
             )
             .with(identity.lists_due().map(|due| (Vec::new(), seconds(due)))),
+            gauge(
+                "portcullis_crl_this_update_seconds",
+                "Issue time of the newest accepted certificate revocation list, as Unix time.",
+            )
+            .with(identity.lists_issued().map(|issued| (Vec::new(), seconds(issued)))),
+            Figure::gauge(
+                "portcullis_crl_rejected",
+                "1 if tls.revoked is unreadable, or has a foreign, older or incomplete list.",
+            )
+            .at(Vec::new(), f64::from(u8::from(identity.list_problem().is_some()))),
         ]
     }
 

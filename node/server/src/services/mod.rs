@@ -168,7 +168,7 @@ impl Gateway {
             &personal,
             &parts.heartbeats,
             &parts.port_time,
-            &parts.config.partners,
+            &parts.config,
             &parts.stop,
         );
         let screening = lists.clone();

@@ -66,7 +66,7 @@ pub(super) fn certificate(config: &mut NodeConfig, file: &Path) -> Finding {
     );
     let left = identity.ends().duration_since(SystemTime::now()).unwrap_or_default();
     match warnings.is_empty() {
-        _ if identity.is_invalid() => Finding::bad(about, warnings, replace),
+        _ if identity.is_invalid() || identity.list_problem().is_some() => Finding::bad(about, warnings, replace),
         false => Finding::doubtful(about, warnings, replace),
         true => Finding::good(
             about,

@@ -1,5 +1,6 @@
 //! Connections to another agency's nodes, under a certificate and a CA that are used for nothing else.
 
+use std::path::Path;
 use std::time::Duration;
 
 use hyper_util::rt::TokioIo;
@@ -19,10 +20,10 @@ const PING: Duration = Duration::from_secs(5);
 pub(super) type Client = SharingServiceClient<Channel>;
 
 /// Reads the certificate files and connects.
-pub(super) async fn connect(section: &PartnerSection, address: &str) -> Result<Client, String> {
+pub(super) async fn connect(section: &PartnerSection, address: &str, data_dir: &Path) -> Result<Client, String> {
     let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(chain)?;
     let endpoint = endpoint.http2_keep_alive_interval(PING).keep_alive_timeout(PING);
-    let visitor = visitor(section)?;
+    let visitor = visitor(section, data_dir)?;
     let connecting = async {
         let Some(visitor) = visitor else {
             return endpoint.connect().await;
@@ -48,7 +49,7 @@ pub(super) async fn call<T>(call: impl Future<Output = Result<Response<T>, Statu
     response.map(Response::into_inner)
 }
 
-fn visitor(section: &PartnerSection) -> Result<Option<Visitor>, String> {
+fn visitor(section: &PartnerSection, data_dir: &Path) -> Result<Option<Visitor>, String> {
     let Some(certificate) = section.certificate.clone() else {
         return Ok(None);
     };
@@ -62,7 +63,8 @@ fn visitor(section: &PartnerSection) -> Result<Option<Visitor>, String> {
         certificate: pattern.clone(),
         name: if pattern.contains('*') { "node/*" } else { "node/1" }.to_owned(),
     });
-    let visitor = Visitor::presenting(&files).map_err(|error| error.to_string())?;
+    let saved = data_dir.join(format!("revocation-lists-{}.der", section.name));
+    let visitor = Visitor::presenting_with_saved_lists(&files, Some(&saved)).map_err(|error| error.to_string())?;
     Ok(Some(visitor.with_rules(rules.collect())))
 }
 

@@ -1,6 +1,7 @@
 //! The task that keeps one partner's edition current and sends it the queued identifiers.
 
 use std::convert::Infallible;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -34,7 +35,7 @@ struct Session {
     failures: usize,
 }
 
-pub(super) async fn run(link: Arc<Link>, section: Option<PartnerSection>, lists: Lists) {
+pub(super) async fn run(link: Arc<Link>, section: Option<PartnerSection>, lists: Lists, data_dir: PathBuf) {
     let Some(section) = section else {
         link.failed(Problem {
             cause: "the leader's configuration has no entry for it",
@@ -50,7 +51,7 @@ pub(super) async fn run(link: Arc<Link>, section: Option<PartnerSection>, lists:
     };
     let (nodes, mut pause) = (section.addresses.len(), BACKOFF[0]);
     for address in section.addresses.iter().cycle() {
-        let Err(mut problem) = match remote::connect(&section, address).await {
+        let Err(mut problem) = match remote::connect(&section, address, &data_dir).await {
             Ok(client) => session.serve(client).await,
             Err(detail) => Err(Problem {
                 cause: UNREACHABLE,

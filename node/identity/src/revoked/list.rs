@@ -1,0 +1,126 @@
+//! One certificate revocation list (RFC 5280, section 5), of version 1 or 2.
+
+use std::cmp::Ordering;
+use std::collections::HashSet;
+use std::time::SystemTime;
+
+use x509_cert::der::asn1::AnyRef;
+use x509_cert::der::{Decode as _, Encode as _, Tag, Tagged as _};
+use x509_cert::name::Name;
+use x509_cert::time::Time;
+
+use super::fields;
+
+/// The encoded object identifiers of extensions, below 2.5.29.
+const CRL_NUMBER: &[u8] = &[0x55, 0x1d, 20];
+const DELTA_INDICATOR: &[u8] = &[0x55, 0x1d, 27];
+const DISTRIBUTION_POINT: &[u8] = &[0x55, 0x1d, 28];
+/// `indirectCRL TRUE` in an issuing distribution point.
+const INDIRECT: [u8; 3] = [0x84, 1, 0xff];
+
+/// An unsigned integer of any size. The length comes first, so that the derived order is numeric.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct Number(usize, Vec<u8>);
+
+impl Number {
+    pub(super) fn new(big_endian: &[u8]) -> Self {
+        let digits: Vec<u8> = big_endian.iter().copied().skip_while(|byte| *byte == 0).collect();
+        Self(digits.len(), digits)
+    }
+
+    pub(super) fn to_u64(&self) -> Option<u64> {
+        (self.0 <= 8).then(|| self.1.iter().fold(0_u64, |sum, byte| (sum << 8) | u64::from(*byte)))
+    }
+}
+
+/// A parsed list, whose signature may be anybody's.
+#[derive(Debug)]
+pub(super) struct List {
+    pub(super) der: Vec<u8>,
+    /// The encoded name.
+    pub(super) issuer: Vec<u8>,
+    /// The encoded issuing distribution point; empty if the list covers all certificates of its issuer.
+    pub(super) scope: Vec<u8>,
+    pub(super) number: Option<Number>,
+    /// For a delta list, the number of the oldest complete list that it extends.
+    pub(super) base: Option<Number>,
+    pub(super) this_update: SystemTime,
+    pub(super) next_update: Option<SystemTime>,
+    pub(super) serials: HashSet<Number>,
+    /// It is indirect, or has a critical extension that is not understood.
+    pub(super) is_unsupported: bool,
+}
+
+impl List {
+    pub(super) fn parse(der: &[u8]) -> Option<Self> {
+        let signed = fields(*fields(AnyRef::from_der(der).ok()?)?.first()?)?;
+        // A list of version 1 has no version field. The signature algorithm comes before the issuer.
+        let mut rest = signed
+            .into_iter()
+            .skip_while(|field| field.tag() == Tag::Integer)
+            .skip(1)
+            .peekable();
+        let time = |field: AnyRef<'_>| Some(Time::from_der(&field.to_der().ok()?).ok()?.to_system_time());
+        let mut list = Self {
+            der: der.to_vec(),
+            issuer: rest.next()?.to_der().ok()?,
+            this_update: time(rest.next()?)?,
+            next_update: rest.next_if(|field| time(*field).is_some()).and_then(time),
+            scope: Vec::new(),
+            number: None,
+            base: None,
+            serials: HashSet::new(),
+            is_unsupported: false,
+        };
+        if let Some(entries) = rest.next_if(|field| field.tag() == Tag::Sequence) {
+            for entry in fields(entries)? {
+                list.serials.insert(Number::new(fields(entry)?.first()?.value()));
+            }
+        }
+        if let Some(extensions) = rest.next() {
+            for extension in fields(AnyRef::from_der(extensions.value()).ok()?)? {
+                list.read_extension(&fields(extension)?)?;
+            }
+        }
+        Some(list)
+    }
+
+    fn read_extension(&mut self, extension: &[AnyRef<'_>]) -> Option<()> {
+        let [id, critical @ .., value] = extension else {
+            return None;
+        };
+        let content = AnyRef::from_der(value.value()).ok();
+        match id.value() {
+            CRL_NUMBER => self.number = Some(Number::new(content?.value())),
+            DELTA_INDICATOR => self.base = Some(Number::new(content?.value())),
+            DISTRIBUTION_POINT => {
+                self.scope = value.value().to_vec();
+                self.is_unsupported |= fields(content?)?
+                    .iter()
+                    .any(|field| field.to_der().is_ok_and(|der| der == INDIRECT));
+            }
+            _ => self.is_unsupported |= critical.iter().any(|flag| flag.value() != [0_u8]),
+        }
+        Some(())
+    }
+
+    /// Whether it may replace another list of its series. Lists of the same number and second are told apart by their entries.
+    pub(super) fn supersedes(&self, other: &Self) -> bool {
+        let numbers = self.number.as_ref().zip(other.number.as_ref());
+        let by_number = numbers.map_or(Ordering::Equal, |(own, other)| own.cmp(other));
+        match by_number.then(self.this_update.cmp(&other.this_update)) {
+            Ordering::Equal => self.serials.is_superset(&other.serials),
+            order => order.is_gt(),
+        }
+    }
+
+    pub(super) fn describe(&self) -> String {
+        let kind = if self.base.is_some() { "delta list" } else { "list" };
+        let number = self.number.as_ref().and_then(Number::to_u64);
+        let number = number.map(|number| format!(" number {number}")).unwrap_or_default();
+        let issuer = Name::from_der(&self.issuer)
+            .map(|name| name.to_string())
+            .unwrap_or_default();
+        format!("the {kind}{number} of \"{issuer:.80}\"")
+    }
+}

@@ -1,0 +1,71 @@
+//! The accepted lists on disk, so that a restart is no way back to an older one.
+//!
+//! The file is a DER sequence in which each list follows the certificate of its signer.
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::path::Path;
+use std::sync::Arc;
+
+use x509_cert::der::asn1::AnyRef;
+use x509_cert::der::{Decode as _, Encode as _, Tag};
+
+use super::{List, Revocations, Signer, Verified, fields};
+
+impl Revocations {
+    /// The state to [`update`](Self::update) at a start; empty if the file does not exist.
+    pub(crate) fn load(path: &Path) -> Result<Self, String> {
+        let accepted = match fs::read(path) {
+            Ok(content) => decode(&content).ok_or_else(|| {
+                "the saved revocation lists are corrupt; install the CA's current list, then delete this file"
+                    .to_owned()
+            }),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+            Err(error) => Err(format!("cannot read the saved revocation lists: {error}")),
+        };
+        Ok(Self {
+            accepted: accepted?,
+            ..Self::default()
+        })
+    }
+
+    /// Replaces the file atomically and durably. Without an accepted list, it stays as it is.
+    pub(crate) fn save(&self, path: &Path) -> Result<(), String> {
+        if self.accepted.is_empty() {
+            return Ok(());
+        }
+        self.write(path)
+            .map_err(|error| format!("cannot save the revocation lists: {error}; check the disk"))
+    }
+
+    fn write(&self, path: &Path) -> io::Result<()> {
+        let parts: Vec<&[u8]> = self
+            .accepted
+            .iter()
+            .flat_map(|one| [&one.signer.der[..], &one.list.der[..]])
+            .collect();
+        let parts = parts.concat();
+        let content = AnyRef::new(Tag::Sequence, &parts)
+            .and_then(|all| all.to_der())
+            .map_err(io::Error::other)?;
+        if fs::read(path).is_ok_and(|saved| saved == content) {
+            return Ok(());
+        }
+        let new = path.with_extension("new");
+        let mut file = File::create(&new)?;
+        file.write_all(&content)?;
+        file.sync_all()?;
+        fs::rename(&new, path)?;
+        File::open(path.with_file_name("."))?.sync_all()
+    }
+}
+
+fn decode(content: &[u8]) -> Option<Vec<Verified>> {
+    let parts = fields(AnyRef::from_der(content).ok()?)?;
+    let pairs = parts.chunks(2).map(|pair| {
+        let signer = Signer::parse(&pair.first()?.to_der().ok()?)?;
+        let list = Arc::new(List::parse(&pair.get(1)?.to_der().ok()?)?);
+        signer.has_issued(&list).then_some(Verified { signer, list })
+    });
+    pairs.collect()
+}
