@@ -21,7 +21,7 @@ use tonic::{Code, Request, Status};
 use tonic_prost::ProstCodec;
 
 use crate::protocol::{self, ModelMetadataResponse, ModelRequest, ReadyResponse};
-use crate::tensors;
+use crate::{tensors, version};
 
 /// The largest response, in bytes. It leaves room for outputs that are not read, such as a heat map.
 const RESPONSE_BYTES_MAX: usize = 16 << 20;
@@ -181,7 +181,7 @@ impl Client {
     pub async fn ready(&self, model: &Model) -> Result<(), Failure> {
         self.within_timeout(async {
             // Servers report an unknown model more clearly here than in ModelReady.
-            let _: ModelMetadataResponse = self.call(protocol::MODEL_METADATA, about(model)).await?;
+            self.metadata(model).await?;
             let ReadyResponse { ready } = self.call(protocol::MODEL_READY, about(model)).await?;
             ready
                 .then_some(())
@@ -209,10 +209,18 @@ impl Client {
     }
 
     async fn attempt(&self, model: &Model, input: &Input) -> Result<Output, Failure> {
-        let metadata: ModelMetadataResponse = self.call(protocol::MODEL_METADATA, about(model)).await?;
+        let metadata = self.metadata(model).await?;
         let request = tensors::request(model, &metadata.inputs, input)?;
         let response = self.call(protocol::MODEL_INFER, request).await?;
-        tensors::output(model, &response, input)
+        let output = tensors::output(model, &response, input)?;
+        version::check_stated(model, &metadata.versions, &response)?;
+        Ok(output)
+    }
+
+    async fn metadata(&self, model: &Model) -> Result<ModelMetadataResponse, Failure> {
+        let metadata: ModelMetadataResponse = self.call(protocol::MODEL_METADATA, about(model)).await?;
+        version::check_listed(model, &metadata.versions)?;
+        Ok(metadata)
     }
 
     async fn within_timeout<T>(&self, work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {

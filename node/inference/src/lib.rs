@@ -9,6 +9,7 @@ mod protocol;
 mod tensors;
 #[cfg(test)]
 mod tests;
+mod version;
 
 pub use blocking::Blocking;
 pub use client::{Client, Settings, SettingsError};

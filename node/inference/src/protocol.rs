@@ -27,6 +27,8 @@ pub(crate) struct ReadyResponse {
 
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct ModelMetadataResponse {
+    #[prost(string, repeated, tag = "2")]
+    pub(crate) versions: Vec<String>,
     #[prost(message, repeated, tag = "4")]
     pub(crate) inputs: Vec<TensorMetadata>,
 }

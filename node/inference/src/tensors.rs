@@ -134,7 +134,7 @@ fn as_declared(wanted: &TensorMetadata, offered: &[Tensor], input: &Input) -> Re
 
 /// The result in a response. Regions are clipped to the image, and only read for an image.
 pub(crate) fn output(model: &Model, response: &ModelInferResponse, input: &Input) -> Result<Output, Failure> {
-    // The protocol lets a server leave the version out.
+    // `version::check_stated` decides about a response without a version.
     let (name, version) = (&response.model_name, &response.model_version);
     if *name != model.name || (!version.is_empty() && *version != model.version) {
         return Err(Cause::WrongModel.because(format!("the response is from model `{name}`, version `{version}`")));

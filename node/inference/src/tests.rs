@@ -63,7 +63,8 @@ fn response(outputs: &[(&str, &[i64], &[f32])]) -> ModelInferResponse {
     }
 }
 
-/// Model `net` scores 0.5, `stalls` never answers, `huge` answers too much, and others are unknown. Records each token.
+/// Model `net` scores 0.5, `stalls` never answers, `huge` answers too much, and others are unknown. Models named
+/// `mute...` ignore the requested version and return none; their metadata lists those that follow a `+`. Records each token.
 async fn server() -> (String, Arc<Mutex<Vec<String>>>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let (address, tokens) = (listener.local_addr().unwrap(), Arc::new(Mutex::new(Vec::new())));
@@ -91,6 +92,10 @@ async fn server() -> (String, Arc<Mutex<Vec<String>>>) {
 async fn metadata(request: Request<ModelRequest>) -> Result<Response<ModelMetadataResponse>, Status> {
     match request.get_ref().name.as_str() {
         "net" | "stalls" | "huge" => Ok(Response::new(ModelMetadataResponse::default())),
+        name if name.starts_with("mute") => Ok(Response::new(ModelMetadataResponse {
+            versions: name.split('+').skip(1).map(str::to_owned).collect(),
+            inputs: Vec::new(),
+        })),
         _ => Err(Status::not_found("no such model")),
     }
 }
@@ -100,6 +105,9 @@ async fn infer(request: Request<ModelInferRequest>) -> Result<Response<ModelInfe
     match request.get_ref().model_name.as_str() {
         "stalls" => std::future::pending().await,
         "huge" => answer.raw_output_contents.push(vec![0; 17 << 20].into()),
+        name if name.starts_with("mute") => {
+            (answer.model_name, answer.model_version) = (name.to_owned(), String::new())
+        }
         _ => {}
     }
     Ok(Response::new(answer))
@@ -332,4 +340,20 @@ async fn the_blocking_client_works_inside_a_runtime_and_tells_causes_apart() {
     assert_eq!(score("absent").unwrap_err().cause, Cause::WrongModel);
     assert_eq!(score("huge").unwrap_err().cause, Cause::BadOutput);
     assert_eq!(score("net").unwrap().score, 0.5);
+}
+
+#[tokio::test]
+async fn a_score_counts_only_if_the_response_the_metadata_or_the_name_confirms_the_version() {
+    let client = Client::new(patient(format!("http://{}", server().await.0))).unwrap();
+    for name in ["net", "mute+3", "mute-v3", "mute_v3"] {
+        assert_eq!(client.infer(&model(name), &image()).await.unwrap().score, 0.5);
+    }
+    for name in ["mute", "mute3", "mute-v13", "mute-v1.3", "mute+2", "mute+2+3"] {
+        let failure = client.infer(&model(name), &image()).await.unwrap_err();
+        assert_eq!(failure.cause, Cause::WrongModel, "{name}");
+    }
+    assert_eq!(
+        client.ready(&model("mute+2")).await.unwrap_err().cause,
+        Cause::WrongModel
+    );
 }

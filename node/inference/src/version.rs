@@ -1,0 +1,31 @@
+//! Checks that a score comes from the model version whose calibration will weigh it.
+//!
+//! The protocol lets a server ignore the requested version and report none, as KServe's Python server does.
+
+use portcullis_detectors::algorithm::{Cause, Failure, Model};
+
+use crate::protocol::ModelInferResponse;
+
+/// Refuses a model whose metadata lists only other versions.
+pub(crate) fn check_listed(model: &Model, listed: &[String]) -> Result<(), Failure> {
+    match listed.is_empty() || listed.contains(&model.version) {
+        true => Ok(()),
+        false => Err(Cause::WrongModel.because(format!("the server has only the versions {:.100}", listed.join(", ")))),
+    }
+}
+
+/// Requires the version in the response, as the only one in the metadata, or at the end of the model's name.
+pub(crate) fn check_stated(model: &Model, listed: &[String], response: &ModelInferResponse) -> Result<(), Failure> {
+    let Model { name, version } = model;
+    let stem = name.strip_suffix(version.as_str());
+    let is_stated = match listed {
+        _ if !response.model_version.is_empty() => response.model_version == *version,
+        [] => stem.is_some_and(|stem| stem.ends_with("-v") || stem.ends_with("_v")),
+        _ => listed.iter().all(|one| one == version),
+    };
+    is_stated.then_some(()).ok_or_else(|| {
+        Cause::WrongModel.because(format!(
+            "the server does not confirm version {version}; return model_version, or name the model `{name}-v{version}`"
+        ))
+    })
+}
