@@ -1,22 +1,25 @@
 //! `InspectionService.Watch` as server-sent events.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::request::Parts;
-use axum::http::{HeaderValue, Response};
+use axum::http::{HeaderValue, Response, Version};
 use futures::stream;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::watch_response::Item;
 use prost::Message as _;
 use prost_reflect::{DynamicMessage, MessageDescriptor};
 use serde_json::{Map, Value, json};
-use tonic::Status;
 use tonic::body::Body;
+use tonic::{Code, Status};
+use tonic_types::StatusExt as _;
 
 use crate::error::{self, invalid};
 use crate::grpc::{self, Messages, Services};
 use crate::json::{POOL, event_json, to_json};
+use crate::node::Node;
 use crate::response;
 
 /// Where the events are.
@@ -25,43 +28,142 @@ pub(crate) const PATH: &str = "/events";
 pub(crate) const WATCH: &str = "/portcullis.v1.InspectionService/Watch";
 /// The method sends a bookmark every second. One is passed on after this many without an event between them.
 const BOOKMARKS_PER_KEEP_ALIVE: u32 = 5;
+/// A node that stays unready for this many bookmarks sends an `EventSource` away. An election takes less time.
+const BOOKMARKS_WHILE_UNREADY: u32 = 4;
+/// The shortest delay before a client reconnects.
+const RETRY_MIN: Duration = Duration::from_secs(1);
+const CONTENT_TYPE: &str = "text/event-stream";
 
 /// Opens the stream. The timeout limits that alone, not the stream's life.
-pub(crate) async fn open(services: impl Services, request: Parts, timeout: Duration) -> Result<Response<Body>, Status> {
+pub(crate) async fn open(services: impl Services, request: Parts, timeout: Duration) -> Result<Messages, Status> {
     let message = std::future::ready(watch_request(&request).map(|watch| watch.encode_to_vec()));
-    let messages = grpc::call(services, request, WATCH, timeout, message).await?;
-    let events = Events {
-        messages,
-        // The first bookmark is passed on, so that the client has a position at once.
-        skipped: BOOKMARKS_PER_KEEP_ALIVE,
-    };
-    let texts = stream::unfold(Some(events), |events| async move {
-        let mut events = events?;
-        let (text, rest) = match events.next().await {
-            Ok(text) => (text?, Some(events)),
-            Err(status) => (format!("event: error\ndata: {}\n\n", error::body(&status, false)), None),
+    grpc::call(services, request, WATCH, timeout, message).await
+}
+
+/// The client of one stream.
+pub(crate) struct Subscriber {
+    node: Arc<dyn Node>,
+    /// An `EventSource` reconnects when a stream ends, but gives up for good on any status other than 200.
+    is_event_source: bool,
+    is_http1: bool,
+    last_id: Option<String>,
+}
+
+impl Subscriber {
+    pub(crate) fn new(node: Arc<dyn Node>, request: &Parts) -> Self {
+        let header = |name: &str| request.headers.get(name).and_then(|value| value.to_str().ok());
+        Self {
+            node,
+            is_event_source: header("accept").is_some_and(|types| types.to_ascii_lowercase().contains(CONTENT_TYPE)),
+            is_http1: request.version < Version::HTTP_2,
+            last_id: header("last-event-id").map(str::to_owned),
+        }
+    }
+
+    pub(crate) fn respond(self, opened: Result<Messages, Status>) -> Result<Response<Body>, Status> {
+        let is_http1 = self.is_http1;
+        let body = match opened {
+            Ok(messages) => self.stream(messages),
+            Err(status) if self.is_event_source && self.is_temporary(&status) => self.error_event(&status).into(),
+            Err(status) => return Err(status),
         };
-        Some((Ok::<_, Infallible>(text), rest))
-    });
-    let mut response = response::of("text/event-stream", axum::body::Body::from_stream(texts));
-    // Otherwise nginx holds events back until its buffer is full.
-    let unbuffered = HeaderValue::from_static("no");
-    response.headers_mut().insert("x-accel-buffering", unbuffered);
-    Ok(response)
+        let mut response = response::unbuffered(CONTENT_TYPE, body);
+        if is_http1 {
+            // On a new connection, a TCP load balancer can pick another node.
+            response
+                .headers_mut()
+                .insert("connection", HeaderValue::from_static("close"));
+        }
+        Ok(response)
+    }
+
+    /// Whether the same request may succeed later, or on another node.
+    fn is_temporary(&self, status: &Status) -> bool {
+        let reason = status.get_details_error_info().map(|info| info.reason);
+        match reason.as_deref() {
+            Some("ENTRY_BEYOND_HEAD" | "TOKEN_VERSION_UNKNOWN") => true,
+            // A node that is catching up may not have applied the grant or the login yet.
+            Some("NOT_PERMITTED" | "SESSION_ENDED") => !self.node.is_ready(),
+            _ => matches!(
+                status.code(),
+                Code::Unavailable
+                    | Code::ResourceExhausted
+                    | Code::DeadlineExceeded
+                    | Code::Aborted
+                    | Code::Cancelled
+                    | Code::Internal
+                    | Code::Unknown
+            ),
+        }
+    }
+
+    fn error_event(&self, status: &Status) -> String {
+        let delay = status.get_details_retry_info().and_then(|info| info.retry_delay);
+        let delay = delay.unwrap_or_default().max(RETRY_MIN).as_millis();
+        // An event without an id, as the first of a stream, can make a client forget its position.
+        let id = self
+            .last_id
+            .as_ref()
+            .map(|id| format!("id: {id}\n"))
+            .unwrap_or_default();
+        format!(
+            "retry: {delay}\nevent: error\n{id}data: {}\n\n",
+            error::body(status, false)
+        )
+    }
+
+    fn stream(self, messages: Messages) -> axum::body::Body {
+        let events = Events {
+            subscriber: self,
+            messages,
+            // The first bookmark is passed on, so that the client has a position at once.
+            skipped: BOOKMARKS_PER_KEEP_ALIVE,
+            unready: 0,
+        };
+        axum::body::Body::from_stream(stream::unfold(Some(events), |events| async move {
+            let mut events = events?;
+            let (text, rest) = match events.next().await {
+                Ok(text) => (text?, Some(events)),
+                Err(status) => (events.subscriber.error_event(&status), None),
+            };
+            Some((Ok::<_, Infallible>(text), rest))
+        }))
+    }
 }
 
 struct Events {
+    subscriber: Subscriber,
     messages: Messages,
     /// Bookmarks since anything was sent.
     skipped: u32,
+    /// Bookmarks since the node was last ready.
+    unready: u32,
 }
 
 impl Events {
+    /// Keep-alives from a partitioned node would hide that the others go on deciding.
+    fn check_readiness(&mut self) -> Result<(), Status> {
+        self.unready = if self.subscriber.node.is_ready() {
+            0
+        } else {
+            self.unready + 1
+        };
+        match self.unready < BOOKMARKS_WHILE_UNREADY {
+            true => Ok(()),
+            false => Err(Status::unavailable(
+                "this node is not ready and may lack events; resume on another node",
+            )),
+        }
+    }
+
     /// The text of the next server-sent event.
     async fn next(&mut self) -> Result<Option<String>, Status> {
         let internal = |error: &dyn std::error::Error| Status::internal(error.to_string());
         while let Some(message) = self.messages.next().await? {
             let response = pb::WatchResponse::decode(message).map_err(|error| internal(&error))?;
+            if self.subscriber.is_event_source && matches!(response.item, Some(Item::Bookmark(_))) {
+                self.check_readiness()?;
+            }
             let (name, data) = match &response.item {
                 Some(Item::Event(event)) => ("", event_json(event)),
                 Some(Item::Bookmark(bookmark)) if self.skipped + 1 >= BOOKMARKS_PER_KEEP_ALIVE => {
@@ -74,7 +176,8 @@ impl Events {
             };
             self.skipped = 0;
             let data = data.map_err(|error| internal(&error))?;
-            return Ok(Some(format!("{name}id: {}\ndata: {data}\n\n", response.resume_token)));
+            let id = self.subscriber.last_id.insert(response.resume_token);
+            return Ok(Some(format!("{name}id: {id}\ndata: {data}\n\n")));
         }
         Ok(None)
     }

@@ -23,7 +23,7 @@ const FORWARDED: [&str; 5] = [
     "x-forwarded-proto",
 ];
 /// A compression flag and a length precede each message.
-const PREFIX_BYTES: usize = 5;
+pub(crate) const PREFIX_BYTES: usize = 5;
 
 /// The node's gRPC services, behind their access checks.
 pub trait Services:
@@ -55,14 +55,8 @@ pub(crate) async fn call(
             call = call.header(name, value);
         }
     }
-    let frames = stream::once(message).map_ok(|message| {
-        let prefix = [
-            &[0][..],
-            &u32::try_from(message.len()).unwrap_or(u32::MAX).to_be_bytes(),
-        ]
-        .concat();
-        stream::iter([prefix, message]).map(Ok::<_, Status>)
-    });
+    let frames =
+        stream::once(message).map_ok(|message| stream::iter([prefix(0, &message), message]).map(Ok::<_, Status>));
     let mut call = call
         .body(Body::new(axum::body::Body::from_stream(frames.try_flatten())))
         .map_err(|error| Status::internal(format!("cannot build the call: {error}")))?;
@@ -73,6 +67,15 @@ pub(crate) async fn call(
         body: response.into_body(),
         buffer: BytesMut::new(),
     })
+}
+
+/// The bytes before a message, which are the same in gRPC and in Connect's streams.
+pub(crate) fn prefix(flags: u8, message: &[u8]) -> Vec<u8> {
+    [
+        &[flags][..],
+        &u32::try_from(message.len()).unwrap_or(u32::MAX).to_be_bytes(),
+    ]
+    .concat()
 }
 
 fn failure(status: Option<Status>) -> Result<(), Status> {

@@ -6,7 +6,6 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use axum::http::header::{ALLOW, CONTENT_TYPE};
-use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method, Request, Response};
 use bytes::Bytes;
 use futures::future::{BoxFuture, Either};
@@ -16,22 +15,14 @@ use tonic::body::Body;
 use tower::{Layer, Service};
 
 use crate::error::{self, Rejection, invalid};
-use crate::grpc::Services;
-use crate::{blocking, events, json, methods, openapi, origin, response, unary};
+use crate::format::{self, Format};
+use crate::grpc::{self, Services};
+use crate::node::Node;
+use crate::{blocking, events, json, methods, openapi, origin, response, streaming, unary};
 
 const OPENAPI: &str = "/openapi.json";
 /// The server's own timeout answers in gRPC, which an HTTP client would read as an empty success. Ours has to come first.
 const SHARE_OF_TIMEOUT: f64 = 0.95;
-
-/// What the HTTP API needs to know of the node that serves it.
-pub trait Node: Send + Sync + 'static {
-    /// The server's timeout for a call.
-    fn call_timeout(&self) -> Duration;
-    /// The size of the largest encoded request to a service, such as `portcullis.v1.LogService`, in bytes.
-    fn request_limit(&self, service: &str) -> usize;
-    /// Whether the client sent this request over TLS, to the node or to a trusted proxy.
-    fn is_encrypted(&self, request: &Parts) -> bool;
-}
 
 /// Adds the HTTP API to gRPC services. It belongs outside their access checks: each request becomes one gRPC call.
 #[derive(Clone)]
@@ -81,14 +72,14 @@ impl<S: Services> Service<Request<Body>> for Connect<S> {
         }
         let (node, services, received) = (Arc::clone(&self.node), self.services.clone(), Instant::now());
         Either::Right(Box::pin(async move {
-            let response = respond(&*node, services, request, received).await;
+            let response = respond(node, services, request, received).await;
             Ok(response.unwrap_or_else(|status| error::respond(&status, false)))
         }))
     }
 }
 
 async fn respond(
-    node: &dyn Node,
+    node: Arc<dyn Node>,
     services: impl Services,
     request: Request<Body>,
     received: Instant,
@@ -107,19 +98,21 @@ async fn respond(
     let deadline = received + timeout.mul_f64(SHARE_OF_TIMEOUT);
     let timed_out = |_| {
         let why = format!("no response within {} ms; retry the same request", timeout.as_millis());
-        Err(Status::deadline_exceeded(why))
+        Status::deadline_exceeded(why)
     };
     match request.uri.path() {
         OPENAPI | events::PATH if request.method != Method::GET => Ok(only("GET", "use GET")),
         OPENAPI => Ok(response::json(blocking::run(true, || DOCUMENT.clone()))),
         events::PATH => {
+            let subscriber = events::Subscriber::new(node, &request);
             let opened = timeout_at(deadline, events::open(services, request, timeout));
-            opened.await.unwrap_or_else(timed_out)
+            subscriber.respond(opened.await.map_err(timed_out).flatten())
         }
         path => {
             let unknown = |why| Rejection::UnknownMethod.because(why);
             let method = match methods::at(path) {
                 Some(method) if methods::is_unary(&method) => method,
+                Some(method) if !method.is_client_streaming() && format::is_streaming(&request.headers) => method,
                 Some(_) if path == events::WATCH => return Err(unknown("use GET /events, or gRPC")),
                 Some(_) => return Err(unknown("this method is a stream, which needs gRPC")),
                 None => return Err(unknown("there is no such method; /openapi.json lists them")),
@@ -134,11 +127,21 @@ async fn respond(
                 ));
             }
             let limit = node.request_limit(method.parent_service().full_name());
+            if method.is_server_streaming() {
+                let (format, path) = (Format::of(&request.headers, true)?, methods::path(&method));
+                let message = format.read(method.input(), body, limit);
+                let opened = timeout_at(deadline, grpc::call(services, request, &path, timeout, message)).await;
+                return Ok(streaming::respond(
+                    opened.map_err(timed_out).flatten(),
+                    format,
+                    method.output(),
+                ));
+            }
             let called = timeout_at(
                 deadline,
                 unary::call(services, &method, (request, body), timeout, limit),
             );
-            let response = called.await.unwrap_or_else(timed_out);
+            let response = called.await.map_err(timed_out).flatten();
             Ok(response.unwrap_or_else(|status| error::respond(&status, methods::is_write(&method))))
         }
     }

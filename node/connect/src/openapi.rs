@@ -14,7 +14,8 @@ const CONTEXT: &str = "portcullis.v1.RequestContext";
 const ERROR: &str = "connect.Error";
 const ABOUT: &str = "The unary methods of the gRPC API as JSON over HTTP (Connect protocol). 64-bit integers are strings and \
     bytes are base64. Requests may also use numbers, the snake_case names of the .proto files, and null for an absent field; \
-    unknown fields are refused. A write is idempotent: retry it with the same context and body.";
+    unknown fields are refused. A write is idempotent: retry it with the same context and body. Later releases add \
+    fields and enum values to responses, so clients must accept unknown ones.";
 
 pub(crate) fn document() -> Value {
     let mut schemas = Schemas::new();
@@ -95,6 +96,7 @@ fn error() -> Value {
     let text = |about: &str| json!({ "type": "string", "description": about });
     json!({
         "type": "object",
+        "additionalProperties": true,
         "required": ["code", "message", "details"],
         "properties": {
             "code": { "type": "string", "enum": CODES.map(|(_, name, _)| name) },
@@ -110,6 +112,7 @@ fn error() -> Value {
                 "type": "array",
                 "items": {
                     "type": "object",
+                    "additionalProperties": true,
                     "required": ["type", "value"],
                     "properties": {
                         "type": text("A message of google.rpc."),
@@ -174,6 +177,8 @@ impl Schemas {
                 .collect();
             let about = self.comment(&message.parent_file(), message.path());
             let mut schema = json!({ "type": "object", "description": about, "properties": properties });
+            // This is the default of JSON Schema, but generated clients reject unknown fields unless it is stated.
+            schema["additionalProperties"] = json!(true);
             if message.full_name() == CONTEXT {
                 schema["required"] = message.fields().map(|one| one.json_name().to_owned()).collect();
             } else if message

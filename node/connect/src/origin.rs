@@ -1,7 +1,7 @@
 //! Keeps out web pages of other origins.
 //!
 //! A browser lends its client certificate, and its place on the loopback interface, to every page that it shows. Three rules
-//! apply besides those here: a call needs a JSON content type, which takes a CORS preflight; no preflight is ever granted; and
+//! apply besides those here: a call needs a Connect content type, which takes a CORS preflight; no preflight is ever granted; and
 //! cookies are never credentials.
 
 use std::net::IpAddr;

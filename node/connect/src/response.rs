@@ -20,3 +20,12 @@ pub(crate) fn of(content_type: &'static str, body: axum::body::Body) -> Response
     }
     response
 }
+
+/// A stream, which nginx would otherwise hold back until its buffer is full.
+pub(crate) fn unbuffered(content_type: &'static str, body: axum::body::Body) -> Response<Body> {
+    let mut response = of(content_type, body);
+    response
+        .headers_mut()
+        .insert("x-accel-buffering", HeaderValue::from_static("no"));
+    response
+}

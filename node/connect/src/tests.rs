@@ -24,7 +24,11 @@ const ENTRY: &str = "/portcullis.v1.LogService/GetEntry";
 const ANNOUNCE: &str = "/portcullis.v1.InspectionService/Announce";
 const LIMIT: usize = 1000;
 
-struct TestNode;
+/// A request may carry the node that serves it as an extension.
+#[derive(Clone, Copy, Default)]
+struct TestNode {
+    unready: bool,
+}
 
 impl Node for TestNode {
     fn call_timeout(&self) -> Duration {
@@ -33,6 +37,10 @@ impl Node for TestNode {
 
     fn request_limit(&self, _: &str) -> usize {
         LIMIT
+    }
+
+    fn is_ready(&self) -> bool {
+        !self.unready
     }
 
     fn is_encrypted(&self, request: &Parts) -> bool {
@@ -99,14 +107,15 @@ async fn exchange(request: Builder, body: impl Into<axum::body::Body>, script: S
         }
     });
     let request = request.body(Body::new(body.into())).unwrap();
-    let Ok(response) = ConnectLayer::new(TestNode).layer(service).oneshot(request).await;
+    let node = request.extensions().get::<TestNode>().copied().unwrap_or_default();
+    let Ok(response) = ConnectLayer::new(node).layer(service).oneshot(request).await;
     let (response, body) = response.into_parts();
     let text = axum::body::to_bytes(axum::body::Body::new(body), usize::MAX).await;
     let calls = calls.lock().unwrap().clone();
     Exchange {
         status: response.status.as_u16(),
         headers: response.headers,
-        text: String::from_utf8(text.unwrap().to_vec()).unwrap(),
+        text: String::from_utf8_lossy(&text.unwrap()).into_owned(),
         calls,
     }
 }
@@ -225,7 +234,7 @@ async fn a_failed_write_is_unknown_unless_it_is_known_to_be_refused() {
     for (script, status) in [(Script::Hang, 504), (Script::Fail(Status::unavailable("")), 503)] {
         let started = tokio::time::Instant::now();
         let write = exchange(post(ANNOUNCE), "", script.clone()).await;
-        assert!(started.elapsed() < TestNode.call_timeout());
+        assert!(started.elapsed() < TestNode::default().call_timeout());
         assert_eq!((write.status, &write.json()["outcome"]), (status, &json!("unknown")));
         assert_eq!(exchange(post(ENTRY), "", script).await.json().get("outcome"), None);
     }
@@ -332,6 +341,111 @@ async fn events_outlast_the_timeout_with_keep_alives_and_resume_from_the_last_id
         send(Request::get(format!("/events?{query}")), "")
             .await
             .refused(400, cause);
+    }
+}
+
+fn event_source(unready: bool) -> Builder {
+    let request = Request::get("/events").extension(TestNode { unready });
+    request
+        .header("accept", "text/event-stream")
+        .header("last-event-id", "t")
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_event_source_keeps_its_position_through_temporary_failures_and_is_closed_by_others() {
+    let failure = |code, reason: &str| {
+        let mut details = ErrorDetails::with_error_info(reason, "portcullis", std::collections::HashMap::new());
+        details.set_retry_info((reason == "OVERLOADED").then_some(Duration::from_millis(2500)));
+        Script::Fail(Status::with_error_details(code, "", details))
+    };
+    for (script, unready, delay) in [
+        (failure(Code::OutOfRange, "ENTRY_BEYOND_HEAD"), false, 1000),
+        (failure(Code::Unavailable, "TOO_MANY_WATCHERS"), false, 1000),
+        (failure(Code::ResourceExhausted, "OVERLOADED"), false, 2500),
+        (failure(Code::Internal, "INTERNAL"), false, 1000),
+        (failure(Code::PermissionDenied, "NOT_PERMITTED"), true, 1000),
+        (Script::Hang, false, 1000),
+    ] {
+        let done = exchange(event_source(unready), "", script.clone()).await;
+        let event = format!("retry: {delay}\nevent: error\nid: t\ndata: {{");
+        assert!(done.status == 200 && done.text.starts_with(&event), "{done:?}");
+        assert!(done.headers["content-type"] == "text/event-stream" && done.headers["connection"] == "close");
+        assert!(exchange(Request::get("/events"), "", script).await.status >= 400);
+    }
+    for (script, unready, status) in [
+        (failure(Code::PermissionDenied, "NOT_PERMITTED"), false, 403),
+        (failure(Code::Unauthenticated, "NO_CERTIFICATE"), true, 401),
+        (failure(Code::OutOfRange, "TOKEN_OF_OTHER_CLUSTER"), true, 400),
+    ] {
+        assert_eq!(exchange(event_source(unready), "", script).await.status, status);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_stays_unready_ends_the_stream_of_an_event_source() {
+    let bookmark = pb::WatchResponse {
+        resume_token: "u".to_owned(),
+        item: Some(Item::Bookmark(pb::Bookmark::default())),
+    };
+    for (unready, seconds, ended) in [(true, 3, false), (true, 4, true), (false, 9, false)] {
+        let done = exchange(
+            event_source(unready),
+            "",
+            Script::Reply(vec![bookmark.encode_to_vec(); seconds]),
+        )
+        .await;
+        assert_eq!(done.text.contains("event: error\nid: u\n"), ended, "{done:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn binary_messages_pass_unchanged_within_the_same_limits() {
+    let binary = || Request::post(ENTRY).header("content-type", "application/proto");
+    let compressed = || binary().header("content-encoding", "gzip");
+    for (request, body) in [(binary(), vec![8, 7]), (compressed(), gzip(&[8, 7]))] {
+        let done = exchange(request, body, Script::Reply(vec![vec![8, 9]])).await;
+        assert_eq!(done.headers["content-type"], "application/proto");
+        assert!(done.calls[0].1 == [8, 7] && done.text == "\x08\x09", "{done:?}");
+    }
+    send(binary(), "\x08")
+        .await
+        .refused(400, "not a binary GetEntryRequest");
+    send(compressed(), gzip(&[8; LIMIT + 2]))
+        .await
+        .refused(413, "1000 bytes");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_server_stream_is_enveloped_and_ends_with_its_outcome() {
+    let watch = || Request::post(crate::events::WATCH).header("content-type", "application/connect+proto");
+    let done = exchange(
+        watch(),
+        "\0\0\0\0\0",
+        Script::Reply(vec![b"a".to_vec(), b"bc".to_vec()]),
+    )
+    .await;
+    assert_eq!(done.text, "\0\0\0\0\x01a\0\0\0\0\x02bc\x02\0\0\0\x02{}");
+    for (body, cause) in [
+        ("", "exactly one"),
+        ("\0\0\0\0\x01", "exactly one"),
+        ("\x01\0\0\0\0", "flags"),
+    ] {
+        let done = send(watch(), body).await;
+        assert!(
+            done.status == 200 && done.text.starts_with('\x02') && done.text.contains(cause),
+            "{done:?}"
+        );
+    }
+}
+
+#[test]
+fn every_described_message_allows_added_fields() {
+    let document = crate::openapi::document();
+    for (name, schema) in document["components"]["schemas"].as_object().unwrap() {
+        assert!(
+            schema["additionalProperties"] == true || schema["enum"].is_array(),
+            "{name}"
+        );
     }
 }
 

@@ -1,4 +1,4 @@
-//! JSON over HTTP and server-sent events, through curl and schemathesis.
+//! JSON over HTTP and server-sent events, through curl, a generated Connect client and schemathesis.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -184,6 +184,20 @@ async fn with_tls_roles_apply_and_a_stream_outlasts_the_timeout_until_its_role_i
     assert_eq!(refusal(&announcement).await.0, 200);
     let (_, event) = events.next("").await;
     assert!(event["actor"].to_string().contains("system/tos-1"), "{event}");
+    if let Some(python) = interpreter("connectrpc, grpc_tools").await {
+        let mut client = Command::new(python);
+        client.arg(format!("{ROOT}/node/tests/support/connect_client.py"));
+        client.args([
+            format!("https://{address}"),
+            port.path("system-tos-1.pem"),
+            port.path("pki/authority.pem"),
+        ]);
+        let output = timeout(Duration::from_secs(300), client.kill_on_drop(true).output())
+            .await
+            .unwrap()
+            .unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    }
     let revoke = ["access", "revoke", "system/tos-1", "system", "--reason", "left"];
     port.by("person-ana", &revoke).await.good();
     assert_eq!(events.next("error").await.1["code"], "permission_denied");

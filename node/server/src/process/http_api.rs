@@ -7,6 +7,7 @@ use portcullis_connect::{ConnectLayer, Node};
 use tonic::codegen::http::request::Parts;
 
 use crate::access::Guard;
+use crate::heartbeat::Heartbeats;
 
 /// The largest request that a public service decodes, in bytes. `configured` is `limits.message_bytes`.
 pub(super) fn request_limit(service: &str, configured: usize) -> usize {
@@ -20,9 +21,10 @@ pub(super) fn request_limit(service: &str, configured: usize) -> usize {
     }
 }
 
-pub(super) fn layer(config: &NodeConfig, guard: Guard) -> ConnectLayer {
+pub(super) fn layer(config: &NodeConfig, guard: Guard, heartbeats: Heartbeats) -> ConnectLayer {
     ConnectLayer::new(Settings {
         guard,
+        heartbeats,
         call: config.limits.call,
         message_bytes: config.limits.message_bytes,
     })
@@ -30,6 +32,7 @@ pub(super) fn layer(config: &NodeConfig, guard: Guard) -> ConnectLayer {
 
 struct Settings {
     guard: Guard,
+    heartbeats: Heartbeats,
     call: Duration,
     message_bytes: usize,
 }
@@ -41,6 +44,10 @@ impl Node for Settings {
 
     fn request_limit(&self, service: &str) -> usize {
         request_limit(service, self.message_bytes)
+    }
+
+    fn is_ready(&self) -> bool {
+        self.heartbeats.readiness().is_ok()
     }
 
     fn is_encrypted(&self, request: &Parts) -> bool {

@@ -138,7 +138,7 @@ pub(super) fn serve(
         .add_service(public!(ClusterServiceServer))
         .add_service(MembershipServiceServer::new(gateway.clone()).max_decoding_message_size(64 << 10))
         .add_service(LinkServiceServer::new(link).max_decoding_message_size(limit))
-        .add_service(HeartbeatServiceServer::new(heartbeats).max_decoding_message_size(64 << 10))
+        .add_service(HeartbeatServiceServer::new(heartbeats.clone()).max_decoding_message_size(64 << 10))
         .prepare();
     let backend = BoxCloneSyncService::new(guard.layer(services.clone()));
     let routes = services
@@ -155,7 +155,7 @@ pub(super) fn serve(
         .http2_keepalive_timeout(Some(Duration::from_secs(2)))
         .initial_stream_window_size(Some(8 << 20))
         .initial_connection_window_size(Some(32 << 20))
-        .layer(http_api::layer(config, guard.clone()))
+        .layer(http_api::layer(config, guard.clone(), heartbeats))
         .layer(guard)
         .add_routes(Routes::from(routes));
     Ok(tokio::spawn(

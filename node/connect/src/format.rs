@@ -1,0 +1,157 @@
+//! The codecs, compression and framing of the Connect protocol.
+
+use std::io::Read as _;
+
+use axum::body::HttpBody as _;
+use axum::http::HeaderMap;
+use bytes::Bytes;
+use flate2::read::MultiGzDecoder;
+use futures::TryStreamExt as _;
+use prost_reflect::{DynamicMessage, MessageDescriptor};
+use tonic::Status;
+use tonic::body::Body;
+
+use crate::blocking::{self, LARGE_BYTES};
+use crate::error::{Rejection, invalid};
+use crate::grpc::PREFIX_BYTES;
+use crate::json;
+
+/// A body may be this many times as large as the largest message: JSON spells out names, and base64 adds a third.
+const JSON_FACTOR: usize = 2;
+const UNARY: [&str; 2] = ["application/json", "application/proto"];
+const STREAMING: [&str; 2] = ["application/connect+json", "application/connect+proto"];
+
+/// How a request is encoded. Its response has the same content type.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Format {
+    pub(crate) content_type: &'static str,
+    gzip: bool,
+}
+
+fn header(headers: &HeaderMap, name: &str) -> String {
+    let value = headers.get(name).map_or("", |value| value.to_str().unwrap_or("?"));
+    value.to_ascii_lowercase().replace([' ', '\t', '"'], "")
+}
+
+/// Whether the client uses Connect's streaming protocol.
+pub(crate) fn is_streaming(headers: &HeaderMap) -> bool {
+    header(headers, "content-type").starts_with("application/connect+")
+}
+
+impl Format {
+    /// Refuses every content type that a web page could send without a CORS preflight.
+    pub(crate) fn of(headers: &HeaderMap, streaming: bool) -> Result<Self, Status> {
+        let (known, encoding) = match streaming {
+            true => (STREAMING, "connect-content-encoding"),
+            false => (UNARY, "content-encoding"),
+        };
+        let unsupported = |why: &str| Err(Rejection::UnsupportedMediaType.because(why));
+        let stated = header(headers, "content-type");
+        let mut parts = stated.split(';');
+        let stated = parts.next();
+        let Some(content_type) = known.into_iter().find(|one| Some(*one) == stated) else {
+            let [json, binary] = known;
+            return unsupported(&format!(
+                "send `Content-Type: {json}` or `{binary}`; with curl, use --json instead of --data"
+            ));
+        };
+        let mut charsets = parts.filter_map(|part| part.strip_prefix("charset="));
+        if charsets.any(|charset| !matches!(charset, "utf-8" | "utf8" | "us-ascii")) {
+            return unsupported("the charset must be UTF-8");
+        }
+        if !matches!(header(headers, "connect-protocol-version").as_str(), "" | "1") {
+            return Err(invalid("Connect-Protocol-Version", "only version 1 is supported"));
+        }
+        let gzip = match header(headers, encoding).as_str() {
+            "" | "identity" => false,
+            "gzip" => true,
+            _ => return unsupported("the only supported Content-Encoding is gzip"),
+        };
+        Ok(Self { content_type, gzip })
+    }
+
+    fn is_json(self) -> bool {
+        self.content_type.ends_with("json")
+    }
+
+    /// Receives the request and returns it as protobuf, of at most `limit` bytes.
+    pub(crate) async fn read(self, descriptor: MessageDescriptor, body: Body, limit: usize) -> Result<Vec<u8>, Status> {
+        let json_limit = limit.saturating_mul(JSON_FACTOR);
+        let too_large = || {
+            Rejection::TooLarge.because(&format!(
+                "this method takes at most {json_limit} bytes of uncompressed JSON, and {limit} bytes as protobuf; \
+             split the request"
+            ))
+        };
+        if body.size_hint().lower() > json_limit as u64 {
+            return Err(too_large());
+        }
+        let mut content = Vec::new();
+        let mut chunks = axum::body::Body::new(body).into_data_stream();
+        let broken = |_| invalid("", "the body is incomplete; send the request again");
+        while let Some(chunk) = chunks.try_next().await.map_err(broken)? {
+            if content.len() + chunk.len() > json_limit {
+                return Err(too_large());
+            }
+            content.extend_from_slice(&chunk);
+        }
+        let gzip = self.unframe(&mut content)?;
+        blocking::run(gzip || content.len() > LARGE_BYTES, || {
+            if gzip && !content.is_empty() {
+                let compressed = std::mem::take(&mut content);
+                MultiGzDecoder::new(compressed.as_slice())
+                    .take(json_limit as u64 + 1)
+                    .read_to_end(&mut content)
+                    .map_err(|error| invalid("", &format!("the body is not valid gzip: {error}")))?;
+            }
+            if content.len() > json_limit {
+                return Err(too_large());
+            }
+
+            if self.is_json() {
+                content = json::read(descriptor, &content)?;
+            } else if content.len() <= limit {
+                // The service would report a malformed message as an internal error, with an unknown outcome.
+                DynamicMessage::decode(descriptor.clone(), content.as_slice()).map_err(|error| {
+                    invalid("", &format!("the body is not a binary {}: {error}", descriptor.name()))
+                })?;
+            }
+            match content.len() > limit {
+                true => Err(too_large()),
+                false => Ok(content),
+            }
+        })
+    }
+
+    /// Removes the envelope of a streaming request. Returns whether the message is compressed.
+    fn unframe(self, content: &mut Vec<u8>) -> Result<bool, Status> {
+        if UNARY.contains(&self.content_type) {
+            return Ok(self.gzip);
+        }
+        let flags = match content.split_first_chunk::<PREFIX_BYTES>() {
+            Some((&[flags, ref length @ ..], message)) if u32::from_be_bytes(*length) as usize == message.len() => {
+                flags
+            }
+            _ => return Err(invalid("", "the body must be exactly one enveloped message")),
+        };
+        if flags > u8::from(self.gzip) {
+            return Err(invalid(
+                "",
+                "the envelope's flags must be 0, or 1 with `Connect-Content-Encoding: gzip`",
+            ));
+        }
+        content.drain(..PREFIX_BYTES);
+        Ok(flags == 1)
+    }
+
+    /// A protobuf message in the client's codec.
+    pub(crate) fn write(self, descriptor: MessageDescriptor, message: Bytes) -> Result<Bytes, Status> {
+        if !self.is_json() {
+            return Ok(message);
+        }
+        let text = blocking::run(message.len() > LARGE_BYTES, || json::write(descriptor, &message));
+        let mut text = text.map_err(|error| Status::internal(error.to_string()))?;
+        text.push(b'\n');
+        Ok(text.into())
+    }
+}
