@@ -6,7 +6,7 @@ use crate::macros::section;
 
 section! {
     pub(super) static TELEMETRY = "[telemetry]",
-        "OpenTelemetry export of metrics and traces, by OTLP over gRPC. Metrics are always available at `/metrics`. An \
+        "OpenTelemetry export of metrics and traces, by OTLP over gRPC or HTTP. Metrics are always available at `/metrics`. An \
          unreachable collector does not affect the node: data that overflows the queue is dropped and counted.";
 
     struct TelemetryShape;
@@ -14,11 +14,16 @@ section! {
     /// Where figures and traces go.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct TelemetrySection {
-        /// Address of a collector that speaks OTLP over gRPC.
+        /// Address of a collector that speaks OTLP.
         pub collector: String {
             Text, Absent("no export"),
             "Address of the collector, such as `http://127.0.0.1:4317` or `https://collector.port.example:4317`.",
             custom Option<String> = |telemetry| Some(telemetry.collector.clone()),
+        }
+        /// The collector's protocol: `grpc` or `http/protobuf`.
+        pub protocol: Option<String> {
+            Text, Absent("`OTEL_EXPORTER_OTLP_PROTOCOL`, or by port"),
+            "`grpc` or `http/protobuf`. The default is `http/protobuf` on port 4318, and otherwise `grpc`.",
         }
         /// Whom to believe that it is the collector; by default whom this machine believes.
         pub authorities: Option<PathBuf> {
@@ -47,11 +52,15 @@ impl TelemetryShape {
                     "telemetry.authorities",
                     "needs telemetry.collector: the OTLP endpoint for metrics and traces",
                 )),
+                None if self.protocol.is_some() => Err(("telemetry.protocol", "needs telemetry.collector")),
                 None => Ok(None),
             };
         };
         if !collector.starts_with("http://") && !collector.starts_with("https://") {
             return Err(("telemetry.collector", "expected http://HOST:PORT or https://HOST:PORT"));
+        }
+        if !matches!(self.protocol.as_deref(), None | Some("grpc" | "http/protobuf")) {
+            return Err(("telemetry.protocol", "expected grpc or http/protobuf"));
         }
         Ok(Some(self.to_section(collector.clone())))
     }

@@ -251,8 +251,8 @@ async fn every_panel_has_data_and_alerts_fire_and_resolve_by_real_faults() {
     demo.interrupt().await;
 }
 
-/// A collector that writes down what it gets.
-async fn collector() -> Option<(Child, String, PathBuf, tempfile::TempDir)> {
+/// A collector that writes down what it gets, with its URLs for gRPC and HTTP.
+pub(crate) async fn collector() -> Option<(Child, [String; 2], PathBuf, tempfile::TempDir)> {
     let python = crate::python_client::interpreter("rotel").await?;
     let module = Command::new(python)
         .args(["-c", "import rotel; print(rotel.__path__[0])"])
@@ -279,7 +279,12 @@ async fn collector() -> Option<(Child, String, PathBuf, tempfile::TempDir)> {
         .stdout(std::fs::File::create(&told).unwrap())
         .kill_on_drop(true)
         .spawn();
-    Some((running.unwrap(), format!("http://{grpc}"), told, folder))
+    Some((
+        running.unwrap(),
+        [grpc, http].map(|at| format!("http://{at}")),
+        told,
+        folder,
+    ))
 }
 
 /// The steps of a trace that a collector has told of: name and node of each.
@@ -301,7 +306,7 @@ fn steps(told: &str, trace: &str) -> Vec<(String, String)> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_held_container_leads_to_its_trace_with_steps_of_all_nodes() {
-    let Some((_running, address, told, _folder)) = collector().await else {
+    let Some((_running, [address, _], told, _folder)) = collector().await else {
         return;
     };
     let dir = tempfile::tempdir().unwrap();

@@ -80,7 +80,7 @@ async fn the_standard_variables_are_used_refusals_are_final_and_the_last_lines_a
     let folder = tempfile::tempdir().unwrap();
     let config = format!("[cluster]\nbootstrap = true\n[node]\nid = 1\ndata_dir = \"data\"\nlisten = {address:?}\n");
     std::fs::write(folder.path().join("node.toml"), config).unwrap();
-    let command = |protocol: &str| {
+    let command = || {
         let mut command = program();
         command
             .args(["node", "run", "--config", "node.toml"])
@@ -88,19 +88,13 @@ async fn the_standard_variables_are_used_refusals_are_final_and_the_last_lines_a
             .envs([
                 ("OTEL_EXPORTER_OTLP_ENDPOINT", format!("http://{at}").as_str()),
                 ("OTEL_EXPORTER_OTLP_HEADERS", "authorization=Bearer%20secret"),
-                ("OTEL_EXPORTER_OTLP_PROTOCOL", protocol),
+                ("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc"),
                 ("OTEL_SERVICE_NAME", "gatehouse"),
                 ("OTEL_RESOURCE_ATTRIBUTES", "deployment.environment.name=trial"),
             ]);
         command
     };
-    let refused = command("http/json").output().await.unwrap();
-    assert!(
-        String::from_utf8_lossy(&refused.stderr).contains("OTEL_EXPORTER_OTLP_PROTOCOL"),
-        "{refused:?}"
-    );
-
-    let mut node = command("grpc").stderr(std::process::Stdio::null()).spawn().unwrap();
+    let mut node = command().stderr(std::process::Stdio::null()).spawn().unwrap();
     eventually("refused and rejected lines are counted", async || {
         let (_, metrics) = get(&address, "/metrics").await?;
         let dropped = metrics.lines().find_map(|line| {
@@ -138,5 +132,55 @@ async fn the_standard_variables_are_used_refusals_are_final_and_the_last_lines_a
         has_leader.unwrap().unit,
         "",
         "a collector would append _ratio for the unit 1"
+    );
+}
+
+#[tokio::test]
+async fn a_node_exports_over_http_and_only_warns_of_unsupported_variables_as_doctor_does() {
+    let Some((_running, [_, url], told, folder)) = crate::monitoring::collector().await else {
+        return;
+    };
+    let address = free_port().unwrap().to_string();
+    let config = format!("[cluster]\nbootstrap = true\n[node]\nid = 1\ndata_dir = \"data\"\nlisten = {address:?}\n");
+    std::fs::write(folder.path().join("node.toml"), config).unwrap();
+    let command = |words: &[&str]| {
+        let mut command = program();
+        command
+            .args(words)
+            .args(["--config", "node.toml"])
+            .current_dir(folder.path())
+            .envs([
+                ("OTEL_EXPORTER_OTLP_ENDPOINT", url.as_str()),
+                ("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf"),
+                ("OTEL_EXPORTER_OTLP_COMPRESSION", "gzip"),
+                ("OTEL_EXPORTER_OTLP_TIMEOUT", "0"),
+                ("OTEL_METRICS_EXPORTER", "prometheus"),
+            ]);
+        command
+    };
+    eventually("doctor warns, and reaches the collector", async || {
+        let found = String::from_utf8(command(&["doctor"]).output().await.unwrap().stdout).unwrap();
+        let wanted = ["OTEL_METRICS_EXPORTER", "accepts traces", "accepts logs"];
+        wanted
+            .iter()
+            .all(|words| found.contains(words))
+            .then_some(())
+            .ok_or(found)
+    })
+    .await;
+    let log = folder.path().join("log");
+    let _node = command(&["node", "run"])
+        .stderr(std::fs::File::create(&log).unwrap())
+        .spawn()
+        .unwrap();
+    eventually("the collector has the node's log", async || {
+        let told = std::fs::read_to_string(&told).unwrap();
+        told.contains("portcullis_server").then_some(()).ok_or(told)
+    })
+    .await;
+    assert!(
+        std::fs::read_to_string(log)
+            .unwrap()
+            .contains("so metrics are not exported")
     );
 }

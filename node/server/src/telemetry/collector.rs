@@ -1,33 +1,21 @@
-//! Exports spans, log lines and metrics over OTLP/gRPC. The exporters of `opentelemetry-otlp` send and retry; the queues before them
-//! are ours, so that what is dropped is counted.
+//! Queues and batches spans, log lines and metrics for export, and counts what is dropped.
 
-use std::collections::BTreeMap;
 use std::fmt;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use anyhow::Context;
-use hyper_util::rt::TokioIo;
-use opentelemetry_otlp::{LogExporter, SpanExporter, WithTonicConfig as _};
-use opentelemetry_proto::tonic::collector::metrics::v1::metrics_service_client::MetricsServiceClient;
-use opentelemetry_sdk::logs::{LogBatch, LogExporter as _};
-use opentelemetry_sdk::trace::SpanExporter as _;
 use portcullis_config::{NodeConfig, TelemetrySection};
-use portcullis_identity::web::Web;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
-use tonic::codec::CompressionEncoding;
-use tonic::codegen::http::Uri;
-use tonic::transport::{Channel, Endpoint};
 
-use super::environment::{Signal, metrics_interval};
+use super::environment::Signal;
+use super::exporter::{Export, Exporter};
 use super::figure::Figure;
 use super::line::Line;
-use super::otlp::{Process, Said, scope};
+use super::otlp::{Process, Said};
 use super::trace::Span;
 use crate::clock::WallClock;
 use crate::log_throttle::LogThrottle;
@@ -73,7 +61,7 @@ impl Collector {
     /// Begins to send, until `stop` or [`flush`](Self::flush). `figures`: what they are now.
     ///
     /// # Errors
-    /// When the address or an `OTEL_*` variable cannot be used, or nobody vouches for the collector.
+    /// None: a setting that cannot be used is logged as a warning.
     pub fn start(
         section: &TelemetrySection,
         config: &NodeConfig,
@@ -89,22 +77,26 @@ impl Collector {
             flushing: CancellationToken::new(),
             stop: stop.child_token(),
         };
-        let channel = |signal: Signal| -> anyhow::Result<Option<Channel>> {
-            let Some((address, authorities)) = signal.destination(section)? else {
-                return Ok(None);
-            };
-            connect(&address, authorities, signal.timeout()?)
-                .context("telemetry.collector")
-                .map(Some)
-        };
-        let steps = channel(Signal::Traces)?.map(|channel| shared.export_spans(channel, process.clone()));
-        let lines = channel(Signal::Logs)?.map(|channel| shared.export_lines(channel, process.clone()));
-        if let Some(channel) = channel(Signal::Metrics)? {
-            shared.export_metrics(channel, process, figures, Arc::clone(&wall))?;
+        let Export {
+            mut exporters,
+            metrics_interval,
+            warnings,
+        } = Export::new(Some(section.clone()));
+        for warning in warnings {
+            tracing::warn!("telemetry: {warning}");
+        }
+        let steps = exporters
+            .remove(&Signal::Traces)
+            .map(|exporter| shared.export_batches(exporter, process.clone(), Process::spans));
+        let lines = exporters
+            .remove(&Signal::Logs)
+            .map(|exporter| shared.export_batches(exporter, process.clone(), Process::logs));
+        if let Some(exporter) = exporters.remove(&Signal::Metrics) {
+            shared.export_metrics(exporter, metrics_interval, process, figures, Arc::clone(&wall));
         }
         Ok(Self {
-            steps: steps.transpose()?,
-            lines: lines.transpose()?,
+            steps,
+            lines,
             shared,
             wall,
         })
@@ -135,7 +127,7 @@ impl Collector {
         self.shared.dropped.load(Ordering::Relaxed)
     }
 
-    pub(super) fn count_dropped(&self, count: u64) {
+    fn count_dropped(&self, count: u64) {
         self.shared.dropped.fetch_add(count, Ordering::Relaxed);
     }
 
@@ -167,99 +159,69 @@ impl Shared {
         (!batch.is_empty()).then_some(batch)
     }
 
-    /// Counts and reports an export of `count` spans or lines that has failed for good.
-    fn settle(&self, count: usize, sent: Result<(), impl fmt::Display>) {
-        let Err(why) = sent else { return };
-        self.dropped.fetch_add(count as u64, Ordering::Relaxed);
+    fn warn(&self, why: &str) {
         if let Some(more) = self.said.now() {
             tracing::warn!(%why, more, "cannot export to the telemetry collector; the node is otherwise unaffected");
         }
     }
 
-    fn export_spans(&self, channel: Channel, process: Process) -> anyhow::Result<mpsc::Sender<Span>> {
-        let mut exporter = SpanExporter::builder()
-            .with_tonic()
-            .with_channel(channel)
-            .build()
-            .context("exporting traces")?;
-        let ((sender, mut waiting), shared) = (mpsc::channel::<Span>(QUEUE), self.clone());
-        self.spawn(async move {
-            while let Some(batch) = shared.next(&mut waiting).await {
-                // Each span goes under the node that did its step.
-                let mut by_node: BTreeMap<_, Vec<_>> = BTreeMap::new();
-                for span in batch {
-                    by_node.entry(span.node).or_default().push(Process::span(span));
-                }
-                for (node, spans) in by_node {
-                    exporter.set_resource(&process.resource(node));
-                    let count = spans.len();
-                    shared.settle(count, exporter.export(spans).await);
-                }
+    /// Exports a request of `count` items, and returns how many of them are lost.
+    async fn export(&self, exporter: &Exporter, request: impl prost::Message + Clone + 'static, count: usize) -> u64 {
+        match exporter.export(request).await {
+            Ok(partial) if partial.rejected <= 0 => 0,
+            Ok(partial) => {
+                self.warn(&format!(
+                    "it rejected {} items: {:.200}",
+                    partial.rejected, partial.error_message
+                ));
+                partial.rejected.unsigned_abs()
             }
-        });
-        Ok(sender)
+            Err(why) => {
+                self.warn(&why);
+                count as u64
+            }
+        }
     }
 
-    fn export_lines(&self, channel: Channel, process: Process) -> anyhow::Result<mpsc::Sender<Said>> {
-        let mut exporter = LogExporter::builder()
-            .with_tonic()
-            .with_channel(channel)
-            .build()
-            .context("exporting logs")?;
-        exporter.set_resource(&process.resource(None));
-        let ((sender, mut waiting), shared) = (mpsc::channel::<Said>(QUEUE), self.clone());
+    fn export_batches<T, R>(
+        &self,
+        exporter: Exporter,
+        process: Process,
+        encode: fn(&Process, Vec<T>) -> R,
+    ) -> mpsc::Sender<T>
+    where
+        T: Send + 'static,
+        R: prost::Message + Clone + 'static,
+    {
+        let ((sender, mut waiting), shared) = (mpsc::channel::<T>(QUEUE), self.clone());
         self.spawn(async move {
-            let scope = scope();
             while let Some(batch) = shared.next(&mut waiting).await {
-                let records: Vec<_> = batch.into_iter().map(|said| process.record(said)).collect();
-                let scoped: Vec<_> = records.iter().map(|record| (record, &scope)).collect();
-                shared.settle(records.len(), exporter.export(LogBatch::new(&scoped)).await);
+                let count = batch.len();
+                let lost = shared.export(&exporter, encode(&process, batch), count).await;
+                shared.dropped.fetch_add(lost, Ordering::Relaxed);
             }
         });
-        Ok(sender)
+        sender
     }
 
     /// Metrics are cumulative, so the next export makes up for one that fails.
     fn export_metrics(
         &self,
-        channel: Channel,
+        exporter: Exporter,
+        every: Duration,
         process: Process,
         figures: impl Fn() -> Vec<Figure> + Send + 'static,
         wall: WallClock,
-    ) -> anyhow::Result<()> {
-        let (headers, every, shared) = (Signal::Metrics.headers()?, metrics_interval()?, self.clone());
-        let mut client = MetricsServiceClient::new(channel);
-        if Signal::Metrics.is_compressed() {
-            client = client.send_compressed(CompressionEncoding::Gzip);
-        }
+    ) {
+        let shared = self.clone();
         self.spawn(async move {
             let started = wall() * 1_000_000;
             let mut last = false;
             while !last {
                 last = timeout(every, shared.flushing.cancelled()).await.is_ok();
-                let mut request = tonic::Request::new(process.metrics(figures(), started, wall() * 1_000_000));
-                *request.metadata_mut() = headers.clone();
-                shared.settle(0, client.export(request).await.map(drop));
+                let request = process.metrics(figures(), started, wall() * 1_000_000);
+                shared.export(&exporter, request, 0).await;
             }
         });
-        Ok(())
     }
-}
-
-fn connect(address: &str, authorities: Option<PathBuf>, limit: Duration) -> anyhow::Result<Channel> {
-    let address = address.trim_end_matches('/');
-    let limited = |endpoint: Endpoint| endpoint.timeout(limit).connect_timeout(limit);
-    let Some(place) = address.strip_prefix("https://") else {
-        return Ok(limited(Endpoint::from_shared(address.to_owned())?).connect_lazy());
-    };
-    let web = Web::believing(authorities.as_deref())?.speaking_http2();
-    // Encryption is ours, and tonic is not told of it.
-    let endpoint = limited(Endpoint::from_shared(format!("http://{place}"))?).origin(address.parse()?);
-    Ok(endpoint.connect_with_connector_lazy(tower::service_fn(move |uri: Uri| {
-        let web = web.clone();
-        async move {
-            let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(443));
-            web.dial(host.trim_matches(['[', ']']), port).await.map(TokioIo::new)
-        }
-    })))
 }

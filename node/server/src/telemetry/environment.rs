@@ -1,144 +1,367 @@
-//! The `OTEL_*` variables that the SDK leaves to its caller. It reads headers, timeouts, compression, the service name and resource
-//! attributes of traces and logs itself.
+//! Export settings from `[telemetry]` and the `OTEL_*` variables. Platforms set those for all their programs, so a value that cannot
+//! be used is a warning and never an error.
 //!
 //! Source: OpenTelemetry specification, "Environment Variable Specification" and "OpenTelemetry Protocol Exporter".
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context as _, bail};
 use percent_encoding::percent_decode_str;
 use portcullis_config::TelemetrySection;
-use tonic::metadata::{AsciiMetadataKey, MetadataMap};
+use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue};
+use url::Url;
 
-/// A kind of telemetry, as variables name it.
-#[derive(Debug, Clone, Copy)]
+/// Of released containers, so many in a hundred have a trace unless the configuration says otherwise.
+const RELEASES_PERCENT: u8 = 1;
+const GRPC_PORT: u16 = 4317;
+const HTTP_PORT: u16 = 4318;
+const ENDPOINT: &str = "OTEL_EXPORTER_OTLP_ENDPOINT";
+const INTERVAL: &str = "OTEL_METRIC_EXPORT_INTERVAL";
+const DISABLED: &str = "OTEL_SDK_DISABLED";
+const OPTIONS: [&str; 7] = [
+    "ENDPOINT",
+    "PROTOCOL",
+    "INSECURE",
+    "CERTIFICATE",
+    "HEADERS",
+    "COMPRESSION",
+    "TIMEOUT",
+];
+
+/// A kind of telemetry.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Signal {
     Traces,
     Logs,
     Metrics,
 }
 
-/// Of released containers, so many in a hundred have a trace unless the configuration says otherwise.
-const RELEASES_PERCENT: u8 = 1;
-
-fn variable(name: &str) -> Option<String> {
-    std::env::var(name)
-        .ok()
-        .map(|value| value.trim().to_owned())
-        .filter(|value| !value.is_empty())
-}
-
 impl Signal {
-    const ALL: [Self; 3] = [Self::Traces, Self::Logs, Self::Metrics];
+    pub(super) const ALL: [Self; 3] = [Self::Traces, Self::Logs, Self::Metrics];
 
-    fn word(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         match self {
-            Self::Traces => "TRACES",
-            Self::Logs => "LOGS",
-            Self::Metrics => "METRICS",
+            Self::Traces => "traces",
+            Self::Logs => "logs",
+            Self::Metrics => "metrics",
         }
     }
 
-    /// An option of the exporter with the name of its variable: this signal's, or else the general one.
-    fn option(self, option: &str) -> Option<(String, String)> {
-        let names = [
-            format!("OTEL_EXPORTER_OTLP_{}_{option}", self.word()),
+    fn exporter_variable(self) -> String {
+        format!("OTEL_{}_EXPORTER", self.name().to_ascii_uppercase())
+    }
+
+    /// The variables of an exporter option: this signal's, then the general one.
+    fn variables(self, option: &str) -> [String; 2] {
+        [
+            format!("OTEL_EXPORTER_OTLP_{}_{option}", self.name().to_ascii_uppercase()),
             format!("OTEL_EXPORTER_OTLP_{option}"),
-        ];
+        ]
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Protocol {
+    Grpc,
+    Http,
+}
+
+/// Where and how one signal is exported.
+pub(super) struct Destination {
+    pub(super) url: Url,
+    pub(super) protocol: Protocol,
+    pub(super) authorities: Option<PathBuf>,
+    pub(super) headers: HeaderMap,
+    pub(super) gzip: bool,
+    /// For one export with its retries.
+    pub(super) timeout: Duration,
+}
+
+/// The variables, and the warnings about those read so far. No warning quotes a header or a URL, which may hold secrets.
+pub(super) struct Environment {
+    variables: BTreeMap<String, String>,
+    pub(super) warnings: BTreeSet<String>,
+}
+
+impl Environment {
+    pub(super) fn of_process() -> Self {
+        let text = |text: std::ffi::OsString| text.to_string_lossy().trim().to_owned();
+        Self::new(std::env::vars_os().map(|(name, value)| (text(name), text(value))))
+    }
+
+    fn new(variables: impl Iterator<Item = (String, String)>) -> Self {
+        let variables: BTreeMap<_, _> = variables
+            .filter(|(name, value)| name.starts_with("OTEL_") && !value.is_empty())
+            .collect();
+        let mut known =
+            Vec::from([INTERVAL, DISABLED, "OTEL_SERVICE_NAME", "OTEL_RESOURCE_ATTRIBUTES"].map(str::to_owned));
+        for signal in Signal::ALL {
+            known.push(signal.exporter_variable());
+            known.extend(OPTIONS.iter().flat_map(|option| signal.variables(option)));
+        }
+        let unknown: Vec<_> = variables.keys().filter(|name| !known.contains(name)).cloned().collect();
+        let warning = (!unknown.is_empty()).then(|| format!("{}: not supported, and ignored", unknown.join(", ")));
+        Self {
+            variables,
+            warnings: warning.into_iter().collect(),
+        }
+    }
+
+    fn first(&self, names: &[String]) -> Option<(String, String)> {
         names
-            .into_iter()
-            .find_map(|name| Some((name.clone(), variable(&name)?)))
+            .iter()
+            .find_map(|name| Some((name.clone(), self.variables.get(name)?.clone())))
     }
 
-    /// Where it goes, and the CAs that vouch for that; none if it is switched off.
-    pub(super) fn destination(self, section: &TelemetrySection) -> anyhow::Result<Option<(String, Option<PathBuf>)>> {
-        let exporter = format!("OTEL_{}_EXPORTER", self.word());
-        match variable(&exporter).map(|value| value.to_ascii_lowercase()).as_deref() {
-            None | Some("otlp") => {}
-            Some("none") => return Ok(None),
-            Some(other) => bail!("{exporter}: {other:?} is not supported; expected otlp or none"),
-        }
-        if let Some((name, protocol)) = self.option("PROTOCOL").filter(|(_, protocol)| protocol != "grpc") {
-            bail!("{name}: {protocol:?} is not supported; use grpc, on the collector's port 4317");
-        }
-        if let Some((name, _)) = self.option("CLIENT_CERTIFICATE").or_else(|| self.option("CLIENT_KEY")) {
-            bail!("{name} is not supported; authenticate with OTEL_EXPORTER_OTLP_HEADERS");
-        }
-        let own = variable(&format!("OTEL_EXPORTER_OTLP_{}_ENDPOINT", self.word()));
-        let Some(endpoint) = own.or_else(|| Some(section.collector.clone()).filter(|url| !url.is_empty())) else {
-            return Ok(None);
-        };
-        let insecure = self
-            .option("INSECURE")
-            .is_some_and(|(_, value)| value.eq_ignore_ascii_case("true"));
-        let endpoint = match endpoint.contains("://") {
-            true => endpoint,
-            false => format!("{}://{endpoint}", if insecure { "http" } else { "https" }),
-        };
-        let authorities = section
-            .authorities
-            .clone()
-            .or_else(|| self.option("CERTIFICATE").map(|(_, path)| path.into()));
-        Ok(Some((endpoint, authorities)))
+    /// The first valid value of these variables, whatever its case.
+    fn parsed<T>(&mut self, names: &[String], expected: &str, parse: impl Fn(&str) -> Option<T>) -> Option<T> {
+        names.iter().find_map(|name| {
+            let value = self.variables.get(name)?;
+            let parsed = parse(&value.to_ascii_lowercase());
+            if parsed.is_none() {
+                self.warnings
+                    .insert(format!("{name}: {value:?} is ignored; expected {expected}"));
+            }
+            parsed
+        })
     }
 
-    /// Its headers. An error does not repeat them: they hold secrets.
-    pub(super) fn headers(self) -> anyhow::Result<MetadataMap> {
-        let mut headers = MetadataMap::new();
-        let Some((name, list)) = self.option("HEADERS") else {
-            return Ok(headers);
+    fn flag(&mut self, names: &[String]) -> bool {
+        self.parsed(names, "true or false", |value| value.parse::<bool>().ok())
+            .unwrap_or(false)
+    }
+
+    /// See [`with_environment`].
+    pub(super) fn section(&mut self, section: Option<TelemetrySection>) -> Option<TelemetrySection> {
+        if self.flag(&[DISABLED.to_owned()]) {
+            return None;
+        }
+        let named = Signal::ALL
+            .iter()
+            .any(|signal| self.first(&signal.variables("ENDPOINT")).is_some());
+        section.or_else(|| {
+            named.then(|| TelemetrySection {
+                collector: self.variables.get(ENDPOINT).cloned().unwrap_or_default(),
+                protocol: None,
+                authorities: None,
+                releases_percent: RELEASES_PERCENT,
+            })
+        })
+    }
+
+    /// None if the signal is switched off or has no usable endpoint.
+    pub(super) fn destination(&mut self, signal: Signal, section: &TelemetrySection) -> Option<Destination> {
+        if !self.is_exported(signal) {
+            return None;
+        }
+        let (url, protocol) = self.endpoint(signal, section)?;
+        let certificate = self
+            .first(&signal.variables("CERTIFICATE"))
+            .map(|(_, path)| PathBuf::from(path));
+        let gzip = self.parsed(&signal.variables("COMPRESSION"), "gzip or none", |value| {
+            matches!(value, "gzip" | "none").then_some(value == "gzip")
+        });
+        let timeout = match self.parsed(&signal.variables("TIMEOUT"), "milliseconds", |value| {
+            value.parse::<u32>().ok()
+        }) {
+            None => 10_000,
+            // No limit: 49 days.
+            Some(0) => u32::MAX,
+            Some(ms) => ms,
         };
+        Some(Destination {
+            url,
+            protocol,
+            authorities: section.authorities.clone().or(certificate),
+            headers: self.headers(signal),
+            gzip: gzip.unwrap_or(false),
+            timeout: Duration::from_millis(timeout.into()),
+        })
+    }
+
+    fn is_exported(&mut self, signal: Signal) -> bool {
+        let Some((name, list)) = self.first(&[signal.exporter_variable()]) else {
+            return true;
+        };
+        let exporters: Vec<_> = list.split(',').map(|one| one.trim().to_ascii_lowercase()).collect();
+        let is_exported = exporters.iter().any(|one| one == "otlp");
+        if let Some(other) = exporters.iter().find(|one| !matches!(one.as_str(), "otlp" | "none")) {
+            let effect = if is_exported {
+                "exported by OTLP only"
+            } else {
+                "not exported"
+            };
+            self.warnings.insert(format!(
+                "{name}: {other:?} is not supported, so {} are {effect}; expected otlp or none",
+                signal.name()
+            ));
+        }
+        is_exported
+    }
+
+    fn endpoint(&mut self, signal: Signal, section: &TelemetrySection) -> Option<(Url, Protocol)> {
+        let own = self.first(&signal.variables("ENDPOINT")[..1]);
+        let is_shared = own.is_none();
+        let (name, mut text) = own.unwrap_or_else(|| {
+            let is_variable = self.variables.get(ENDPOINT) == Some(&section.collector);
+            let name = if is_variable { ENDPOINT } else { "telemetry.collector" };
+            (name.to_owned(), section.collector.clone())
+        });
+        if text.is_empty() {
+            return None;
+        }
+        if !text.contains("://") {
+            let insecure = self.flag(&signal.variables("INSECURE"));
+            text.insert_str(0, if insecure { "http://" } else { "https://" });
+        }
+        let Some(mut url) = Url::parse(&text)
+            .ok()
+            .filter(|url| matches!(url.scheme(), "http" | "https"))
+        else {
+            self.warnings.insert(format!(
+                "{name}: nothing is exported to it; expected http://HOST:PORT or https://HOST:PORT"
+            ));
+            return None;
+        };
+        let path = format!("/v1/{}", signal.name());
+        let stated = section
+            .protocol
+            .as_deref()
+            .filter(|_| is_shared)
+            .and_then(protocol_named);
+        let protocol = match stated.or_else(|| self.protocol(signal)) {
+            Some(protocol) => protocol,
+            None if url.port() == Some(HTTP_PORT) || url.path().ends_with(&path) => Protocol::Http,
+            None => Protocol::Grpc,
+        };
+        if matches!(
+            (protocol, url.port()),
+            (Protocol::Http, Some(GRPC_PORT)) | (Protocol::Grpc, Some(HTTP_PORT))
+        ) {
+            self.warnings.insert(format!("{name}: the port does not fit the protocol; grpc usually has {GRPC_PORT}, and http/protobuf {HTTP_PORT}"));
+        }
+        if protocol == Protocol::Http && is_shared {
+            let path = format!("{}{path}", url.path().trim_end_matches('/'));
+            url.set_path(&path);
+        }
+        Some((url, protocol))
+    }
+
+    fn protocol(&mut self, signal: Signal) -> Option<Protocol> {
+        let names = signal.variables("PROTOCOL");
+        if let Some((name, _)) = self
+            .first(&names)
+            .filter(|(_, value)| value.eq_ignore_ascii_case("http/json"))
+        {
+            self.warnings
+                .insert(format!("{name}: http/json is not supported, so http/protobuf is used"));
+            return Some(Protocol::Http);
+        }
+        self.parsed(&names, "grpc or http/protobuf", protocol_named)
+    }
+
+    fn headers(&mut self, signal: Signal) -> HeaderMap {
+        let mut headers = HeaderMap::new();
+        let (name, list) = self.first(&signal.variables("HEADERS")).unwrap_or_default();
         for pair in list.split(',').filter(|pair| !pair.trim().is_empty()) {
-            let header = pair.split_once('=').and_then(|(key, value)| {
-                let value = percent_decode_str(value.trim()).decode_utf8().ok()?;
-                Some((key.trim().parse::<AsciiMetadataKey>().ok()?, value.parse().ok()?))
+            let added = pair.split_once('=').and_then(|(key, value)| {
+                let mut value: HeaderValue = percent_decode_str(value.trim()).decode_utf8().ok()?.parse().ok()?;
+                value.set_sensitive(true);
+                headers.try_append(key.trim().parse::<HeaderName>().ok()?, value).ok()
             });
-            let (key, value) = header.with_context(|| format!("{name}: expected KEY=VALUE, separated by commas"))?;
-            headers.append(key, value);
+            if added.is_none() {
+                self.warnings.insert(format!(
+                    "{name}: an entry is ignored; expected KEY=VALUE, separated by commas"
+                ));
+            }
         }
-        Ok(headers)
+        headers
     }
 
-    pub(super) fn is_compressed(self) -> bool {
-        self.option("COMPRESSION").is_some_and(|(_, value)| value == "gzip")
-    }
-
-    /// How long one export may take, with its retries.
-    pub(super) fn timeout(self) -> anyhow::Result<Duration> {
-        milliseconds(self.option("TIMEOUT"), Duration::from_secs(10))
+    /// Between two exports of metrics.
+    pub(super) fn metrics_interval(&mut self) -> Duration {
+        let ms = self.parsed(&[INTERVAL.to_owned()], "milliseconds above 0", |value| {
+            value.parse::<u32>().ok().filter(|ms| *ms > 0)
+        });
+        Duration::from_millis(ms.unwrap_or(15_000).into())
     }
 }
 
-/// Between two exports of metrics.
-pub(super) fn metrics_interval() -> anyhow::Result<Duration> {
-    const NAME: &str = "OTEL_METRIC_EXPORT_INTERVAL";
-    milliseconds(
-        variable(NAME).map(|value| (NAME.to_owned(), value)),
-        Duration::from_secs(15),
-    )
-}
-
-fn milliseconds(set: Option<(String, String)>, usual: Duration) -> anyhow::Result<Duration> {
-    let Some((name, value)) = set else { return Ok(usual) };
-    let ms = value.parse::<u32>().ok().filter(|ms| *ms > 0);
-    Ok(Duration::from_millis(
-        ms.with_context(|| format!("{name}: expected milliseconds above 0"))?
-            .into(),
-    ))
+fn protocol_named(name: &str) -> Option<Protocol> {
+    match name {
+        "grpc" => Some(Protocol::Grpc),
+        "http/protobuf" => Some(Protocol::Http),
+        _ => None,
+    }
 }
 
 /// What holds with the environment: it can switch export on without a `[telemetry]` section, and off despite one.
 pub fn with_environment(section: Option<TelemetrySection>) -> Option<TelemetrySection> {
-    if variable("OTEL_SDK_DISABLED").is_some_and(|value| value.eq_ignore_ascii_case("true")) {
-        return None;
+    Environment::of_process().section(section)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The destination of logs, and the warnings. `~` abbreviates `OTEL_EXPORTER_OTLP_`.
+    fn logs(variables: &str) -> (Option<Destination>, String) {
+        let variables = format!("~ENDPOINT=http://c:1 {variables}").replace('~', "OTEL_EXPORTER_OTLP_");
+        let pairs = variables.split(' ').filter_map(|pair| pair.split_once('='));
+        let mut environment = Environment::new(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        let section = environment.section(None).unwrap();
+        assert_eq!(environment.metrics_interval(), Duration::from_secs(15));
+        let destination = environment.destination(Signal::Logs, &section);
+        (destination, Vec::from_iter(environment.warnings).join("\n"))
     }
-    let named = Signal::ALL.iter().any(|signal| signal.option("ENDPOINT").is_some());
-    section.or_else(|| {
-        named.then(|| TelemetrySection {
-            collector: variable("OTEL_EXPORTER_OTLP_ENDPOINT").unwrap_or_default(),
-            authorities: None,
-            releases_percent: RELEASES_PERCENT,
-        })
-    })
+
+    #[test]
+    fn only_a_shared_http_endpoint_gets_the_path_of_the_signal() {
+        for (variables, url, protocol) in [
+            ("~TIMEOUT=0", "http://c:1/", Protocol::Grpc),
+            ("~PROTOCOL=HTTP/protobuf", "http://c:1/v1/logs", Protocol::Http),
+            (
+                "~PROTOCOL=http/protobuf ~LOGS_PROTOCOL=grpc",
+                "http://c:1/",
+                Protocol::Grpc,
+            ),
+            ("~ENDPOINT=c:4318/otlp/", "https://c:4318/otlp/v1/logs", Protocol::Http),
+            ("~LOGS_ENDPOINT=d:4318 ~INSECURE=true", "http://d:4318/", Protocol::Http),
+            ("~LOGS_ENDPOINT=https://d/v1/logs", "https://d/v1/logs", Protocol::Http),
+        ] {
+            let (destination, warnings) = logs(variables);
+            let destination = destination.unwrap();
+            assert_eq!(
+                (destination.url.as_str(), destination.protocol, warnings.as_str()),
+                (url, protocol, "")
+            );
+        }
+    }
+
+    #[test]
+    fn an_unusable_value_is_a_warning_that_names_its_variable_and_no_secret() {
+        for (variable, is_exported) in [
+            ("OTEL_LOGS_EXPORTER=console", false),
+            ("OTEL_LOGS_EXPORTER=console,otlp", true),
+            ("OTEL_METRIC_EXPORT_INTERVAL=0", true),
+            ("OTEL_SDK_DISABLED=1", true),
+            ("OTEL_TRACES_SAMPLER=always_on", true),
+            ("~ENDPOINT=unix:///secret", false),
+            ("~PROTOCOL=http/json", true),
+            ("~PROTOCOL=thrift", true),
+            ("~COMPRESSION=zstd", true),
+            ("~TIMEOUT=10s", true),
+            ("~HEADERS=a=b,secret", true),
+            ("~CLIENT_KEY=secret", true),
+        ] {
+            let (destination, warnings) = logs(variable);
+            let name = variable.trim_start_matches('~').split('=').next().unwrap();
+            assert!(
+                warnings.contains(name) && !warnings.contains("secret"),
+                "{variable}: {warnings}"
+            );
+            assert_eq!(destination.is_some(), is_exported, "{variable}");
+        }
+    }
 }

@@ -130,15 +130,6 @@ struct Sending(Repeats);
 
 impl<S: Subscriber> Layer<S> for Sending {
     fn on_event(&self, event: &Event<'_>, _context: Context<'_, S>) {
-        // The exporter tells in no other way what a collector has rejected of a batch.
-        if event.metadata().name().ends_with(".PartialSuccess")
-            && let Some(sent) = SENT.load_full()
-        {
-            let about = Line::of(event).about.into_iter();
-            let rejected = about.filter(|(name, _)| matches!(*name, "rejected_log_records" | "rejected_spans"));
-            sent.1
-                .count_dropped(rejected.filter_map(|(_, count)| count.parse::<u64>().ok()).sum());
-        }
         // Sending makes the libraries talk, and those lines would have to be sent as well.
         if !event.metadata().target().starts_with("portcullis") {
             return;

@@ -9,11 +9,12 @@
 //! | `calls` | how long calls take |
 //! | `port` | what happens in the port, counted from the decision log |
 //! | `trace`, `journeys` | the trace of each inspection, made from the decision log |
-//! | `collector`, `otlp`, `environment` | exporting all of it with the OpenTelemetry SDK |
+//! | `collector`, `otlp`, `exporter`, `environment` | OTLP export: queues, messages, transports, settings |
 
 pub mod calls;
 pub mod collector;
 mod environment;
+mod exporter;
 pub mod figure;
 pub mod journeys;
 pub mod line;
@@ -25,4 +26,5 @@ mod repeats;
 pub mod trace;
 
 pub use self::environment::with_environment;
+pub use self::exporter::Export;
 pub use self::lines::{Lines, start, start_quiet};

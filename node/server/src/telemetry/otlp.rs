@@ -1,11 +1,14 @@
-//! Spans and log lines as the SDK's types, and metrics as OTLP messages: the SDK takes no histograms that are already aggregated.
+//! OTLP requests. Spans and log lines go through the SDK's types; metrics do not, as it takes no aggregated histograms.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use opentelemetry::logs::{LogRecord as _, Logger as _, LoggerProvider as _, Severity};
 use opentelemetry::trace::{Link, SpanContext, SpanId, SpanKind, Status, TraceFlags, TraceId, TraceState};
 use opentelemetry::{InstrumentationScope, KeyValue};
+use opentelemetry_proto::tonic::collector::logs::v1::ExportLogsServiceRequest;
 use opentelemetry_proto::tonic::collector::metrics::v1::ExportMetricsServiceRequest;
+use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use opentelemetry_proto::tonic::common::v1 as common;
 use opentelemetry_proto::tonic::metrics::v1::metric::Data;
 use opentelemetry_proto::tonic::metrics::v1::number_data_point::Value as NumberOf;
@@ -13,8 +16,10 @@ use opentelemetry_proto::tonic::metrics::v1::{
     AggregationTemporality, Gauge, Histogram, HistogramDataPoint, Metric, NumberDataPoint, ResourceMetrics,
     ScopeMetrics, Sum,
 };
+use opentelemetry_proto::transform::logs::tonic::group_logs_by_resource_and_scope;
+use opentelemetry_proto::transform::trace::tonic::group_spans_by_resource_and_scope;
 use opentelemetry_sdk::Resource;
-use opentelemetry_sdk::logs::{SdkLogRecord, SdkLogger, SdkLoggerProvider};
+use opentelemetry_sdk::logs::{LogBatch, SdkLogRecord, SdkLogger, SdkLoggerProvider};
 use opentelemetry_sdk::resource::{EnvResourceDetector, TelemetryResourceDetector};
 use opentelemetry_sdk::trace::{SpanData, SpanEvents, SpanLinks};
 use portcullis_domain::id::NodeId;
@@ -49,7 +54,7 @@ impl Process {
     }
 
     /// That of a node, by default this one. `OTEL_RESOURCE_ATTRIBUTES` and `OTEL_SERVICE_NAME` go over our own attributes.
-    pub(super) fn resource(&self, node: Option<NodeId>) -> Resource {
+    fn resource(&self, node: Option<NodeId>) -> Resource {
         let resource = Resource::builder_empty()
             .with_service_name(NAME)
             .with_attributes([
@@ -65,7 +70,29 @@ impl Process {
         }
     }
 
-    pub(super) fn span(span: Span) -> SpanData {
+    /// Each span goes under the node that did its step.
+    pub(super) fn spans(&self, spans: Vec<Span>) -> ExportTraceServiceRequest {
+        let mut by_node: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for span in spans {
+            by_node.entry(span.node).or_default().push(Self::span(span));
+        }
+        let groups = by_node
+            .into_iter()
+            .flat_map(|(node, spans)| group_spans_by_resource_and_scope(spans, &(&self.resource(node)).into()));
+        ExportTraceServiceRequest {
+            resource_spans: groups.collect(),
+        }
+    }
+
+    pub(super) fn logs(&self, lines: Vec<Said>) -> ExportLogsServiceRequest {
+        let scope = scope();
+        let records: Vec<_> = lines.into_iter().map(|said| self.record(said)).collect();
+        let scoped: Vec<_> = records.iter().map(|record| (record, &scope)).collect();
+        let resource_logs = group_logs_by_resource_and_scope(&LogBatch::new(&scoped), &(&self.resource(None)).into());
+        ExportLogsServiceRequest { resource_logs }
+    }
+
+    fn span(span: Span) -> SpanData {
         let context = |(trace, id): ([u8; 16], [u8; 8])| {
             SpanContext::new(
                 TraceId::from_bytes(trace),
@@ -100,7 +127,7 @@ impl Process {
         }
     }
 
-    pub(super) fn record(&self, (line, at, trace): Said) -> SdkLogRecord {
+    fn record(&self, (line, at, trace): Said) -> SdkLogRecord {
         let mut record = self.logger.create_log_record();
         record.set_timestamp(time(at));
         record.set_observed_timestamp(time(at));
@@ -148,7 +175,7 @@ impl Process {
     }
 }
 
-pub(super) fn scope() -> InstrumentationScope {
+fn scope() -> InstrumentationScope {
     InstrumentationScope::builder(NAME).build()
 }
 

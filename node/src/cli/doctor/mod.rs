@@ -3,6 +3,7 @@
 mod machine;
 mod model_servers;
 mod network;
+mod telemetry;
 
 use std::path::PathBuf;
 
@@ -80,6 +81,7 @@ pub(super) async fn run(output: &mut Output, args: &DoctorArgs) -> Result<Exit, 
                 found.push(network::certificate(&mut config, &args.config));
             }
             found.extend(network::look(&config).await);
+            found.extend(telemetry::look(&config).await);
             found.extend(model_servers::look(&config).await);
         }
         Err(error) => {

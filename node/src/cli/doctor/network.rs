@@ -107,10 +107,6 @@ pub(super) async fn look(config: &NodeConfig) -> Vec<Finding> {
             "identity provider",
             config.login.provider.as_ref().map(|provider| provider.issuer.as_str()),
         ),
-        (
-            "collector",
-            config.telemetry.as_ref().map(|telemetry| telemetry.collector.as_str()),
-        ),
     ];
     for (about, url) in services {
         if let Some(url) = url {

@@ -1,0 +1,345 @@
+//! Sends OTLP requests over gRPC or HTTP, with the retry rules of the OTLP specification.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Write as _;
+use std::time::Duration;
+
+use flate2::write::GzEncoder;
+use hyper_util::rt::TokioIo;
+use portcullis_config::TelemetrySection;
+use portcullis_identity::web::Web;
+use prost::Message;
+use tokio::time::{Instant, sleep, timeout_at};
+use tonic::codec::CompressionEncoding;
+use tonic::codegen::http::Uri;
+use tonic::codegen::http::uri::PathAndQuery;
+use tonic::metadata::MetadataMap;
+use tonic::transport::{Channel, Endpoint};
+use tonic::{Code, Status};
+use tonic_prost::ProstCodec;
+use tonic_types::StatusExt as _;
+
+use super::environment::{Destination, Environment, Protocol, Signal};
+
+/// The first and the longest pause between attempts.
+const BACKOFF: [Duration; 2] = [Duration::from_millis(200), Duration::from_secs(5)];
+const RESPONSE_BYTES_MAX: usize = 64 << 10;
+const PROTOBUF: &str = "application/x-protobuf";
+
+/// The export that the configuration and the environment ask for, as far as it is possible.
+pub struct Export {
+    pub(super) exporters: BTreeMap<Signal, Exporter>,
+    pub(super) metrics_interval: Duration,
+    /// The settings that cannot be used, and the effect of each.
+    pub warnings: BTreeSet<String>,
+}
+
+impl std::fmt::Debug for Export {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Export")
+    }
+}
+
+impl Export {
+    /// Reads the `OTEL_*` variables of this process. Needs a Tokio runtime, and does not connect yet.
+    pub fn new(section: Option<TelemetrySection>) -> Self {
+        let mut environment = Environment::of_process();
+        let section = environment.section(section);
+        let exporters = Signal::ALL.into_iter().filter_map(|signal| {
+            let destination = environment.destination(signal, section.as_ref()?)?;
+            match Transport::new(&destination) {
+                Ok(transport) => Some((
+                    signal,
+                    Exporter {
+                        signal,
+                        destination,
+                        transport,
+                    },
+                )),
+                Err(error) => {
+                    environment
+                        .warnings
+                        .insert(format!("{} are not exported: {error:#}", signal.name()));
+                    None
+                }
+            }
+        });
+        let exporters = exporters.collect();
+        Self {
+            exporters,
+            metrics_interval: environment.metrics_interval(),
+            warnings: environment.warnings,
+        }
+    }
+
+    /// Sends an empty request for each exported signal. Returns the signal's name and its collector, with the reason of a failure.
+    pub async fn probe(&self, limit: Duration) -> Vec<(&'static str, String, Result<(), String>)> {
+        let probes = self.exporters.values().map(|exporter| async move {
+            let result = exporter.attempt((), Instant::now() + limit).await;
+            let collector = exporter.destination.url.origin().ascii_serialization();
+            (
+                exporter.signal.name(),
+                collector,
+                result.map(drop).map_err(|failure| failure.why),
+            )
+        });
+        futures::future::join_all(probes).await
+    }
+}
+
+/// The responses of all three signals have these field numbers.
+#[derive(Clone, PartialEq, Message)]
+struct ExportResponse {
+    #[prost(message, optional, tag = "1")]
+    partial_success: Option<PartialSuccess>,
+}
+
+/// The part of a request that the collector has rejected.
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct PartialSuccess {
+    #[prost(int64, tag = "1")]
+    pub(super) rejected: i64,
+    #[prost(string, tag = "2")]
+    pub(super) error_message: String,
+}
+
+struct Failure {
+    why: String,
+    /// The least delay before a retry; none if the failure is final.
+    retry_after: Option<Duration>,
+}
+
+impl Failure {
+    fn permanent(why: impl ToString) -> Self {
+        Self {
+            why: why.to_string(),
+            retry_after: None,
+        }
+    }
+
+    fn of_connection(error: impl Into<anyhow::Error>) -> Self {
+        let error: anyhow::Error = error.into();
+        Self {
+            why: format!(
+                "{}; check the collector's address, and whether it expects grpc or http/protobuf",
+                error.root_cause()
+            ),
+            retry_after: Some(Duration::ZERO),
+        }
+    }
+
+    fn of_status(status: Status) -> Self {
+        // Only a status that was made on this side has a source.
+        if std::error::Error::source(&status).is_some() {
+            return Self::of_connection(status);
+        }
+        let delay = status.get_details_retry_info().and_then(|info| info.retry_delay);
+        let retry_after = match status.code() {
+            Code::ResourceExhausted => delay,
+            Code::Cancelled
+            | Code::DeadlineExceeded
+            | Code::Aborted
+            | Code::OutOfRange
+            | Code::Unavailable
+            | Code::DataLoss => Some(delay.unwrap_or_default()),
+            _ => None,
+        };
+        Self {
+            why: format!("gRPC status {:?}: {:.200}", status.code(), status.message()),
+            retry_after,
+        }
+    }
+}
+
+enum Transport {
+    Grpc(Channel),
+    Http(reqwest::Client),
+}
+
+impl Transport {
+    fn new(destination: &Destination) -> anyhow::Result<Self> {
+        let url = &destination.url;
+        let web = (url.scheme() == "https")
+            .then(|| Web::believing(destination.authorities.as_deref()))
+            .transpose()?;
+        if destination.protocol == Protocol::Http {
+            let builder = reqwest::Client::builder()
+                .no_proxy()
+                .redirect(reqwest::redirect::Policy::none());
+            let builder = match web {
+                Some(web) => builder.tls_backend_preconfigured(web.config()),
+                // Works on a machine without a trust store.
+                None => builder.tls_certs_only([]),
+            };
+            return Ok(Self::Http(builder.build()?));
+        }
+        let (host, port) = (
+            url.host_str().unwrap_or_default().to_owned(),
+            url.port_or_known_default().unwrap_or(443),
+        );
+        // Encryption is ours, and tonic is not told of it.
+        let endpoint = Endpoint::from_shared(format!("http://{host}:{port}"))?.connect_timeout(destination.timeout);
+        let Some(web) = web.map(Web::speaking_http2) else {
+            return Ok(Self::Grpc(endpoint.connect_lazy()));
+        };
+        let dial = tower::service_fn(move |_: Uri| {
+            let (web, host) = (web.clone(), host.clone());
+            async move { web.dial(host.trim_matches(['[', ']']), port).await.map(TokioIo::new) }
+        });
+        Ok(Self::Grpc(
+            endpoint.origin(url.as_str().parse()?).connect_with_connector_lazy(dial),
+        ))
+    }
+}
+
+/// The client for one signal.
+pub(super) struct Exporter {
+    signal: Signal,
+    destination: Destination,
+    transport: Transport,
+}
+
+impl Exporter {
+    /// Sends a request, and retries temporary failures within the timeout.
+    pub(super) async fn export(&self, request: impl Message + Clone + 'static) -> Result<PartialSuccess, String> {
+        let (deadline, mut backoff) = (Instant::now() + self.destination.timeout, BACKOFF[0]);
+        loop {
+            let failure = match self.attempt(request.clone(), deadline).await {
+                Ok(response) => return Ok(response.partial_success.unwrap_or_default()),
+                Err(failure) => failure,
+            };
+            let jittered = backoff.mul_f64(0.5 + rand::random::<f64>() / 2.0);
+            match failure.retry_after.map(|least| least.max(jittered)) {
+                Some(pause) if pause < deadline.saturating_duration_since(Instant::now()) => sleep(pause).await,
+                _ => return Err(failure.why),
+            }
+            backoff = BACKOFF[1].min(2 * backoff);
+        }
+    }
+
+    async fn attempt(&self, request: impl Message + 'static, deadline: Instant) -> Result<ExportResponse, Failure> {
+        let sent = match &self.transport {
+            Transport::Grpc(channel) => timeout_at(deadline, Box::pin(self.call(channel, request))).await,
+            Transport::Http(client) => timeout_at(deadline, Box::pin(self.post(client, request.encode_to_vec()))).await,
+        };
+        sent.map_err(|_| Failure::permanent("the collector did not respond in time"))?
+    }
+
+    async fn call(&self, channel: &Channel, request: impl Message + 'static) -> Result<ExportResponse, Failure> {
+        let method = PathAndQuery::from_static(match self.signal {
+            Signal::Traces => "/opentelemetry.proto.collector.trace.v1.TraceService/Export",
+            Signal::Logs => "/opentelemetry.proto.collector.logs.v1.LogsService/Export",
+            Signal::Metrics => "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export",
+        });
+        let mut grpc = tonic::client::Grpc::new(channel.clone());
+        if self.destination.gzip {
+            grpc = grpc
+                .send_compressed(CompressionEncoding::Gzip)
+                .accept_compressed(CompressionEncoding::Gzip);
+        }
+        let mut request = tonic::Request::new(request);
+        *request.metadata_mut() = MetadataMap::from_headers(self.destination.headers.clone());
+        grpc.ready().await.map_err(Failure::of_connection)?;
+        let response = grpc.unary(request, method, ProstCodec::default()).await;
+        response.map(tonic::Response::into_inner).map_err(Failure::of_status)
+    }
+
+    async fn post(&self, client: &reqwest::Client, mut body: Vec<u8>) -> Result<ExportResponse, Failure> {
+        let Destination { url, headers, gzip, .. } = &self.destination;
+        let mut request = client
+            .post(url.clone())
+            .header("content-type", PROTOBUF)
+            .headers(headers.clone());
+        if *gzip {
+            let mut encoder = GzEncoder::new(Vec::new(), flate2::Compression::fast());
+            body = encoder
+                .write_all(&body)
+                .and_then(|()| encoder.finish())
+                .map_err(Failure::permanent)?;
+            request = request.header("content-encoding", "gzip");
+        }
+        let broken = |error: reqwest::Error| Failure::of_connection(error.without_url());
+        let mut response = request
+            .header("content-length", body.len())
+            .body(body)
+            .send()
+            .await
+            .map_err(broken)?;
+        let status = response.status();
+        if !status.is_success() {
+            let seconds = response
+                .headers()
+                .get("retry-after")
+                .and_then(|value| value.to_str().ok()?.parse::<u64>().ok());
+            let delay = Duration::from_secs(seconds.unwrap_or(0));
+            return Err(Failure {
+                why: format!("HTTP status {status}"),
+                retry_after: matches!(status.as_u16(), 429 | 502..=504).then_some(delay),
+            });
+        }
+        let mut content = Vec::new();
+        while content.len() <= RESPONSE_BYTES_MAX
+            && let Some(chunk) = response.chunk().await.map_err(broken)?
+        {
+            content.extend_from_slice(&chunk);
+        }
+        ExportResponse::decode(content.as_slice())
+            .map_err(|_| Failure::permanent("the response is not OTLP; check the collector's URL"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    /// Exports to a server that gives these responses, one for each connection.
+    async fn export(responses: &'static [(&str, &str)]) -> Result<PartialSuccess, String> {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let destination = Destination {
+            url: format!("http://{}", listener.local_addr().unwrap()).parse().unwrap(),
+            protocol: Protocol::Http,
+            authorities: None,
+            headers: tonic::codegen::http::HeaderMap::new(),
+            gzip: false,
+            timeout: Duration::from_secs(60),
+        };
+        tokio::spawn(async move {
+            for (status, body) in responses {
+                let mut lines = BufReader::new(listener.accept().await.unwrap().0).lines();
+                while !lines.next_line().await.unwrap().unwrap().is_empty() {}
+                let response = format!("HTTP/1.1 {status}\r\nconnection: close\r\n\r\n{body}");
+                lines.get_mut().write_all(response.as_bytes()).await.unwrap();
+            }
+        });
+        let transport = Transport::new(&destination).unwrap();
+        let exporter = Exporter {
+            signal: Signal::Logs,
+            destination,
+            transport,
+        };
+        exporter.export(()).await
+    }
+
+    #[tokio::test]
+    async fn over_http_only_temporary_failures_are_retried_and_rejections_are_reported() {
+        const TAKEN: (&str, &str) = ("200 OK", "\x0a\x02\x08\x07");
+        assert_eq!(
+            export(&[("503 Busy", ""), ("429 Wait", ""), TAKEN])
+                .await
+                .unwrap()
+                .rejected,
+            7
+        );
+        assert!(export(&[("500 Broken", ""), TAKEN]).await.unwrap_err().contains("500"));
+        assert!(
+            export(&[("429 Wait\r\nretry-after: 61", ""), TAKEN])
+                .await
+                .unwrap_err()
+                .contains("429")
+        );
+        assert!(export(&[("200 OK", "<html>")]).await.unwrap_err().contains("not OTLP"));
+    }
+}
