@@ -91,6 +91,9 @@ mutants! {
     GateOverlooksOtherPort "gate-overlooks-other-port" "P19" "The release gate overlooks that cargo is for another port.";
     GateOverlooksManifest "gate-overlooks-manifest" "P19" "A container is selected and released without a manifest.";
     GateOverlooksExamination "gate-overlooks-examination" "P15" "The release gate overlooks an outstanding examination.";
+    GateOverlooksScreening "gate-overlooks-screening" "P15" "A container is scanned and released without a selection.";
+    GateOverlooksScan "gate-overlooks-scan" "P15" "A container that is selected for a scan is released without it.";
+    GateOverlooksDocumentCheck "gate-overlooks-document-check" "P15" "A selection releases a container before its document check.";
 }
 
 static CHOSEN: AtomicUsize = AtomicUsize::new(usize::MAX);

@@ -110,6 +110,10 @@ impl LaneActor {
             );
             return self.turn_away(DeviceReason::NotProfiled, detail);
         }
+        if ledger.awaits_arrival(case) {
+            let detail = format!("{} is an export; bring it once its gate-in is reported", case.equipment);
+            return self.turn_away(DeviceReason::NotProfiled, detail);
+        }
         // Selection follows the scoring of the manifest within moments.
         let stage = match ledger.awaits_selection(case) {
             true => Stage::Announced,

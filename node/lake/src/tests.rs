@@ -260,6 +260,7 @@ async fn a_visit_has_its_call_and_bills_and_a_closure_is_no_departure() {
         amendment: Default::default(),
         routing: Some(routing.into()),
         arrived: Some(ArrivalMode::Discharge),
+        planned_mass_g: None,
         released: false,
     });
     port.push(Event::VisitClosed {

@@ -315,6 +315,7 @@ fn bills_vessels_voyages_and_directions_follow_reports_amendments_and_closures()
             amendment: Amendment::default(),
             routing: Some(onward.into()),
             arrived: None,
+            planned_mass_g: None,
             released: false,
         },
         Event::VisitClosed {

@@ -165,12 +165,20 @@ async fn loading_ends_a_visit_and_discharge_or_arrival_begins_one(port: &Port) {
     assert_eq!(told_released(port, [waiting, released]).await, [false, true]);
 
     let first_visit = shown(port, released).await["number"].clone();
-    let restows = report("270+R1", 9, &[(released, 14), (unknown, 5)]);
-    assert_eq!(apply(&restows).await, json!({ "skipped": 2 }));
+    let restows = report("270+R1", 9, &[(released, 14), (unknown, 5), (waiting, 14)]);
+    assert_eq!(apply(&restows).await, json!({ "skipped": 3 }));
+    let alarms = port.by(BEN, &["alarm", "ls"]).await.stdout;
+    assert!(
+        alarms.contains(&format!("{waiting} as restowed")) && !alarms.contains(released),
+        "{alarms}"
+    );
     let loading = report("270+L1", 9, &[(released, 2), (waiting, 2)]);
     assert_eq!(apply(&loading).await, json!({ "departed": 1, "left_unreleased": 1 }));
     let alarms = port.by(BEN, &["alarm", "ls"]).await.stdout;
-    assert!(alarms.contains(&format!("exit:{waiting}")), "{alarms}");
+    assert!(
+        alarms.contains(&format!("exit:{waiting}")) && alarms.contains("gate vessel"),
+        "{alarms}"
+    );
     for listed in [&[(released, 2)][..], &[]] {
         assert_eq!(apply(&report("270+L1", 1, listed)).await, json!({ "refused": 1 }));
     }

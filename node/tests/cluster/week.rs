@@ -22,6 +22,7 @@ const RETURNING: &str = "WEKU000009";
 const ROLLED: &str = "WEKU000010";
 const FOR_HAMBURG: &str = "WEKU000011";
 const EXPORT: &str = "WEKU000012";
+const NEXT_EXPORT: &str = "WEKU000013";
 /// What the first vessel discharges.
 const DISCHARGED: [&str; 9] = [
     SEIZED,
@@ -221,6 +222,13 @@ async fn loading_ends_a_visit(week: &Week) {
     week.send(&T2, &FULMAR.export_manifest("M6", &[machines])).await;
     week.send(&T2, &gate_move(34, "G5", EXPORT)).await;
     week.told(&T2, &[EXPORT], RELEASED).await;
+    // T2 is now known to report gate-ins.
+    let pumps = Cargo::new("EXL1001", &[NEXT_EXPORT], "PUMPS").between("NLRTM", "USNYC");
+    week.send(&T2, &FULMAR.export_manifest("M9", &[pumps])).await;
+    week.blocked_by(NEXT_EXPORT, "arrival").await;
+    week.told(&T2, &[NEXT_EXPORT], WAITS).await;
+    week.send(&T2, &gate_move(34, "G6", NEXT_EXPORT)).await;
+    week.told(&T2, &[NEXT_EXPORT], RELEASED).await;
     week.send(&T2, &FULMAR.loading("L1", &[EXPORT])).await;
     let first = week.case(EXPORT).await;
     assert_eq!(first["stage"], "departed", "{first}");

@@ -136,6 +136,10 @@ pub fn record(result: &mut pb::ContainerResult, outcome: &Outcome, begun: Comman
 
 /// The same as [`record`], where `declares` says that the command was a `Declare`.
 pub fn record_step(result: &mut pb::ContainerResult, outcome: &Outcome, begun: CommandNo, declares: bool) {
+    // A restow stays skipped. Its log entry would tell the sender of a hold.
+    if result.outcome() == Effect::Skipped {
+        return;
+    }
     let applied = match outcome {
         Outcome::Applied(applied) => applied,
         Outcome::Refused(refusal) if refusal.reason == RefusalReason::RequestExpired => {

@@ -98,6 +98,7 @@ rules! {
     V3 WebhooksAreDelivered "Webhooks and their cursors are ledger state.",
     V4 ReleasesAreGated "A container is released only if the release gate has no open entry, and is selected once its goods are declared.",
     V4 ExitsAreScoped "An exit that another terminal reports raises an alarm, and leaves the inspection as it is.",
+    V4 AlarmsAreRenewed "A new cause renews a standing alarm, which keeps its earlier causes.",
     V4 VisitsAreTracked "Visits have calls, bills, arrivals, permits and stops, and a later arrival opens a new one.",
 }
 

@@ -20,6 +20,8 @@ use crate::screening::chart_key::ChartKey;
 pub const ALARMS_MAX: usize = 10_000;
 /// The longest time that an alarm may be shelved, milliseconds: a week.
 pub const SHELVED_MAX_MS: u64 = 7 * 24 * 3600 * 1000;
+/// The most bytes about earlier causes in an alarm's detail. The oldest stay, so that a flood cannot push them out.
+const EARLIER_MAX: usize = 1000;
 
 /// What an alarm is about. There is one alarm about one thing.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -66,7 +68,7 @@ pub enum AlarmKey {
     Witness(WitnessName),
     /// A webhook is stalled or suspended.
     Webhook(WebhookName),
-    /// A watch-list hit or a contradicting document arrived after a container had left.
+    /// A watch-list hit, a find or a contradicting document arrived after a container had left.
     Late(EquipmentId),
     /// A container's manifest is overdue.
     Manifest(EquipmentId),
@@ -168,6 +170,31 @@ impl AlarmKey {
             Self::Collector(_) => "collector",
             Self::Selection => "selection",
         }
+    }
+
+    /// Whether it reports something that happened, and not a condition that lasts.
+    fn is_incident(&self) -> bool {
+        matches!(
+            self,
+            Self::Exit(_)
+                | Self::Alone(_)
+                | Self::Radiation(_)
+                | Self::Late(_)
+                | Self::Collector(_)
+                | Self::Security(_)
+                | Self::Draw
+                | Self::Rollout(_)
+                | Self::Observing(_)
+        )
+    }
+
+    /// Whether another detail means another cause, and not only a newer measurement.
+    pub(crate) fn has_many_causes(&self) -> bool {
+        self.is_incident()
+            || matches!(
+                self,
+                Self::List(_) | Self::Algorithm(_) | Self::Witness(_) | Self::Partner(_) | Self::Fairness
+            )
     }
 
     /// The cluster version from which it can be raised.
@@ -369,6 +396,33 @@ impl Alarms {
         }
     }
 
+    /// Like [`Self::raise`], but a further incident or another cause makes a listed alarm new again, even a shelved one.
+    pub(crate) fn renew(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, mut detail: String) {
+        let is_news = |known: &&Alarm| key.is_incident() || (key.has_many_causes() && !known.detail.contains(&detail));
+        let Some(known) = self.0.get(&key).filter(is_news) else {
+            return self.raise(key, entry, at, detail);
+        };
+        let earlier = &known.detail;
+        if earlier.contains(&detail) {
+            detail.clone_from(earlier);
+        } else if key.is_incident() || known.returned_at.is_none() {
+            let mut starts = earlier.char_indices().map(|(start, _)| start);
+            let start = starts.find(|start| earlier.len() - start <= EARLIER_MAX).unwrap_or(0);
+            let gap = if start > 0 { "(more in the log) ..." } else { "" };
+            detail = format!("{detail}. Earlier: {gap}{}", &earlier[start..]);
+        }
+        let alarm = Alarm {
+            entry,
+            raised_at: at,
+            detail,
+            times: known.times.saturating_add(1),
+            returned_at: None,
+            acknowledged: None,
+            shelved: None,
+        };
+        self.0.insert(key, alarm);
+    }
+
     /// The cause is gone.
     pub(crate) fn clear(&mut self, key: &AlarmKey, at: Timestamp) {
         // These need no answer once the container is dealt with, and would otherwise fill the list.
@@ -387,19 +441,7 @@ impl Alarms {
     pub(crate) fn acknowledge(&mut self, key: &AlarmKey, response: Response) {
         if let Some(known) = self.0.get_mut(key) {
             // What has happened once does not end by itself: there is nothing more to wait for.
-            match known.returned_at.is_some()
-                || matches!(
-                    key,
-                    AlarmKey::Exit(_)
-                        | AlarmKey::Alone(_)
-                        | AlarmKey::Radiation(_)
-                        | AlarmKey::Late(_)
-                        | AlarmKey::Collector(_)
-                        | AlarmKey::Security(_)
-                        | AlarmKey::Draw
-                        | AlarmKey::Rollout(_)
-                        | AlarmKey::Observing(_)
-                ) {
+            match known.returned_at.is_some() || key.is_incident() {
                 true => drop(self.0.remove(key)),
                 false => known.acknowledged = Some(response),
             }
@@ -493,6 +535,20 @@ mod tests {
         assert!(alarm.is_shelved(Timestamp(19)) && !alarm.is_shelved(Timestamp(20)));
         alarms.shelve(&KEY, Timestamp(0), response(12));
         assert!(!alarms.get(&KEY).unwrap().is_shelved(Timestamp(13)));
+    }
+
+    #[test]
+    fn a_flood_of_causes_keeps_the_first_and_the_last_in_bounded_space() {
+        let mut alarms = Alarms::default();
+        for n in 0..500 {
+            alarms.renew(AlarmKey::Draw, EntryNo(n), Timestamp(n), format!("Schlüssel <{n}>"));
+        }
+        let Alarm { detail, times, .. } = alarms.get(&AlarmKey::Draw).unwrap();
+        assert!(
+            detail.starts_with("Schlüssel <499>") && detail.ends_with("Schlüssel <0>"),
+            "{detail}"
+        );
+        assert!(*times == 500 && detail.len() < EARLIER_MAX + 100);
     }
 
     #[test]

@@ -75,16 +75,54 @@ pub(crate) fn plan_differences(plan: &Manifest, manifest: &Manifest) -> Option<S
         let [plan, manifest] = [plan, manifest].map(|one| if one.empty { "empty" } else { "full" });
         return Some(format!("the plan says {plan}, the manifest {manifest}"));
     }
+    undeclared_dangerous_goods(plan, manifest).or_else(|| mass_difference(plan.declared_mass_g()?, manifest))
+}
+
+pub(crate) fn undeclared_dangerous_goods(plan: &Manifest, manifest: &Manifest) -> Option<String> {
     let declared = |number: &u16| manifest.goods.iter().any(|item| item.dangerous_goods == Some(*number));
     let mut dangerous = plan.goods.iter().filter_map(|item| item.dangerous_goods);
-    if let Some(number) = dangerous.find(|number| !declared(number)) {
-        return Some(format!(
-            "the plan has dangerous goods UN {number:04}, the manifest does not"
-        ));
-    }
-    let (planned, stated) = plan.declared_mass_g().zip(manifest.declared_mass_g())?;
+    let number = dangerous.find(|number| !declared(number))?;
+    Some(format!(
+        "the plan has dangerous goods UN {number:04}, the manifest does not"
+    ))
+}
+
+/// How a manifest differs from a plan's mass in grams, in words.
+pub(crate) fn mass_difference(planned: u64, manifest: &Manifest) -> Option<String> {
+    let stated = manifest.declared_mass_g()?;
     (planned.abs_diff(stated) > stated / 10 + TARE_G)
         .then(|| format!("the plan says {} kg, the manifest {} kg", planned / 1000, stated / 1000))
+}
+
+/// What a customs declaration says against the carrier's manifests, in words.
+///
+/// Carriers often code only the main goods, and loosely, so one shared HS chapter is agreement. Goods without a code may be any.
+pub(crate) fn declarant_differences(all: &[PackedManifest]) -> Option<String> {
+    let of_kind = |kind| all.iter().filter(move |one| DocumentKind::of(one) == kind);
+    of_kind(DocumentKind::Declaration).find_map(|declaration| {
+        let own = &declaration.routing;
+        let covers = |other: &Routing| own.bills.is_empty() || other.bills.is_empty() || own.shares_bill(other);
+        let manifests = Vec::from_iter(of_kind(DocumentKind::CargoManifest).filter(|one| covers(&one.routing)));
+        let is_hollow = |one: &Manifest, other: &Manifest| one.empty && !other.empty && declares_goods(other);
+        if manifests
+            .iter()
+            .any(|one| is_hollow(one, declaration) || is_hollow(declaration, one))
+        {
+            return Some("the manifest and a declaration disagree on whether it is empty".to_owned());
+        }
+        let (carried, declared) = (chapters(&manifests)?, chapters(&[declaration])?);
+        carried.is_disjoint(&declared).then(|| {
+            let [carried, declared] = [carried, declared].map(|each| Vec::from_iter(each).join(", "));
+            format!("the manifest has goods of HS chapter {carried}, a declaration of {declared}")
+        })
+    })
+}
+
+/// The HS chapters of the goods; none unless there are goods and all have a code.
+fn chapters<'a>(manifests: &[&'a PackedManifest]) -> Option<BTreeSet<&'a str>> {
+    let goods = manifests.iter().copied().flat_map(|one| &one.goods);
+    let chapters: Option<BTreeSet<&str>> = goods.map(|item| item.commodity_code.as_str().get(..2)).collect();
+    chapters.filter(|chapters| !chapters.is_empty())
 }
 
 /// Whether a report of an arrival corrects a plan, which otherwise states more: full or empty, the mass, or dangerous goods.

@@ -264,6 +264,18 @@ impl Routing {
         self.bills.iter().any(|bill| bill.number == *number)
     }
 
+    pub(crate) fn shares_bill(&self, other: &Self) -> bool {
+        other.bills.iter().any(|bill| self.has_bill(&bill.number))
+    }
+
+    /// Whether both have the same call in or out; none if they state no call in the same direction.
+    pub(crate) fn same_call(&self, other: &Self) -> Option<bool> {
+        let legs = [(&self.inbound, &other.inbound), (&self.outbound, &other.outbound)];
+        legs.into_iter()
+            .filter_map(|(one, other)| Some(one.as_ref()?.may_be(other.as_ref()?)))
+            .max()
+    }
+
     /// Refuses too many bills and overlong names.
     ///
     /// # Errors

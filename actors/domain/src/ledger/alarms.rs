@@ -2,13 +2,35 @@
 
 use super::validation::check_reason;
 use super::{Decision, Ledger};
-use crate::base::id::{Principal, Timestamp};
+use crate::base::id::{EntryNo, Principal, Timestamp};
+use crate::base::version::Rule;
 use crate::cluster::alarm::{Alarm, AlarmKey, SHELVED_MAX_MS};
 use crate::freight::manifest::TEXT_MAX;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
 impl Ledger {
+    /// Whether an alarm has to be raised for a cause, given as its detail or a part of that: none stands, or one for other causes.
+    pub fn is_new_cause(&self, key: &AlarmKey, cause: &str) -> bool {
+        let renews = self.holds(Rule::AlarmsAreRenewed) && key.has_many_causes();
+        let standing = self.alarms.get(key).filter(|alarm| alarm.returned_at.is_none());
+        standing.is_none_or(|alarm| renews && !alarm.detail.contains(cause))
+    }
+
+    pub(super) fn raise(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, detail: String) {
+        match self.holds(Rule::AlarmsAreRenewed) {
+            true => self.alarms.renew(key, entry, at, detail),
+            false => self.alarms.raise(key, entry, at, detail),
+        }
+    }
+
+    /// Before cluster version 4, a standing alarm would keep its text and stay shelved.
+    pub(super) fn forget_unless_renewed(&mut self, key: &AlarmKey) {
+        if !self.holds(Rule::AlarmsAreRenewed) {
+            self.alarms.forget(key);
+        }
+    }
+
     fn known_alarm(&self, key: &AlarmKey) -> Result<&Alarm, Refusal> {
         self.alarms.get(key).ok_or_else(|| {
             Refusal::new(
@@ -65,7 +87,7 @@ impl Ledger {
             ));
         }
         let no_room = self.alarms.is_full() && self.alarms.get(alarm).is_none();
-        match self.alarms.stands(alarm) || no_room {
+        match !self.is_new_cause(alarm, detail) || no_room {
             true => Decision::nothing_new(Answer::Done),
             false => Decision::event(Event::AlarmRaised {
                 alarm: alarm.clone(),

@@ -10,8 +10,8 @@ use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, PassNo, SourceId, TerminalId};
 use crate::base::version::Rule;
 use crate::freight::declarations::{
-    are_other_consignments, change_of_goods, change_of_load, contradiction, declares_goods, is_relabelled,
-    plan_differences, revised, says_nothing, together,
+    are_other_consignments, change_of_goods, change_of_load, contradiction, declarant_differences, declares_goods,
+    is_relabelled, mass_difference, plan_differences, revised, says_nothing, together, undeclared_dangerous_goods,
 };
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
@@ -20,7 +20,7 @@ use crate::freight::manifest::{Announcement, FINDINGS_MAX, Party};
 use crate::freight::routing::Direction;
 use crate::log::event::{Amendment, Event};
 use crate::log::outcome::{AnnouncedField, Answer, Outcome, Refusal, RefusalReason};
-use crate::screening::gate::needs_review;
+use crate::screening::gate::{is_contradiction, needs_review};
 use crate::screening::inspection::{Inspection, Stage};
 
 /// The most declarations that one container may have, and how often its manifest is weighed anew.
@@ -64,7 +64,7 @@ impl Ledger {
         if self.holds(Rule::DeclarationsAreJudged) {
             own.extend(self.unknown_terminal(&announcement.terminal));
         }
-        own.extend(self.contradicts_departed(&announcement));
+        own.extend(self.contradicts_history(&announcement));
         // Nearly all of them: there may be millions of these answers, and this one is short.
         let answer = match own.is_empty() || !self.holds(Rule::DeclarationsAreJudged) {
             true => Answer::Inspection {
@@ -352,6 +352,9 @@ impl Ledger {
                 let detail = format!("an amendment declares {what}");
                 findings.push(Finding::new(FindingCode::GoodsDiffer, "manifest", detail));
             }
+            if gated && !findings.iter().any(is_contradiction) && !all.same_cargo(&case.manifest) {
+                findings.extend(self.cross_check(case, declaration.as_ref(), &declarations, &all));
+            }
         }
         findings.extend(unread);
         let late = findings.iter().any(|one| match self.holds(Rule::ReleasesAreGated) {
@@ -394,6 +397,31 @@ impl Ledger {
         )
     }
 
+    /// Compares a changed load, `all` of `declarations`, with the plan, between carrier and declarant, and with earlier documents.
+    fn cross_check(
+        &self,
+        case: &Inspection,
+        new: Option<&PackedManifest>,
+        declarations: &[PackedManifest],
+        all: &PackedManifest,
+    ) -> Option<Finding> {
+        let plan = declarations
+            .iter()
+            .find(|one| DocumentKind::of(one) == DocumentKind::Plan);
+        let unplanned = plan
+            .and_then(|plan| undeclared_dangerous_goods(plan, all))
+            .or_else(|| mass_difference(case.planned_mass_g()?, all))
+            .filter(|_| declarations.iter().any(|one| declares_goods(one)));
+        if let Some(detail) = unplanned {
+            return Some(Finding::new(FindingCode::PlanDiffers, "manifest", detail));
+        } else if let Some(detail) = declarant_differences(declarations) {
+            return Some(Finding::new(FindingCode::GoodsDiffer, "manifest", detail));
+        }
+        let new = new.filter(|_| !case.is_simulated())?;
+        self.contradicts_departed(&case.equipment, new)
+            .or_else(|| self.contradicts_retracted(&case.equipment, new, case.each_declaration()))
+    }
+
     /// Cuts new findings to the room that an inspection has left. The release gate still gets the first that needs a review.
     fn limit_findings(&self, case: &Inspection, findings: &mut Vec<Finding>) {
         let needed = self.holds(Rule::ReleasesAreGated) && !case.findings.iter().any(needs_review);
@@ -403,7 +431,7 @@ impl Ledger {
     }
 
     /// Under a selective policy the declared goods decide whether anybody looks, so changing them is a contradiction.
-    fn changed_goods(&self, new: &PackedManifest, old: &PackedManifest) -> Option<String> {
+    pub(super) fn changed_goods(&self, new: &PackedManifest, old: &PackedManifest) -> Option<String> {
         let selective = self.policy().is_some_and(|(_, policy)| policy.selection.is_some());
         (selective && self.holds(Rule::ReleasesAreGated)).then(|| change_of_goods(new, old))?
     }

@@ -146,7 +146,7 @@ impl Ledger {
         {
             let detail = format!("the radiation portal detected {alarm} in {}", case.equipment);
             let key = AlarmKey::Radiation(case.equipment.clone());
-            self.alarms.raise(key, spot.entry, spot.at, detail);
+            self.raise(key, spot.entry, spot.at, detail);
         }
     }
 

@@ -11,12 +11,12 @@ use super::{Decision, Ledger};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{Principal, RequestId, SourceId, Timestamp};
 use crate::base::version::Rule;
-use crate::freight::declarations::{contradiction, corrects_plan, plan_differences, says_nothing, together};
+use crate::freight::declarations::{corrects_plan, plan_differences, says_nothing, together};
 use crate::freight::document::{DocumentKind, MessageReference};
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, FINDINGS_MAX};
-use crate::freight::routing::{ArrivalMode, VesselCall};
+use crate::freight::routing::{ArrivalMode, Routing};
 use crate::log::command::{DocumentCommand, Revision};
 use crate::log::event::{Amendment, Event};
 use crate::log::outcome::{Answer, Outcome, Refusal};
@@ -63,6 +63,7 @@ impl Ledger {
                 latest,
                 ..
             } => self.gate_out(by, equipment, gate, empty, latest),
+            DocumentCommand::Restow(equipment) => self.record_restow(by, equipment),
             DocumentCommand::Store(document) => Decision::event(Event::DocumentStored(document)),
         }
     }
@@ -106,6 +107,7 @@ impl Ledger {
             let earlier = peers().next();
             // A plan that states less, such as a bare container number, must not erase what an earlier one stated.
             let less = earlier.is_some_and(|at| says_nothing(manifest) && !says_nothing(&known[at]));
+            let less = less && !fills_empty(open, manifest);
             let same =
                 earlier.is_some_and(|at| known[at].same_cargo(manifest) && !is_revision_of(&known[at], manifest));
             return Some(match has_manifest(open) || less || same {
@@ -142,16 +144,17 @@ impl Ledger {
         let known = open.each_declaration();
         let findings = match DocumentKind::of(&manifest) {
             DocumentKind::Plan if has_manifest(open) => plan_differences(&manifest, &open.manifest),
-            // A plan that states nothing else is not stored, and an empty container needs no manifest.
-            DocumentKind::Plan if manifest.routing.full && open.manifest.empty && says_nothing(&manifest) => {
-                Some("an earlier plan says empty, this one full".to_owned())
-            }
             DocumentKind::Plan => None,
             _ if has_manifest(open) => None,
             _ => plan_differences(&open.manifest, &manifest),
         };
-        let mut findings =
-            Vec::from_iter(findings.map(|detail| Finding::new(FindingCode::PlanDiffers, "manifest", detail)));
+        let filled =
+            || fills_empty(open, &manifest).then(|| "an earlier document says empty, this one full".to_owned());
+        let mut findings = Vec::from_iter(
+            findings
+                .or_else(filled)
+                .map(|detail| Finding::new(FindingCode::PlanDiffers, "manifest", detail)),
+        );
         if self.holds(Rule::VisitsAreTracked) {
             findings.extend(unused_description(open, &manifest));
         }
@@ -167,7 +170,10 @@ impl Ledger {
                     // An empty container needs no manifest.
                     let detail = "an earlier plan says full, this one empty";
                     findings.push(Finding::new(FindingCode::PlanDiffers, "manifest", detail));
-                } else if omits_dangerous_goods(&manifest, earlier) && !is_revision_of(earlier, &manifest) {
+                } else if omits_dangerous_goods(&manifest, earlier)
+                    && !is_revision_of(earlier, &manifest)
+                    && !fills_empty(open, &manifest)
+                {
                     // The manifest has yet to be compared with them.
                     placing = Placing::Ignored;
                 } else if manifest.routing.arrived.is_some() && !corrects_plan(&manifest, earlier) {
@@ -305,48 +311,20 @@ impl Ledger {
     pub(super) fn needs_no_visit(&self, announcement: &Announcement) -> bool {
         let (equipment, manifest) = (&announcement.equipment, &announcement.manifest);
         let routing = manifest.routing();
-        let is_of_last_visit = |departed: &PackedManifest| match (&departed.routing.inbound, &routing.inbound) {
+        let is_of_last_visit = |departed: Routing| match (&departed.inbound, &routing.inbound) {
             (Some(earlier), Some(call)) => earlier.may_be(call),
-            _ => departed.routing.outbound.is_none(),
+            _ => departed.outbound.is_none(),
         };
         let needless = match routing.arrived {
             None => return false,
             Some(ArrivalMode::GateIn) => manifest.empty,
             Some(ArrivalMode::Discharge) => {
-                let departed = self
-                    .recent_departure(equipment)
-                    .and(self.departures.manifests.get(equipment));
-                departed.is_some_and(is_of_last_visit)
+                self.just_left(equipment).is_some_and(is_of_last_visit)
+                    && self.contradicts_departed(equipment, manifest).is_none()
             }
         };
         let needless = needless && !self.is_wanted(equipment);
         needless && DocumentKind::of(manifest) == DocumentKind::Plan && !announcement.findings.iter().any(needs_review)
-    }
-
-    /// The finding about a document that belongs to a visit which has just ended, and declares other goods than it left with.
-    pub(super) fn contradicts_departed(&self, announcement: &Announcement) -> Option<Finding> {
-        let departed = self.departures.manifests.get(&announcement.equipment)?;
-        self.recent_departure(&announcement.equipment)?;
-        let manifest = &announcement.manifest;
-        let (old, new) = (&departed.routing, &manifest.routing);
-        let is_same_call = |(old, new): (&VesselCall, &VesselCall)| old.may_be(new);
-        let same_visit = (reference(manifest).is_some() && reference(manifest) == reference(departed))
-            || is_revision_of(departed, manifest)
-            || old.inbound.as_ref().zip(new.inbound.as_ref()).is_some_and(is_same_call)
-            || old
-                .outbound
-                .as_ref()
-                .zip(new.outbound.as_ref())
-                .is_some_and(is_same_call)
-            || new.bills.iter().any(|bill| old.has_bill(&bill.number));
-        match DocumentKind::of(manifest) {
-            _ if !same_visit => None,
-            DocumentKind::Plan => plan_differences(manifest, departed),
-            _ => contradiction(manifest, departed),
-        }?;
-        // The sender may be another terminal, so the difference is not spelled out.
-        let detail = "it contradicts the documents that the container has just left with; see its previous inspection";
-        Some(Finding::new(FindingCode::GoodsLate, "manifest", detail))
     }
 }
 
@@ -394,6 +372,11 @@ fn unused_description(open: &Inspection, new: &PackedManifest) -> Option<Finding
     unused.then(|| Finding::new(FindingCode::ElementUnused, "plan.description", detail))
 }
 
+/// Whether a document calls a container full that has needed no manifest so far.
+fn fills_empty(open: &Inspection, new: &PackedManifest) -> bool {
+    open.manifest.empty && new.routing.full && !new.empty
+}
+
 fn omits_dangerous_goods(plan: &PackedManifest, earlier: &PackedManifest) -> bool {
     let mut numbers = earlier.goods.iter().filter_map(|item| item.dangerous_goods);
     numbers.any(|number| plan.goods.iter().all(|item| item.dangerous_goods != Some(number)))
@@ -418,7 +401,7 @@ fn is_message(manifest: &PackedManifest, wanted: &str) -> bool {
             .is_some_and(|(known, wanted)| known.matches(wanted))
 }
 
-fn is_revision_of(known: &PackedManifest, manifest: &PackedManifest) -> bool {
+pub(super) fn is_revision_of(known: &PackedManifest, manifest: &PackedManifest) -> bool {
     reference(manifest).is_some_and(|wanted| is_message(known, wanted))
 }
 

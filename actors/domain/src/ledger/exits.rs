@@ -13,9 +13,9 @@ use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::TEXT_MAX;
-use crate::freight::manifest::packed::PackedManifest;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
+use crate::screening::gate::Blocker;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::visit::Agency;
 
@@ -28,11 +28,9 @@ const SEEN_AGAIN_MS: u64 = 3600 * 1000;
 pub(super) struct Departures {
     of: OrdMap<EquipmentId, (InspectionNo, Timestamp)>,
     in_order: Vector<(Timestamp, EquipmentId)>,
-    /// What they left with, from cluster version 4 on.
-    pub(super) manifests: OrdMap<EquipmentId, PackedManifest>,
 }
 
-canonical!(struct Departures { of, in_order } besides { manifests });
+canonical!(struct Departures { of, in_order });
 
 impl Departures {
     /// Takes in a departure, and forgets those that are a day old.
@@ -55,7 +53,6 @@ impl Departures {
             // It may have come back and left again since.
             if self.of.get(equipment).is_some_and(|(_, last)| last == left_at) {
                 self.of.remove(equipment);
-                self.manifests.remove(equipment);
             }
             self.in_order.pop_front();
         }
@@ -189,12 +186,30 @@ impl Ledger {
             inspection: None,
             free: false,
         };
-        if self.alarms.stands(&alarm) {
-            return Decision::nothing_new(answer);
-        }
         let through = if gate.is_empty() { "" } else { "; gate " };
         let detail = format!("{by} reported the exit of {equipment} ({no}), which is at {terminal}{through}{gate}");
-        Decision::answered(Event::AlarmRaised { alarm, detail }, answer)
+        let event = self
+            .is_new_cause(&alarm, &detail)
+            .then_some(Event::AlarmRaised { alarm, detail });
+        Ok(Decision { event, answer })
+    }
+
+    /// A restow ends no visit, but the container is on board and will sail. The caller is not told of the alarm.
+    pub(super) fn record_restow(&self, by: &Principal, equipment: EquipmentId) -> Result<Decision, Refusal> {
+        let state = match self.open_inspection(&equipment).filter(|case| !case.is_simulated()) {
+            Some(case) if is_free(self, case) && !self.awaits_removal_order(case) => None,
+            Some(case) if case.stage == Stage::UnderReview && self.release_gate(case) == [Blocker::OtherPort] => None,
+            Some(case) => Some(format!("{} is {}", case.no, case.stage)),
+            None => (self.hold_on(&equipment).is_some() || self.is_stopped(&equipment))
+                .then(|| "it must not leave".to_owned()),
+        };
+        let detail =
+            state.map(|state| format!("{by} reported {equipment} as restowed or remaining on board, but {state}"));
+        let alarm = AlarmKey::Exit(equipment);
+        match detail.filter(|detail| self.is_new_cause(&alarm, detail)) {
+            Some(detail) => Decision::event(Event::AlarmRaised { alarm, detail }),
+            None => Decision::nothing_new(Answer::Done),
+        }
     }
 
     /// What a gate saw is recorded, whatever it was.
@@ -241,7 +256,12 @@ impl Ledger {
                 let noted = |case: &Arc<Inspection>| case.left_unreleased();
                 // The alarm may be about another visit or another terminal's report, and the release gate reads the finding.
                 let unnoted = self.holds(Rule::ReleasesAreGated) && case.is_some_and(|case| !noted(case));
-                let told = !unnoted && self.alarms.stands(&AlarmKey::Exit(equipment.clone()));
+                let cause = if case.is_some() {
+                    "left and is"
+                } else {
+                    "was never announced"
+                };
+                let told = !unnoted && !self.is_new_cause(&AlarmKey::Exit(equipment.clone()), cause);
                 if told || self.alarms.is_full() && case.is_some_and(noted) {
                     return Decision::nothing_new(answer);
                 }

@@ -120,10 +120,9 @@ impl Ledger {
     pub(super) fn raise_alone(&mut self, spot: Spot, equipment: &EquipmentId, officers: &[&Principal], what: String) {
         let key = AlarmKey::Alone(equipment.clone());
         if !self.holds(Rule::FourEyesAreIndependent) {
-            return self.alarms.raise(key, spot.entry, spot.at, what);
+            return self.raise(key, spot.entry, spot.at, what);
         }
-        self.alarms
-            .raise(key.clone(), spot.entry, spot.at, format!("{equipment}: {what}"));
+        self.raise(key.clone(), spot.entry, spot.at, format!("{equipment}: {what}"));
         self.involve(key, officers);
     }
 

@@ -18,6 +18,7 @@ impl Ledger {
     pub fn release_gate(&self, case: &Inspection) -> Vec<Blocker> {
         let pending = match self.awaits_selection(case) {
             true if self.awaits_manifest(case) => Pending::Manifest,
+            true if self.awaits_arrival(case) => Pending::Arrival,
             true => Pending::Selection,
             false => Pending::Nothing,
         };
@@ -31,11 +32,24 @@ impl Ledger {
 
     /// Whether a container's selection waits for its goods to be declared, so that it is ranked by them. A hold does not wait.
     pub fn awaits_manifest(&self, case: &Inspection) -> bool {
+        self.may_defer(case) && case.lacks_goods()
+    }
+
+    /// Whether an export's selection waits for its gate-in, so that nobody learns of a control while the load can still be changed.
+    pub fn awaits_arrival(&self, case: &Inspection) -> bool {
+        case.targeting.selection.is_none() && self.may_defer(case) && self.expects_gate_in(case) && !case.manifest.empty
+    }
+
+    /// Whether a container's selection waits for its manifest or its arrival.
+    pub fn defers_selection(&self, case: &Inspection) -> bool {
+        self.awaits_manifest(case) || self.awaits_arrival(case)
+    }
+
+    fn may_defer(&self, case: &Inspection) -> bool {
         self.holds(Rule::ReleasesAreGated)
             && self.awaits_selection(case)
             && self.policy().is_some_and(|(_, policy)| policy.selection.is_some())
             && self.hold_on(&case.equipment).is_none()
-            && case.lacks_goods()
     }
 
     /// Refuses an officer's release while an entry is open that has to be closed first.
@@ -117,11 +131,15 @@ impl Ledger {
                 .then_some("a contradicting document"),
             _ => None,
         };
+        let added = match event {
+            Event::Amended { declaration, .. } => declaration.as_slice(),
+            _ => &[],
+        };
         let has_left = || {
             case.left_unreleased()
-                || (case.passes.0 == 0
-                    && self.departures.manifests.contains_key(&case.equipment)
-                    && self.recent_departure(&case.equipment).is_some())
+                || (case.passes.0 == 0 && self.just_left(&case.equipment).is_some())
+                || self.is_about_departed(&case.equipment, case.each_declaration())
+                || self.is_about_departed(&case.equipment, added)
         };
         if let Some(what) = what.filter(|_| !case.is_simulated() && has_left()) {
             self.raise_late(spot, no, &case.equipment.clone(), what);
@@ -131,6 +149,6 @@ impl Ledger {
     pub(super) fn raise_late(&mut self, spot: Spot, no: InspectionNo, equipment: &EquipmentId, what: &str) {
         let detail = format!("{what} arrived after {equipment} had left; see {no}");
         let key = AlarmKey::Late(equipment.clone());
-        self.alarms.raise(key, spot.entry, spot.at, detail);
+        self.raise(key, spot.entry, spot.at, detail);
     }
 }

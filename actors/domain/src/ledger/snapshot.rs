@@ -8,7 +8,7 @@ use super::exits::Departures;
 use super::four_eyes::Origins;
 use super::rollout::Rollout;
 use super::targeting::{Sharing, Targets};
-use super::visits::Stops;
+use super::visits::{History, Stops};
 use crate::auth::session::Sessions;
 use crate::auth::webhook::Webhooks;
 use crate::base::codec::{Canonical, CodecError, Reader};
@@ -124,7 +124,7 @@ impl Canonical for Ledger {
         if self.holds(Rule::VisitsAreTracked) {
             self.cases.put_visits(out);
             self.stops.put(out);
-            self.departures.manifests.put(out);
+            self.history.put(out);
         }
     }
 
@@ -193,6 +193,7 @@ impl Canonical for Ledger {
             log_keys: imbl::Vector::new(),
             webhooks: Webhooks::default(),
             stops: Stops::default(),
+            history: History::default(),
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
             let why = format!("a snapshot of version {} does not have this format", ledger.version);
@@ -263,7 +264,7 @@ impl Canonical for Ledger {
         if ledger.holds(Rule::VisitsAreTracked) {
             ledger.cases.take_visits(from)?;
             ledger.stops = Canonical::take(from)?;
-            ledger.departures.manifests = Canonical::take(from)?;
+            ledger.history = Canonical::take(from)?;
         }
         ledger.find_staying();
         Ok(ledger)

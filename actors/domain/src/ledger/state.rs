@@ -13,7 +13,7 @@ use super::log_keys::LogKey;
 use super::policies::Activation;
 use super::rollout::Rollout;
 use super::targeting::{Sharing, Targets};
-use super::visits::Stops;
+use super::visits::{History, Stops};
 use crate::auth::access::{Grant, Name};
 use crate::auth::session::Sessions;
 use crate::auth::webhook::Webhooks;
@@ -103,6 +103,7 @@ pub struct Ledger {
     pub(super) webhooks: Webhooks,
     /// Only from cluster version 4 on.
     pub(super) stops: Stops,
+    pub(super) history: History,
 }
 
 impl Ledger {

@@ -4,6 +4,7 @@
 //! command number of its own, because an inspection's entries have ascending numbers.
 
 mod closing;
+mod history;
 mod journey;
 mod moves;
 mod stops;
@@ -17,13 +18,16 @@ use crate::base::id::{CommandNo, Principal, SourceId};
 use crate::base::refusal::Refusal;
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
+use crate::freight::amendment::Amendment;
 use crate::freight::document::DocumentKind;
 use crate::freight::manifest::{Announcement, FINDINGS_MAX};
+use crate::freight::routing::ArrivalMode;
 use crate::log::command::{DocumentCommand, ExternalBody, VisitCommand};
 use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::outcome::{AnnouncedField, Answer, Applied, Outcome};
 
+pub(super) use history::{End, History};
 pub(super) use journey::Journey;
 use moves::Report;
 pub(super) use stops::Stops;
@@ -102,7 +106,11 @@ impl Ledger {
                 equipment,
                 terminal,
                 mode,
-            }) => self.unreported_exit(self.open_inspection(equipment)?, terminal, Some(*mode)),
+            }) => {
+                let open = self.open_inspection(equipment)?;
+                self.unreported_exit(open, terminal, Some(*mode))
+                    .or_else(|| self.arrived_again(open, *mode))
+            }
             ExternalBody::Visit(VisitCommand::RecordExit {
                 equipment, collector, ..
             })
@@ -116,7 +124,9 @@ impl Ledger {
     fn end_earlier(&self, announcement: &mut Announcement) -> Option<Event> {
         let open = self.open_inspection(&announcement.equipment)?;
         if self.journey(open, announcement) != Journey::Later {
-            return self.unreported_exit(open, &announcement.terminal, announcement.manifest.routing().arrived);
+            let routing = announcement.manifest.routing();
+            let exit = self.unreported_exit(open, &announcement.terminal, routing.arrived);
+            return exit.or_else(|| self.announced_long_after(open, &routing));
         }
         let detail = "no loading or gate-out was reported for its previous visit, which is now closed";
         // A list that is too long stays so, and is refused.
@@ -153,9 +163,11 @@ impl Ledger {
         };
         let routing = Some(manifest.routing()).filter(|routing| !routing.is_empty())?;
         let open = announcement.and_then(|one| Some((self.open_inspection(&one.equipment)?, one)));
+        let is_plan = DocumentKind::of(manifest) == DocumentKind::Plan;
         Some(Report {
             routing,
-            is_plan: DocumentKind::of(manifest) == DocumentKind::Plan,
+            is_plan,
+            planned_mass_g: manifest.declared_mass_g().filter(|_| is_plan && !manifest.empty),
             terminal: announcement.map(|one| one.terminal.clone()),
             ready_at: announcement.and_then(|one| one.ready_at),
             may_be_late: true,
@@ -169,6 +181,7 @@ impl Ledger {
         let Some(event) = case.and_then(|case| self.moved(case, report)) else {
             return Outcome::Applied(applied);
         };
+        let amends = !matches!(&event, Event::Moved { routing: None, arrived: None, amendment, .. } if *amendment == Amendment::default());
         self.take_number();
         if let Outcome::Applied(moved) = self.carry_out(by.clone(), Decision::event(event), leaves)
             && applied.entry.is_none()
@@ -188,6 +201,7 @@ impl Ledger {
             findings,
             unchanged,
         } = &mut applied.answer
+            && amends
             && let Some(case) = self.cases.get(*inspection).map(Arc::clone)
         {
             unchanged.retain(|field| match field {
@@ -208,8 +222,13 @@ impl Ledger {
 
     pub(super) fn evolve_movement(&mut self, spot: Spot, actor: &Actor, event: Event) {
         match event {
-            Event::Moved { inspection, .. } => {
+            Event::Moved {
+                inspection, arrived, ..
+            } => {
                 self.follow(spot, inspection, actor, event);
+                if arrived == Some(ArrivalMode::GateIn) {
+                    self.note_gate_in(inspection);
+                }
                 self.recheck_stops(inspection);
             }
             Event::MovePermitted { inspection, .. }
@@ -222,7 +241,7 @@ impl Ledger {
             } => {
                 if let Some(detail) = moves::objection(equipment, collector) {
                     let key = AlarmKey::Collector(equipment.clone());
-                    self.alarms.raise(key, spot.entry, spot.at, detail);
+                    self.raise(key, spot.entry, spot.at, detail);
                 }
                 if let Some(no) = inspection {
                     self.follow(spot, no, actor, event);

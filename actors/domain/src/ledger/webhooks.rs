@@ -198,7 +198,7 @@ impl Ledger {
             let (detail, alarm) = (why.explain(&name), AlarmKey::Webhook(name));
             // An acknowledged alarm about a stall must not hide that the retries have ended.
             self.alarms.forget(&alarm);
-            self.alarms.raise(alarm, spot.entry, spot.at, detail);
+            self.raise(alarm, spot.entry, spot.at, detail);
         }
     }
 }

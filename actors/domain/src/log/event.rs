@@ -292,6 +292,8 @@ events! {
             routing: Option<Arc<Routing>>,
             /// How it arrived, if it did.
             arrived: Option<ArrivalMode>,
+            /// The gross mass in a plan or report that is not stored, in grams. Later manifests are compared with it.
+            planned_mass_g: Option<u64>,
             /// It is released, and stays so.
             released: bool,
         },

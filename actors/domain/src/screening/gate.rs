@@ -25,6 +25,8 @@ pub enum Closer {
     TwoOfficers,
     /// Two people of the agency that placed it.
     Agency,
+    /// The terminal, by a report.
+    Terminal,
 }
 
 impl Closer {
@@ -37,6 +39,7 @@ impl Closer {
             Self::Officer => "officer",
             Self::TwoOfficers => "two_officers",
             Self::Agency => "agency",
+            Self::Terminal => "terminal",
         }
     }
 }
@@ -130,6 +133,9 @@ blockers! {
     Manifest "manifest" Declarant EmergencyOnly
         "Its goods are not declared."
         "The carrier or declarant has to send a manifest or declaration.";
+    Arrival "arrival" Terminal Refused
+        "It is an export, and is selected when it arrives."
+        "The terminal has to report its gate-in (`inspection arrive`).";
     Screening "screening" System Refused
         "Its documents are not screened yet."
         "Wait a moment.";
@@ -169,6 +175,8 @@ pub(crate) enum Pending {
     Selection,
     /// It selects it once its goods are declared.
     Manifest,
+    /// It selects it at its gate-in.
+    Arrival,
 }
 
 /// Whether a finding says that documents contradict each other.
@@ -260,7 +268,8 @@ impl Inspection {
             Blocker::UnreleasedExit => self.left_unreleased(),
             Blocker::Contradiction => self.findings.iter().any(is_contradiction),
             Blocker::Manifest => (drawn || pending == Pending::Manifest) && self.lacks_goods(),
-            Blocker::Screening => unscreened && pending != Pending::Manifest,
+            Blocker::Arrival => pending == Pending::Arrival,
+            Blocker::Screening => unscreened && !matches!(pending, Pending::Manifest | Pending::Arrival),
             Blocker::Scan => !unscreened && (self.is_waiting() || self.stage.lane().is_some()),
             Blocker::Examination => targeting.examination_due,
             Blocker::DocumentCheck => targeting.review_due,

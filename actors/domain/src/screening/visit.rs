@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, EntryNo, InspectionNo, InvalidId, ListName, Principal, TerminalId, Timestamp};
+use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::Party;
 use crate::freight::routing::{ArrivalMode, BillNo, Direction, Routing, search_key};
@@ -202,6 +203,8 @@ canonical!(enum Closure { 1 => Officer(reason), 2 => LaterVisit });
 pub struct Visit {
     /// What reports and plans have said besides the stored declarations, newest first. [`Inspection::routing`] combines both.
     pub(crate) reported: Option<Arc<Routing>>,
+    /// The mass in the latest plan or report, in grams, if that is not among the stored declarations.
+    pub(crate) planned_mass_g: Option<u64>,
     /// Its arrival; none while it is expected, and in ports that report none.
     pub arrival: Option<Arrival>,
     /// When it last arrived under a permit, and from where.
@@ -218,7 +221,7 @@ pub struct Visit {
     pub closure: Option<Arc<Closure>>,
 }
 
-canonical!(struct Visit { reported, arrival, transferred, permit, stops, related_find, collectors, closure });
+canonical!(struct Visit { reported, planned_mass_g, arrival, transferred, permit, stops, related_find, collectors, closure });
 
 impl Visit {
     /// The permit under which the container is on its way, or may leave at this time.
@@ -245,6 +248,15 @@ impl Inspection {
             routing.direction = Some(Direction::Transhipment);
         }
         routing
+    }
+
+    /// The mass in its latest plan or report, in grams.
+    pub(crate) fn planned_mass_g(&self) -> Option<u64> {
+        let mut plans = self
+            .each_declaration()
+            .iter()
+            .filter(|one| DocumentKind::of(one) == DocumentKind::Plan);
+        self.visit.planned_mass_g.or_else(|| plans.next()?.declared_mass_g())
     }
 
     /// Whether a terminal, a gate, a lane or an examiner has had the container.

@@ -1,5 +1,7 @@
 //! Visits: where one ends and the next begins, arrivals, permits, agencies' holds, bills, collectors and closures.
 
+mod late;
+
 use std::collections::BTreeSet;
 
 use portcullis_domain::access::{Grant, Role};
@@ -485,20 +487,22 @@ fn an_arrival_makes_a_container_available_and_a_returning_empty_or_a_late_report
 }
 
 #[test]
-fn a_report_that_says_full_revokes_the_release_of_an_empty() {
-    let mut port = selective();
-    let empty = Manifest {
-        empty: true,
-        ..inbound("1", plan("P", 0))
-    };
-    assert_eq!(send(&mut port, BOX, empty), Stage::Released);
-    let mut full = discharge("1");
-    full.routing.full = true;
-    assert_eq!(
-        (send(&mut port, BOX, full), gate(&port, BOX)),
-        (Stage::UnderReview, vec![Blocker::Contradiction])
-    );
-    port.check();
+fn a_planned_empty_that_is_reported_full_needs_a_manifest_and_a_review() {
+    for mass in [None, Some(12_000_000)] {
+        let mut port = selective();
+        let empty = Manifest {
+            empty: true,
+            ..inbound("1", plan("P", 0))
+        };
+        assert_eq!(send(&mut port, BOX, empty), Stage::Released);
+        let mut full = discharge("1");
+        (full.routing.full, full.gross_mass_g) = (true, mass);
+        send(&mut port, BOX, full);
+        assert_eq!(gate(&port, BOX), [Blocker::Contradiction, Blocker::Manifest]);
+        assert!(port.rule(BOX, Ruling::Release).is_err());
+        assert_eq!(send(&mut port, BOX, manifest("1")), Stage::UnderReview);
+        port.check();
+    }
 }
 
 #[test]
@@ -577,7 +581,7 @@ fn equal_lots_of_two_declarants_or_on_two_bills_add_up() {
     for (documents, tonnes) in [
         (vec![lot("K-3", "A"), lot("R-88", "B"), lot("R-88", "B")], 18),
         (vec![lot("K-3", "A"), lot("MRN-1", "A")], 9),
-        (vec![plan("P", 9), lot("K-3", "A"), lot("R-88", "B")], 18),
+        (vec![plan("P", 14), lot("K-3", "A"), lot("R-88", "B")], 18),
         (vec![manifest("1"), other_bill], 24),
     ] {
         let mut port = selective();

@@ -17,6 +17,10 @@ pub(super) fn is_one_application(record: &Record, entries: &[u64]) -> bool {
         [Event::AlarmRaised { .. }, Event::VisitClosed { .. }] => true,
         [Event::VisitClosed { closure, .. }, Event::Announced { .. }] => *closure == Closure::LaterVisit,
         [Event::LeftUnreleased { .. }, second] => !matches!(second, Event::LeftUnreleased { .. }),
+        [
+            Event::Disputed { .. },
+            Event::AnnouncedAgain { .. } | Event::Amended { .. },
+        ] => true,
         [first, Event::Moved { .. }] => !matches!(first, Event::Moved { .. }),
         _ => false,
     };

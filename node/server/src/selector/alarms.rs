@@ -51,7 +51,7 @@ pub(super) async fn watch_progress(selector: &Selector) {
         let (ledger, now) = (Arc::clone(&selector.consensus.view().ledger), Instant::now());
         block_in_place(|| {
             let cases = ledger.inspections_from(InspectionNo(0));
-            let due = cases.filter(|case| ledger.awaits_selection(case) && !ledger.awaits_manifest(case));
+            let due = cases.filter(|case| ledger.awaits_selection(case) && !ledger.defers_selection(case));
             waiting.update(due.map(|case| (case.no, case.version)), now);
         });
         let (alarm, overdue) = (AlarmKey::Selection, waiting.overdue(now).count());
@@ -121,7 +121,9 @@ fn alarm_change(
     };
     let alarm = AlarmKey::List(name.clone());
     match (detail, ledger.alarms().stands(&alarm)) {
-        (Some(detail), false) if !ledger.alarms().is_full() => Some(ClusterCommand::RaiseAlarm { alarm, detail }),
+        (Some(detail), _) if ledger.is_new_cause(&alarm, &detail) && !ledger.alarms().is_full() => {
+            Some(ClusterCommand::RaiseAlarm { alarm, detail })
+        }
         (None, true) => Some(ClusterCommand::ClearAlarm { alarm }),
         _ => None,
     }

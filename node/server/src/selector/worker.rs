@@ -166,7 +166,7 @@ impl Worker<'_> {
     }
 
     fn consider(&mut self, ledger: &Ledger, case: &Inspection) {
-        if matches!(case.stage, Stage::Announced | Stage::Seized) || ledger.awaits_manifest(case) {
+        if matches!(case.stage, Stage::Announced | Stage::Seized) || ledger.defers_selection(case) {
             return;
         }
         if ledger.awaits_selection(case) {

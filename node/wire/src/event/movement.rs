@@ -20,10 +20,12 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             amendment,
             routing,
             arrived,
+            planned_mass_g,
             released: _,
         } => Details::Moved(of::Moved {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
+            planned_mass_g: *planned_mass_g,
             terminal: amendment.terminal.as_ref().map(ToString::to_string),
             ready_at_ms: amendment.ready_at.map(|at| at.0),
             routing: routing.as_deref().and_then(encode_routing),

@@ -24,6 +24,7 @@ pub(crate) fn visit_events() -> Vec<Event> {
             ..Routing::default()
         })),
         arrived,
+        planned_mass_g: Some(12_000_000),
         released: false,
     };
     let removed = |released| Event::StopRemoved {

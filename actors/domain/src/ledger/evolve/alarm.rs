@@ -14,8 +14,7 @@ impl Ledger {
             Event::DriftAlarmed { alarm } => {
                 if self.holds(Rule::AlarmsStand) {
                     let detail = format!("{} {} after {} containers", alarm.chart, alarm.trend, alarm.after);
-                    self.alarms
-                        .raise(AlarmKey::Drift(alarm.chart.clone()), entry, at, detail);
+                    self.raise(AlarmKey::Drift(alarm.chart.clone()), entry, at, detail);
                 }
                 self.charts.stand(alarm, entry, at);
             }
@@ -24,7 +23,7 @@ impl Ledger {
                 // The reset has a reason, so the alarm needs no acknowledgement.
                 self.alarms.forget(&AlarmKey::Drift(chart));
             }
-            Event::AlarmRaised { alarm, detail } => self.alarms.raise(alarm, entry, at, detail),
+            Event::AlarmRaised { alarm, detail } => self.raise(alarm, entry, at, detail),
             Event::AlarmCleared { alarm } => self.alarms.clear(&alarm, at),
             Event::AlarmAcknowledged { alarm, reason } => {
                 if let Some(response) = response(&actor, at, reason) {

@@ -51,7 +51,7 @@ impl Ledger {
                     .is_some_and(|known| !known.drained && !known.removed);
                 if self.holds(Rule::AlarmsStand) && missed {
                     let detail = format!("{node} does not answer and was not drained");
-                    self.alarms.raise(AlarmKey::Node(node), entry, at, detail);
+                    self.raise(AlarmKey::Node(node), entry, at, detail);
                 }
             }
             Event::Placed {

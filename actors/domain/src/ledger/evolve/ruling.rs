@@ -1,7 +1,6 @@
 //! Applies events about officers' rulings.
 
 use crate::base::id::InspectionNo;
-use crate::cluster::alarm::AlarmKey;
 use crate::ledger::Ledger;
 use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, events_outside};
@@ -39,10 +38,6 @@ impl Ledger {
                             "{principal} decided alone: {}{overridden}, because {reason}",
                             ruling.as_str()
                         );
-                        if !overridden.is_empty() {
-                            // An earlier alarm about this container would keep its own text.
-                            self.alarms.forget(&AlarmKey::Alone(equipment.clone()));
-                        }
                         self.raise_alone(spot, equipment, &[principal], what);
                     }
                     (Some(first), Actor::External { principal, .. }) => {

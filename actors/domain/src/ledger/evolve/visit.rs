@@ -5,6 +5,7 @@ use crate::base::id::InspectionNo;
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::ledger::Ledger;
+use crate::ledger::visits::End;
 use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, events_outside};
 use crate::screening::inspection::Inspection;
@@ -31,6 +32,14 @@ impl Ledger {
             Event::AnnouncedAgain { inspection, .. }
             | Event::Disputed { inspection, .. }
             | Event::Amended { inspection, .. } => {
+                if let Event::Amended {
+                    declaration: None,
+                    replaces: Some(position),
+                    ..
+                } = event
+                {
+                    self.keep_documents(inspection, End::Retracted, Some(position));
+                }
                 self.follow(spot, inspection, &actor, event);
                 self.recheck_stops(inspection);
             }
@@ -40,15 +49,7 @@ impl Ledger {
                 if counts {
                     self.end_holds(&equipment);
                 }
-                if let Some(case) = self
-                    .cases
-                    .get(inspection)
-                    .filter(|_| counts && self.holds(Rule::VisitsAreTracked))
-                {
-                    self.departures
-                        .manifests
-                        .insert(equipment.clone(), case.manifest.clone());
-                }
+                self.keep_documents(inspection, End::Left, None);
                 self.close(inspection, counts);
                 if self.holds(Rule::AlarmsStand) && counts {
                     let key = AlarmKey::Exit(equipment.clone());
@@ -56,7 +57,7 @@ impl Ledger {
                         Some(seizer) => {
                             let detail =
                                 format!("{equipment} ({inspection}) was seized and left without an authorized removal");
-                            self.alarms.raise(key.clone(), entry, at, detail);
+                            self.raise(key.clone(), entry, at, detail);
                             self.involve(key, &[&seizer]);
                         }
                         None => {
@@ -70,6 +71,7 @@ impl Ledger {
             // The container never arrived, so it does not count as a departure.
             Event::Withdrawn { inspection, .. } => {
                 self.carry_selection(inspection, at);
+                self.keep_documents(inspection, End::Retracted, None);
                 self.close(inspection, false);
             }
             Event::LeftUnreleased {
@@ -86,7 +88,7 @@ impl Ledger {
                     "" => what,
                     gate => format!("{what}; gate {gate}"),
                 };
-                self.alarms.raise(AlarmKey::Exit(equipment.clone()), entry, at, detail);
+                self.raise(AlarmKey::Exit(equipment.clone()), entry, at, detail);
                 if let Some(seizer) = inspection.and_then(|no| self.seizer_of(no)) {
                     self.involve(AlarmKey::Exit(equipment.clone()), &[&seizer]);
                 }

@@ -87,10 +87,8 @@ impl Ledger {
     /// Raises an alarm that the person who caused it cannot close.
     fn raise_about(&mut self, key: AlarmKey, spot: Spot, actor: &Actor, what: &str) {
         if let Actor::External { principal, .. } = actor {
-            // A standing alarm would keep its text, and stay shelved.
-            self.alarms.forget(&key);
-            self.alarms
-                .raise(key.clone(), spot.entry, spot.at, format!("{principal} {what}"));
+            self.forget_unless_renewed(&key);
+            self.raise(key.clone(), spot.entry, spot.at, format!("{principal} {what}"));
             self.involve(key, &[principal]);
         }
     }
@@ -161,8 +159,8 @@ impl Ledger {
         let name = self.policies.get(&policy).map_or("", |policy| &policy.name);
         let detail = format!("the canary of policy {name} was rolled back: {reason}");
         let key = AlarmKey::Rollout(RolloutAlarm::Canary);
-        self.alarms.forget(&key);
-        self.alarms.raise(key, spot.entry, spot.at, detail);
+        self.forget_unless_renewed(&key);
+        self.raise(key, spot.entry, spot.at, detail);
         self.end_run(ending, &Activation::at(spot, Actor::Cluster, reason));
         if let Some(candidate) = self.rollout.candidates.get_mut(&policy) {
             candidate.approvals.clear();

@@ -143,6 +143,8 @@ impl Ledger {
         let wrong_stage = |why: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{} {why}", case.no));
         if self.awaits_manifest(case) {
             return wrong_stage("waits for its manifest, which cannot be waived");
+        } else if self.awaits_arrival(case) {
+            return wrong_stage("is selected at its gate-in, so there is nothing to waive yet");
         }
         if case.stage == Stage::Announced || self.awaits_selection(case) {
             return wrong_stage("is not selected yet; retry in a moment");

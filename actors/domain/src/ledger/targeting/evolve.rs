@@ -99,7 +99,7 @@ impl Ledger {
                 let replaced = targets.key.replace(DrawKey { public, secret, entry });
                 if replaced.is_some() {
                     let detail = format!("the key of the random draw was lost and replaced at entry {entry}");
-                    self.alarms.raise(AlarmKey::Draw, entry, at, detail);
+                    self.raise(AlarmKey::Draw, entry, at, detail);
                 }
             }
             // Only a person's command produces these.
@@ -227,7 +227,7 @@ impl Ledger {
                 "the policy of entry {} lowers the scan budget, the random samples or the passive checks",
                 spot.entry
             );
-            self.alarms.raise(AlarmKey::Draw, spot.entry, spot.at, detail);
+            self.raise(AlarmKey::Draw, spot.entry, spot.at, detail);
             if let Actor::External { principal, .. } = by {
                 self.involve(AlarmKey::Draw, &[principal]);
             }

@@ -3,6 +3,7 @@
 use super::refuse;
 use crate::base::id::{Digest, InspectionNo};
 use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
 use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
 use crate::log::command::Summary;
@@ -108,6 +109,7 @@ impl Ledger {
         match event {
             Event::ExaminationRecorded {
                 inspection,
+                ref equipment,
                 ref examination,
                 found_before,
                 ref rules,
@@ -119,6 +121,10 @@ impl Ledger {
                         rule.finds = rule.finds.saturating_sub(u64::from(found_before == Some(true)));
                         rule.finds += u64::from(!examination.finds.is_empty());
                     });
+                }
+                let is_new_find = !examination.finds.is_empty() && found_before != Some(true);
+                if is_new_find && self.holds(Rule::VisitsAreTracked) && self.cases.get(inspection).is_none() {
+                    self.note_late_find(spot, inspection, equipment);
                 }
                 self.follow(spot, inspection, actor, event);
             }

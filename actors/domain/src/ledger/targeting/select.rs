@@ -67,6 +67,7 @@ impl Ledger {
 
     /// Whether a container gets a selection once its manifest is weighed.
     pub(in crate::ledger) fn is_subject_to_selection(&self, case: &Inspection) -> bool {
+        mutant!(GateOverlooksScreening, return false);
         let unattached_hold = || case.targeting.hold.is_none() && self.hold_on(&case.equipment).is_some();
         case.targeting.selection.is_some()
             || (case.passes.0 == 0 && (self.is_selective() || unattached_hold() || self.carried(case).is_some()))
@@ -82,14 +83,14 @@ impl Ledger {
     pub fn draw_input(&self, case: &Inspection) -> Option<Vec<u8>> {
         let selective = self.policy().is_some_and(|(_, policy)| policy.selection.is_some());
         let drawn = self.carried(case).is_some_and(|one| one.selection.draw.is_some());
-        let due = self.awaits_selection(case) && !self.awaits_manifest(case);
+        let due = self.awaits_selection(case) && !self.defers_selection(case);
         (selective && !drawn && case.targeting.selection.is_none() && due)
             .then(|| draw::input(&case.equipment, case.no))
     }
 
     /// Whether a `Select` command with these inputs would change anything.
     pub fn would_select(&self, case: &Inspection, inputs: &Inputs) -> bool {
-        (self.awaits_selection(case) && !self.awaits_manifest(case))
+        (self.awaits_selection(case) && !self.defers_selection(case))
             || matches!(self.selection_for(case, inputs), Ok(Some(_)))
     }
 
@@ -108,7 +109,7 @@ impl Ledger {
         inputs: &Inputs,
         proved: Option<&Draw>,
     ) -> Result<Option<Event>, Refusal> {
-        if matches!(case.stage, Stage::Announced | Stage::Seized) || self.awaits_manifest(case) {
+        if matches!(case.stage, Stage::Announced | Stage::Seized) || self.defers_selection(case) {
             return Ok(None);
         }
         let (digest, policy) = self.policy_in_force()?;
@@ -152,6 +153,10 @@ impl Ledger {
             );
         } else if self.awaits_manifest(case) {
             return wrong_stage("waits for its manifest; to scan and examine it now, put it on hold (`hold place`)");
+        } else if self.awaits_arrival(case) {
+            return wrong_stage(
+                "is selected at its gate-in; to have it scanned and examined, put it on hold (`hold place`)",
+            );
         } else if case.stage == Stage::Announced || self.awaits_selection(case) {
             return wrong_stage("is not selected yet; retry in a moment, or put it on hold (`hold place`)");
         } else if case.stage == Stage::Seized {
@@ -382,9 +387,14 @@ impl Ledger {
         let on_hold = mutant!(HoldOverlooked, false, hold.is_some() || case.targeting.is_on_hold());
         let stage = match case.stage {
             _ if self.awaits_selection(case) => {
-                let review = draft.added.review || case.targeting.review_due;
+                let lane = mutant!(GateOverlooksScan, false, draft.selection.needs_lane());
+                let review = mutant!(
+                    GateOverlooksDocumentCheck,
+                    false,
+                    draft.added.review || case.targeting.review_due
+                );
                 let examine = draft.added.examine || mutant!(SelectionLowered, false, case.targeting.examination_due);
-                self.first_stage(case, draft.selection.needs_lane(), review, examine || on_hold)
+                self.first_stage(case, lane, review, examine || on_hold)
             }
             // The scan must not undo what the container already waits for.
             Stage::Released | Stage::UnderReview | Stage::Held if draft.added.scan && case.conclusion.is_none() => {

@@ -1,5 +1,6 @@
 //! Visits that end without a reported departure.
 
+use super::End;
 use crate::base::id::InspectionNo;
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::ledger::exits::is_free;
@@ -66,13 +67,14 @@ impl Ledger {
             return;
         };
         let real = !case.is_simulated();
+        let has_left = cleared || case.left_unreleased();
+        self.keep_documents(no, if has_left { End::PresumedLeft } else { End::Closed }, None);
         if !cleared {
             self.carry_selection(no, spot.at);
         } else if real {
             self.end_holds(&case.equipment);
             if *closure == Closure::LaterVisit {
                 // Its gate-out may only be late.
-                self.departures.manifests.remove(&case.equipment);
                 self.departures.add(case.equipment.clone(), no, spot.at);
             }
         }

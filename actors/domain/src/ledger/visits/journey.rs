@@ -1,6 +1,6 @@
 //! Whether a document is about a container's open visit or about its next one.
 
-use crate::base::finding::is_exercise;
+use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::version::Rule;
 use crate::freight::declarations::declares_goods;
 use crate::freight::document::{DocumentKind, MessageReference};
@@ -10,10 +10,15 @@ use crate::freight::routing::{ArrivalMode, Direction, Routing, VesselCall};
 use crate::ledger::Ledger;
 use crate::ledger::announcements::reference;
 use crate::ledger::documents::{is_of_another_voyage, rolled};
+use crate::log::event::Event;
 use crate::screening::inspection::Inspection;
 
 /// A container that was due this long ago is taken to have been in the port, in milliseconds: 7 days.
 const STAY_MS: u64 = 7 * 24 * 3600 * 1000;
+/// After this long, a release is reviewed if a document may be about another visit: 14 days.
+const RELEASE_TRUSTED_MS: u64 = 2 * STAY_MS;
+/// A container counts as rolled until this long after its vessel was due: 1 day.
+const ROLLED_WITHIN_MS: u64 = 24 * 3600 * 1000;
 
 /// How a document relates to the open visit of its container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,6 +47,57 @@ impl Ledger {
         }
     }
 
+    /// Revokes the release of a container that arrives a second time. A bare arrival has no document to open a visit with.
+    pub(super) fn arrived_again(&self, open: &Inspection, mode: ArrivalMode) -> Option<Event> {
+        let again = match open.visit.arrival {
+            Some(first) => {
+                (first.mode, mode) == (ArrivalMode::Discharge, ArrivalMode::GateIn) || self.idle_ms(open) > STAY_MS
+            }
+            None => open.was_seen() && self.idle_ms(open) > STAY_MS,
+        };
+        self.doubt_release(open, "it has arrived again").filter(|_| again)
+    }
+
+    /// Revokes an old release if nothing ties a new document to this visit. [`Self::journey`] has dealt with inbound calls.
+    pub(super) fn announced_long_after(&self, open: &Inspection, new: &Routing) -> Option<Event> {
+        if new.inbound.is_some() || !self.is_revocable(open) || self.idle_ms(open) <= RELEASE_TRUSTED_MS {
+            return None;
+        }
+        let known = open.routing();
+        let is_next_step =
+            (new.outbound.is_some() && known.inbound.is_some()) || (new.arrived.is_some() && !open.was_seen());
+        let belongs = known.shares_bill(new) || known.same_call(new).unwrap_or(is_next_step);
+        self.doubt_release(open, "it is announced again long after its release")
+            .filter(|_| !belongs)
+    }
+
+    /// The time since a container was last due, arrived, scanned or ruled on.
+    fn idle_ms(&self, open: &Inspection) -> u64 {
+        let times = [
+            open.routing()
+                .call()
+                .and_then(|call| call.arrives_at.or(call.departs_at)),
+            open.visit.arrival.map(|one| one.at),
+            open.conclusion.as_ref().map(|one| one.at),
+            open.adjudications.last().map(|one| one.at),
+        ];
+        let latest = times
+            .into_iter()
+            .flatten()
+            .fold(open.ready_at.max(open.announced_at), Ord::max);
+        self.now.millis_since(latest)
+    }
+
+    fn doubt_release(&self, open: &Inspection, why: &str) -> Option<Event> {
+        let doubted = self.is_revocable(open) && !open.is_simulated() && open.visit.valid_permit(self.now).is_none();
+        let detail = format!("{why}, so it may have left unreported and returned with another load");
+        doubted.then(|| Event::Disputed {
+            inspection: open.no,
+            equipment: open.equipment.clone(),
+            findings: vec![Finding::new(FindingCode::PlanDiffers, "visit", detail)],
+        })
+    }
+
     fn comes_again(&self, open: &Inspection, announcement: &Announcement, new: &Routing) -> bool {
         let manifest = &announcement.manifest;
         let (known, arrival) = (open.routing(), open.visit.arrival);
@@ -63,7 +119,11 @@ impl Ledger {
                 let overdue = long_ago && (dated.is_some() || open.was_seen());
                 let arrives_again =
                     arrival.is_some_and(|first| new.arrived.is_some() || call.arrives_at > Some(first.at));
-                (open.was_seen() || long_ago) && is_other_call(open, &known, manifest, call, overdue || arrives_again)
+                let due = known.inbound.as_ref().and_then(|first| first.arrives_at);
+                let has_called =
+                    due.is_some_and(|at| self.now.millis_since(at.max(open.announced_at)) > ROLLED_WITHIN_MS);
+                (open.was_seen() || long_ago || has_called)
+                    && is_other_call(open, &known, manifest, call, overdue || arrives_again)
             }
             (Some(ArrivalMode::Discharge), None) => arrival.is_some() && long_ago,
             (_, None) => {

@@ -19,11 +19,16 @@ use crate::screening::visit::{Collector, IdentityCheck, TRANSIT_MAX_MS};
 /// The most collectors that an open inspection keeps. Further ones are logged without it, and still raise their alarm.
 const COLLECTORS_MAX: usize = 32;
 
+/// A terminal counts as reporting gate-ins for this long after its last one, in milliseconds: 7 days.
+const REPORTING_MS: u64 = 7 * 24 * 3600 * 1000;
+
 /// What a request says about a container's way.
 pub(super) struct Report {
     pub(super) routing: Routing,
     /// It is no manifest or declaration, and so does not correct one.
     pub(super) is_plan: bool,
+    /// The mass that such a report gives a laden container, in grams.
+    pub(super) planned_mass_g: Option<u64>,
     pub(super) terminal: Option<TerminalId>,
     pub(super) ready_at: Option<Timestamp>,
     pub(super) rolled: bool,
@@ -52,6 +57,7 @@ impl Ledger {
                 ..Routing::default()
             },
             is_plan: true,
+            planned_mass_g: None,
             terminal: Some(terminal),
             ready_at: None,
             rolled: false,
@@ -64,6 +70,22 @@ impl Ledger {
                 known: true,
             },
         })
+    }
+
+    pub(super) fn note_gate_in(&mut self, no: InspectionNo) {
+        if let Some(case) = self
+            .cases
+            .get(no)
+            .filter(|case| is_export(case) && case.visit.transferred.is_none())
+        {
+            self.history.gate_ins.insert(case.terminal.clone(), self.now);
+        }
+    }
+
+    /// Whether it is an export whose gate-in is still to be reported. The mere passing of time never changes this.
+    pub(in crate::ledger) fn expects_gate_in(&self, case: &Inspection) -> bool {
+        let last = self.history.gate_ins.get(&case.terminal);
+        last.is_some_and(|at| case.announced_at <= at.plus_millis(REPORTING_MS)) && !case.was_seen() && is_export(case)
     }
 
     pub(in crate::ledger) fn is_destination(&self, case: &Inspection, terminal: &TerminalId) -> bool {
@@ -97,13 +119,18 @@ impl Ledger {
             ..Amendment::default()
         };
         let routing = news(case, report).filter(|_| !in_transit || arrived.is_none());
-        let changes = routing.is_some() || arrived.is_some() || amendment != Amendment::default();
+        let planned_mass_g = report
+            .planned_mass_g
+            .filter(|mass| Some(*mass) != case.planned_mass_g());
+        let changes =
+            planned_mass_g.is_some() || routing.is_some() || arrived.is_some() || amendment != Amendment::default();
         changes.then(|| Event::Moved {
             inspection: case.no,
             equipment: case.equipment.clone(),
             amendment,
             routing: routing.map(Arc::new),
             arrived,
+            planned_mass_g,
             released: case.stage == Stage::Released,
         })
     }
@@ -209,6 +236,11 @@ impl Ledger {
             }),
         })
     }
+}
+
+fn is_export(case: &Inspection) -> bool {
+    let routing = case.routing();
+    routing.direction == Some(Direction::Export) && routing.inbound.is_none() && !case.is_simulated()
 }
 
 /// The routing of a report, if it adds to what is known or corrects it.

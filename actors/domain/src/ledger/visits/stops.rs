@@ -14,7 +14,7 @@ use crate::base::id::{Digest, EntryNo, InspectionNo, Principal, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
 use crate::freight::equipment::EquipmentId;
-use crate::freight::routing::BillNo;
+use crate::freight::routing::{Bill, BillNo};
 use crate::ledger::validation::{check_reason, refuse};
 use crate::ledger::{CARRIED_MS, Decision, HOLDS_MAX, Ledger};
 use crate::log::course::Spot;
@@ -166,11 +166,18 @@ impl Ledger {
     pub(in crate::ledger) fn note_find(&mut self, spot: Spot, case: &Inspection, is_new: bool) {
         let mut bills = case.routing().bills;
         bills.retain(|bill| is_new || !self.stops.finds.contains_key(&bill.number));
-        if !self.holds(Rule::VisitsAreTracked) || case.is_simulated() || bills.is_empty() {
+        if self.holds(Rule::VisitsAreTracked) && !case.is_simulated() {
+            self.stop_bills(spot, case.no, bills);
+        }
+    }
+
+    /// Registers a find on these bills, which are sorted.
+    pub(super) fn stop_bills(&mut self, spot: Spot, inspection: InspectionNo, bills: Vec<Bill>) {
+        if bills.is_empty() {
             return;
         }
         let find = BillFind {
-            inspection: case.no,
+            inspection,
             entry: spot.entry,
             at: spot.at,
         };

@@ -125,7 +125,7 @@ impl CommandBody {
                 ..
             }) => grant.role.since(),
             Self::External(ExternalCommand {
-                body: E::Visit(_) | E::Document(DocumentCommand::GateOut { .. }),
+                body: E::Visit(_) | E::Document(DocumentCommand::GateOut { .. } | DocumentCommand::Restow(_)),
                 ..
             }) => Version::V4,
             Self::External(ExternalCommand {

@@ -62,12 +62,14 @@ pub enum DocumentCommand {
     Store(StoredDocument),
     /// Marks the document, or a part of it, as dealt with. Changes nothing else.
     End,
+    /// A vessel report lists the container as restowed or remaining on board. It needs cluster version 4.
+    Restow(EquipmentId),
 }
 
 canonical!(enum DocumentCommand {
     1 => Begin { terminal, request }, 2 => Declare { announcement, revision }, 3 => Cancel { equipment, reference },
     4 => Exit { equipment, gate, empty, latest }, 5 => Store(document), 6 => End,
-    7 => GateOut { equipment, gate, empty, latest, collector }
+    7 => GateOut { equipment, gate, empty, latest, collector }, 8 => Restow(equipment)
 });
 
 /// How a manifest relates to an earlier one with the same reference. Without such a one, all three announce it.

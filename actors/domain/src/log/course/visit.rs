@@ -32,6 +32,7 @@ impl Inspection {
                     amendment,
                     routing,
                     arrived,
+                    planned_mass_g,
                     ..
                 },
                 _,
@@ -41,6 +42,7 @@ impl Inspection {
                     self.visit.reported.iter().for_each(|older| routing.fill_gaps(older));
                     self.visit.reported = Some(Arc::new(routing));
                 }
+                self.visit.planned_mass_g = planned_mass_g.or(self.visit.planned_mass_g);
                 if let Some(mode) = arrived {
                     self.visit.arrival = Some(Arrival { mode, at: spot.at });
                     self.end_transit(spot, amendment.terminal.is_some());

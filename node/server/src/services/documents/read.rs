@@ -444,7 +444,12 @@ fn message(submission: &Submission, port: &Port<'_>, mut message: edifact::Messa
             SkipReason::Shortlanded => (Skipped, "SHORTLANDED"),
             SkipReason::Invalid(_) => (Refused, "INVALID_ARGUMENT"),
         };
-        Item::declined(one.written, one.segment as u64, outcome, reason, one.reason.to_string())
+        let is_checked = one.reason == SkipReason::Restow && has_visits && !submission.simulated;
+        let restowed = EquipmentId::new(&one.written).ok().filter(|_| is_checked);
+        Item {
+            command: restowed.map(DocumentCommand::Restow),
+            ..Item::declined(one.written, one.segment as u64, outcome, reason, one.reason.to_string())
+        }
     });
     let mut items: Vec<Item> = message.items.into_iter().map(item).chain(skipped).collect();
     items.sort_by_key(|item| item.result.position);

@@ -1,0 +1,229 @@
+//! Recently ended visits and retracted declarations, against which late documents and finds are checked.
+
+use imbl::{OrdMap, Vector};
+
+use crate::base::codec::{canonical, from_bytes, to_bytes};
+use crate::base::finding::{Finding, FindingCode, is_exercise};
+use crate::base::id::{InspectionNo, TerminalId, Timestamp};
+use crate::base::version::Rule;
+use crate::freight::declarations::{change_of_goods, contradiction, declares_goods, plan_differences, together};
+use crate::freight::document::DocumentKind;
+use crate::freight::equipment::EquipmentId;
+use crate::freight::manifest::Announcement;
+use crate::freight::manifest::packed::PackedManifest;
+use crate::freight::routing::Routing;
+use crate::ledger::Ledger;
+use crate::ledger::announcements::reference;
+use crate::ledger::documents::is_revision_of;
+use crate::log::course::Spot;
+
+/// How long a record is kept, in milliseconds: 30 days.
+const KEPT_MS: u64 = 30 * 24 * 3600 * 1000;
+/// The most records of one container. The oldest gives way.
+const RECORDS_MAX: usize = 64;
+
+/// Why documents are no longer in force.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::ledger) enum End {
+    /// The container's departure was reported.
+    Left,
+    /// It must have left, because it came again or an officer says so.
+    PresumedLeft,
+    /// An officer closed its visit, and it may still be in the port.
+    Closed,
+    /// They were cancelled or withdrawn.
+    Retracted,
+}
+
+canonical!(enum End { 1 => Left, 2 => PresumedLeft, 3 => Closed, 4 => Retracted });
+
+#[derive(Debug, Clone, PartialEq)]
+struct Record {
+    inspection: InspectionNo,
+    at: Timestamp,
+    end: End,
+    /// Encoded [`Documents`]: few records are ever read, and decoded ones take several times the memory.
+    documents: Vec<u8>,
+}
+
+canonical!(struct Record { inspection, at, end, documents });
+
+struct Documents {
+    routing: Routing,
+    declarations: Vec<PackedManifest>,
+}
+
+canonical!(struct Documents { routing, declarations });
+
+/// Empty before cluster version 4. Cloning is O(1).
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(in crate::ledger) struct History {
+    /// Oldest first.
+    records: OrdMap<EquipmentId, Vec<Record>>,
+    expiring: Vector<(Timestamp, EquipmentId)>,
+    /// When each terminal last reported the gate-in of an export.
+    pub(in crate::ledger) gate_ins: OrdMap<TerminalId, Timestamp>,
+}
+
+canonical!(struct History { records, expiring, gate_ins });
+
+impl Record {
+    fn documents(&self) -> Option<Documents> {
+        from_bytes(&self.documents).ok()
+    }
+}
+
+impl Documents {
+    /// Whether another document is about the same visit, by its call, or else by a bill or its reference.
+    fn cover(&self, other: &PackedManifest) -> bool {
+        let by_call = self.routing.same_call(&other.routing);
+        by_call.unwrap_or_else(|| self.routing.shares_bill(&other.routing) || self.version_of(other).is_some())
+    }
+
+    fn version_of(&self, other: &PackedManifest) -> Option<&PackedManifest> {
+        let wanted = reference(other)?;
+        let mut known = self.declarations.iter();
+        known.find(|one| reference(one) == Some(wanted) || is_revision_of(one, other))
+    }
+
+    fn contradict(&self, other: &PackedManifest) -> bool {
+        let all = together(&self.declarations);
+        let difference = match self.version_of(other) {
+            _ if DocumentKind::of(other) == DocumentKind::Plan => plan_differences(other, &all),
+            Some(earlier) if declares_goods(other) => change_of_goods(other, earlier),
+            _ => contradiction(other, &all),
+        };
+        difference.is_some()
+    }
+}
+
+impl History {
+    fn add(&mut self, equipment: &EquipmentId, record: Record) {
+        let now = record.at;
+        let records = self.records.entry(equipment.clone()).or_default();
+        if matches!(record.end, End::Left | End::PresumedLeft) {
+            records.retain(|one| one.end != End::Retracted);
+        }
+        if records.len() >= RECORDS_MAX {
+            records.remove(0);
+        }
+        records.reserve_exact(1);
+        records.push(record);
+        self.expiring.push_back((now, equipment.clone()));
+        // A time far ahead came from a wrong clock, and must not block the queue.
+        let has_expired = |at: Timestamp| at.0.abs_diff(now.0) > KEPT_MS;
+        while self.expiring.front().is_some_and(|(at, _)| has_expired(*at))
+            && let Some((_, equipment)) = self.expiring.pop_front()
+        {
+            let mut records = self.records.remove(&equipment).unwrap_or_default();
+            records.retain(|one| !has_expired(one.at));
+            if !records.is_empty() {
+                self.records.insert(equipment, records);
+            }
+        }
+    }
+}
+
+impl Ledger {
+    /// Keeps the declarations of an open inspection: all, or the one at a position.
+    pub(in crate::ledger) fn keep_documents(&mut self, no: InspectionNo, end: End, only: Option<u32>) {
+        let tracked = self.holds(Rule::VisitsAreTracked);
+        let Some(case) = self.cases.get(no).filter(|case| tracked && !case.is_simulated()) else {
+            return;
+        };
+        let each = (0..).zip(case.each_declaration());
+        let kept = each.filter(|(at, _)| only.is_none_or(|only| only == *at));
+        let mut documents = to_bytes(&Documents {
+            routing: case.routing(),
+            declarations: kept.map(|(_, one)| one.clone()).collect(),
+        });
+        documents.shrink_to_fit();
+        let record = Record {
+            inspection: no,
+            at: self.now,
+            end,
+            documents,
+        };
+        self.history.add(&case.equipment, record);
+    }
+
+    fn records(&self, equipment: &EquipmentId, ends: &[End]) -> impl Iterator<Item = &Record> {
+        let all = self.history.records.get(equipment).into_iter().flatten();
+        all.filter(move |one| ends.contains(&one.end) && self.now.millis_since(one.at) <= KEPT_MS)
+    }
+
+    fn departed(&self, equipment: &EquipmentId) -> impl Iterator<Item = Documents> {
+        let records = self.records(equipment, &[End::Left, End::PresumedLeft]);
+        records.filter_map(Record::documents)
+    }
+
+    /// The routing of a container whose departure was reported within the last day.
+    pub(in crate::ledger) fn just_left(&self, equipment: &EquipmentId) -> Option<Routing> {
+        let no = self.recent_departure(equipment)?;
+        let record = self.records(equipment, &[End::Left]).find(|one| one.inspection == no)?;
+        Some(record.documents()?.routing)
+    }
+
+    /// Whether one of these documents is about a visit that has ended.
+    pub(in crate::ledger) fn is_about_departed(&self, equipment: &EquipmentId, documents: &[PackedManifest]) -> bool {
+        self.departed(equipment)
+            .any(|visit| documents.iter().any(|one| visit.cover(one)))
+    }
+
+    /// The finding about a document that belongs to an ended visit, and declares other goods than the container left with.
+    pub(in crate::ledger) fn contradicts_departed(
+        &self,
+        equipment: &EquipmentId,
+        manifest: &PackedManifest,
+    ) -> Option<Finding> {
+        let visit = self.departed(equipment).filter(|visit| visit.cover(manifest)).last()?;
+        // The sender may be another terminal, so the difference is not spelled out.
+        let detail = "it contradicts the documents that the container has left with; see its previous inspection";
+        let contradicts = visit.contradict(manifest);
+        contradicts.then(|| Finding::new(FindingCode::GoodsLate, "manifest", detail))
+    }
+
+    /// The finding about a document that takes the place of retracted ones with other goods. It counts as an amendment would.
+    pub(in crate::ledger) fn contradicts_retracted(
+        &self,
+        equipment: &EquipmentId,
+        new: &PackedManifest,
+        in_force: &[PackedManifest],
+    ) -> Option<Finding> {
+        let repeats = |new: &PackedManifest, old: &PackedManifest| self.changed_goods(new, old).is_none();
+        let retracted = self.records(equipment, &[End::Retracted]).filter_map(Record::documents);
+        let missing: Vec<PackedManifest> = retracted
+            .filter(|old| old.routing.same_call(&new.routing) != Some(false) || old.routing.shares_bill(&new.routing))
+            .flat_map(|old| old.declarations)
+            .filter(|old| declares_goods(old) && !in_force.iter().any(|one| repeats(one, old)))
+            .collect();
+        let differs =
+            !missing.is_empty() && (declares_goods(new) || new.empty) && !missing.iter().any(|old| repeats(new, old));
+        let detail = "it declares other goods than a cancelled or withdrawn document did";
+        differs.then(|| Finding::new(FindingCode::GoodsDiffer, "manifest", detail))
+    }
+
+    /// Either finding, for the document that opens an inspection.
+    pub(in crate::ledger) fn contradicts_history(&self, announcement: &Announcement) -> Option<Finding> {
+        let (equipment, manifest) = (&announcement.equipment, &announcement.manifest);
+        self.contradicts_departed(equipment, manifest)
+            .or_else(|| self.contradicts_retracted(equipment, manifest, &[]))
+            .filter(|_| !is_exercise(&announcement.findings))
+    }
+
+    /// Stops the bills of a closed inspection in which a find is recorded, and raises an alarm.
+    pub(in crate::ledger) fn note_late_find(&mut self, spot: Spot, no: InspectionNo, equipment: &EquipmentId) {
+        let documents = self
+            .records(equipment, &[End::Left, End::PresumedLeft, End::Closed])
+            .find(|one| one.inspection == no)
+            .and_then(Record::documents);
+        let what = match documents {
+            Some(documents) => {
+                self.stop_bills(spot, no, documents.routing.bills);
+                "a find"
+            }
+            None => "a find, too late to stop its bills (use `hold place --bill`),",
+        };
+        self.raise_late(spot, no, equipment, what);
+    }
+}

@@ -1,0 +1,296 @@
+//! Documents, finds and arrivals that come late, out of order or a second time.
+
+use portcullis_domain::command::Summary;
+use portcullis_domain::id::Digest;
+use portcullis_domain::selection::draw::SecretKey;
+
+use super::*;
+use crate::documents::cancel;
+use crate::selection::port::{SECRET, examination, policy};
+
+const RIFLES: &str = "930330";
+
+fn detail(port: &Port, key: &AlarmKey) -> String {
+    port.ledger.alarms().get(key).unwrap().detail.clone()
+}
+
+fn export(voyage: &str) -> Manifest {
+    let mut export = manifest(voyage);
+    export.routing.direction = Some(Direction::Export);
+    export.routing.outbound = export.routing.inbound.take();
+    export
+}
+
+fn is_contradicted(port: &Port) -> bool {
+    assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
+    gate(port, BOX).contains(&Blocker::Contradiction)
+}
+
+#[test]
+fn a_find_after_the_departure_stops_the_bill_or_says_that_it_could_not() {
+    for (days, stopped) in [(0, true), (29, true), (31, false)] {
+        let mut port = selective();
+        send(&mut port, BOX, manifest("1"));
+        send(&mut port, SECOND, manifest("1"));
+        send(&mut port, THIRD, manifest("2"));
+        let case = port.case(BOX);
+        port.depart(BOX).unwrap();
+        port.wait(days * DAY_MS);
+        let record = TargetingCommand::RecordExamination {
+            inspection: case.no,
+            examination: examination(true),
+            correction: None,
+            closed: Some(Summary::of(&case)),
+        };
+        port.targeting("ana", record).unwrap();
+        assert_eq!(
+            gate(&port, SECOND),
+            Vec::from_iter(stopped.then_some(Blocker::RelatedFind))
+        );
+        assert_eq!(gate(&port, THIRD), []);
+        assert_eq!(detail(&port, &AlarmKey::Late(id(BOX))).contains("--bill"), !stopped);
+        port.check();
+    }
+}
+
+#[test]
+fn a_hit_or_other_goods_weeks_after_the_departure_raise_an_alarm_unless_they_are_of_the_next_voyage() {
+    let described = |voyage, text: &str| {
+        let mut manifest = manifest(voyage);
+        (manifest.goods[0].commodity_code, manifest.goods[0].description) = ("".into(), text.into());
+        manifest
+    };
+    for (voyage, text, listed, late) in [
+        ("1", "coffee", true, true),
+        ("1", "rifles", false, true),
+        ("1", "coffee", false, false),
+        ("2", "rifles", true, false),
+    ] {
+        let mut port = selective();
+        send(&mut port, BOX, described("1", "coffee"));
+        port.depart(BOX).unwrap();
+        port.wait(20 * DAY_MS);
+        send(&mut port, BOX, described(voyage, text));
+        if listed {
+            port.select(BOX, hit());
+        }
+        assert_eq!(
+            alarms(&port),
+            Vec::from_iter(late.then(|| format!("late:{BOX}"))),
+            "{voyage} {text}"
+        );
+        port.check();
+    }
+}
+
+#[test]
+fn the_documents_of_an_ended_visit_leave_the_state_after_30_days() {
+    let mut port = selective();
+    for (container, voyage, kept) in [(BOX, "FIRST", true), (SECOND, "2", true), (THIRD, "3", false)] {
+        send(&mut port, container, manifest(voyage));
+        port.depart(container).unwrap();
+        assert_eq!(to_bytes(&port.ledger).windows(6).any(|part| part == b"BFIRST"), kept);
+        port.wait(16 * DAY_MS);
+    }
+}
+
+#[test]
+fn a_manifest_that_is_cancelled_and_resent_with_other_goods_is_reviewed() {
+    for planned in [false, true] {
+        for code in [COFFEE, RIFLES] {
+            let mut port = selective();
+            if planned {
+                send(&mut port, BOX, plan("P", 12));
+            }
+            send(&mut port, BOX, cuscar("M1", COFFEE, 12));
+            cancel(&mut port, "M1").unwrap();
+            send(&mut port, BOX, cuscar("M2", code, 12));
+            assert_eq!(is_contradicted(&port), code == RIFLES, "{planned} {code}");
+            port.check();
+        }
+    }
+    let mut port = selective();
+    send(&mut port, BOX, manifest("1"));
+    port.withdraw(BOX).unwrap();
+    let other_booking = inbound("2", cuscar("M2", RIFLES, 12));
+    assert_eq!(send(&mut port, BOX, other_booking), Stage::Released);
+}
+
+#[test]
+fn a_further_consignment_is_compared_with_the_plan_wherever_that_comes() {
+    for position in 0..3 {
+        for (tonnes, differs) in [(2, false), (14, true)] {
+            let mut documents = vec![cuscar("M1", COFFEE, 12), cuscar("M2", "180100", tonnes)];
+            documents.insert(position, plan("P", 12));
+            let mut port = selective();
+            for document in documents {
+                send(&mut port, BOX, inbound("1", document));
+            }
+            assert_eq!(is_contradicted(&port), differs, "{position} {tonnes}");
+            port.check();
+        }
+    }
+}
+
+#[test]
+fn a_declaration_of_another_hs_chapter_than_the_manifest_is_reviewed_in_either_order() {
+    for (code, differs) in [(RIFLES, true), ("090240", false), ("", false)] {
+        let declared = goods("wco-dm/3.6", "D", code, 12, "BR");
+        for documents in [[manifest("1"), declared.clone()], [declared.clone(), manifest("1")]] {
+            let mut port = selective();
+            for document in documents {
+                send(&mut port, BOX, document);
+            }
+            assert_eq!(is_contradicted(&port), differs, "{code}");
+        }
+    }
+}
+
+#[test]
+fn an_old_release_is_reviewed_once_if_a_document_may_be_about_another_visit() {
+    let bare = || goods("wco-dm/3.6", "D", COFFEE, 12, "BR");
+    for (first, days, second, reviewed) in [
+        (bare(), 35, bare(), true),
+        (bare(), 10, bare(), false),
+        (export("1"), 35, export("2"), true),
+        (export("1"), 10, export("2"), false),
+        (export("1"), 35, export("1"), false),
+    ] {
+        let mut port = selective();
+        assert_eq!(send(&mut port, BOX, first), Stage::Released);
+        port.wait(days * DAY_MS);
+        send(&mut port, BOX, second.clone());
+        assert_eq!(is_contradicted(&port), reviewed, "{days} {second:?}");
+        if reviewed {
+            port.rule(BOX, Ruling::Release).unwrap();
+        }
+        assert_eq!(send(&mut port, BOX, second), Stage::Released);
+        port.check();
+    }
+}
+
+#[test]
+fn a_second_arrival_revokes_a_release_and_a_repeated_report_does_not() {
+    use ArrivalMode::{Discharge, GateIn};
+    for (days, second, revoked) in [(1, GateIn, true), (8, Discharge, true), (1, Discharge, false)] {
+        let mut port = selective();
+        send(&mut port, BOX, manifest("1"));
+        for mode in [Discharge, second] {
+            let (equipment, terminal) = (id(BOX), "north".parse().unwrap());
+            visit(
+                &mut port,
+                "tos",
+                VisitCommand::RecordArrival {
+                    equipment,
+                    terminal,
+                    mode,
+                },
+            )
+            .unwrap();
+            port.wait(days * DAY_MS);
+        }
+        assert_eq!(is_contradicted(&port), revoked);
+        port.check();
+    }
+}
+
+#[test]
+fn the_same_cargo_on_another_voyage_is_a_later_visit_once_the_first_vessel_has_called() {
+    for (days, rolled) in [(2, true), (4, false)] {
+        let mut port = selective();
+        let mut first = manifest("1");
+        first.routing.inbound.as_mut().unwrap().arrives_at = Some(port.ledger.now().plus_millis(2 * DAY_MS));
+        send(&mut port, BOX, first);
+        let no = port.case(BOX).no;
+        port.wait(days * DAY_MS);
+        send(&mut port, BOX, manifest("2"));
+        assert_eq!(port.case(BOX).no == no, rolled);
+        port.check();
+    }
+}
+
+#[test]
+fn an_export_is_selected_on_arrival_at_a_terminal_that_reports_gate_ins() {
+    let mut port = selective();
+    send(&mut port, SECOND, gate_in());
+    assert_eq!(send(&mut port, SECOND, export("1")), Stage::Released);
+    assert_eq!(send_at(&mut port, "MSKU0000001", "south", export("1")), Stage::Released);
+    for container in [BOX, THIRD] {
+        send(&mut port, container, export("1"));
+        assert_eq!(gate(&port, container), [Blocker::Arrival]);
+        assert_eq!(port.case(container).targeting.selection, None);
+    }
+    assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
+    port.hold(THIRD).unwrap();
+    assert_eq!(port.settle(THIRD), Stage::Queued);
+    port.wait(8 * DAY_MS);
+    assert_eq!(
+        send(&mut port, "MSKU0000002", export("1")),
+        Stage::Released,
+        "it has stopped reporting"
+    );
+    assert_eq!(gate(&port, BOX), [Blocker::Arrival]);
+    assert_eq!(send(&mut port, BOX, gate_in()), Stage::Released);
+    port.check();
+}
+
+#[test]
+fn a_restow_raises_an_alarm_only_for_a_container_that_must_not_leave() {
+    let mut port = selective();
+    send(&mut port, BOX, manifest("1"));
+    send(&mut port, SECOND, manifest("1"));
+    port.hold(BOX).unwrap();
+    port.hold(THIRD).unwrap();
+    for container in [BOX, SECOND, THIRD, "MSKU0000001"] {
+        let restow = ExternalBody::Document(DocumentCommand::Restow(id(container)));
+        assert_eq!(port.external("tos", restow), Ok(Answer::Done));
+    }
+    assert_eq!(alarms(&port), [BOX, THIRD].map(|one| format!("exit:{one}")));
+    exit(&mut port, Collector::default()).unwrap();
+    let both = detail(&port, &AlarmKey::Exit(id(BOX)));
+    assert!(both.contains("gate road") && both.contains("restowed"), "{both}");
+    port.check();
+}
+
+#[test]
+fn a_replaced_draw_key_renews_a_shelved_alarm_from_version_4_on() {
+    for (version, renewed) in [(Version::V3, false), (Version::V4, true)] {
+        let mut port = Port::at(version, Some(SelectionPolicy::with_budget(50_000)));
+        port.adopt(policy(Some(SelectionPolicy::with_budget(0))));
+        let shelve = ExternalBody::ShelveAlarm {
+            alarm: AlarmKey::Draw,
+            until: port.ledger.now().plus_millis(DAY_MS),
+            reason: "planned".to_owned(),
+        };
+        port.external("ben", shelve).unwrap();
+        let replace = ClusterCommand::SetDrawKey {
+            public: SecretKey([8; 32]).public(),
+            secret: Digest([0x56; 32]),
+            replaces: Some(SECRET.public()),
+        };
+        port.cluster(replace).unwrap();
+        let (alarm, now) = (port.ledger.alarms().get(&AlarmKey::Draw).unwrap(), port.ledger.now());
+        let signs = [
+            alarm.detail.starts_with("the key"),
+            alarm.times == 2,
+            alarm.raised_at == now,
+            !alarm.is_shelved(now),
+        ];
+        assert_eq!(signs, [renewed; 4], "{alarm:?}");
+        assert!(alarm.detail.contains("lowers the scan budget"));
+        port.check();
+    }
+}
+
+#[test]
+fn another_cause_renews_an_alarm_and_a_repetition_or_a_newer_measurement_does_not() {
+    for (name, times) in [("security:denied", 2), ("list:un", 2), ("disk:1", 1)] {
+        let (mut port, key) = (selective(), name.parse::<AlarmKey>().unwrap());
+        for detail in ["first", "second", "first", "second"] {
+            let (alarm, detail) = (key.clone(), detail.to_owned());
+            port.cluster(ClusterCommand::RaiseAlarm { alarm, detail }).unwrap();
+        }
+        assert_eq!(port.ledger.alarms().get(&key).unwrap().times, times, "{name}");
+        port.check();
+    }
+}
