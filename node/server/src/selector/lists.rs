@@ -29,7 +29,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// A list whose record is not here after this time counts as unreadable, until it arrives.
 const UNREADABLE_AFTER: Duration = Duration::from_secs(5);
 /// How long selection waits for an index, so that a small list applies from its import on.
-const PAUSE: Duration = Duration::from_millis(1500);
+const PAUSE: Duration = Duration::from_secs(1);
 /// The longest interval between two attempts at a list that does not fit.
 const RETRY_MAX: Duration = Duration::from_secs(300);
 /// The memory that an entry with three names takes while it is loaded.
@@ -303,6 +303,17 @@ impl Lists {
     }
 
     async fn load(&self, record: Digest, personal: &PersonalData) -> Digest {
+        let mut work = pin!(self.fetch_and_index(record, personal));
+        if timeout(PAUSE, &mut work).await.is_err() {
+            if matches!(self.0.states.borrow().get(&record), Some(ListState::Loading)) {
+                self.set(record, ListState::Building);
+            }
+            work.await;
+        }
+        record
+    }
+
+    async fn fetch_and_index(&self, record: Digest, personal: &PersonalData) {
         let mut fetch = pin!(self.fetch(record, personal));
         let mut content = match timeout(UNREADABLE_AFTER, &mut fetch).await {
             Ok(content) => content,
@@ -324,22 +335,11 @@ impl Lists {
             sleep(pause).await;
             content = self.fetch(record, personal).await;
         }
-        record
     }
 
     /// Builds the index of a record and sets its state, unless it does not fit.
     async fn index(&self, record: Digest, content: Vec<u8>) -> Option<Shortage> {
-        let mut work = pin!(self.parse(move || build(content)));
-        let built = match timeout(PAUSE, &mut work).await {
-            Ok(built) => built,
-            Err(_) => {
-                if matches!(self.0.states.borrow().get(&record), Some(ListState::Loading)) {
-                    self.set(record, ListState::Building);
-                }
-                work.await
-            }
-        };
-        match built {
+        match self.parse(move || build(content)).await {
             Some(Ok(Some(indexed))) => self.set(record, ListState::Ready(Arc::new(indexed))),
             Some(Err(shortage)) => return Some(shortage),
             Some(Ok(None)) | None => {
