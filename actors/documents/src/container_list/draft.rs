@@ -58,6 +58,8 @@ pub(super) struct Draft {
     pub(super) account: Account<At>,
     /// A mass is merged over several of its rows, and so covers the items that have none.
     pub(super) shared_mass: bool,
+    /// Cells that describe goods in a total row. Screening them as names does not settle them.
+    pub(super) unread_goods: Vec<At>,
     manifest: Manifest,
     findings: Vec<Finding>,
     parties: Vec<(PartyRole, String)>,
@@ -543,6 +545,9 @@ impl Draft {
         salt: &mut impl FnMut() -> [u8; 16],
         describe: impl Fn(&At) -> (String, String),
     ) -> DeclaredContainer {
+        for at in &self.unread_goods {
+            self.account.register(*at, Relevance::Text);
+        }
         for ((role, other), at) in std::mem::take(&mut self.same) {
             let named = self.parties.iter().filter(|(of, _)| *of == other);
             let copies = Vec::from_iter(named.map(|(_, value)| (role, value.clone())));

@@ -362,13 +362,16 @@ impl<'a> Reader<'a> {
                 "the container number is a formula without a value; open the file in a spreadsheet and save it again";
             return Err(ListError::layout(sheet, line, why));
         }
+        let new_goods = filled(row).find(|(at, text)| {
+            column_of(*at) == Column::Goods && values::has_prose(text) && walk.above.get(*at) != Some(text)
+        });
         let is_total = filled(row).any(|(at, text)| match column_of(at) {
             Column::Container => mentions_total(text),
             // A company may be called Total, and a container that is new is no total.
             Column::Goods => {
                 mentions_total(text) && is_common(text) && id.as_ref().is_none_or(|id| self.positions.contains_key(id))
             }
-            _ => id.is_none() && written.is_empty() && mentions_total(text) && is_common(text),
+            _ => new_goods.is_none() && written.is_empty() && mentions_total(text) && is_common(text),
         });
         let is_label = || {
             let (at, first) = filled(row).next().unwrap_or_default();
@@ -410,6 +413,11 @@ impl<'a> Reader<'a> {
             let first = filled(row).next().map_or(0, |(at, _)| at);
             if !(is_total && self.check_total(walk, sheet, line, &amounts)) {
                 self.account.register((number, line, first), Relevance::Value);
+            }
+            if let (true, Some((column, _)), Some((entry, _))) = (is_total, new_goods, walk.last)
+                && let Some(draft) = self.give(entry, &[], Source::Title)?
+            {
+                draft.unread_goods.push((number, line, column));
             }
             self.note(walk, number, line, row)?;
             return Ok(None);

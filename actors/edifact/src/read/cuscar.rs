@@ -41,6 +41,8 @@ struct Consignment {
     parties: Vec<Party>,
     /// The consignment whose parties apply if this one names none.
     master: Option<usize>,
+    /// The parties that stand before a bill's reference, with its qualifier. They apply to each further bill of that kind.
+    common: Option<(String, Vec<Party>)>,
     route: Route,
     itinerary: Itinerary,
     origin: Text,
@@ -217,8 +219,22 @@ impl Cuscar {
                 };
                 budget.manifest_bytes.add(bills.len() * ENTRY_BYTES)?;
                 take_bill(segment, &mut bills);
+                let common = self.consignment().common.clone().filter(|(of, _)| of == kind);
+                for party in common.iter().flat_map(|(_, parties)| parties) {
+                    budget
+                        .manifest_bytes
+                        .add(ENTRY_BYTES + parties::value_of(party).len())?;
+                }
                 self.begin(master, header, budget)?;
+                self.consignment().common = common;
                 self.consignment().bills = bills;
+            }
+            ("RFF", kind @ ("BM" | "BH" | "MB")) if self.group == Group::Consignment => {
+                let consignment = self.consignment();
+                take_bill(segment, &mut consignment.bills);
+                if consignment.common.is_none() && !consignment.parties.is_empty() {
+                    consignment.common = Some((kind.to_owned(), consignment.parties.clone()));
+                }
             }
             ("RFF", "AAQ" | "EQ") if in_consignment && !segment.get(0, 1).is_empty() => {
                 self.place(segment.text(0, 1, 35), None, segment, budget)?;
@@ -444,7 +460,11 @@ impl Cuscar {
             let consignment = &self.consignments[*number];
             let master = consignment.master.filter(|_| !consignment.names_traders());
             let of_master = master.into_iter().flat_map(|master| &self.consignments[master].parties);
-            of_master.chain(&consignment.parties).chain(&consignment.remarks)
+            let common = consignment.common.iter().flat_map(|(_, parties)| parties);
+            of_master
+                .chain(&consignment.parties)
+                .chain(common)
+                .chain(&consignment.remarks)
         });
         let of_goods = load
             .items

@@ -245,6 +245,15 @@ pub(super) fn words(text: &str) -> (Vec<Word>, bool) {
     (words, cut)
 }
 
+/// Whether a text has a word that can identify a party.
+pub(crate) fn is_distinctive(text: &str) -> bool {
+    words(text).0.iter().any(|word| word.weight() > 1)
+}
+
+pub(crate) fn ends_with_legal_form(text: &str) -> bool {
+    words(text).0.last().is_some_and(Word::is_legal_form)
+}
+
 fn spans(words: &[Word]) -> Vec<Span> {
     let mut spans = Vec::with_capacity(4 * words.len());
     let [mut joined, mut written, mut initials] = [const { String::new() }; 3];

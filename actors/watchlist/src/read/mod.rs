@@ -1,5 +1,6 @@
 //! Format detection and the checks that all readers share.
 
+mod cell_names;
 mod eu;
 mod identifiers;
 mod ofac;

@@ -1,5 +1,6 @@
 //! Local lists of parties, vessels and containers: one entry per row of a CSV file or workbook.
 
+use super::cell_names::further_names;
 use super::table::{self, Header, Row, Table};
 use super::unread::Unread;
 use super::workbook::Sheet;
@@ -245,6 +246,7 @@ fn entry(row: &Row, columns: &[Option<Column>], place: &str, warnings: &mut Vec<
                 }
                 kind.get_or_insert(implied);
                 entry.add_name(cell, false);
+                add_further(&mut entry, &further_names(cell, false), false, place, warnings);
             }
             Column::Identifier(identifier) => add_identifiers(&mut entry, identifier, cell, place, warnings),
             Column::Programme => entry.add_programme(cell),
@@ -256,6 +258,9 @@ fn entry(row: &Row, columns: &[Option<Column>], place: &str, warnings: &mut Vec<
     for weak in [false, true] {
         for alias in of(Column::Aliases { weak }).flat_map(|cell| cell.split([';', '|', '\n'])) {
             entry.add_name(alias, weak);
+            // "Tolvane, Mirko" is one name.
+            let commas = kind != Some(EntryKind::Person) || alias.split(',').all(|part| part.trim().contains(' '));
+            add_further(&mut entry, &further_names(alias, commas), weak, place, warnings);
         }
     }
     entry.kind = match (kind, entry.identifiers.first().map(|identifier| identifier.kind)) {
@@ -271,11 +276,22 @@ fn entry(row: &Row, columns: &[Option<Column>], place: &str, warnings: &mut Vec<
     Some(entry)
 }
 
+fn add_further(entry: &mut Entry, names: &[String], weak: bool, place: &str, warnings: &mut Vec<String>) {
+    names.iter().for_each(|name| entry.add_name(name, weak));
+    if !names.is_empty() {
+        let names = Vec::from_iter(names.iter().take(5).map(|name| quoted(name))).join(", ");
+        warnings.push(format!(
+            "{place}: a cell seems to hold more than one name, and was also read as {names}"
+        ));
+    }
+}
+
 fn add_identifiers(entry: &mut Entry, kind: IdentifierKind, cell: &str, place: &str, warnings: &mut Vec<String>) {
     let parts = cell.split([';', '|', '\n']).flat_map(|part| match whole_number(part) {
         Some(digits) => vec![digits],
         None => part
             .split(',')
+            .flat_map(|one| one.split(" / "))
             .map(|one| whole_number(one).unwrap_or_else(|| one.to_owned()))
             .collect(),
     });

@@ -183,6 +183,41 @@ fn a_goods_description_hits_a_party_that_it_names_and_not_one_that_is_named_afte
     }
 }
 
+#[test]
+fn each_name_in_a_cell_of_a_local_list_is_found() {
+    let list = |row: &str| read_list(format!("Name,Aliases,Type\n{row}\n").as_bytes()).unwrap();
+    for row in [
+        "Brellik,\"Vantek Oil, #, Quillon Gas\",",
+        "Brellik,Vantek Oil / #,",
+        "Brellik Marine (a.k.a. #),,",
+        "Brellik Marine formerly known as #,,",
+        "Brellik Marine; #,,",
+        "\"#, Dock Road, Santos, Brazil\",,",
+        "\"#\nDock Road\",,",
+        "<span class=x>#</span>,,",
+    ] {
+        let list = list(&row.replace('#', "Zarvenko Shipping LLC"));
+        assert!(!list.warnings.is_empty(), "{row}");
+        let index = Index::new(vec![list]);
+        assert_eq!(
+            index.check_name("Zarvenko Shipping LLC", 100).unwrap().len(),
+            1,
+            "{row}"
+        );
+        assert!(
+            index.check_name("Dock Road, Santos, Brazil", 90).unwrap().is_empty(),
+            "{row}"
+        );
+    }
+    for row in [
+        "\"Zarvenko Co., Ltd.\",\"Vantek Oil, Inc.\",",
+        "Zarvenko (Hong Kong) Ltd,Brellik A/S,",
+        "\"Tolvane, Mirko\",\"Tolwane, Mirko Andrev\",person",
+    ] {
+        assert_eq!((list(row).name_count(), list(row).warnings), (2, vec![]), "{row}");
+    }
+}
+
 /// Changing this score needs a new `MATCHER_VERSION`.
 #[test]
 fn the_reason_accounts_for_every_lost_point() {

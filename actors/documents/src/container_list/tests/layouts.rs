@@ -231,6 +231,17 @@ fn totals_are_compared_with_the_rows_above() {
 }
 
 #[test]
+fn goods_beside_the_word_total_are_read_or_reported() {
+    let with = |row: &str| containers(format!("Container,Goods,Consignee\n{A},Tea,Nordlicht\n{row}\n")).remove(0);
+    assert_eq!(
+        with(",Rifles,Total SA").manifest.goods[0].description.as_str(),
+        "Tea Rifles"
+    );
+    assert!(is_unread(&with("Total,Rifles,")));
+    assert!(!is_unread(&with("Total,Tea,")) && !is_unread(&with("Total,20 pallets,")));
+}
+
+#[test]
 fn ambiguous_layouts_are_refused_with_their_cause() {
     for (text, cause) in [
         (format!("Container,Goods\n{A},ditto"), "line 2: a ditto mark"),

@@ -178,6 +178,17 @@ fn routine_parties_instructions_and_labels_are_set_aside_for_their_containers() 
 }
 
 #[test]
+fn the_parties_of_a_master_bill_apply_to_each_of_its_house_bills() {
+    let read = message(
+        CUSCAR,
+        "BGM+85+M+9'CNI+1'RFF+MB:M100'NAD+CZ+++MASTER'RFF+BH:H100'NAD+CN+++ONE'GID+1'SGP+A1'\
+         RFF+BH:H200'NAD+CN+++TWO'GID+1'SGP+B2'RFF+MB:M200'NAD+CN+++THREE'GID+1'SGP+C3'",
+    );
+    assert_eq!(parties(&read.items[1]), ["Consignor MASTER", "Consignee TWO"]);
+    assert_eq!(parties(&read.items[2]), ["Consignee THREE"]);
+}
+
+#[test]
 fn the_control_totals_of_a_manifest_are_checked() {
     for (total, differs) in [("16:1", false), ("16:2", true), ("10:1", false), ("10:3", true)] {
         let read = message(CUSCAR, &format!("BGM+85+M+9'EQD+CN+A1'CNT+{total}'CNI+1'GID+1'SGP+A1'"));
