@@ -206,10 +206,14 @@ fn models_for(ledger: &Ledger, node: NodeId) -> BTreeSet<Model> {
 fn alarm_change(ledger: &Ledger, node: NodeId, problems: &[(Model, Failure)]) -> Option<ClusterCommand> {
     let alarm = AlarmKey::Algorithm(node);
     match (problems.first(), ledger.alarms().stands(&alarm)) {
-        (Some((model, failure)), false) if !ledger.alarms().is_full() => Some(ClusterCommand::RaiseAlarm {
-            alarm,
-            detail: format!("{node} cannot use the external algorithm {model}: {failure}"),
-        }),
+        (Some((model, failure)), _)
+            if ledger.is_new_cause(&alarm, &format!(" {model}:")) && !ledger.alarms().is_full() =>
+        {
+            Some(ClusterCommand::RaiseAlarm {
+                alarm,
+                detail: format!("{node} cannot use the external algorithm {model}: {failure}"),
+            })
+        }
         (None, true) => Some(ClusterCommand::ClearAlarm { alarm }),
         _ => None,
     }
