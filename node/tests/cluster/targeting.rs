@@ -52,7 +52,14 @@ async fn rules_and_holds_select_two_officers_undo_it_and_the_terminal_never_lear
 
     let waive = ["selection", "waive", RULED, "--reason", "diplomatic consignment"];
     two_officers(&port, &waive, RULED, "queued").await;
-    assert_eq!(at_stage(&port, RULED, "released").await["selection"]["waived"], true);
+    // The change of goods outlasts the waiver.
+    assert_eq!(
+        at_stage(&port, RULED, "under_review").await["selection"]["waived"],
+        true
+    );
+    let release = ["inspection", "adjudicate", RULED, "release", "--reason", "rebooked"];
+    port.by(BEN, &release).await.good();
+    at_stage(&port, RULED, "released").await;
 
     let tipped = a_hold_precedes_the_announcement(&port).await;
     let proof = released["draw"]["proof"].as_str().unwrap();
