@@ -115,7 +115,9 @@ pub(crate) fn happened(alarm: &pb::Alarm) -> String {
         "drift" => &chart_name(about),
         _ => about,
     };
-    let cause = of_code("alarm", kind, about).unwrap_or_else(|| sentence(&alarm.detail));
+    // The list of alarms also shows the earlier causes.
+    let latest = alarm.detail.split(". Earlier: ").next().unwrap_or_default();
+    let cause = of_code("alarm", kind, about).unwrap_or_else(|| sentence(latest));
     match (alarm.returned_at_ms, kind) {
         (None, _) => cause,
         (Some(_), "node") => say!("node-recovered", node = about),

@@ -2,7 +2,7 @@
 //!
 //! There is one alarm a kind and not one a subject, so that an attacker with many addresses cannot fill the list of alarms.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -22,6 +22,8 @@ const TARGET: &str = "portcullis::security";
 const WINDOW: Duration = Duration::from_secs(600);
 /// Subjects that are counted apart. Further ones are counted together.
 const SUBJECTS_MAX: usize = 4096;
+/// Subjects of one threat whose alarms wait to be raised. Further ones are only in the node's log.
+const DUE_MAX: usize = 16;
 /// Between two attempts to raise the alarms that are due.
 const RAISE_EVERY: Duration = Duration::from_millis(500);
 /// Characters of a detail, which may come from a caller.
@@ -42,7 +44,7 @@ struct State {
     windows: HashMap<(Threat, String), (Instant, u32)>,
     totals: BTreeMap<Threat, u64>,
     /// Alarms that are not in the ledger yet.
-    due: BTreeMap<Threat, String>,
+    due: BTreeMap<Threat, BTreeSet<String>>,
 }
 
 impl Monitor {
@@ -97,7 +99,11 @@ impl Monitor {
             };
             let detail = format!("{subject}: {count} {what} within {} minutes", WINDOW.as_secs() / 60);
             tracing::warn!(target: TARGET, event, subject, source, count, "security alarm: {detail}");
-            self.state().due.entry(threat).or_insert(detail);
+            let mut state = self.state();
+            let due = state.due.entry(threat).or_default();
+            if due.len() < DUE_MAX {
+                due.insert(detail);
+            }
         }
     }
 
@@ -118,19 +124,23 @@ impl Monitor {
     pub async fn raise_alarms(self, consensus: Consensus, stop: CancellationToken) {
         while tokio::time::timeout(RAISE_EVERY, stop.cancelled()).await.is_err() {
             let due = self.state().due.clone();
-            for (threat, detail) in due {
+            for (threat, mut details) in due {
+                let Some(detail) = details.pop_first() else { continue };
                 let alarm = AlarmKey::Security(threat);
                 // Before cluster version 3 there are only the log events.
                 if consensus.peek(|ledger| ledger.version() >= alarm.since().number()) {
                     let command = unstamped(
-                        CommandBody::Cluster(ClusterCommand::RaiseAlarm { alarm, detail }),
+                        CommandBody::Cluster(ClusterCommand::RaiseAlarm {
+                            alarm,
+                            detail: detail.clone(),
+                        }),
                         String::new(),
                     );
                     if !matches!(consensus.propose(vec![command]).await.pop(), Some(Ok(_))) {
                         continue;
                     }
                 }
-                self.state().due.remove(&threat);
+                self.state().due.entry(threat).or_default().remove(&detail);
             }
         }
     }
@@ -176,11 +186,12 @@ mod tests {
             tokio::time::advance(WINDOW).await;
         }
         assert!(monitor.state().due.is_empty());
-        (0..5).for_each(|_| monitor.read("person/eve", 5));
-        assert_eq!(
-            monitor.state().due[&Threat::BulkRead],
-            "person/eve: 5 cases or raw readings read within 10 minutes"
-        );
+        let names = ["person/eve", "person/max"];
+        for name in names {
+            (0..5).for_each(|_| monitor.read(name, 5));
+        }
+        let details = names.map(|name| format!("{name}: 5 cases or raw readings read within 10 minutes"));
+        assert_eq!(monitor.state().due[&Threat::BulkRead], BTreeSet::from(details));
     }
 
     #[tokio::test(start_paused = true)]
