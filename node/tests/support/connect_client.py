@@ -35,7 +35,7 @@ def exercise(url: str, container: str, **options: Any) -> None:
     client = service.InspectionServiceClientSync(url, **options)
     request = messages.AnnounceRequest(
         context=common.RequestContext(source="tos-1", request_id=container, principal="tos-1"),
-        announcement=announcement.Announcement(equipment_id=container, terminal="T1"),
+        announcement=announcement.Announcement(equipment_id=container, terminal="T1", manifest=announcement.Manifest()),
     )
     announced = client.announce(request)
     assert client.announce(request) == announced
