@@ -133,6 +133,9 @@ impl Failure {
         if std::error::Error::source(&status).is_some() {
             return Self::of_connection(status);
         }
+        if status.code() == Code::Unimplemented {
+            return Self::permanent("it has no gRPC service for this signal; enable that, or use http/protobuf");
+        }
         let delay = status.get_details_retry_info().and_then(|info| info.retry_delay);
         let retry_after = match status.code() {
             Code::ResourceExhausted => delay,
