@@ -300,6 +300,13 @@ async fn an_older_list_raises_an_alarm_and_readmits_nobody_even_after_a_restart(
         .await;
     company.configure(&[("revoked", "list")]);
     let mut node = company.start().await;
+    company
+        .by(
+            "ana",
+            &["access", "grant", "person/ana", "operator", "--reason", "test"],
+        )
+        .await
+        .good();
     let alarm_is_listed = async |wanted: bool| {
         eventually("the alarm follows the file", async || {
             let alarms = company.by("ana", &["alarm", "ls"]).await;
