@@ -59,7 +59,7 @@ pub struct CheckBackupArgs {
 pub(super) struct SourceArgs {
     /// Directory of the backup, or the URL of a store. A backup in a store is downloaded first.
     #[arg(long, value_name = "DIR|URL")]
-    from: PathBuf,
+    pub(super) from: PathBuf,
     /// ID of a backup in the store; by default the newest. Required for a restore if the store holds several clusters.
     #[arg(long, value_name = "ID")]
     backup: Option<String>,

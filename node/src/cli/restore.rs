@@ -1,5 +1,7 @@
 //! `portcullis cluster restore` and `recover`: the first node of a new cluster, from a backup or from the last node of the old one.
 
+mod undone;
+
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
@@ -8,7 +10,8 @@ use portcullis_domain::id::{ClusterId, NodeId};
 use portcullis_server::backup::{self, Backup};
 use serde_json::json;
 
-use super::backup::{SourceArgs, counted, failed, work_directory, write_privately};
+use self::undone::Undone;
+use super::backup::{SourceArgs, counted, failed, store_url, work_directory, write_privately};
 use super::this_node;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -53,6 +56,7 @@ struct Restored {
     cluster: ClusterId,
     node: NodeId,
     data_dir: PathBuf,
+    undone: Undone,
     /// What the operator does next.
     next: Vec<String>,
     /// A configuration file for the node, if it has none.
@@ -91,6 +95,10 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
         Ok(backup)
     });
     let backup = restored.map_err(|error| failed(&error))?;
+    drop(fetched);
+    let (store, scratch) = (store_url(&args.source.from), parent_of(&data_dir));
+    let undone = Undone::find(&data_dir, backup.manifest.cluster, store, &scratch).await;
+    let undone = undone.map_err(|error| failed(&error))?;
     let mut next = match &config {
         Some(config) => start_with(config, cluster),
         None => vec![format!(
@@ -112,6 +120,7 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
             cluster,
             node,
             data_dir,
+            undone,
             next,
             settings,
         },
@@ -134,6 +143,7 @@ async fn recovered(config: &NodeConfig, to: Option<&Path>) -> anyhow::Result<Res
     let cluster = ClusterId(rand::random());
     let (node, backup) = backup::recover(&old, work.path(), &new, cluster, &this_node::address(config)).await?;
     Owner::of(&old).map(|owner| owner.take_over(&new)).transpose()?;
+    let undone = Undone::find(&new, backup.manifest.cluster, None, work.path()).await?;
     let mut next = start_with(config, cluster);
     next.insert(
         0,
@@ -166,6 +176,7 @@ async fn recovered(config: &NodeConfig, to: Option<&Path>) -> anyhow::Result<Res
         cluster,
         node,
         data_dir,
+        undone,
         next,
         settings: None,
     })
@@ -198,14 +209,15 @@ fn report(output: &mut Output, restored: Restored) -> Result<Exit, Failure> {
         cluster,
         node,
         data_dir,
+        undone,
         mut next,
         settings,
     } = restored;
+    next.extend(undone.steps());
     next.push(
         "Add nodes with IDs that the old cluster never used: `portcullis pki invite`, or without TLS `cluster join`."
             .to_owned(),
     );
-    next.push("Repeat any `portcullis privacy erase` that is missing from the new cluster's log.".to_owned());
     next.push(
         "The log has a new origin and key: give `portcullis log key` to its witnesses, if it has any.".to_owned(),
     );
@@ -223,6 +235,7 @@ fn report(output: &mut Output, restored: Restored) -> Result<Exit, Failure> {
                 "cluster_id": cluster.to_string(), "former_cluster_id": manifest.cluster.to_string(), "node": node.0,
                 "log_size": manifest.size, "log_root": manifest.root.to_string(),
                 "readings": readings.count, "readings_missing": readings.missing.len(), "next": next,
+                "undone": undone,
             })
         },
         |layout| {
@@ -236,7 +249,9 @@ fn report(output: &mut Output, restored: Restored) -> Result<Exit, Failure> {
                 ("log", format!("{} entries, verified", manifest.size)),
                 ("raw readings", counted(&readings)),
             ]);
-            let mut parts = vec![facts, layout.section("Next", |layout| layout.bullets(&next))];
+            let mut parts = vec![facts];
+            parts.extend(undone.text(layout));
+            parts.push(layout.section("Next", |layout| layout.bullets(&next)));
             parts.extend(settings.map(|settings| layout.section("Start the node with these settings:", |_| settings)));
             parts.join("\n")
         },

@@ -1,6 +1,7 @@
 //! `portcullis cluster upgrade`: how far a cluster is with an upgrade, and its last step.
 
 use clap::Subcommand;
+use portcullis_domain::version::Version;
 use portcullis_proto::v1;
 use serde_json::json;
 
@@ -10,7 +11,7 @@ use super::status::state;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, plain};
 use crate::layout::{Column, Layout};
-use crate::output::Output;
+use crate::output::{Output, remark};
 
 /// `portcullis cluster upgrade`.
 #[derive(Debug, Clone, Subcommand)]
@@ -147,6 +148,21 @@ async fn finish(cluster: &Cluster, output: &mut Output, options: &RequestOptions
     };
     let finished = cluster.ask(&request).await?;
     let version = finished.cluster_version;
+    // A node activates the newest version that it knows itself.
+    if version < Version::NEWEST.number() {
+        let what = format!(
+            "The upgrade to cluster version {} is not finished: the responding node supports versions up to {version} only",
+            Version::NEWEST.number()
+        );
+        let next = format!(
+            "start portcullis {} on every node and retry; `portcullis cluster upgrade status` lists the nodes",
+            Version::NEWEST.program()
+        );
+        if finished.applied.is_none_or(|applied| applied.entry.is_none()) {
+            return Err(Failure::new(Exit::Precondition, what).next(next));
+        }
+        remark(format!("{what}; {next}."));
+    }
     let done = format!("Cluster version {version} is active; nodes with older binaries can no longer take part");
     report(
         output,

@@ -10,6 +10,7 @@ use portcullis_domain::merkle::{leaf_hash, root_of};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
 use portcullis_proto::v1::log_service_client::LogServiceClient;
+use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 use tonic::transport::Channel;
 
@@ -114,4 +115,107 @@ async fn a_node_that_is_backed_up_under_load_is_restored_under_its_own_number_by
     .await;
     let root = root_at(there, made["log_size"].as_u64().unwrap()).await;
     assert_eq!(root.to_string(), made["log_root"].as_str().unwrap());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_lists_the_holds_erasures_and_webhooks_that_it_undoes() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    let (address, receiver) = (
+        free_port().unwrap().to_string(),
+        std::net::TcpListener::bind("127.0.0.1:0").unwrap(),
+    );
+    let (config, hook) = (path("node.toml"), format!("http://{}", receiver.local_addr().unwrap()));
+    let settings = format!(
+        "[cluster]\nbootstrap = true\n[node]\nid = 1\ndata_dir = {:?}\nlisten = {address:?}\n[webhooks]\nallow = [{hook:?}]",
+        path("data")
+    );
+    std::fs::write(&config, settings).unwrap();
+    let _node = program()
+        .args(["node", "run", "--config", &config])
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
+    let run = async |line: &str| {
+        let words: Vec<&str> = line
+            .split(' ')
+            .chain(["--endpoint", &address, "--timeout", "30s"])
+            .collect();
+        portcullis(&words, RUN).await
+    };
+    std::fs::create_dir(path("store")).unwrap();
+    let store = format!("file://{}", path("store"));
+    let back_up = format!("cluster backup --config {config} --to {store}");
+
+    run("cluster wait").await.good();
+    run(&format!("webhook add tos {hook}")).await.good();
+    let active = run("policy rollout").await.good()["active_sha256"].take();
+    let policy = run(&format!("policy export {} -o table", active.as_str().unwrap()))
+        .await
+        .stdout;
+    std::fs::write(path("policy.toml"), policy + "\n[selection]\nbudget = 0.0\n").unwrap();
+    run(&format!("policy activate {} --reason no-scans", path("policy.toml")))
+        .await
+        .good();
+    run("announce --equipment MSKU1234565 --goods pipes").await.good();
+    eventually("the container is released", async || {
+        let shown = run("inspection show MSKU1234565").await.good();
+        (shown["inspection"]["stage"] == "released")
+            .then_some(())
+            .ok_or(shown.to_string())
+    })
+    .await;
+    run("inspection note MSKU1234565 Quillfeather").await.good();
+    let older = run(&back_up).await.good();
+    run("inspection refer MSKU1234565 --reason tip").await.good();
+    run("hold place CSQU3054383 --reason tip").await.good();
+    run("privacy erase Quillfeather --force --reason request-114")
+        .await
+        .good();
+    run(&format!("webhook add customs {hook}/customs")).await.good();
+    let newer = run(&back_up).await.good();
+
+    let restore = async |backup: &Value, to: &str, format: &str| {
+        let (id, to) = (backup["id"].as_str().unwrap(), path(to));
+        run(&format!(
+            "cluster restore --from {store} --backup {id} --data-dir {to} --node-id 9 --address {address} -o {format}"
+        ))
+        .await
+    };
+    let undone = restore(&older, "a", "json").await.good()["undone"].take();
+    let changes = undone["changes"].as_array().unwrap();
+    assert_eq!(
+        Vec::from_iter(changes.iter().map(|change| change["detail"].as_str().unwrap())),
+        [
+            "referral of MSKU1234565: tip",
+            "hold on CSQU3054383",
+            "erasure (records: 1): forced: request-114",
+            "webhook customs added"
+        ],
+        "{undone}"
+    );
+    assert_eq!(undone["newer_backup"], newer["id"]);
+    assert!(undone["unknown_after_ms"].as_u64() > undone["restored_until_ms"].as_u64());
+    let text = restore(&older, "b", "table").await.stdout;
+    for part in [
+        "MSKU1234565 was held, and is now released",
+        "hold on CSQU3054383",
+        "webhook replay tos",
+    ] {
+        assert!(text.contains(part), "{text}");
+    }
+
+    let undone = restore(&newer, "c", "json").await.good()["undone"].take();
+    assert_eq!(
+        (&undone["changes"], &undone["newer_backup"]),
+        (&json!([]), &Value::Null)
+    );
+    assert_eq!(undone["suspended_webhooks"], json!(["customs", "tos"]));
+
+    // A damaged newer backup does not prevent the restore.
+    let (cluster, id) = (newer["cluster_id"].as_str().unwrap(), newer["id"].as_str().unwrap());
+    std::fs::write(path(&format!("store/{cluster}/state/{id}")), "damaged").unwrap();
+    let undone = restore(&older, "d", "json").await.good()["undone"].take();
+    assert!(undone["comparison_error"].is_string(), "{undone}");
+    assert_eq!(undone["unknown_after_ms"], undone["restored_until_ms"]);
 }

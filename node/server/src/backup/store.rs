@@ -10,6 +10,8 @@
 //!
 //! Several nodes can share a store: they write the same bytes under the same names, and nothing that a later backup needs is pruned.
 
+mod later;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;

@@ -1,0 +1,207 @@
+//! What a restore may have undone: the changes in a newer backup, and the period that no backup covers.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use anyhow::Context as _;
+use portcullis_consensus::{HistoryReader, StdDisk};
+use portcullis_domain::codec::from_bytes;
+use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::id::{ClusterId, InspectionNo};
+use portcullis_domain::inspection::{Ruling, Stage};
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::webhook::WebhookChange;
+use portcullis_server::backup::store::Store;
+use serde::Serialize;
+
+use crate::cli::backup::work_directory;
+use crate::failure::plain;
+use crate::layout::Layout;
+use crate::time::with_day;
+
+/// The `undone` object of the JSON output.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Undone {
+    /// Log time of the restored state.
+    restored_until_ms: u64,
+    /// Nothing is known about the time after this.
+    unknown_after_ms: u64,
+    /// The backup that `changes` and `containers` come from.
+    newer_backup: Option<String>,
+    /// Why the comparison with newer backups is incomplete.
+    comparison_error: Option<String>,
+    /// In log order.
+    changes: Vec<Change>,
+    containers: Vec<Stopped>,
+    suspended_webhooks: Vec<String>,
+}
+
+/// An entry of the former cluster's log that the new cluster lacks.
+#[derive(Debug, Serialize)]
+struct Change {
+    entry: u64,
+    at_ms: u64,
+    kind: &'static str,
+    detail: String,
+}
+
+/// A container that is stopped in the newer backup, and at another stage or unknown in the restored one.
+#[derive(Debug, Serialize)]
+struct Stopped {
+    equipment_id: String,
+    stage: &'static str,
+    restored_stage: Option<&'static str>,
+}
+
+impl Undone {
+    /// Reads a restored data directory of the cluster `former`, and compares it with the backups in `store`, using `scratch` for
+    /// downloads. An unreadable newer backup is only reported: it may be the reason for restoring an older one.
+    pub(super) async fn find(
+        data_dir: &Path,
+        former: ClusterId,
+        store: Option<&str>,
+        scratch: &Path,
+    ) -> anyhow::Result<Self> {
+        let restored = HistoryReader::open(Arc::new(StdDisk), data_dir).with_context(|| {
+            format!(
+                "{} was written, but cannot be read back; check the disk",
+                data_dir.display()
+            )
+        })?;
+        let ledger = restored.ledger();
+        let mut undone = Self {
+            restored_until_ms: ledger.now().0,
+            unknown_after_ms: ledger.now().0,
+            suspended_webhooks: ledger.webhooks().iter().map(|(name, _)| name.to_string()).collect(),
+            ..Self::default()
+        };
+        if let Some(url) = store {
+            let compared = undone.compare(&restored, former, url, scratch).await;
+            undone.comparison_error = compared.err().map(|error| format!("{error:#}"));
+        }
+        Ok(undone)
+    }
+
+    async fn compare(
+        &mut self,
+        restored: &HistoryReader,
+        former: ClusterId,
+        url: &str,
+        scratch: &Path,
+    ) -> anyhow::Result<()> {
+        let (store, work) = (Store::open(url)?, work_directory(scratch)?);
+        let Some((id, newer)) = store.log_after(former, restored, work.path()).await? else {
+            return Ok(());
+        };
+        self.newer_backup = Some(id);
+        self.containers = stopped(restored.ledger(), newer.ledger());
+        for leaf in newer.leaves(restored.head().0) {
+            let (entry, bytes) = leaf?;
+            let leaf: Leaf = from_bytes(&bytes).with_context(|| format!("decoding entry {entry}"))?;
+            self.changes.extend(describe(&leaf.event).map(|detail| Change {
+                entry,
+                at_ms: leaf.at.0,
+                kind: leaf.event.kind(),
+                detail,
+            }));
+        }
+        self.unknown_after_ms = newer.ledger().now().0;
+        Ok(())
+    }
+
+    /// What the operator has to repeat.
+    pub(super) fn steps(&self) -> Vec<String> {
+        let mut steps = Vec::new();
+        if let Some(why) = &self.comparison_error {
+            steps.push(format!("Newer backups could not be checked for undone changes: {why}."));
+        }
+        if !self.changes.is_empty() || !self.containers.is_empty() {
+            steps.push(
+                "Before the gates open, repeat the undone changes that still apply, and hold the listed containers."
+                    .to_owned(),
+            );
+        }
+        let since = with_day(self.unknown_after_ms);
+        steps.push(format!(
+            "Holds, referrals and seizures after {since} are lost, and those containers may be released again. Before the gates \
+             open, get them from the customs system and other agencies, and repeat them: `portcullis hold place`."
+        ));
+        steps.push(format!(
+            "Repeat every `portcullis privacy erase`, legal hold, rule, watch-list import and webhook change after {since}."
+        ));
+        steps.extend(self.suspended_webhooks.iter().map(|name| {
+            format!(
+                "Webhook {name} is suspended. Resume it once the holds are back: `portcullis webhook replay {name}`."
+            )
+        }));
+        steps
+    }
+
+    /// The section with what is known to be undone, if there is anything.
+    pub(super) fn text(&self, layout: Layout) -> Option<String> {
+        let containers = self.containers.iter().map(|one| {
+            let restored = one.restored_stage.unwrap_or("unknown");
+            format!("{} was {}, and is now {restored}", one.equipment_id, one.stage)
+        });
+        let changes = self
+            .changes
+            .iter()
+            .map(|one| format!("{}: {}", with_day(one.at_ms), one.detail));
+        let lines: Vec<String> = containers.chain(changes).map(|line| plain(&line)).collect();
+        let title = format!("Undone, according to backup {}", self.newer_backup.as_ref()?);
+        (!lines.is_empty()).then(|| layout.section(&title, |layout| layout.bullets(&lines)))
+    }
+}
+
+/// Compares stages, which also finds the stops that no person ordered, such as conclusions and watch-list hits.
+fn stopped(restored: &Ledger, newer: &Ledger) -> Vec<Stopped> {
+    let changed = newer.inspections_from(InspectionNo(0)).filter_map(|case| {
+        let before = restored.open_inspection(&case.equipment).map(|before| before.stage);
+        let stopped = matches!(case.stage, Stage::UnderReview | Stage::Held | Stage::Seized);
+        (before != Some(case.stage) && (stopped || before == Some(Stage::Released))).then(|| Stopped {
+            equipment_id: case.equipment.to_string(),
+            stage: case.stage.as_str(),
+            restored_stage: before.map(Stage::as_str),
+        })
+    });
+    changed.collect()
+}
+
+/// Describes an event whose loss releases a container, exposes or deletes personal data, or misdirects events.
+fn describe(event: &Event) -> Option<String> {
+    Some(match event {
+        Event::HoldPlaced { equipment, .. } => format!("hold on {equipment}"),
+        Event::Selected { equipment, reason, .. } if !reason.is_empty() => format!("referral of {equipment}: {reason}"),
+        Event::StopPlaced { key, .. } => key.to_string(),
+        Event::Adjudicated { equipment, ruling, .. } | Event::Ruled { equipment, ruling, .. }
+            if *ruling != Ruling::Release =>
+        {
+            format!("ruling to {} {equipment}", ruling.as_str())
+        }
+        Event::ExaminationRecorded {
+            equipment, examination, ..
+        } if !examination.finds.is_empty() => format!("find in {equipment}"),
+        // An expiry has no reason, and repeats by itself.
+        Event::PersonalDataErased { records, reason } if !reason.is_empty() => {
+            format!("erasure (records: {}): {reason}", records.len())
+        }
+        Event::LegalHoldSet {
+            inspection,
+            held: true,
+            reason,
+        } => format!("legal hold on inspection {}: {reason}", inspection.0),
+        Event::PrivacyRetentionSet { reason, .. } => format!("retention of personal data changed: {reason}"),
+        Event::RuleAdded { rule, .. } => format!("targeting rule {} added", rule.0),
+        Event::ListImported { list } => format!("watch list {} imported", list.name),
+        Event::PolicyActivated { policy } => format!("policy {policy} activated"),
+        Event::PolicyAdopted { reason, .. } => format!("policy activated: {reason}"),
+        Event::RoleRevoked { grant, .. } => format!("role {} of {} revoked", grant.role, grant.name),
+        Event::WebhookChanged { name, change } => match change {
+            WebhookChange::Added { .. } => format!("webhook {name} added"),
+            WebhookChange::Removed => format!("webhook {name} removed"),
+            WebhookChange::SecretRotated { .. } => format!("secret of webhook {name} rotated"),
+            WebhookChange::Replayed { .. } | WebhookChange::Suspended => return None,
+        },
+        _ => return None,
+    })
+}
