@@ -182,7 +182,11 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
                 json
             };
             output.document(json, |layout| text::erasure(&done, layout))?;
-            if !done.spared_open.is_empty() || !done.spared_seized.is_empty() {
+            let still_shown = done
+                .legacy
+                .as_ref()
+                .is_some_and(|legacy| !legacy.open_inspections.is_empty());
+            if still_shown || !done.spared_open.is_empty() || !done.spared_seized.is_empty() {
                 return Ok(Exit::Precondition);
             }
         }
@@ -275,6 +279,7 @@ async fn export(cluster: &Cluster, output: &mut Output, name: String) -> Result<
         let page = cluster.ask(&request).await?;
         all.records.extend(page.records);
         all.unavailable_records = all.unavailable_records.max(page.unavailable_records);
+        all.legacy = page.legacy;
         request.page_token = page.next_page_token;
         if request.page_token.is_empty() {
             break;
@@ -288,7 +293,8 @@ async fn export(cluster: &Cluster, output: &mut Output, name: String) -> Result<
             .iter()
             .map(|record| to_json("PersonalRecord", record))
             .collect();
-        json!({ "name": request.name, "records": records, "unavailable_records": all.unavailable_records })
+        let legacy = all.legacy.as_ref().map(|legacy| to_json("LegacyNames", legacy));
+        json!({ "name": request.name, "records": records, "unavailable_records": all.unavailable_records, "legacy": legacy })
     };
     output.document(json, |layout| text::records(&all, layout))
 }

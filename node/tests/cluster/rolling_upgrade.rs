@@ -1,15 +1,15 @@
-//! `deploy/rolling-upgrade` from 0.2.0, under load and without pauses.
+//! `deploy/rolling-upgrade` from 0.2.0 and 0.3.0, under load and without pauses.
 
 use std::path::Path;
 use std::time::Duration;
 
 use portcullis_client::nodes::Nodes;
 use portcullis_proto::v1 as pb;
+use serde_json::{Value, json};
 use tokio::process::Command;
 use tokio_util::sync::CancellationToken;
 
-use crate::certified::run;
-use crate::support::{Cluster, PROGRAM, announce};
+use crate::support::{Cluster, DEADLINE, Finished, PROGRAM, announce, eventually, portcullis};
 use crate::upgrade::release;
 
 /// Runs the script over three nodes, the first endpoint last. Its command asks this test to restart a node, and returns at once like `systemctl restart` of a
@@ -57,41 +57,204 @@ async fn upgrade(cluster: &mut Cluster, wait: &str, broken: Option<u64>) -> (Vec
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_script_upgrades_from_the_last_release_under_load_and_every_write_is_acknowledged_and_kept() {
-    let Some(released) = release("the rolling upgrade", "0.2.0/portcullis.xz").await else {
-        return;
-    };
-    let mut cluster = Cluster::start_as(&released.program, 3, Vec::new()).await;
-    let endpoints: Vec<String> = cluster.ids().into_iter().map(|id| cluster.endpoint(id)).collect();
+fn endpoints(cluster: &Cluster) -> Vec<String> {
+    cluster.ids().into_iter().map(|id| cluster.endpoint(id)).collect()
+}
+
+/// Runs a command whose arguments have no spaces.
+async fn at(endpoint: &str, line: &str) -> Finished {
+    let words: Vec<&str> = line
+        .split(' ')
+        .chain(["--endpoint", endpoint, "--timeout", "30s"])
+        .collect();
+    portcullis(&words, DEADLINE).await
+}
+
+fn importer_of(container: &str) -> String {
+    format!("Importer of {container}")
+}
+
+/// Upgrades all nodes and the cluster version while containers with an importer are announced, and checks that each is logged
+/// once. Returns their inspections and container numbers.
+async fn upgrade_under_load(cluster: &mut Cluster) -> Vec<(u64, String)> {
+    let endpoints = endpoints(cluster);
+    let early = at(&endpoints[0], "cluster upgrade finish").await;
+    assert!(
+        early.code == Some(6) && early.stderr.contains("is not finished"),
+        "{early:?}"
+    );
+
     let nodes = Nodes::new(endpoints.iter().map(String::as_str), Duration::from_secs(30)).unwrap();
     let over = CancellationToken::new();
     let load = async {
         let mut acknowledged = Vec::new();
-        while !over.is_cancelled() && acknowledged.len() < 20_000 {
+        // The rate limit keeps the checks afterwards short.
+        let mut pace = tokio::time::interval(Duration::from_millis(20));
+        while !over.is_cancelled() {
+            pace.tick().await;
             let container = format!("LOAD{}", acknowledged.len());
-            nodes
-                .ask(&announce(&container, &container, "T9"))
-                .await
-                .expect("no write fails");
-            acknowledged.push(container);
+            let mut request = announce(&container, &container, "T9");
+            let manifest = request.announcement.as_mut().unwrap().manifest.as_mut().unwrap();
+            manifest.parties.push(pb::Party {
+                role: pb::PartyRole::Importer.into(),
+                identity: Some(pb::party::Identity::Value(importer_of(&container))),
+                ..Default::default()
+            });
+            let announced = nodes.ask(&request).await.expect("no write fails");
+            acknowledged.push((announced.inspection, container));
         }
         acknowledged
     };
     let upgrading = async {
         let _ends_the_load = over.clone().drop_guard();
-        let (restarted, ended) = upgrade(&mut cluster, "60s", None).await;
+        let (restarted, ended) = upgrade(cluster, "60s", None).await;
         assert_eq!((restarted, ended), (vec![3, 2, 1], Ok(())));
-        run(&["cluster", "upgrade", "finish", "--endpoint", &endpoints.join(",")])
-            .await
-            .good();
+        at(&endpoints.join(","), "cluster upgrade finish").await.good();
+        at(&endpoints.join(","), "cluster wait").await.good();
     };
     let (acknowledged, ()) = tokio::join!(load, upgrading);
     let events = cluster.events(1, 0, cluster.head().await.size).await;
     let announced = events.iter().filter(|event| event.kind == "announced");
-    let logged: Vec<&str> = announced.map(|event: &pb::Event| event.equipment_id.as_str()).collect();
+    let logged = announced
+        .map(|event| &event.equipment_id)
+        .filter(|container| container.starts_with("LOAD"));
     assert!(acknowledged.len() > 10);
-    assert_eq!(logged, acknowledged);
+    assert_eq!(
+        Vec::from_iter(logged),
+        Vec::from_iter(acknowledged.iter().map(|(_, container)| container))
+    );
+    acknowledged
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_upgrade_from_0_2_0_under_load_keeps_every_write_and_erasure_names_what_it_cannot_reach() {
+    let Some(released) = release("the rolling upgrade", "0.2.0/portcullis.xz").await else {
+        return;
+    };
+    let mut cluster = Cluster::start_as(&released.program, 3, Vec::new()).await;
+    let first = upgrade_under_load(&mut cluster).await[0].0;
+
+    let node = cluster.endpoint(1);
+    let export = at(&node, "privacy export importer-of-load0").await.good();
+    assert_eq!(export["legacy"]["open_inspections"], json!([first]), "{export}");
+    let erase = "privacy erase importer-of-load0 --force --reason request";
+    let open = at(&node, &format!("{erase} -o table")).await;
+    assert_eq!(open.code, Some(6), "{open:?}");
+    assert!(
+        open.stdout.starts_with("Nothing was erased") && open.stdout.contains(&format!("parties`): {first}.")),
+        "{open:?}"
+    );
+    at(&node, "inspection withdraw LOAD0 --reason cancelled").await.good();
+    let closed = at(&node, erase).await.good();
+    assert_eq!(closed["legacy"]["open_inspections"], json!([]), "{closed}");
+    assert!(closed["legacy"]["warning"].as_str().unwrap().contains("Raft log"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_upgrade_from_0_3_0_under_load_keeps_all_personal_data_and_keys() {
+    const PHOTO: &[u8] = include_bytes!("../../../docs/samples/honest.png");
+    let Some(released) = release("the rolling upgrade", "0.3.0/portcullis.xz").await else {
+        return;
+    };
+    let mut cluster = Cluster::start_as(&released.program, 3, Vec::new()).await;
+    let folder = tempfile::tempdir().unwrap();
+    let file = |name: &str, content: &[u8]| {
+        let path = folder.path().join(name);
+        std::fs::write(&path, content).unwrap();
+        path.display().to_string()
+    };
+    let declaration = |container: &str| {
+        include_str!("../../../docs/samples/declaration.xml")
+            .replace("MSKU1234565", container)
+            .replace(
+                "<ExportCountry>",
+                "<Importer><Name>Zarvenko Shipping</Name></Importer><ExportCountry>",
+            )
+    };
+    let node = cluster.endpoint(1);
+    // Needs the watch list and the secret key of the draw. `selection show` verifies the draw.
+    let screen = async |container: &str| {
+        let declared = file(&format!("{container}.xml"), declaration(container).as_bytes());
+        at(&node, &format!("announce --declaration {declared}")).await.good();
+        eventually("the importer is a hit", async || {
+            let hits = at(&node, &format!("watchlist hits {container}")).await;
+            hits.stdout
+                .contains("Zarvenko Shipping")
+                .then_some(())
+                .ok_or(format!("{hits:?}"))
+        })
+        .await;
+        let shown = at(&node, &format!("selection show {container}")).await.good();
+        let key = shown["selection"]["draw"]["public_key"].as_str();
+        key.unwrap_or_else(|| panic!("no draw: {shown}")).to_owned()
+    };
+
+    let policy = concat!(env!("CARGO_MANIFEST_DIR"), "/../cluster-config/policies/selective.toml");
+    portcullis(
+        &["policy", "activate", policy, "--reason", "start", "--endpoint", &node],
+        DEADLINE,
+    )
+    .await
+    .good();
+    let list = file("list.csv", b"Name,Type\nZarvenko Shipping,company\n");
+    at(&node, &format!("watchlist import local {list}")).await.good();
+    let draw_key = screen("MSKU1234565").await;
+    at(&node, "inspection note MSKU1234565 nervous-driver").await.good();
+    at(&node, "inspection refer MSKU1234565 --reason tip").await.good();
+    let examine = "inspection examine MSKU1234565 --method full --nothing-found --notes broker-present";
+    at(&node, &format!("{examine} --photo {}", file("photo.png", PHOTO)))
+        .await
+        .good();
+    let log_key = at(&node, "log key").await.stdout;
+    let checkpoint = file("checkpoint", at(&node, "log checkpoint").await.stdout.as_bytes());
+    let export = at(&node, "privacy export zarvenko-shipping").await.good();
+    let records = export["records"].as_array().unwrap();
+    let mut kinds = Vec::from_iter(records.iter().map(|record| record["kind"].as_str().unwrap()));
+    kinds.sort_unstable();
+    assert_eq!(kinds, ["document", "hit", "note", "note", "party", "photo"]);
+
+    let acknowledged = upgrade_under_load(&mut cluster).await;
+
+    for (id, node) in endpoints(&cluster).iter().enumerate() {
+        let after = at(node, "privacy export zarvenko-shipping").await.good();
+        assert_eq!((&after, &after["legacy"]), (&export, &Value::Null));
+        for (command, content) in [
+            ("inspection examination MSKU1234565 --photos-to", PHOTO),
+            (
+                "privacy documents MSKU1234565 --out",
+                declaration("MSKU1234565").as_bytes(),
+            ),
+        ] {
+            let to = folder.path().join(format!("saved-{id}-{}", content.len()));
+            at(node, &format!("{command} {}", to.display())).await.good();
+            let saved = to
+                .read_dir()
+                .unwrap()
+                .map(|file| std::fs::read(file.unwrap().path()).unwrap());
+            assert!(Vec::from_iter(saved) == [content], "{command} on {node}");
+        }
+        let only = Nodes::new([node.as_str()], Duration::from_secs(30)).unwrap();
+        for (inspection, container) in &acknowledged {
+            let request = pb::GetPartiesRequest {
+                inspection: *inspection,
+                ..Default::default()
+            };
+            assert_eq!(
+                only.ask(&request).await.unwrap().parties[0].name,
+                importer_of(container)
+            );
+        }
+        assert_eq!(at(node, "log key").await.stdout, log_key);
+        let signed = at(
+            node,
+            &format!("log checkpoint --key {} --since {checkpoint}", log_key.trim()),
+        )
+        .await;
+        assert_eq!(signed.code, Some(0), "{signed:?}");
+    }
+    assert_eq!(screen("CSQU3054383").await, draw_key);
+    at(&node, "cluster wait").await.good();
+    println!("{} announcements during the upgrade", acknowledged.len());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,5 +1,6 @@
 //! Personal data for those who may see it, legal holds and retention periods. Export and erasure are in `privacy/requests.rs`.
 
+mod legacy;
 mod requests;
 
 use std::sync::Arc;

@@ -81,6 +81,20 @@ pub(super) fn traders(found: &v1::SearchPartiesResponse, layout: Layout) -> Stri
 
 const NO_RECORD: &str = "No record has this name. `portcullis privacy search` finds other spellings.";
 
+fn no_record(legacy: Option<&v1::LegacyNames>) -> String {
+    match legacy {
+        Some(_) => "No erasable record has this name. `portcullis privacy search` finds other spellings.".to_owned(),
+        None => NO_RECORD.to_owned(),
+    }
+}
+
+fn legacy_warnings(legacy: &v1::LegacyNames) -> Vec<String> {
+    let label = "Open inspections that still have this name (`portcullis privacy parties`)";
+    let mut lines = vec![plain(&legacy.warning)];
+    lines.extend(inspections(label, &legacy.open_inspections));
+    lines
+}
+
 fn unavailable(count: u64) -> Option<String> {
     (count > 0).then(|| {
         format!("Records that no responding node has, and that may have this name: {count}. Run this again when all nodes are up.")
@@ -116,13 +130,17 @@ pub(super) fn records(all: &v1::ExportPersonalDataResponse, layout: Layout) -> S
         vec![inspections, kind, held.to_owned(), content]
     });
     let table = match all.records.is_empty() {
-        true => NO_RECORD.to_owned(),
+        true => no_record(all.legacy.as_ref()),
         false => layout.table(&COLUMNS, rows.collect()),
     };
-    match unavailable(all.unavailable_records) {
-        Some(warning) => format!("{table}\n\n{}", layout.paragraph(&warning)),
-        None => table,
-    }
+    let warnings = all
+        .legacy
+        .iter()
+        .flat_map(legacy_warnings)
+        .chain(unavailable(all.unavailable_records));
+    let mut parts = vec![table];
+    parts.extend(warnings.map(|warning| layout.paragraph(&warning)));
+    parts.join("\n\n")
 }
 
 /// None if there is nothing.
@@ -158,7 +176,9 @@ fn inspections(label: &str, numbers: &[u64]) -> Option<String> {
 
 pub(super) fn erasure(done: &v1::ErasePersonalDataResponse, layout: Layout) -> String {
     let (kept, spared) = (counts(done.kept), counts(done.spared));
-    let incomplete = kept.is_some() || spared.is_some();
+    let legacy = done.legacy.as_ref();
+    let still_shown = legacy.is_some_and(|legacy| !legacy.open_inspections.is_empty());
+    let incomplete = still_shown || kept.is_some() || spared.is_some();
     let mut lines = vec![match counts(done.erased) {
         Some(erased) if incomplete => format!(
             "Erased {erased} ({}). The erasure is incomplete.",
@@ -166,7 +186,7 @@ pub(super) fn erasure(done: &v1::ErasePersonalDataResponse, layout: Layout) -> S
         ),
         Some(erased) => format!("Erased {erased} ({}).", entry_text(done.applied)),
         None if incomplete => "Nothing was erased.".to_owned(),
-        None => NO_RECORD.to_owned(),
+        None => no_record(legacy),
     }];
     lines.extend(kept.map(|kept| format!("Legal holds keep {kept}. Inspections: {}.", list(&done.legal_holds))));
     lines.extend(spared.map(|spared| format!("Spared {spared}.")));
@@ -178,7 +198,11 @@ pub(super) fn erasure(done: &v1::ErasePersonalDataResponse, layout: Layout) -> S
         &done.forced,
     ));
     lines.extend(unavailable(done.unavailable_records));
+    lines.extend(legacy.into_iter().flat_map(legacy_warnings));
     lines.push(match &done.unconfirmed_nodes[..] {
+        [] if legacy.is_some() => {
+            "Every node has confirmed that its personal data store holds no erased data.".to_owned()
+        }
         [] => "Every node has confirmed that its files hold no erased data.".to_owned(),
         nodes => format!(
             "Not confirmed yet: {}. A node that is down erases when it returns; run this command again to check.",

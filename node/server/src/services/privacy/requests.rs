@@ -17,7 +17,7 @@ use prost::Message as _;
 use tokio::time::Instant;
 use tonic::Status;
 
-use super::{Asked, Core, check_text, context, newest_view};
+use super::{Asked, Core, check_text, context, legacy, newest_view};
 use crate::personal::{Kind, check_enabled, erasures, not_applied};
 
 /// A page of an export ends once it has this many records, or this many bytes.
@@ -89,6 +89,7 @@ pub(super) async fn export(
     })?;
     let view = newest_view(core, asked).await?;
     let (records, unavailable_records) = about(core, &view, &request.name).await?;
+    let legacy = legacy::about(core, &view, &request.name).await;
     let read = move |store: &mut Store| {
         let (mut page, mut bytes, mut last) = (pb::ExportPersonalDataResponse::default(), 0, None);
         let listed = records.iter().filter(|record| record.kind != Some(Kind::DocumentNames));
@@ -106,6 +107,7 @@ pub(super) async fn export(
         }
         Ok(pb::ExportPersonalDataResponse {
             unavailable_records,
+            legacy,
             ..page
         })
     };
@@ -157,6 +159,7 @@ pub(super) async fn erase(
     let view = newest_view(core, asked).await.map_err(not_applied)?;
     check_enabled(&view.ledger)?;
     let (records, unavailable_records) = about(core, &view, &request.name).await.map_err(not_applied)?;
+    let legacy = legacy::about(core, &view, &request.name).await;
     let name = request.name.clone();
     let aliases = core
         .personal
@@ -254,6 +257,7 @@ pub(super) async fn erase(
         spared_seized,
         next_step: if spared.is_empty() { "" } else { SPARED_NEXT_STEP }.to_owned(),
         forced,
+        legacy,
     })
 }
 
