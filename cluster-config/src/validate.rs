@@ -16,7 +16,13 @@ pub(crate) fn validate(shape: Shape, settings: &[Setting]) -> Result<NodeConfig,
     let mut validator = Validator::new(settings);
     let tls = tls::validate(&mut validator, &shape.tls);
     let node = node::validate(&mut validator, &shape.node, tls.is_some());
-    let cluster = cluster::validate(&mut validator, &shape.cluster, &shape.node, node.as_ref());
+    let cluster = cluster::validate(
+        &mut validator,
+        &shape.cluster,
+        &shape.node,
+        node.as_ref(),
+        tls.is_some(),
+    );
     let raft = raft::validate(&mut validator, &shape.raft);
     let liveness = liveness::validate(&mut validator, &shape.liveness, &shape.raft);
     let clock = clock::validate(&mut validator, &shape.clock);

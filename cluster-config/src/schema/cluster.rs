@@ -88,7 +88,12 @@ section! {
 /// A joining node gets its peers from the cluster, so its file lists none.
 fn written_peers(cluster: &ClusterSection) -> Vec<PeerShape> {
     match cluster.join.is_empty() {
-        true => cluster.peers.iter().map(PeerShape::from).collect(),
+        true => cluster
+            .peers
+            .iter()
+            .filter(|peer| peer.id != NodeId::NONE)
+            .map(PeerShape::from)
+            .collect(),
         false => Vec::new(),
     }
 }
@@ -98,6 +103,7 @@ pub(crate) fn validate(
     shape: &ClusterShape,
     this: &NodeShape,
     node: Option<&NodeSection>,
+    has_certificate: bool,
 ) -> Option<ClusterSection> {
     let name = &shape.name;
     if name.len() > LABEL_MAX || !name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c)) {
@@ -110,7 +116,7 @@ pub(crate) fn validate(
         Some(text) => validator.accept("cluster.id", text.parse::<ClusterId>()),
         None => None,
     };
-    let join = join(validator, shape, this);
+    let join = join(validator, shape, this, has_certificate);
     let mut peers = peers(validator, shape);
     if shape.id.is_none() && shape.peers.len() > 1 {
         validator.refuse(
@@ -120,13 +126,28 @@ pub(crate) fn validate(
         );
     }
     let this_id = this.id.unwrap_or(NodeId::NONE.0);
-    if shape.peers.is_empty() {
+    let advertise = node.and_then(|node| node.advertise.clone());
+    if let Some(listed) = peers.iter().find(|peer| peer.id.0 == this_id)
+        && advertise.as_ref().is_some_and(|address| *address != listed.address)
+    {
+        let why = format!(
+            "differs from this node's address in cluster.peers, {}: correct one of them",
+            listed.address
+        );
+        validator.refuse("node.advertise", why);
+    }
+    if let Some(address) = advertise.filter(|_| shape.peers.is_empty()) {
+        peers.push(Peer {
+            id: NodeId(this_id),
+            address,
+        });
+    } else if shape.peers.is_empty() {
         let listen = node?.listen;
         if listen.ip().is_unspecified() && !validator.problems.iter().any(|problem| problem.key == "node.listen") {
             validator.refuse(
                 "node.listen",
                 "a wildcard address cannot be advertised to other nodes: use a specific address of this machine, \
-                 or list this node in cluster.peers",
+                 set node.advertise, or list this node in cluster.peers",
             );
         }
         // Keep a host name unresolved: its address may change.
@@ -140,7 +161,8 @@ pub(crate) fn validate(
         validator.refuse(
             "node.id",
             format!(
-                "is not in cluster.peers, which has {}: add this node there",
+                "is not in cluster.peers, which has {}: add this node there if the cluster is new. To join a running \
+                 cluster, use cluster.join instead, or with TLS set node.advertise and omit node.id",
                 known.join(", ")
             ),
         );
@@ -162,10 +184,16 @@ fn locode(validator: &mut Validator<'_>, written: &str) -> String {
     code
 }
 
-fn join(validator: &mut Validator<'_>, shape: &ClusterShape, this: &NodeShape) -> Vec<PeerAddress> {
+fn join(
+    validator: &mut Validator<'_>,
+    shape: &ClusterShape,
+    this: &NodeShape,
+    has_certificate: bool,
+) -> Vec<PeerAddress> {
     const KEY: &str = "cluster.join";
     if shape.join.is_empty() {
-        if this.id.is_none() {
+        let from_certificate = has_certificate && this.advertise.is_some() && !shape.bootstrap;
+        if this.id.is_none() && !from_certificate {
             validator.refuse(
                 "node.id",
                 "required unless the node joins a cluster, which assigns one. Set it in [node] of the file, as \

@@ -8,6 +8,7 @@ use portcullis_domain::keeping::check_zone;
 
 use crate::convert::clamp_integer;
 use crate::macros::section;
+use crate::peer_address::PeerAddress;
 use crate::validator::Validator;
 
 section! {
@@ -21,8 +22,9 @@ section! {
         /// Its number, one of the peers; [`NodeId::NONE`] until the cluster that it joins has granted one.
         pub id: NodeId {
             Integer(1, i64::MAX), Absent("assigned by the cluster that the node joins"),
-            "Id of this node, one of `cluster.peers`. Required for an initial member. A joining node is assigned an id \
-             that was never used, unless it sets a free one here.",
+            "Id of this node, one of `cluster.peers`. Required for an initial member, unless it has `advertise` and a \
+             certificate. A joining node takes the id in its certificate, or is assigned one that was never used, unless \
+             it sets a free one here.",
             custom Option<u64> = |node| (node.id != NodeId::NONE).then_some(clamp_integer(node.id.0)),
         }
         /// Where it keeps its files.
@@ -36,8 +38,16 @@ section! {
         pub listen: SocketAddr {
             Text, Value("\"127.0.0.1:7401\""),
             "gRPC listen address: an IP address or `localhost`, and a port. Without `[tls]`, only loopback addresses \
-             are allowed. Also the advertised address, unless `cluster.peers` gives another one for this node.",
+             are allowed. Also the advertised address, unless `advertise` or `cluster.peers` gives another one.",
             custom String = |node| node.listen.to_string(),
+        }
+        /// Where other nodes reach it, if that is set explicitly.
+        pub advertise: Option<PeerAddress> {
+            Text, Absent("this node's address in `cluster.peers`, or else `listen`"),
+            "The `host:port` at which other nodes reach this one. With this key and `[tls]`, `id` may be omitted, so that \
+             old and new nodes can share one file: the certificate supplies the id, and a node that is not among \
+             `cluster.peers` joins through them.",
+            custom Option<String> = |node| node.advertise.as_ref().map(ToString::to_string),
         }
         /// What it carries relative to the others; 0 for nothing.
         pub capacity: u32 {
@@ -79,7 +89,9 @@ pub(crate) fn validate(validator: &mut Validator<'_>, shape: &NodeShape, has_cer
     if let Some(Err(why)) = shape.zone.as_deref().map(check_zone) {
         validator.refuse("node.zone", why);
     }
-    Some(shape.to_section(shape.id.map_or(NodeId::NONE, NodeId), listen))
+    let advertise = shape.advertise.as_ref();
+    let advertise = advertise.and_then(|text| validator.accept("node.advertise", text.parse::<PeerAddress>()));
+    Some(shape.to_section(shape.id.map_or(NodeId::NONE, NodeId), listen, advertise))
 }
 
 /// Parses a listen address. The only host name accepted is `localhost`.

@@ -136,7 +136,7 @@ fn an_override_of_no_key_or_no_form_is_refused() {
         problems(LEAST, &[], &["node.idd=2", "quiet"]),
         [
             "--set node.idd: node.idd: unknown key; did you mean node.id? \
-             Valid keys in [node]: id, data_dir, listen, capacity, zone",
+             Valid keys in [node]: id, data_dir, listen, advertise, capacity, zone",
             "--set quiet: expected KEY=VALUE, such as raft.heartbeat_ms=100",
         ]
     );
@@ -299,6 +299,36 @@ fn a_node_that_joins_needs_no_id_and_names_no_peers() {
 }
 
 #[test]
+fn an_advertised_address_replaces_the_listen_address_and_must_agree_with_the_peers() {
+    let node = "[node]\ndata_dir = \"d\"\nadvertise = \"b:1\"\n";
+    let (tls, peers) = (
+        "[tls]\ncertificate = \"c\"\n",
+        "[[cluster.peers]]\nid = 1\naddress = \"a:1\"\n",
+    );
+    for (more, address) in [
+        ("id = 1\n", "b:1"),
+        (tls, "b:1"),
+        (format!("{tls}{peers}").as_str(), "a:1"),
+    ] {
+        let config = load(&format!("{node}{more}"), &[], &[]).unwrap().config;
+        assert_eq!(config.cluster.peers[0].address.to_string(), address);
+        assert_eq!(
+            load(&portcullis_config::to_toml(&config), &[], &[]).unwrap().config,
+            config
+        );
+    }
+    for (text, why) in [
+        (format!("{node}{peers}"), "node.id: required"),
+        (format!("{node}{tls}[cluster]\nbootstrap = true\n"), "node.id: required"),
+        (format!("{node}id = 1\n{peers}"), "differs from this node's address"),
+        (format!("{node}id = 1\n").replace("b:1", "http://b"), "host:port"),
+    ] {
+        let found = problem(&text);
+        assert!(found.contains(why), "{found}");
+    }
+}
+
+#[test]
 fn what_is_required_of_an_item_names_the_item() {
     assert_eq!(
         problem_after_least("[[cluster.peers]]\nid = 1\naddress = \"a:1\"\n[[cluster.peers]]\nid = 2\n"),
@@ -352,7 +382,8 @@ fn peers_must_not_repeat_and_must_include_this_node() {
     );
     assert_eq!(
         peers("{ id = 2, address = \"a:1\" }, { id = 3, address = \"b:1\" }"),
-        "node.toml:1:11: node.id = 1: is not in cluster.peers, which has 2, 3: add this node there"
+        "node.toml:1:11: node.id = 1: is not in cluster.peers, which has 2, 3: add this node there if the cluster is new. \
+         To join a running cluster, use cluster.join instead, or with TLS set node.advertise and omit node.id"
     );
     assert!(peers("{ id = 1, address = \"http://a:1\" }").contains("without a scheme"));
 }

@@ -517,7 +517,8 @@ fn is_free(folder: &Path) -> anyhow::Result<bool> {
     if !folder.exists() {
         return Ok(true);
     }
-    Ok(names(folder)?.is_empty())
+    // The root of a new ext4 volume has this directory.
+    Ok(names(folder)?.iter().all(|name| name == "lost+found"))
 }
 
 /// What is in a folder, in order; nothing if it does not exist.

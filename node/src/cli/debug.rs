@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::OpenOptions;
-use std::io::{self, Write as _};
+use std::io::{self, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -32,13 +32,51 @@ pub enum DebugCommand {
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
+    /// Write a local file or directory to standard output as a tar archive, to copy it out of a container that has no `tar`.
+    ///
+    /// A copy of a running node's data directory is inconsistent: make a backup, and copy that.
+    #[command(after_help = "\
+Example:
+  portcullis debug tar /tmp/backup > backup.tar")]
+    Tar {
+        /// File or directory. Symbolic links inside a directory are stored as links.
+        path: PathBuf,
+    },
 }
 
 /// How long a node may take.
 const ANSWER: Duration = Duration::from_secs(5);
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DebugCommand) -> Result<Exit, Failure> {
-    let DebugCommand::Bundle { to } = command;
+    match command {
+        DebugCommand::Bundle { to } => collect(cluster, output, to).await,
+        DebugCommand::Tar { path } => stream_tar(&path),
+    }
+}
+
+fn stream_tar(path: &Path) -> Result<Exit, Failure> {
+    if io::stdout().is_terminal() {
+        let failure = Failure::new(Exit::Usage, "a terminal would corrupt the archive");
+        return Err(failure.next("redirect standard output, and run `kubectl exec` or `docker exec` without -t"));
+    }
+    let written = std::fs::canonicalize(path).and_then(|source| {
+        let name = path.file_name().map_or(Path::new("."), Path::new);
+        let mut archive = tar::Builder::new(io::BufWriter::new(io::stdout().lock()));
+        archive.follow_symlinks(false);
+        match source.is_dir() {
+            true => archive.append_dir_all(name, &source)?,
+            false => archive.append_path_with_name(&source, name)?,
+        }
+        archive.into_inner()?.flush()
+    });
+    written.map(|()| Exit::Ok).map_err(|error| {
+        Failure::new(Exit::Error, format!("cannot be archived: {error}"))
+            .field(path.display().to_string())
+            .next("discard the output, and check the path and its permissions")
+    })
+}
+
+async fn collect(cluster: &Cluster, output: &mut Output, to: Option<PathBuf>) -> Result<Exit, Failure> {
     let now = time::now();
     let to = to.unwrap_or_else(|| {
         let name = time::with_day(now).replace([':', ' '], "-");

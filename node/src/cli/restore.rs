@@ -196,7 +196,8 @@ fn start_with(config: &NodeConfig, cluster: ClusterId) -> Vec<String> {
     if config.cluster.id.is_some_and(|id| id != cluster) {
         steps.push(format!("Set cluster.id = \"{cluster}\"."));
     }
-    if config.others().next().is_some() {
+    // With `node.advertise`, new nodes may share this file and join through its peers.
+    if config.others().next().is_some() && config.node.advertise.is_none() {
         steps.push("Remove the other nodes from [[cluster.peers]].".to_owned());
     }
     steps.push("Start the node.".to_owned());

@@ -34,6 +34,7 @@ pub async fn find(
             () = stop.cancelled() => return,
             _ = looks.tick() => {}
         }
+        return_to_recorded_addresses(cluster, &consensus, &connector).await;
         let members = consensus.membership().borrow().clone();
         let silent: BTreeMap<u64, &str> = members
             .all()
@@ -77,6 +78,19 @@ pub async fn find(
             consensus.found_at(node, (*expected).to_owned(), place);
         }
     }
+}
+
+/// Forgets where a member was found once it answers at its recorded address, as it does when DNS has caught up with a new pod.
+async fn return_to_recorded_addresses(cluster: ClusterId, consensus: &Consensus, connector: &Connector) {
+    let members = consensus.membership().borrow().clone();
+    let mut found = consensus.found().borrow().clone();
+    found.retain(|node, (recorded, _)| members.get(*node).is_some_and(|member| member.address == *recorded));
+    let checks = found.into_iter().map(|(node, (recorded, _))| async move {
+        if who_is_at(&recorded, cluster, connector).await == Some(node) {
+            consensus.found_at(node, recorded.clone(), recorded);
+        }
+    });
+    join_all(checks).await;
 }
 
 /// The node of this cluster that answers at an address.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use portcullis_actors::block_in_place;
-use portcullis_config::{NodeConfig, TlsSection};
+use portcullis_config::{NodeConfig, Peer, TlsSection};
 use portcullis_consensus::{Connector, Consensus};
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
@@ -59,10 +59,7 @@ pub fn identify(config: &mut NodeConfig) -> anyhow::Result<Option<Identity>> {
         bail!("tls.certificate: it belongs to {name}, but a node needs a certificate for node/NUMBER");
     };
     if config.node.id == NodeId::NONE {
-        config.node.id = node;
-        for peer in &mut config.cluster.peers {
-            peer.id = node;
-        }
+        adopt_id(config, node)?;
     }
     if config.node.id != node {
         bail!(
@@ -71,6 +68,48 @@ pub fn identify(config: &mut NodeConfig) -> anyhow::Result<Option<Identity>> {
         );
     }
     Ok(Some(identity))
+}
+
+/// Gives a node without `node.id` the id of its certificate. If that is not among `cluster.peers`, the node joins through them.
+fn adopt_id(config: &mut NodeConfig, id: NodeId) -> anyhow::Result<()> {
+    config.node.id = id;
+    for peer in config.cluster.peers.iter_mut().filter(|peer| peer.id == NodeId::NONE) {
+        peer.id = id;
+    }
+    let Some(address) = config.node.advertise.clone() else {
+        return Ok(());
+    };
+    match config.address_of(id) {
+        Some(listed) if *listed == address => {}
+        Some(listed) => bail!(
+            "tls.certificate: it belongs to {id}, which cluster.peers has at {listed}, but node.advertise is {address}; give \
+             this node its own certificate"
+        ),
+        None => {
+            let mut seeds: Vec<_> = config.cluster.peers.iter().map(|peer| peer.address.clone()).collect();
+            // A replacement has the address of its predecessor. An empty list would mean waiting for a bootstrap.
+            if seeds.len() > 1 {
+                seeds.retain(|seed| *seed != address);
+            }
+            config.cluster.join = seeds;
+            config.cluster.peers = vec![Peer { id, address }];
+        }
+    }
+    Ok(())
+}
+
+/// Completes the advice to join as a new node: with TLS, that takes a new certificate. Other nodes, also those of earlier
+/// releases, send this advice as text.
+pub(super) fn with_replacement_advice(error: anyhow::Error, config: &NodeConfig) -> anyhow::Error {
+    let text = format!("{error:#}");
+    if config.tls.is_none() || !text.contains("join as a new node") {
+        return error;
+    }
+    anyhow::anyhow!(
+        "{text}. The certificate determines the node id: run `portcullis cluster remove` for the old id if it is still a member, \
+         install a certificate for an unused id (`portcullis pki issue`), and empty the data directory. For Kubernetes, see \
+         \"Replacing a lost volume\" in docs/kubernetes.md"
+    )
 }
 
 /// Connects to other nodes and nobody else.

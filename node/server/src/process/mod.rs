@@ -222,17 +222,18 @@ pub fn run_on<'a>(
 ) -> BoxFuture<'a, anyhow::Result<()>> {
     // In a box: else everything that a node does would be compiled again with whoever awaits it.
     Box::pin(async move {
+        let advise = |error| certificate::with_replacement_advice(error, &config.borrow());
         let mut since;
         let mut told = None;
         loop {
             since = tokio::time::Instant::now();
             let process = tokio::select! {
-                process = Tasks::of_new_process(Process::start(config.clone(), told, platform)) => process?,
+                process = Tasks::of_new_process(Process::start(config.clone(), told, platform)) => process.map_err(advise)?,
                 // It may wait for a cluster to take it in.
                 () = asked.cancelled() => return Ok(()),
             };
             started(&process);
-            match process.run_until(asked.cancelled()).await? {
+            match process.run_until(asked.cancelled()).await.map_err(advise)? {
                 Ended::Asked => return Ok(()),
                 Ended::Told(cluster) => {
                     tracing::info!(%cluster, "this node is being bootstrapped with a different cluster id; restarting");

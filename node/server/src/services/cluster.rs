@@ -268,7 +268,8 @@ impl LocalNode {
         let mut node = portcullis_wire::cluster::encode_node(id, &record, heartbeat.as_ref());
         node.address = address.to_owned();
         let now = core.consensus.address_now(id.0, address.to_owned());
-        if !me && now != address {
+        // A member that is down listens nowhere, wherever it was found before.
+        if !me && now != address && record.up {
             node.found_at = now;
         }
         if let Some(enrolment) = view.ledger.enrolment(id) {
