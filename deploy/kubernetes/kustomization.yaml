@@ -4,6 +4,10 @@ namespace: portcullis
 resources:
   - namespace.yaml
   - nodes.yaml
+  - backup.yaml
+# After a disaster only; each of these stops all nodes. See docs/kubernetes.md.
+# components: [restore]
+# components: [recover]
 configMapGenerator:
   - name: portcullis
     files:

@@ -46,7 +46,7 @@ metadata:
 spec:
   serviceName: portcullis
   replicas: 3
-  # A node's number is that of its pod, and there is no node 0.
+  # The initial members have the numbers of their pods as ids, and there is no node 0.
   ordinals:
     start: 1
   # Nobody becomes ready alone.
@@ -60,6 +60,7 @@ spec:
       labels: *labels
     spec:
       automountServiceAccountToken: false
+      enableServiceLinks: false
       # A node hands its work over within seconds; a disk that hangs must not keep it.
       terminationGracePeriodSeconds: 40
       securityContext:
@@ -82,10 +83,13 @@ spec:
           image: portcullis
           args: [node, run, --config, /etc/portcullis/node.toml]
           env:
-            - name: PORTCULLIS_NODE__ID
+            # The node id comes from the certificate, so a pod can return as a new node after losing its volume.
+            - name: POD_INDEX
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
+            - name: PORTCULLIS_NODE__ADVERTISE
+              value: portcullis-$(POD_INDEX).portcullis:7401
             # A node tells the others where it listens, so they find it before DNS does. With IPv6, write "[$(POD_IP)]:7401".
             - name: POD_IP
               valueFrom:
@@ -126,10 +130,15 @@ spec:
             # Its own key and no other. Kubernetes does not update such a file: restart the pods after a renewal.
             - name: certificates
               mountPath: /certificates/node.pem
-              subPathExpr: node-$(PORTCULLIS_NODE__ID).pem
+              subPathExpr: node-$(POD_INDEX).pem
             - name: revoked
               mountPath: /revoked
+            # For the output of commands under `kubectl exec`.
+            - name: scratch
+              mountPath: /tmp
       volumes:
+        - name: scratch
+          emptyDir: {}
         - name: configuration
           configMap:
             name: portcullis

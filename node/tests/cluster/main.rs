@@ -29,6 +29,7 @@ mod external_algorithms;
 mod founding;
 mod http_api;
 mod isolation;
+mod kubernetes;
 mod lake;
 mod login;
 mod manifest_models;
