@@ -60,6 +60,12 @@ impl MembershipService for Gateway {
         if let Some(wanted) = wanted {
             asked.caller.speaks_for(wanted)?;
         }
+        // The applicant contacts only the members in the response, so an empty or outdated list would strand it.
+        if members.get(core.consensus.node()).is_none() {
+            return Err(Status::unavailable(
+                "this node is not a member of the cluster yet; retry, or join through another node",
+            ));
+        }
         // A founder that has not enrolled yet is not in the ledger.
         if let Some(wanted) = wanted
             && view.ledger.node_of(incarnation).is_none()
