@@ -1,6 +1,6 @@
 //! The procedures of `docs/kubernetes.md`, on processes that get their configuration from the manifests.
 
-use portcullis_test_support::{Missing, take_cluster_slot};
+use portcullis_test_support::{Missing, take_all_cluster_slots};
 use tokio::process::Command;
 
 use crate::python_client::interpreter;
@@ -29,7 +29,8 @@ async fn pods_are_upgraded_replaced_added_backed_up_and_restored() {
         return;
     };
     let released = release("upgrading pods", "0.3.0/portcullis.xz").await;
-    take_cluster_slot();
+    // The pods have the shipped election timeouts, which other clusters on the same cores would exceed.
+    take_all_cluster_slots();
     let work = tempfile::tempdir().unwrap();
     let ended = Command::new("unshare")
         .args(NAMESPACES)
