@@ -50,7 +50,8 @@ async fn propose(consensus: &Consensus, node: NodeId, name: &Name) -> bool {
     let Ok(view) = consensus.read_within(Consistency::Quorum, UP_TO_DATE).await else {
         return false;
     };
-    if !view.ledger.holds(Rule::AccessIsGranted) {
+    // A restored ledger has its version before it has its cluster, and refuses writes until then.
+    if view.ledger.cluster().is_none() || !view.ledger.holds(Rule::AccessIsGranted) {
         return false;
     }
     let grant = ExternalBody::GrantRole {

@@ -6,9 +6,11 @@ use anyhow::bail;
 use portcullis_config::PeerAddress;
 use portcullis_consensus::Connector;
 use portcullis_domain::id::{ClusterId, Incarnation, NodeId};
+use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::version::Version;
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::membership_service_client::MembershipServiceClient;
+use portcullis_wire::status::WriteAnswer;
 use tonic::{Code, Request, Status};
 
 use crate::neighbours::Neighbours;
@@ -99,13 +101,29 @@ pub async fn ask(applicant: &Applicant, address: &str, connector: &Connector) ->
     })
 }
 
-/// Whether asking again would bring the same answer.
+/// Whether a retry would get the same response. A cluster that was just bootstrapped or restored refuses every write for a moment.
 fn is_final(status: &Status) -> bool {
-    use portcullis_wire::status::WriteAnswer;
+    let answer = WriteAnswer::from_status(status);
+    let starting =
+        matches!(&answer, WriteAnswer::Refused { reason, .. } if reason == RefusalReason::NotFounded.as_str());
     match status.code() {
         Code::FailedPrecondition | Code::InvalidArgument | Code::AlreadyExists | Code::Unimplemented => {
-            WriteAnswer::from_status(status).again_after().is_none()
+            !starting && answer.again_after().is_none()
         }
         _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::outcome::Refusal;
+
+    use super::*;
+
+    #[test]
+    fn a_node_retries_while_the_cluster_is_starting_and_gives_up_on_a_used_id() {
+        let refused = |reason| portcullis_wire::status::refused(&Refusal::new(reason, "", "no"));
+        assert!(!is_final(&refused(RefusalReason::NotFounded)));
+        assert!(is_final(&refused(RefusalReason::NodeIdUsed)));
     }
 }
