@@ -367,7 +367,7 @@ pub fn selective_policy() -> Result<Policy, PolicyFileError> {
 }
 
 /// The learned models that ship, which the shipped policy names by digest. They were learned from declarations and images of the
-/// simulated port (`portcullis risk train --simulated`, `portcullis risk train-images`).
+/// simulated port (`portcullis risk train --simulated`, `portcullis risk train-images` and `train-exports`).
 pub fn shipped_models() -> [&'static [u8]; 3] {
     [NARCOTICS, UNDECLARED, IMAGES]
 }

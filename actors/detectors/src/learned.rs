@@ -44,7 +44,7 @@ impl LearnedModel {
     pub fn since(&self) -> Version {
         let records_training = match self {
             Self::Manifest(model) => model.records_training(),
-            Self::Image(model) if model.reefer_units() > 0 => return Version::V4,
+            Self::Image(model) if model.is_extended() => return Version::V4,
             Self::Image(model) => model.records_training(),
         };
         if records_training { Version::V3 } else { Version::V1 }

@@ -24,6 +24,7 @@ mod boosting;
 pub mod commission;
 mod estimate;
 pub mod evaluate;
+pub mod exports;
 mod hiding;
 pub mod images;
 pub mod input_file;

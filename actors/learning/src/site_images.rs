@@ -4,8 +4,9 @@
 //! 2. A few trees rate all candidates. The honest ones that they rate highest are the hard negatives, and those that they rate
 //!    highest on each object are its positives (`mining`).
 //! 3. Shipments are dealt into folds, and a classifier is boosted without each fold. Its scores on that fold calibrate the model,
-//!    which is the mean of these classifiers.
-//! 4. The signatures of the loads become the references of the goods match (`goods`), and reefer units those of other units.
+//!    which is the mean of these classifiers. For 8-bit exports of few shipments, the shipped classifier is averaged in.
+//! 4. The signatures of the loads become the references of the goods match (`goods`), and reefer units, floors and end walls
+//!    those of their like.
 
 mod examples;
 mod goods;
@@ -28,6 +29,9 @@ const FOLDS: usize = 4;
 const REAL_SHOWN: f64 = 0.8;
 /// Likelihood ratios are trusted up to so much for each honest shipment, and up to the second number.
 const RATIO_MAX: (usize, usize) = (4, 1_000);
+/// The share of a general classifier in the score, and the most shipments beside which it is used: their trees and its must fit
+/// into one model.
+const GENERAL: (f64, usize) = (0.6, 200);
 /// The 90th percentile of a maximum lies this many standard deviations above its mean, and the median this many below (Gumbel).
 const GUMBEL: (f64, f64) = (1.3, 0.16);
 
@@ -64,6 +68,17 @@ pub fn train(
     seed: u64,
     progress: &dyn Fn(u64, u64),
 ) -> Result<ImageModel, SiteError> {
+    train_beside(None, examples, name, seed, progress)
+}
+
+/// The same, averaged with a `general` classifier that has seen many more kinds of load than a few dozen shipments show.
+pub(crate) fn train_beside(
+    general: Option<&Classifier>,
+    examples: &[&Examples],
+    name: &str,
+    seed: u64,
+    progress: &dyn Fn(u64, u64),
+) -> Result<ImageModel, SiteError> {
     let honest = examples.iter().filter(|one| !one.honest.is_empty());
     let shipments: BTreeSet<u64> = honest.map(|one| one.shipment).collect();
     if shipments.len() < SCANS_MIN {
@@ -75,7 +90,10 @@ pub fn train(
     let rows = mining::rows(examples, seed)?;
     let steps = folds as u64 + 2;
     progress(1, steps);
-    let (mut classifier, mut scores) = (Classifier::default(), Scores::default());
+    let general = general.filter(|_| shipments.len() <= GENERAL.1);
+    let own_share = if general.is_some() { 1.0 - GENERAL.0 } else { 1.0 };
+    let general = general.map(|general| scaled(general, GENERAL.0)).unwrap_or_default();
+    let (mut classifier, mut scores) = (general.clone(), Scores::default());
     for fold in 0..folds {
         let others: Vec<Row<'_>> = rows
             .iter()
@@ -83,16 +101,16 @@ pub fn train(
             .filter(|row| fold_of(row.shipment) != fold)
             .collect();
         let boosted = mining::boost(&others, &growth(seed.wrapping_add(fold as u64), shipments.len()));
-        let (bias, trees) = boosted.in_integers(Calibration::NONE);
-        let alone = Classifier { bias, trees };
+        let add_to = |sum: &mut Classifier, slope: f64| {
+            let (bias, trees) = boosted.in_integers(Calibration { slope, offset: 0.0 });
+            sum.bias += bias;
+            sum.trees.extend(trees);
+        };
+        let mut alone = general.clone();
+        add_to(&mut alone, own_share);
         let held_out = examples.iter().filter(|one| fold_of(one.shipment) == fold);
         held_out.for_each(|one| scores.add(&alone, one));
-        let (bias, trees) = boosted.in_integers(Calibration {
-            slope: 1.0 / folds as f64,
-            offset: 0.0,
-        });
-        classifier.bias += bias;
-        classifier.trees.extend(trees);
+        add_to(&mut classifier, own_share / folds as f64);
         progress(fold as u64 + 2, steps);
     }
     let parts = SiteParts {
@@ -105,11 +123,19 @@ pub fn train(
     };
     progress(steps, steps);
     let model = ImageModel::of_site(name, parts, examples.iter().map(|one| &one.look)).map_err(SiteError::Model)?;
-    Ok(model.with_reefer_units(
-        examples
-            .iter()
-            .filter_map(|one| Some((one.shipment, one.unit.as_ref()?))),
-    ))
+    let pictures = examples
+        .iter()
+        .flat_map(|one| one.structures.iter().map(|picture| (one.shipment, picture)));
+    Ok(model.with_structures(&Vec::from_iter(pictures)))
+}
+
+fn scaled(classifier: &Classifier, factor: f64) -> Classifier {
+    let scale = |value: &mut i32| *value = (factor * f64::from(*value)).round() as i32;
+    let mut scaled = classifier.clone();
+    scale(&mut scaled.bias);
+    let nodes = scaled.trees.iter_mut().flat_map(|tree| &mut tree.nodes);
+    nodes.for_each(|node| scale(&mut node.value));
+    scaled
 }
 
 /// Each tree sees few features, so that none rests on what is peculiar to a few loads. More shipments carry more trees.

@@ -34,6 +34,6 @@ pub use arrivals::Arrivals;
 pub use assessment::Assessment;
 pub use pass::{Outfit, ReadingSource};
 pub use plan::{PortOptions, PortPlan, Visit};
-pub use sensors::{Cargo, Condition, HiddenObject, PixelBox, ScanTruth, Sensors};
+pub use sensors::{Cargo, Condition, Export, HiddenObject, PixelBox, ScanTruth, Sensors};
 pub use truck::{SAMPLE_PERIOD_MS, Truck};
 pub use truth::{Concealed, RadiationSource, Shielding, SourceKind, Truth};

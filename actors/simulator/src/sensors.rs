@@ -15,7 +15,7 @@ mod weighing;
 
 pub use nqr::{Access, CARRIERS, Package, Substance};
 pub use radiation::{BACKGROUND_GAMMA_CPS, BACKGROUND_NEUTRON_CPS, GAMMA_DETECTORS, NEUTRON_DETECTORS, Portal};
-pub use radiography::{Cargo, Condition, HiddenObject, PixelBox, ScanTruth};
+pub use radiography::{Cargo, Condition, Export, HiddenObject, PixelBox, ScanTruth};
 
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::reading::{

@@ -14,7 +14,7 @@ use super::digest::DigestPrefix;
 use super::files;
 use super::global::GlobalOptions;
 use super::json::to_json;
-use super::learning::{self, ImagesTrainArgs, RiskTrainArgs, read_model};
+use super::learning::{self, ExportsTrainArgs, ImagesTrainArgs, RiskTrainArgs, read_model};
 use super::request::{RequestOptions, context, encode, report};
 use super::words;
 use crate::client::Cluster;
@@ -39,6 +39,11 @@ Examples:
 Example:
   portcullis risk train-images --to images.model")]
     TrainImages(ImagesTrainArgs),
+    /// Add a search of 8-bit X-ray exports to an image model, trained on simulated exports.
+    #[command(after_help = "\
+Example:
+  portcullis risk train-exports --base images.model --to images-with-exports.model")]
+    TrainExports(ExportsTrainArgs),
     /// Show a model's training data and features.
     Show {
         /// Model file.
@@ -70,6 +75,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &R
     match command {
         RiskCommand::Train(args) => learning::train_risk(global, output, args).await,
         RiskCommand::TrainImages(args) => learning::train_images(output, args),
+        RiskCommand::TrainExports(args) => show_images(output, &learning::train_exports(args)?),
         RiskCommand::Show { model } => match read_model(model)? {
             LearnedModel::Manifest(model) => show(output, &model),
             LearnedModel::Image(model) => show_images(output, &model),
@@ -113,19 +119,21 @@ fn show(output: &mut Output, model: &RiskModel) -> Result<Exit, Failure> {
 }
 
 fn show_images(output: &mut Output, model: &ImageModel) -> Result<Exit, Failure> {
-    let parts = model.parts();
+    let (parts, name) = (model.parts(), model.training_data());
     let digest = model.digest().to_string();
     let mut ways: Vec<&str> = parts.side.ways.iter().map(|way| way.name.as_str()).collect();
     let headings = model.headings();
     ways.extend(model.site().map(|_| "objects added to the load"));
+    ways.extend(model.exports().map(|_| "objects added to the load, in 8-bit exports"));
     ways.extend(headings.first().map(|_| "goods that do not look like their HS heading"));
+    let searcher = model.exports().unwrap_or(model);
     let trees: usize = parts
         .side
         .ways
         .iter()
         .chain(&parts.above.ways)
         .map(|way| way.trees.len())
-        .chain(model.site().map(|site| site.classifier.trees.len()))
+        .chain(searcher.site().map(|site| site.classifier.trees.len()))
         .sum();
     let (bytes, chapters) = (to_bytes(model).len(), parts.side.customary.chapters.len());
     let kinds = match model.site() {
@@ -135,14 +143,14 @@ fn show_images(output: &mut Output, model: &ImageModel) -> Result<Exit, Failure>
     output.document(
         || {
             json!({
-                "digest": digest, "name": parts.name, "trees": trees, "chapters": chapters, "bytes": bytes, "finds": ways,
+                "digest": digest, "name": name, "trees": trees, "chapters": chapters, "bytes": bytes, "finds": ways,
  "headings": headings.iter().map(|heading| format!("{heading:04}")).collect::<Vec<_>>(),
             })
         },
         |layout| {
             let facts = layout.facts(&[
                 ("digest", digest.clone()),
-                ("trained on", parts.name.clone()),
+                ("trained on", name.clone()),
                 ("trees", trees.to_string()),
                 ("kinds of goods", kinds.clone()),
                 ("size", format!("{bytes} bytes")),

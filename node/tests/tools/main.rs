@@ -9,6 +9,7 @@ mod commission;
 mod demo;
 mod documents;
 mod headlines;
+mod image_models;
 mod judging;
 mod packages;
 mod screening;

@@ -19,7 +19,7 @@ use super::model::ImageModel;
 use super::report::Opinion;
 use super::signature::Signature;
 use super::site::candidates::{self, Candidate};
-use super::site::reefer_unit::{Mounting, ReeferUnit};
+use super::site::structure::{Mounting, Structure, StructurePicture};
 use super::{
     Bounds, COVERAGE_CLEAR, COVERAGE_MIN, DARK_CLEAR, DARK_MAX, ImageWeighing, Look, RadiographyInterpreter, View,
     weigh,
@@ -110,12 +110,17 @@ impl RadiographyInterpreter {
         Some(found.into_iter().map(|(candidate, _)| candidate).collect())
     }
 
-    /// The reefer unit of a declared reefer, to train a site model on; none unless such a model would compare it.
-    pub fn reefer_unit(&self, manifest: &Manifest) -> Option<ReeferUnit> {
-        let grid = self.grid.as_ref()?;
+    /// The structures that a site model would compare, to train one on. A reefer unit counts only if a reefer is declared.
+    pub fn structures(&self, manifest: &Manifest) -> Vec<StructurePicture> {
+        let Some(grid) = &self.grid else { return Vec::new() };
         let load = Load::find(grid, self.view, manifest, &Declared::of(manifest));
-        let load = load.filter(|load| load.reefer_declared && self.is_searchable(grid, load))?;
-        Some(Mounting::of(grid, &load)?.picture(Greys::by_values(grid, &load)))
+        let Some(load) = load.filter(|load| self.is_searchable(grid, load)) else {
+            return Vec::new();
+        };
+        let mut mountings = Mounting::all(grid, &load, manifest.empty);
+        mountings.retain(|one| load.reefer_declared || one.structure != Structure::ReeferUnit);
+        let greys = Greys::by_values(grid, &load);
+        mountings.iter().map(|one| one.picture(greys)).collect()
     }
 
     /// None if the image shows no load.
@@ -151,15 +156,18 @@ impl RadiographyInterpreter {
     ) {
         let whole = self.saw_all(study.grid, study.load);
         let signature = self.signature(study);
-        match model.site().filter(|_| self.is_searchable(study.grid, study.load)) {
-            Some(site) => match model.unlike(View::Side, &Look::of(study)) {
+        let exports = model.exports().filter(|_| study.scene.greys == Greys::Coarse);
+        let searcher = exports.unwrap_or(model);
+        match searcher.site().filter(|_| self.is_searchable(study.grid, study.load)) {
+            Some(site) => match searcher.unlike(View::Side, &Look::of(study)) {
+                None if exports.is_some() => {
+                    findings.extend(by_site::find_objects(site, study, whole, own, marks));
+                    by_site::weigh_as_undeclared(study, own);
+                    mark_beside_the_search(study, marks);
+                }
                 None => {
                     findings.extend(by_site::find_objects(site, study, whole, own, marks));
-                    findings.extend(
-                        model
-                            .reefer_match()
-                            .and_then(|units| by_site::match_unit(units, study, own, marks)),
-                    );
+                    findings.extend(by_site::match_structures(model.structures(), study, own, marks));
                     findings.extend(signature.and_then(|load| by_site::match_goods(site, study, &load, own)));
                     mark_beside_the_search(study, marks);
                 }

@@ -163,6 +163,11 @@ impl Grid {
         self.cell(column, row).map(|cell| f64::from(cell.areal[energy]))
     }
 
+    /// The same in the frame of a box, which goes on below its floor.
+    pub(super) fn areal_of(&self, body: &Body, column: usize, row: usize) -> Option<f32> {
+        sample(&self.raster, body.frame, column, row).map(|cell| cell.areal[0])
+    }
+
     /// Area of a cell that was seen, cm².
     #[inline]
     pub(super) fn area_cm2(&self, column: usize, row: usize) -> f64 {

@@ -70,7 +70,7 @@ pub use raster::{HEIGHT_MAX_UM, LENGTH_MAX_UM, PITCH_UM};
 pub use signature::{COMPONENTS, Signature};
 pub use site::candidates::{Candidate, FEATURES};
 pub use site::goods_match::{GoodsMatch, HEADING_MIN, REFERENCES_MAX, declared_heading};
-pub use site::reefer_unit::ReeferUnit;
+pub use site::structure::{Structure, StructurePicture};
 pub use site::{Classifier, Line, SiteParts};
 pub use size_type::SizeType;
 

@@ -23,8 +23,8 @@ use portcullis_domain::id::Digest;
 use super::View;
 use super::look::{Look, OWN, Subject, TRAITS, UNKNOWN, thousandths};
 use super::site::SiteParts;
-use super::site::reefer_match::ReeferMatch;
-use super::site::reefer_unit::ReeferUnit;
+use super::site::structure::{Structure, StructurePicture};
+use super::site::structure_match::StructureMatch;
 use crate::interpretation::{WEIGHT_CAP, log_sum, milli_decibans};
 use crate::tree::{self, Tree, put_list, put_trees, take_list, take_trees, within};
 use training::Training;
@@ -35,8 +35,10 @@ const MAGIC: [u8; 6] = *b"PCIMAG";
 const ALGORITHM: u16 = 2;
 /// The version of site models, which have other parts.
 const SITE: u16 = 3;
-/// The version of site models that also know reefer units.
-const SITE_WITH_UNITS: u16 = 4;
+/// The version of site models that also know reefer units, floors or end walls.
+const SITE_WITH_STRUCTURES: u16 = 4;
+/// The version of models that have a site model for 8-bit exports beside their trees.
+const WITH_EXPORTS: u16 = 5;
 /// The version before models recorded their training data.
 const UNRECORDED: u16 = 1;
 /// Greatest length of names in bytes.
@@ -221,8 +223,10 @@ pub struct ImageModel {
     training: Option<[Training; 2]>,
     /// Of a site model, whose `parts` have only a name.
     site: Option<SiteParts>,
-    /// The honest reefer units of that site, if it had enough.
-    units: Option<ReeferMatch>,
+    /// The structures of which that site had enough honest ones.
+    structures: Vec<StructureMatch>,
+    /// The site model that searches side views in 8 bits, on which `parts` abstain.
+    exports: Option<Box<Self>>,
 }
 
 impl ImageModel {
@@ -238,7 +242,8 @@ impl ImageModel {
             parts,
             training: None,
             site: None,
-            units: None,
+            structures: Vec::new(),
+            exports: None,
         })
     }
 
@@ -279,23 +284,59 @@ impl ImageModel {
         self.site.as_ref()
     }
 
-    /// A site model that also compares reefer units with these honest ones, each with its shipment. It stays as it is if they are of
-    /// fewer than 8 shipments, or if it is no site model.
+    /// The same, with the classifier of a site model to search side views in 8 bits.
+    ///
+    /// # Errors
+    /// When this is a site model or does not record its training data, or the other is no site model.
+    pub fn with_exports(self, other: &Self) -> Result<Self, String> {
+        if self.site.is_some() || self.training.is_none() {
+            return Err("it is a site model, or a model of 0.2.0".to_owned());
+        }
+        let (Some(site), Some([training, _])) = (&other.site, other.training) else {
+            return Err("the model for exports is no site model".to_owned());
+        };
+        let exports = Self::with_site(other.parts.name.clone(), site.clone(), training)?;
+        Ok(Self {
+            exports: Some(Box::new(exports)),
+            ..self
+        })
+    }
+
+    /// The site model that searches side views in 8 bits, if it has one.
+    pub fn exports(&self) -> Option<&Self> {
+        self.exports.as_deref()
+    }
+
+    /// The model as it was before [`ImageModel::with_exports`], with that digest.
     #[must_use]
-    pub fn with_reefer_units<'a>(self, units: impl IntoIterator<Item = (u64, &'a ReeferUnit)>) -> Self {
+    pub fn without_exports(self) -> Self {
+        Self { exports: None, ..self }
+    }
+
+    /// A site model that also compares structures with these honest ones, each with its shipment. One that fewer than 8 shipments
+    /// show is left out. A model that is no site model stays as it is.
+    #[must_use]
+    pub fn with_structures(self, pictures: &[(u64, &StructurePicture)]) -> Self {
+        let wanted = Structure::ALL.into_iter().filter(|_| self.site.is_some());
         Self {
-            units: self.site.as_ref().and_then(|_| ReeferMatch::of(units)),
+            structures: wanted.filter_map(|one| StructureMatch::of(one, pictures)).collect(),
             ..self
         }
     }
 
-    /// How many honest reefer units it compares others with.
-    pub fn reefer_units(&self) -> usize {
-        self.units.as_ref().map_or(0, ReeferMatch::len)
+    /// How many honest pictures of a structure it compares others with.
+    pub fn references(&self, structure: Structure) -> usize {
+        let known = self.structures.iter().find(|known| known.structure == structure);
+        known.map_or(0, StructureMatch::len)
     }
 
-    pub(super) fn reefer_match(&self) -> Option<&ReeferMatch> {
-        self.units.as_ref()
+    pub(super) fn structures(&self) -> &[StructureMatch] {
+        &self.structures
+    }
+
+    /// Whether it has parts that 0.3.0 cannot read.
+    pub(crate) fn is_extended(&self) -> bool {
+        !self.structures.is_empty() || self.exports.is_some()
     }
 
     /// The four-digit HS headings whose look it knows, in ascending order; none unless it is a site model.
@@ -333,6 +374,14 @@ impl ImageModel {
     /// Whether bytes begin as those of an image model.
     pub(crate) fn begins(bytes: &[u8]) -> bool {
         bytes.starts_with(&MAGIC)
+    }
+
+    /// What all its parts were trained on, in words.
+    pub fn training_data(&self) -> String {
+        match &self.exports {
+            Some(exports) => format!("{}; {}", self.parts.name, exports.parts.name),
+            None => self.parts.name.clone(),
+        }
     }
 
     /// What it is made of.
@@ -488,41 +537,68 @@ fn take_view(from: &mut Reader<'_>) -> Result<ViewParts, CodecError> {
     })
 }
 
-impl Canonical for ImageModel {
-    fn put(&self, out: &mut Vec<u8>) {
-        MAGIC.put(out);
+const WHAT: &str = "image model";
+
+fn invalid(why: String) -> CodecError {
+    CodecError::Invalid { what: WHAT, why }
+}
+
+impl ImageModel {
+    fn put_site(&self, out: &mut Vec<u8>) {
         if let (Some(site), Some([training, _])) = (&self.site, &self.training) {
-            self.units.as_ref().map_or(SITE, |_| SITE_WITH_UNITS).put(out);
             self.parts.name.put(out);
             site.put(out);
             training.put(out);
-            return self.units.iter().for_each(|units| units.put(out));
         }
-        self.training.map_or(UNRECORDED, |_| ALGORITHM).put(out);
+    }
+
+    fn take_site(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Self::with_site(String::take(from)?, SiteParts::take(from)?, Training::take(from)?).map_err(invalid)
+    }
+}
+
+impl Canonical for ImageModel {
+    fn put(&self, out: &mut Vec<u8>) {
+        MAGIC.put(out);
+        if self.site.is_some() {
+            if self.structures.is_empty() {
+                SITE.put(out);
+                return self.put_site(out);
+            }
+            SITE_WITH_STRUCTURES.put(out);
+            self.put_site(out);
+            return put_list(&self.structures, out, StructureMatch::put);
+        }
+        match (&self.exports, self.training) {
+            (Some(_), _) => WITH_EXPORTS,
+            (None, Some(_)) => ALGORITHM,
+            (None, None) => UNRECORDED,
+        }
+        .put(out);
         self.parts.name.put(out);
         put_view(&self.parts.side, out);
         put_view(&self.parts.above, out);
         self.training.iter().flatten().for_each(|training| training.put(out));
+        self.exports.iter().for_each(|exports| exports.put_site(out));
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        const WHAT: &str = "image model";
-        let invalid = |why: String| CodecError::Invalid { what: WHAT, why };
         if from.array(WHAT)? != MAGIC {
             return Err(invalid("the data does not start with an image model header".to_owned()));
         }
         let algorithm = u16::take(from)?;
-        if matches!(algorithm, SITE | SITE_WITH_UNITS) {
-            let site = Self::with_site(String::take(from)?, SiteParts::take(from)?, Training::take(from)?);
-            let units = (algorithm == SITE_WITH_UNITS).then(|| ReeferMatch::take(from));
+        if matches!(algorithm, SITE | SITE_WITH_STRUCTURES) {
+            let site = Self::take_site(from)?;
+            let structures = (algorithm == SITE_WITH_STRUCTURES)
+                .then(|| take_list(from, Structure::ALL.len(), "structures", StructureMatch::take));
             return Ok(Self {
-                units: units.transpose()?,
-                ..site.map_err(invalid)?
+                structures: structures.transpose()?.unwrap_or_default(),
+                ..site
             });
         }
-        if !(UNRECORDED..=ALGORITHM).contains(&algorithm) {
+        if !matches!(algorithm, UNRECORDED | ALGORITHM | WITH_EXPORTS) {
             return Err(invalid(format!(
-                "algorithm {algorithm} is unknown; this version supports up to {SITE_WITH_UNITS}: retrain the model"
+                "algorithm {algorithm} is unknown; this version supports up to {WITH_EXPORTS}: retrain the model"
             )));
         }
         let parts = ImageParts {
@@ -535,6 +611,11 @@ impl Canonical for ImageModel {
             _ => Some([Training::take(from)?, Training::take(from)?]),
         };
         let checked = Self::new(parts).map_err(invalid)?;
-        Ok(Self { training, ..checked })
+        let exports = (algorithm == WITH_EXPORTS).then(|| Self::take_site(from).map(Box::new));
+        Ok(Self {
+            training,
+            exports: exports.transpose()?,
+            ..checked
+        })
     }
 }

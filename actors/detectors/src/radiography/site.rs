@@ -8,8 +8,8 @@ pub(super) mod goods_match;
 mod matching;
 mod planes;
 mod proposals;
-pub(super) mod reefer_match;
-pub(super) mod reefer_unit;
+pub(super) mod structure;
+pub(super) mod structure_match;
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
@@ -21,6 +21,8 @@ use crate::tree::{self, Tree, put_trees, take_trees, within};
 const MILLI_DECIBAN: f64 = std::f64::consts::LN_10 / 10_000.0;
 /// The ranking weight stays within this, natural log: 6 dB.
 const RANKING_MAX: f64 = 1.38;
+/// The most trees that shortlist candidates, and the length of the list.
+const SHORTLIST: (usize, usize) = (200, 48);
 
 /// A straight line from a score to a natural-log likelihood ratio.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -71,6 +73,23 @@ pub struct Classifier {
 impl Classifier {
     /// Natural-log odds, among the training examples, that a candidate shows an object.
     pub fn score(&self, candidate: &Candidate) -> f64 {
+        (f64::from(self.bias) + self.sum(candidate, 1)) * MILLI_DECIBAN
+    }
+
+    /// The best candidates with their scores, the highest first. A sample of the trees shortlists them, which saves most of the time.
+    pub(super) fn best<T>(&self, found: Vec<(Candidate, T)>, count: usize) -> Vec<(f64, T)> {
+        let step = self.trees.len().div_ceil(SHORTLIST.0).max(1);
+        let mut rough = Vec::from_iter(found.into_iter().map(|one| (self.sum(&one.0, step), one)));
+        rough.sort_by(|a, b| b.0.total_cmp(&a.0));
+        let shortlist = rough.into_iter().take(SHORTLIST.1.max(count));
+        let mut scored = Vec::from_iter(shortlist.map(|(_, (candidate, with))| (self.score(&candidate), with)));
+        scored.sort_by(|a, b| b.0.total_cmp(&a.0));
+        scored.truncate(count);
+        scored
+    }
+
+    /// Of every `step`th tree, milli-decibans.
+    fn sum(&self, candidate: &Candidate, step: usize) -> f64 {
         let leaf = |tree: &Tree| {
             let mut node = tree.nodes.first()?;
             while let Some(split) = node.split {
@@ -81,7 +100,7 @@ impl Classifier {
             }
             Some(f64::from(node.value))
         };
-        (f64::from(self.bias) + self.trees.iter().filter_map(leaf).sum::<f64>()) * MILLI_DECIBAN
+        self.trees.iter().step_by(step).filter_map(leaf).sum()
     }
 }
 

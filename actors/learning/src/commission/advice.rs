@@ -48,7 +48,7 @@ fn limits(report: &Report, policy: &Policy, members: &[Member<'_>], options: &Op
     if let Some(unseen) = unseen.filter(|_| report.image_model.is_some()) {
         limits.push(format!(
             "{} of the {} holds are loads that the X-ray beam did not penetrate, or cut-off scans. They leave less of the \
-             hold rate for detection; see --release-unseen and --hold-rate.",
+             hold rate for detection. Scores keep half of it, even if the rate is then exceeded; see --release-unseen and --hold-rate.",
             unseen.count, report.hold_rate.count
         ));
     }
@@ -75,6 +75,17 @@ fn limits(report: &Report, policy: &Policy, members: &[Member<'_>], options: &Op
         (Some(0), _) => limits.push("Reefer units are not compared with honest ones: that needs reefers of 8 shipments.".to_owned()),
         (Some(units), _) => limits.push(format!(
             "Reefer units are compared with {units} honest ones. Their holds are counted, but no threat was projected into them."
+        )),
+    }
+    let has_empties = scans().any(|one| one.container.manifest.empty);
+    match report.image_model.as_ref().filter(|_| has_empties).map(|model| (model.floors, model.end_walls)) {
+        None => {}
+        Some((0, 0)) => limits.push(
+            "Floors and end walls are not compared with honest ones: that needs empty containers of 8 shipments.".to_owned(),
+        ),
+        Some((floors, walls)) => limits.push(format!(
+            "Empty containers are compared with {floors} honest floors and {walls} end walls. Their holds are counted, but no \
+             threat was projected into those parts."
         )),
     }
     let unpaired = scans().filter(|one| !one.has_pass).count();

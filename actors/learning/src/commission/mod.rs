@@ -27,7 +27,7 @@ use std::sync::Arc;
 
 use portcullis_detectors::LearnedModels;
 use portcullis_detectors::algorithm::{Model, Scorer};
-use portcullis_detectors::radiography::ImageModel;
+use portcullis_detectors::radiography::{ImageModel, Structure};
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::{InvalidPolicy, Policy};
@@ -309,7 +309,9 @@ fn measure(
             digest: trained.model.digest().to_string(),
             scans: trained.scans,
             finds: trained.finds,
-            reefer_units: trained.model.reefer_units(),
+            reefer_units: trained.model.references(Structure::ReeferUnit),
+            floors: trained.model.references(Structure::Floor),
+            end_walls: trained.model.references(Structure::EndWall),
         }),
         shapes: figures.shapes(),
         real_finds: figures.real_finds(&unscanned),

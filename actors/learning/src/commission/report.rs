@@ -139,6 +139,10 @@ pub struct Training {
     pub finds: usize,
     /// Honest reefer units that it compares others with.
     pub reefer_units: usize,
+    /// The same for the floors of empty containers.
+    pub floors: usize,
+    /// The same for their end walls.
+    pub end_walls: usize,
 }
 
 /// A rate of a group.

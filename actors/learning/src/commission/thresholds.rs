@@ -81,7 +81,8 @@ pub(super) fn limit_undeclared(policy: &mut Policy, honest: &[&Trial<'_>], rate:
 /// Sets the thresholds of objects so that as many containers are held as the rate allows. `levels` are those of honest ones.
 pub(super) fn set(policy: &mut Policy, levels: &[i32], rate: f64) {
     let levels = descending(levels.to_vec());
-    let [review, exam] = [rate, rate * PART].map(|rate| holding(&levels, allowed(levels.len(), rate)).max(WEIGHT_MIN));
+    let counts = [with_room_for_scores(&levels, rate), allowed(levels.len(), rate * PART)];
+    let [review, exam] = counts.map(|count| holding(&levels, count).max(WEIGHT_MIN));
     for rule in policy.families.iter_mut().filter(|rule| OBJECTS.contains(&rule.family)) {
         if rule.family == OBJECTS[0] {
             rule.exam += rule.prior + review - rule.review;
@@ -89,6 +90,16 @@ pub(super) fn set(policy: &mut Policy, levels: &[i32], rate: f64) {
         }
         raise(rule, rule.prior + review, rule.prior + exam);
     }
+}
+
+/// How many of these descending levels to hold. Scores keep half of what the rate allows, even if unpenetrated loads and other
+/// certain holds use it up, or the policy would find next to nothing. That may exceed the rate, by at most as much again.
+fn with_room_for_scores(levels: &[i32], rate: f64) -> usize {
+    let (allowed, anyway) = (
+        allowed(levels.len(), rate),
+        levels.partition_point(|level| *level == HELD_ANYWAY),
+    );
+    (anyway + allowed / 2).clamp(allowed, 2 * allowed)
 }
 
 fn raise(rule: &mut FamilyRule, review: i32, exam: i32) {
@@ -138,6 +149,19 @@ mod tests {
         let scores = [HELD_ANYWAY, HELD_ANYWAY, 900, 100];
         assert_eq!([0, 2, 3].map(|count| held(&scores, count)), [2, 2, 3]);
         assert_eq!(allowed(30, 0.1), 3);
+    }
+
+    #[test]
+    fn scores_keep_half_of_the_rate_beside_certain_holds_up_to_twice_the_rate() {
+        let held = |anyway: usize| {
+            let levels = descending(
+                (0..100)
+                    .map(|at| if at < anyway { HELD_ANYWAY } else { at as i32 })
+                    .collect(),
+            );
+            held(&levels, with_room_for_scores(&levels, 0.1))
+        };
+        assert_eq!([0, 5, 9, 17, 25].map(held), [10, 10, 14, 20, 25]);
     }
 
     #[test]

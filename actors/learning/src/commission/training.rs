@@ -110,6 +110,13 @@ pub(super) fn train(
         )));
     }
 
+    // A site model of the base policy may have seen these very scans, so only a simulated one helps.
+    let general = match &run.models.images {
+        ImageWeighing::Learned(base) if teachers.iter().all(|one| one.examples.look().is_coarse()) => base.exports(),
+        _ => None,
+    };
+    let general = general.and_then(ImageModel::site).map(|site| &site.classifier);
+
     // The fold that is left out, and how many of the other teachers are taken.
     let mut jobs = vec![(None, 1)];
     let shares = if run.options.quick { &[1][..] } else { &[1, 2] };
@@ -128,7 +135,7 @@ pub(super) fn train(
             others
         };
         let examples = [of(true), of(false)].concat();
-        site_images::train(&examples, &run.options.name, run.options.seed, &|_, _| ()).map(Arc::new)
+        site_images::train_beside(general, &examples, &run.options.name, run.options.seed, &|_, _| ()).map(Arc::new)
     };
     let mut models = parallel::map(&jobs, &fit, &|done, of| progress("Training", done, of));
     let halves: Result<Vec<_>, _> = models.split_off(1 + folds).into_iter().collect();

@@ -1,7 +1,7 @@
 //! What training keeps of one scan: the features of its candidates, without the image.
 
 use portcullis_detectors::radiography::{
-    Bounds, Candidate, Look, RadiographyInterpreter, ReeferUnit, Signature, declared_heading,
+    Bounds, Candidate, Look, RadiographyInterpreter, Signature, StructurePicture, declared_heading,
 };
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::ImageStrip;
@@ -33,8 +33,8 @@ pub struct Examples {
     pub(super) look: Look,
     /// The declared heading and the look of an honest load.
     pub(super) goods: Option<(u16, Signature)>,
-    /// The unit of an honest reefer.
-    pub(super) unit: Option<ReeferUnit>,
+    /// The reefer unit, floor and end walls of an honest container.
+    pub(super) structures: Vec<StructurePicture>,
     /// The candidates of the honest scan, and then of its thickened copies.
     pub(super) honest: Vec<Vec<Candidate>>,
     /// For each projected object the candidates that show it, those that fit it best first; none if it is invisible.
@@ -94,18 +94,23 @@ impl Examples {
             |one: Bounds| bounds.is_none_or(|bounds| common(bounds, one) >= FILLED * area(one).min(area(bounds)));
         Ok(Self {
             goods: None,
-            unit: None,
+            structures: Vec::new(),
             find: seen.candidates(manifest, &wanted).unwrap_or_default(),
             ..Self::overview(&seen, manifest, shipment)?
         })
     }
 
-    /// Of an honest scan that counts only for the goods match, the reefer units and the range of the training images: less than 3 KB.
+    /// Of an honest scan that counts only for the goods match, the structures and the range of the training images: a few KB.
     ///
     /// # Errors
     /// When the scan shows no container.
     pub fn of_goods(strips: &[ImageStrip], manifest: &Manifest, shipment: u64) -> Result<Self, SiteError> {
         Self::overview(&projection::read(strips), manifest, shipment)
+    }
+
+    /// The conditions of the scan.
+    pub(crate) fn look(&self) -> &Look {
+        &self.look
     }
 
     fn overview(seen: &RadiographyInterpreter, manifest: &Manifest, shipment: u64) -> Result<Self, SiteError> {
@@ -114,7 +119,7 @@ impl Examples {
             shipment,
             look,
             goods: declared_heading(manifest).zip(signature),
-            unit: seen.reefer_unit(manifest),
+            structures: seen.structures(manifest),
             honest: Vec::new(),
             objects: Vec::new(),
             find: Vec::new(),

@@ -2,14 +2,17 @@
 //! The tests on real scans skip, and say so, when the files are absent.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
-use portcullis_detectors::Interpretation;
 use portcullis_detectors::radiography::{ImageModel, ImageWeighing, RadiographyInterpreter};
+use portcullis_detectors::{Interpretation, LearnedModel};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::evidence::{Ability, Modality, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::reading::{ImageStrip, ReadingContent, RowRange, TRANSMISSION_FULL};
+use portcullis_domain::version::Version;
+use portcullis_learning::projection::{Shape, project};
 use portcullis_learning::scan_file::{Geometry, Scan};
 use portcullis_simulator::{Condition, Outfit, PixelBox, PortOptions, PortPlan, ReadingSource, Sensors, Visit};
 use rand_chacha::ChaCha8Rng;
@@ -175,6 +178,51 @@ fn a_missing_mass_or_code_weighs_neither_for_nor_against_undeclared_goods() {
     );
 }
 
+#[test]
+fn an_object_in_an_empty_export_is_held_and_marked_by_the_model() {
+    let (visits, model) = (visits(80, None), shipped());
+    let empties = visits.iter().filter(|visit| visit.announcement.manifest.empty);
+    let mut count = 0;
+    for (visit, shape) in empties.zip(Shape::TESTING) {
+        let manifest = &visit.announcement.manifest;
+        let projected = project(&scanned(visit, Condition::EightBit), manifest, shape, SEED).unwrap();
+        let [left, top, right, bottom] = projected.bounds;
+        let object = PixelBox {
+            columns: left..right,
+            rows: top..bottom,
+        };
+        let result = interpret(&projected.strips, manifest, &model);
+        assert!(
+            is_held(&result) && has(&result, FindingCode::ImageWeighed),
+            "{shape:?}: {result:?}"
+        );
+        assert!(
+            marks(&result)[0].overlaps(&object) && !has(&result, FindingCode::EmptyVerified),
+            "{shape:?}: {result:?}"
+        );
+        count += 1;
+    }
+    assert_eq!(count, 4);
+}
+
+#[test]
+fn the_search_of_exports_needs_cluster_version_4_and_leaves_raw_images_alone() {
+    let ImageWeighing::Learned(model) = shipped() else {
+        unreachable!()
+    };
+    let former = Arc::new(ImageModel::clone(&model).without_exports());
+    let since = [&former, &model].map(|model| LearnedModel::Image(Arc::clone(model)).since());
+    assert_eq!(since, [Version::V3, Version::V4]);
+    let visit = &visits(1, None)[0];
+    let weigh = |model: &Arc<ImageModel>, condition| {
+        let weighing = ImageWeighing::Learned(Arc::clone(model));
+        interpret(&scanned(visit, condition), &visit.announcement.manifest, &weighing)
+    };
+    assert_eq!(weigh(&former, Condition::Plain), weigh(&model, Condition::Plain));
+    let abstained = [&former, &model].map(|model| has(&weigh(model, Condition::EightBit), FindingCode::ModelAbstained));
+    assert_eq!(abstained, [true, false]);
+}
+
 /// A real scan that is presumed honest.
 struct Real {
     scan: Scan,
@@ -275,6 +323,7 @@ fn real_honest_scans_are_released_and_do_not_weigh_for_undeclared_goods() {
     assert!(held * 4 <= results.len(), "{results:?}");
     for result in &results {
         assert!(result.weights.of(ThreatFamily::Undeclared) < 0, "{result:?}");
+        assert!(!has(result, FindingCode::ModelAbstained), "{result:?}");
     }
 }
 

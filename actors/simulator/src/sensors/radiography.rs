@@ -11,7 +11,7 @@ use portcullis_domain::reading::{ImageStrip, References};
 
 use self::blocks::BlockScan;
 pub(crate) use self::realistic::Scan;
-pub use self::realistic::{Condition, HiddenObject, PixelBox, ScanTruth};
+pub use self::realistic::{Condition, Export, HiddenObject, PixelBox, ScanTruth};
 use crate::noise::Noise;
 use crate::plan::Visit;
 

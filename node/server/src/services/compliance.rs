@@ -97,7 +97,10 @@ fn card(bytes: &[u8]) -> Option<ModelCard> {
     };
     Some(ModelCard {
         kind,
-        training_data: model.name().to_owned(),
+        training_data: match &model {
+            LearnedModel::Image(model) => model.training_data(),
+            LearnedModel::Manifest(_) => model.name().to_owned(),
+        },
         inputs,
         records_range: model.since() >= Version::V3,
     })

@@ -29,8 +29,8 @@ pub(super) use models::{MODELS, Shelf, upload_models};
 pub use policy::PolicyArgs;
 pub(super) use policy::{learn, read as read_policy, shipped as shipped_policy};
 pub use recorded::EvaluateRecordedArgs;
-pub use risk::{ImagesTrainArgs, RiskTrainArgs};
-pub(super) use risk::{read as read_model, train as train_risk, train_images};
+pub use risk::{ExportsTrainArgs, ImagesTrainArgs, RiskTrainArgs};
+pub(super) use risk::{read as read_model, train as train_risk, train_exports, train_images};
 
 /// `portcullis evaluate`.
 #[derive(Debug, Clone, Subcommand)]

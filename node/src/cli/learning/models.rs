@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use portcullis_config::shipped_models;
+use portcullis_detectors::radiography::ImageModel;
 use portcullis_detectors::{LearnedModel, LearnedModels};
 use portcullis_domain::id::Digest;
 use portcullis_domain::model::MODEL_BYTES_MAX;
@@ -27,7 +28,13 @@ impl Shelf {
     /// Those in these files, those in `*.model` files beside a policy file or in `models` there, and the built-in ones.
     pub(in crate::cli) fn of(files: &[PathBuf], policy_file: Option<&Path>) -> Result<Self, Failure> {
         let given: Vec<LearnedModel> = files.iter().map(|file| read(file)).collect::<Result<_, _>>()?;
-        let shipped = shipped_models().into_iter().flat_map(LearnedModel::read);
+        let mut shipped = Vec::from_iter(shipped_models().into_iter().flat_map(LearnedModel::read));
+        // Policy files of 0.3.0 name the image model as it was before it searched 8-bit exports.
+        let former = shipped.iter().find_map(|model| match model {
+            LearnedModel::Image(model) => Some(ImageModel::clone(model).without_exports()),
+            LearnedModel::Manifest(_) => None,
+        });
+        shipped.extend(former.map(|model| LearnedModel::Image(model.into())));
         let all = given
             .into_iter()
             .chain(policy_file.into_iter().flat_map(beside))

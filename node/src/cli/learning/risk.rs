@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use clap::{ArgGroup, Args, ValueEnum};
-use portcullis_detectors::radiography::ImageWeighing;
+use portcullis_detectors::radiography::{ImageModel, ImageWeighing};
 use portcullis_detectors::risk::SIMULATED_CURRENCY;
 use portcullis_detectors::{LearnedModel, LearnedModels};
 use portcullis_domain::codec::to_bytes;
@@ -79,6 +79,23 @@ pub struct ImagesTrainArgs {
     /// Percentage of the containers that carry block cargo instead of realistic cargo.
     #[arg(long, value_name = "PERCENT", default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=100))]
     pub blocks: u8,
+}
+
+/// `portcullis risk train-exports`.
+#[derive(Debug, Clone, Args)]
+pub struct ExportsTrainArgs {
+    /// A model of `risk train-images`, which keeps weighing raw images.
+    #[arg(long, value_name = "FILE")]
+    base: PathBuf,
+    /// Number of simulated scans. Each takes about half a second of CPU time and 150 KB of memory.
+    #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(10..=20_000))]
+    scans: u32,
+    /// File to write the model to.
+    #[arg(long, value_name = "FILE")]
+    to: PathBuf,
+    /// Random seed.
+    #[arg(long, default_value_t = 21)]
+    seed: u64,
 }
 
 /// Fields of a declaration that a model may use.
@@ -199,6 +216,28 @@ pub(in crate::cli) fn train_images(output: &mut Output, args: &ImagesTrainArgs) 
         },
     )?;
     Ok(Exit::Ok)
+}
+
+/// Writes the model, and returns it.
+pub(in crate::cli) fn train_exports(args: &ExportsTrainArgs) -> Result<ImageModel, Failure> {
+    let unfit = |why: &str| {
+        Failure::usage("--base", format!("{} cannot be extended: {why}", args.base.display()))
+            .next("specify a model of portcullis risk train-images")
+    };
+    let base = match read(&args.base)? {
+        LearnedModel::Image(base) if base.site().is_none() => base,
+        LearnedModel::Image(_) => return Err(unfit("it is a site model")),
+        LearnedModel::Manifest(_) => return Err(unfit("it rates manifests")),
+    };
+    let progress = Progress::new("Scanning");
+    let exports = portcullis_learning::exports::train(args.scans, args.seed, &|done, of| progress.at(done, of))
+        .map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
+    drop(progress);
+    let model = ImageModel::clone(&base)
+        .with_exports(&exports)
+        .map_err(|why| unfit(&why))?;
+    files::write(&args.to, &to_bytes(&model))?;
+    Ok(model)
 }
 
 /// The cluster's examined containers, with prices converted at the active policy's exchange rates.

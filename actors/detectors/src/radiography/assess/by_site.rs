@@ -10,8 +10,8 @@ use super::{Own, weight};
 use crate::interpretation::WEIGHT_CAP;
 use crate::radiography::anomaly::field::{Window, quantile};
 use crate::radiography::signature::Signature;
-use crate::radiography::site::reefer_match::ReeferMatch;
-use crate::radiography::site::reefer_unit::Mounting;
+use crate::radiography::site::structure::{Mounting, Structure};
+use crate::radiography::site::structure_match::StructureMatch;
 use crate::radiography::site::{SiteParts, candidates};
 use crate::radiography::weigh::RATIO_PACKETS;
 
@@ -23,6 +23,8 @@ const FURTHER: f64 = 1.5;
 const BEST: usize = 12;
 /// Share of the objects of a family that look unlike it, as when only a part of them shows.
 const UNLIKE: f64 = 0.03;
+/// Share of the undeclared goods in "empty" containers that are too little to be a load.
+const NO_LOAD: f64 = 0.2;
 /// A weapon adds at least this, and a shield of nuclear material the second, g/cm².
 const WEAPON_MIN: f32 = 10.0;
 const SHIELD_MIN: f32 = 55.0;
@@ -83,12 +85,7 @@ pub(super) fn find_objects(
     marks: &mut Marks<'_>,
 ) -> Option<Finding> {
     let found = candidates::find(study.grid, &study.scene, &study.residual, &|_| true);
-    let mut scored: Vec<(f64, Window)> = found
-        .into_iter()
-        .map(|(candidate, window)| (site.classifier.score(&candidate), window))
-        .collect();
-    scored.sort_by(|a, b| b.0.total_cmp(&a.0));
-    let best = scored.into_iter().take(BEST);
+    let best = site.classifier.best(found, BEST).into_iter();
     let objects: Vec<Object> = best.map(|(score, window)| Object::of(study, score, window)).collect();
     let top = objects.first()?.score;
     let any_object = |score: f64| site.log_ratio(score, 1.0).max(site.by_rank(score));
@@ -114,41 +111,67 @@ pub(super) fn find_objects(
     objects.iter().filter(suspect).for_each(|object| marks.object(object));
     (any_object(top) >= MARKED).then(|| {
         let decibans = f64::from(weight(any_object(top))) / 1_000.0;
-        let detail = format!("an object that this site's honest scans do not show: {decibans:+.1} dB");
+        let detail = format!("an object that the model's honest scans do not show: {decibans:+.1} dB");
         Finding::new(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
     })
 }
 
-/// Raises the weight for narcotics to that of what was added to the reefer unit, and marks it.
-pub(super) fn match_unit(
-    units: &ReeferMatch,
+/// In a container that is declared empty and shows no load, the model's object counts for undeclared goods in the place of the
+/// rules' anomalies, whose marks are not shown.
+pub(super) fn weigh_as_undeclared(study: &Study<'_>, own: &mut Own) {
+    if study.contents.as_ref().is_some_and(|contents| !contents.is_load()) {
+        let by_object = own[ThreatFamily::Narcotics.index()].map(|any| any + weight(NO_LOAD.ln()));
+        let undeclared = &mut own[ThreatFamily::Undeclared.index()];
+        *undeclared = undeclared.map(|by_rules| by_rules.min(0)).max(by_object);
+    }
+}
+
+/// Raises the weight for narcotics to that of what was added to the reefer unit, the floor or an end wall, and marks it.
+pub(super) fn match_structures(
+    known: &[StructureMatch],
     study: &Study<'_>,
     own: &mut Own,
     marks: &mut Marks<'_>,
-) -> Option<Finding> {
-    if study.load.machinery.is_none() && !study.load.reefer_declared {
-        return None;
-    }
-    let compared = Mounting::of(study.grid, study.load).and_then(|mounting| {
-        let (added, log_ratio) = units.weigh(&mounting.picture(study.scene.greys))?;
-        let block = Block {
-            bounds_mm: mounting.bounds_mm(&added.window),
-            areal: added.areal,
-        };
-        Some((block, log_ratio))
-    });
-    let Some((block, log_ratio)) = compared else {
-        let detail = "the reefer unit was not located, so it was not compared with this site's honest ones";
-        return Some(Finding::new(FindingCode::InputNotWeighed, "image", detail));
+) -> Vec<Finding> {
+    let Study {
+        grid, load, manifest, ..
+    } = study;
+    let mountings = Mounting::all(grid, load, manifest.empty);
+    let is_expected = |honest: &&StructureMatch| match honest.structure {
+        Structure::ReeferUnit => load.machinery.is_some() || load.reefer_declared,
+        Structure::Floor | Structure::EndWall => manifest.empty,
     };
-    (log_ratio >= MARKED).then(|| {
-        let narcotics = &mut own[ThreatFamily::Narcotics.index()];
-        *narcotics = (*narcotics).max(Some(weight(log_ratio)));
-        marks.in_machinery(&block);
-        let decibans = f64::from(weight(log_ratio)) / 1_000.0;
-        let detail = format!("mass that this site's honest reefer units do not have: {decibans:+.1} dB");
-        Finding::new(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
-    })
+    let finding = |honest: &StructureMatch| {
+        let compare = |mounting: &Mounting<'_>| {
+            let (added, log_ratio) = honest.weigh(&mounting.picture(study.scene.greys))?;
+            let block = Block {
+                bounds_mm: mounting.bounds_mm(&added.window),
+                areal: added.areal,
+            };
+            Some((block, log_ratio))
+        };
+        let (structure, name) = (honest.structure, honest.structure.name());
+        let compared = mountings
+            .iter()
+            .filter(|one| one.structure == structure)
+            .filter_map(compare);
+        let Some((block, log_ratio)) = compared.max_by(|a, b| a.1.total_cmp(&b.1)) else {
+            let detail = format!("the {name} was not located, so it was not compared with this site's honest ones");
+            return Some(Finding::new(FindingCode::InputNotWeighed, "image", detail));
+        };
+        (log_ratio >= MARKED).then(|| {
+            let narcotics = &mut own[ThreatFamily::Narcotics.index()];
+            *narcotics = (*narcotics).max(Some(weight(log_ratio)));
+            match structure {
+                Structure::ReeferUnit => marks.in_machinery(&block),
+                Structure::Floor | Structure::EndWall => marks.block(&block),
+            }
+            let decibans = f64::from(weight(log_ratio)) / 1_000.0;
+            let detail = format!("mass that this site's honest {name}s do not have: {decibans:+.1} dB");
+            Finding::new(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
+        })
+    };
+    known.iter().filter(is_expected).filter_map(finding).collect()
 }
 
 /// Adds what the look of the load says about the declared goods to the weight of its mass.

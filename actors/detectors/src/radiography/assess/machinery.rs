@@ -29,6 +29,12 @@ pub(in crate::radiography) struct Block {
     pub(crate) areal: f32,
 }
 
+impl Block {
+    pub(super) fn kg(&self) -> f64 {
+        f64::from(self.areal) * self.bounds_mm[2] * self.bounds_mm[3] / 100_000.0
+    }
+}
+
 /// The thickest block in each half of the unit.
 #[derive(Debug, Clone, PartialEq)]
 pub(in crate::radiography) struct Machinery {

@@ -74,13 +74,16 @@ impl<'a> Marks<'a> {
     }
 
     pub(crate) fn in_machinery(&mut self, block: &Block) {
-        let kg = f64::from(block.areal) * block.bounds_mm[2] * block.bounds_mm[3] / 100_000.0;
         // Tyres or machine parts that reach the roof can look like a unit.
-        let words = if SizeType(&self.study.manifest.size_type).is_reefer() == Some(false) {
-            format!("denser: {kg:+.0} kg, {:+.1} g/cm2 over 0.0", block.areal)
-        } else {
-            format!("in the reefer unit: {kg:+.0} kg, {:.1} g/cm2", block.areal)
-        };
+        if SizeType(&self.study.manifest.size_type).is_reefer() == Some(false) {
+            return self.block(block);
+        }
+        let words = format!("in the reefer unit: {:+.0} kg, {:.1} g/cm2", block.kg(), block.areal);
+        self.add(block.bounds_mm, words);
+    }
+
+    pub(crate) fn block(&mut self, block: &Block) {
+        let words = format!("denser: {:+.0} kg, {:+.1} g/cm2 over 0.0", block.kg(), block.areal);
         self.add(block.bounds_mm, words);
     }
 

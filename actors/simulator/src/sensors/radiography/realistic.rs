@@ -5,10 +5,12 @@
 //!
 //! From above, the chassis under the floor is left out.
 
+mod assorted;
 mod attenuation;
 mod conditions;
 mod container;
 mod detector;
+mod export;
 mod fan_beam;
 mod loads;
 mod scene;
@@ -28,6 +30,7 @@ use self::attenuation::Attenuation;
 pub use self::conditions::Condition;
 use self::conditions::Conditions;
 use self::detector::Detector;
+pub use self::export::Export;
 use self::fan_beam::FanBeam;
 use self::scene::Scene;
 use self::solid::{Solid, Span};

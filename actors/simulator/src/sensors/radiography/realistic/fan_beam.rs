@@ -31,10 +31,21 @@ pub(super) struct FanBeam {
 
 impl FanBeam {
     pub(super) fn draw(noise: &mut Noise, view: View, scene: &Scene, row_mm: f64) -> Self {
-        let (distance, source) = match view {
+        let placement = match view {
             View::Side => (noise.spread(4_400.0, 7_500.0), noise.range(-450.0, 450.0)),
             View::Above => (noise.range(6_000.0, 9_000.0), noise.range(-250.0, 250.0)),
         };
+        Self::placed(noise, view, scene, row_mm, placement)
+    }
+
+    /// With the source at this distance from the object plane, and at this place along the detectors.
+    pub(super) fn placed(
+        noise: &mut Noise,
+        view: View,
+        scene: &Scene,
+        row_mm: f64,
+        (distance, source): (f64, f64),
+    ) -> Self {
         let degrees = (0.7 * noise.normal()).clamp(-2.0, 2.0) * if view == View::Side { 1.0 } else { 0.4 };
         let outline = scene.container.outline();
         let mut beam = Self {

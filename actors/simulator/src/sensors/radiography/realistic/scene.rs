@@ -88,6 +88,11 @@ impl Scene {
         }
     }
 
+    /// Adds parts of the vehicle.
+    pub(super) fn surround(&mut self, solids: Vec<Solid>) {
+        self.surroundings.extend(solids);
+    }
+
     /// Everything but the goods.
     pub(super) fn rigid(&self) -> impl Iterator<Item = &Solid> {
         self.surroundings

@@ -1,0 +1,271 @@
+//! A reefer unit, a floor or an end wall against the honest ones of its site.
+//!
+//! Parts of one make are alike. Each reference is registered to the picture, because speed, tilt and the height of the trailer differ
+//! from scan to scan. The best few say what each cell should hold, and the score is that of the block with the most mass beyond that.
+
+use portcullis_domain::codec::{Canonical, CodecError, Reader};
+
+use super::Line;
+use super::structure::{ROWS, Structure, StructurePicture};
+use crate::radiography::anomaly::field::{Field, Sums, Window, quantile};
+use crate::tree::{put_list, take_list};
+
+/// The fewest shipments that calibrate a comparison, and the most pictures that are kept.
+const SHIPMENTS_MIN: usize = 8;
+const REFERENCES_MAX: usize = 48;
+/// Rows at each end that show the frame.
+const FRAME: usize = 4;
+/// In registration a cell counts for at most this, g/cm², so that a package does not pull the reference aside.
+const MISFIT_MAX: f32 = 12.0;
+/// Scanners differ in their grey scale by at most this factor.
+const GAIN_MAX: f32 = 1.5;
+/// A block is as thick as all but this share of its cells. The score of the large one is raised by the second number.
+const THINNER: f32 = 0.3;
+const LARGE: f32 = 1.3;
+/// Thick parts vary more from one container to the next: by this share for each g/cm².
+const VARYING: f32 = 0.02;
+/// So many references predict a picture.
+const NEAREST: usize = 3;
+/// Natural-log weight of one rank, 3 dB, and the most that a structure weighs, 15 dB.
+const WEIGHT: (f64, f64) = (0.69, 3.45);
+
+/// How the pictures of a structure are compared.
+struct Layout {
+    /// Columns that are left out at the outside, and at the inside: the corner post, and a bulkhead.
+    margins: (usize, usize),
+    /// Columns and rows of the blocks: a few packets, and a filled cavity.
+    blocks: [(usize, usize); 2],
+    /// The rank that weighs nothing. Packets stand out from sheet metal and timber far more than honest ones differ, so for
+    /// those it is 1, and they take little of the hold rate.
+    neutral: f64,
+    /// One rank reaches from the median of honest scores to this quantile, and is at least the second number, g/cm².
+    rank: (f32, f64),
+}
+
+impl Layout {
+    fn of(structure: Structure) -> Self {
+        let (margins, blocks, neutral, rank) = match structure {
+            Structure::ReeferUnit => ((4, 2), [(5, 6), (7, 10)], 0.0, (0.9, 1.0)),
+            // The few trailers that reach up into the floor would make up the highest tenth.
+            Structure::Floor => ((2, 0), [(4, 3), (5, 6)], 1.0, (0.75, 5.0)),
+            Structure::EndWall => ((4, 2), [(4, 10), (6, 20)], 1.0, (0.9, 2.5)),
+        };
+        Self {
+            margins,
+            blocks,
+            neutral,
+            rank,
+        }
+    }
+}
+
+/// Honest pictures of one structure, and how much they differ from each other.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(in crate::radiography) struct StructureMatch {
+    pub(in crate::radiography) structure: Structure,
+    references: Vec<StructurePicture>,
+    /// From a score to its rank among honest ones, less the neutral one. Their median has rank 0.
+    ranking: Line,
+}
+
+/// The block of a picture that exceeds its references most.
+pub(in crate::radiography) struct Added {
+    pub(crate) window: Window,
+    /// g/cm².
+    pub(crate) areal: f32,
+    score: f32,
+}
+
+/// Where the cells of a picture lie in a reference: shift and stretch inwards, shift and stretch downwards, and lean, each in steps.
+#[derive(Clone, Copy)]
+struct Warp([f32; 5]);
+
+impl Warp {
+    /// The most steps of each kind.
+    const REACH: [f32; 5] = [2.0, 5.0, 9.0, 6.0, 3.0];
+
+    #[inline]
+    fn of(self, column: usize, row: usize) -> (usize, usize) {
+        let [inwards, wider, down, taller, lean] = self.0;
+        let (x, y) = (column as f32 + 0.5, (row as f32 + 0.5) / ROWS as f32 - 0.5);
+        let x = x * (1.0 + 0.08 * wider) + inwards + 2.0 * lean * y;
+        (x as usize, (row as f32 + 0.5 + down + 2.0 * taller * y) as usize)
+    }
+}
+
+/// A reference that is registered to a picture.
+struct Fit<'a> {
+    reference: &'a StructurePicture,
+    warp: Warp,
+    gain: f32,
+    misfit: f32,
+}
+
+impl<'a> Fit<'a> {
+    /// By coordinate descent, from the best of some shifts downwards.
+    fn best(picture: &StructurePicture, reference: &'a StructurePicture, compared: &Window) -> Self {
+        let at = |warp| Self::at(picture, reference, compared, warp);
+        let better = |one: Self, other: Self| if other.misfit < one.misfit { other } else { one };
+        let starts = [-6.0, -3.0, 3.0, 6.0].map(|down| Warp([0.0, 0.0, down, 0.0, 0.0]));
+        let mut best = starts.into_iter().map(at).fold(at(Warp([0.0; 5])), better);
+        loop {
+            let before = best.misfit;
+            for (kind, reach) in Warp::REACH.into_iter().enumerate() {
+                for step in [-1.0, 1.0] {
+                    let mut warp = best.warp;
+                    warp.0[kind] += step;
+                    if warp.0[kind].abs() <= reach {
+                        best = better(best, at(warp));
+                    }
+                }
+            }
+            if best.misfit >= before {
+                return best;
+            }
+        }
+    }
+
+    fn at(picture: &StructurePicture, reference: &'a StructurePicture, compared: &Window, warp: Warp) -> Self {
+        let pair = |(column, row)| {
+            let (x, y) = warp.of(column, row);
+            (picture.at(column, row), reference.at(x, y).max(1.0))
+        };
+        let pairs: Vec<(f32, f32)> = compared.cells().step_by(3).map(pair).collect();
+        let mut ratios: Vec<f32> = pairs.iter().map(|(own, other)| own / other).collect();
+        let gain = quantile(&mut ratios, 0.5).clamp(1.0 / GAIN_MAX, GAIN_MAX);
+        let misfits = pairs
+            .iter()
+            .map(|(own, other)| (own - gain * other).abs().min(MISFIT_MAX));
+        Self {
+            reference,
+            warp,
+            gain,
+            misfit: misfits.sum(),
+        }
+    }
+
+    /// The most that a cell should hold, since parts may lie a cell aside, g/cm².
+    fn expected(&self, column: usize, row: usize) -> f32 {
+        let (x, y) = self.warp.of(column, row);
+        let around = [
+            (x, y),
+            (x.saturating_sub(1), y),
+            (x + 1, y),
+            (x, y.saturating_sub(1)),
+            (x, y + 1),
+        ];
+        self.gain
+            * around
+                .into_iter()
+                .map(|(x, y)| self.reference.at(x, y))
+                .fold(0.0, f32::max)
+    }
+}
+
+/// None without references, or if the structure is too narrow for a block.
+fn added<'a>(picture: &StructurePicture, references: impl Iterator<Item = &'a StructurePicture>) -> Option<Added> {
+    let Layout { margins, blocks, .. } = Layout::of(picture.structure);
+    let compared = Window {
+        columns: margins.0..picture.depth().saturating_sub(margins.1),
+        rows: FRAME..ROWS - FRAME,
+    };
+    let references: Vec<&StructurePicture> = references.collect();
+    // A container may stand either way round.
+    let turned = references.iter().filter(|_| picture.structure == Structure::Floor);
+    let turned: Vec<StructurePicture> = turned.map(|one| one.reversed()).collect();
+    let all = references.into_iter().chain(&turned);
+    let mut fits: Vec<Fit<'_>> = all.map(|one| Fit::best(picture, one, &compared)).collect();
+    fits.sort_by(|a, b| a.misfit.total_cmp(&b.misfit));
+    fits.truncate(NEAREST);
+    fits.first()?;
+    let expected = Field::from_fn(picture.depth().max(1), ROWS, |column, row| {
+        quantile(
+            &mut Vec::from_iter(fits.iter().map(|fit| fit.expected(column, row))),
+            0.5,
+        )
+    });
+    let excess = expected.with(|column, row| picture.at(column, row) - expected.at(column, row));
+    let expected = Sums::of(&expected);
+    let windows = blocks.into_iter().flat_map(|size| {
+        let corners = Window {
+            columns: compared.columns.start..(compared.columns.end + 1).saturating_sub(size.0),
+            rows: compared.rows.start..compared.rows.end + 1 - size.1,
+        };
+        corners.cells().map(move |corner| Window::at(corner, size))
+    });
+    let scored = windows.map(|window| {
+        let areal = quantile(
+            &mut Vec::from_iter(window.cells().map(|(column, row)| excess.at(column, row))),
+            THINNER,
+        );
+        let size = if window.rows.len() > blocks[0].1 { LARGE } else { 1.0 };
+        Added {
+            score: size * areal / (1.0 + VARYING * expected.mean(&window)),
+            areal,
+            window,
+        }
+    });
+    scored.max_by(|a, b| a.score.total_cmp(&b.score))
+}
+
+impl StructureMatch {
+    /// From honest pictures with their shipments; none if too few show this structure. Each is scored against the other shipments.
+    pub(in crate::radiography) fn of(structure: Structure, pictures: &[(u64, &StructurePicture)]) -> Option<Self> {
+        let of_structure = pictures.iter().filter(|(_, one)| one.structure == structure);
+        let mut all: Vec<(u64, &StructurePicture)> = of_structure.copied().collect();
+        all.sort_by_key(|(shipment, _)| *shipment);
+        // One container of each shipment, which has two end walls.
+        let each = if structure == Structure::EndWall { 2 } else { 1 };
+        let shipments: Vec<_> = all.chunk_by(|a, b| a.0 == b.0).collect();
+        if shipments.len() < SHIPMENTS_MIN {
+            return None;
+        }
+        let kept = shipments.len().min(REFERENCES_MAX / each);
+        let spread = (0..kept).map(|at| shipments[at * shipments.len() / kept]);
+        let references: Vec<_> = spread.flat_map(|pictures| pictures.iter().take(each)).collect();
+        let score = |(shipment, picture): &&(u64, &StructurePicture)| {
+            let others = references.iter().filter(|(other, _)| other != shipment);
+            Some(added(picture, others.map(|(_, other)| *other))?.score)
+        };
+        let mut scores: Vec<f32> = references.iter().filter_map(score).collect();
+        if scores.len() < SHIPMENTS_MIN {
+            return None;
+        }
+        let layout = Layout::of(structure);
+        let [median, high] = [0.5, layout.rank.0].map(|share| f64::from(quantile(&mut scores, share)));
+        let slope = 1.0 / (high - median).max(layout.rank.1);
+        Some(Self {
+            structure,
+            references: references.into_iter().map(|(_, picture)| (*picture).clone()).collect(),
+            ranking: Line::new(slope, -slope * median - layout.neutral),
+        })
+    }
+
+    /// How many pictures it knows.
+    pub(in crate::radiography) fn len(&self) -> usize {
+        self.references.len()
+    }
+
+    /// What was most likely added to a picture, and its natural-log weight; none if the picture cannot be compared.
+    pub(in crate::radiography) fn weigh(&self, picture: &StructurePicture) -> Option<(Added, f64)> {
+        let added = added(picture, self.references.iter())?;
+        let rank = self.ranking.at(f64::from(added.score));
+        Some((added, (WEIGHT.0 * rank).min(WEIGHT.1)))
+    }
+}
+
+impl Canonical for StructureMatch {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.structure.put(out);
+        put_list(&self.references, out, StructurePicture::put);
+        self.ranking.put(out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            structure: Structure::take(from)?,
+            references: take_list(from, REFERENCES_MAX, "reference pictures", StructurePicture::take)?,
+            ranking: Line::take(from)?,
+        })
+    }
+}

@@ -1,0 +1,85 @@
+//! The part of the shipped image model that searches 8-bit exports: a site model of many simulated sites.
+//!
+//! Each training scan has its own load, scanner, grey scale and JPEG quality, and is read as a file would be. Objects are projected
+//! into it as in [`site_images`]. No real scan is trained on.
+
+use image::codecs::jpeg::JpegEncoder;
+use image::{ExtendedColorType, ImageEncoder};
+use portcullis_detectors::radiography::{ImageModel, Line, SiteParts};
+use portcullis_domain::manifest::Manifest;
+use portcullis_simulator::{Export, PortOptions, PortPlan, Visit};
+
+use crate::noise::Noise;
+use crate::parallel;
+use crate::scan_file::{Geometry, Scan};
+use crate::site_images::{self, Examples, SiteError};
+
+/// The lowest and the highest JPEG quality.
+const QUALITY: (f64, f64) = (65.0, 95.0);
+/// The simulated loads are more cluttered than real ones, so the calibration that they give is too cautious. This factor on the
+/// log-likelihood ratio sets the operating point; it was chosen on real scans (docs/evaluate.md).
+const STEEPER: f64 = 1.7;
+/// No likelihood ratio from simulated scans is trusted beyond this.
+const RATIO_MAX: u32 = 200;
+
+/// Trains on so many simulated exports. `progress` is told how many are scanned, of how many.
+///
+/// # Errors
+/// When they are too few.
+pub fn train(scans: u32, seed: u64, progress: &dyn Fn(u64, u64)) -> Result<ImageModel, SiteError> {
+    let plan = honest_port(scans, seed);
+    let examples = |visit: &Visit| {
+        let (file, manifest) = exported(seed, visit)?;
+        let geometry = Geometry {
+            size_type: Some(manifest.size_type.to_string()),
+            ..Geometry::default()
+        };
+        let (strips, number) = (Scan::read(&file).ok()?.strips(&geometry).ok()?, u64::from(visit.index));
+        Examples::of(&strips, &manifest, number, scans as usize, seed ^ (number << 16)).ok()
+    };
+    let examples = parallel::map(plan.visits(), &examples, progress);
+    let examples: Vec<&Examples> = examples.iter().flatten().collect();
+    let name = format!("{} simulated exports", examples.len());
+    let trained = site_images::train(&examples, &name, seed, &|_, _| ())?;
+    let parts = for_any_site(trained.site().expect("a site model was trained"));
+    ImageModel::of_site(&name, parts, examples.iter().map(|one| one.look())).map_err(SiteError::Model)
+}
+
+/// Without what holds for one site only: its goods, and the rank among its scans.
+fn for_any_site(site: &SiteParts) -> SiteParts {
+    let [slope, offset] =
+        [site.calibration.slope, site.calibration.offset].map(|value| STEEPER * f64::from(value) / 1_000.0);
+    SiteParts {
+        calibration: Line::new(slope, offset),
+        ratio_max: site.ratio_max.min(RATIO_MAX),
+        // So low that the likelihood ratio always counts.
+        ranking: Line::new(0.0, -1_000.0),
+        goods: None,
+        ..site.clone()
+    }
+}
+
+fn honest_port(containers: u32, seed: u64) -> PortPlan {
+    let options = PortOptions {
+        threat_permille: [0; 6],
+        swapped_permille: 0,
+        ..PortOptions::for_terminal("T1").expect("it is a valid name")
+    };
+    PortPlan::new(seed, containers, options)
+}
+
+/// The JPEG file of a visit, and what is declared of it.
+fn exported(seed: u64, visit: &Visit) -> Option<(Vec<u8>, Manifest)> {
+    let export = Export::of(seed, visit);
+    let quality = QUALITY.0 + (QUALITY.1 - QUALITY.0) * Noise::new(seed, u64::from(visit.index)).unit();
+    let mut file = Vec::new();
+    JpegEncoder::new_with_quality(&mut file, quality as u8)
+        .write_image(&export.greys, export.width, export.height, ExtendedColorType::L8)
+        .ok()?;
+    let manifest = Manifest {
+        size_type: visit.announcement.manifest.size_type.clone(),
+        empty: export.empty,
+        ..Manifest::default()
+    };
+    Some((file, manifest))
+}

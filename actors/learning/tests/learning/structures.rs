@@ -1,0 +1,186 @@
+//! Real reefer units, floors and end walls against those of other shipments. The tests skip, and say so, when the scans are absent.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use portcullis_detectors::LearnedModel;
+use portcullis_detectors::radiography::{
+    Classifier, ImageModel, ImageWeighing, Line, Look, Outline, RadiographyInterpreter, SiteParts, StructurePicture,
+};
+use portcullis_domain::codec::to_bytes;
+use portcullis_domain::evidence::ThreatFamily;
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::reading::{ImageStrip, TRANSMISSION_FULL};
+use portcullis_domain::version::Version;
+use portcullis_learning::scan_file::{Geometry, Scan};
+
+/// A tenth of honest reefer units should weigh more, milli-decibans.
+const HELD: i32 = 3_000;
+/// Scans that follow each other may be of one shipment, so runs of this many are left out together.
+const RUN: usize = 3;
+
+/// An honest empty container.
+struct Empty {
+    /// Among all scans, in the order of their names.
+    number: usize,
+    manifest: Manifest,
+    strips: Vec<ImageStrip>,
+    outline: Outline,
+    look: Look,
+    structures: Vec<StructurePicture>,
+}
+
+fn empties(set: &str) -> Vec<Empty> {
+    let folder = std::env::var_os("PORTCULLIS_TEST_DATA").map(|root| PathBuf::from(root).join("scans"));
+    let Some(folder) = folder.filter(|folder| folder.join("labels.csv").exists()) else {
+        portcullis_test_support::Missing::OutsideData.skip("scans/labels.csv");
+        return Vec::new();
+    };
+    let mut labels = csv::Reader::from_path(folder.join("labels.csv")).unwrap();
+    let mut rows = Vec::from_iter(labels.deserialize::<BTreeMap<String, String>>().map(Result::unwrap));
+    rows.sort_by(|a, b| a["file"].cmp(&b["file"]));
+    let read = |(number, row): (usize, &BTreeMap<String, String>)| {
+        let geometry = Geometry {
+            size_type: Some(row["size_type"].clone()),
+            ..Geometry::default()
+        };
+        let manifest = Manifest {
+            size_type: row["size_type"].as_str().into(),
+            empty: true,
+            ..Manifest::default()
+        };
+        let scan = Scan::read(&std::fs::read(folder.join(&row["file"])).unwrap()).unwrap();
+        let strips = scan.strips(&geometry).unwrap();
+        let seen = passed(&strips);
+        Empty {
+            number,
+            outline: seen.outline(&manifest).unwrap(),
+            look: seen.overview(&manifest).unwrap().0,
+            structures: seen.structures(&manifest),
+            manifest,
+            strips,
+        }
+    };
+    let of_set = rows.iter().enumerate().filter(|(_, row)| row["set"] == set);
+    of_set.map(read).collect()
+}
+
+fn passed(strips: &[ImageStrip]) -> RadiographyInterpreter {
+    let mut interpreter = RadiographyInterpreter::new();
+    strips.iter().for_each(|strip| _ = interpreter.push_strip(strip));
+    interpreter.finish();
+    interpreter
+}
+
+impl Empty {
+    /// With a rounded package of this width and height in millimetres and 25 g/cm², around a pixel.
+    fn with_package(&self, middle: (f64, f64), (width, height): (f64, f64)) -> Vec<ImageStrip> {
+        let level = f64::from(TRANSMISSION_FULL) / 255.0;
+        let mut strips = self.strips.clone();
+        for strip in &mut strips {
+            let half = (
+                500.0 * width / f64::from(strip.column_um),
+                500.0 * height / f64::from(strip.row_um),
+            );
+            let columns = strip.energies[0].pixels.chunks_exact_mut(strip.height as usize);
+            for (column, pixels) in (strip.first_column..).zip(columns) {
+                let u = ((f64::from(column) - middle.0) / half.0).abs();
+                for (row, pixel) in (0_u32..).zip(pixels).take_while(|_| u < 1.0) {
+                    let v = ((f64::from(row) - middle.1) / half.1).abs();
+                    let areal = 25.0 * (1.0 - u.powi(3) - v.powi(3)).max(0.0).cbrt();
+                    if areal > 0.0 {
+                        *pixel = ((f64::from(*pixel) * (-0.035 * areal).exp() / level).round() * level) as u16;
+                    }
+                }
+            }
+        }
+        strips
+    }
+
+    fn is_held(&self, strips: &[ImageStrip], model: &ImageWeighing) -> usize {
+        let result = passed(strips).weighed_by(model.clone()).interpret(&self.manifest);
+        usize::from(result.weights.of(ThreatFamily::Narcotics) >= HELD)
+    }
+}
+
+/// The pixel this share of the way from one corner to another.
+fn between(from: (u32, u32), to: (u32, u32), share: f64) -> (f64, f64) {
+    let mix = |from: u32, to: u32| f64::from(from) + share * (f64::from(to) - f64::from(from));
+    (mix(from.0, to.0), mix(from.1, to.1))
+}
+
+/// A model of these scans that finds nothing in the cargo space, through its bytes.
+fn model_of<'a>(scans: impl Iterator<Item = &'a Empty> + Clone) -> ImageWeighing {
+    let parts = SiteParts {
+        classifier: Classifier::default(),
+        calibration: Line::new(0.0, -5.0),
+        ratio_max: 10,
+        shown: 500,
+        ranking: Line::new(0.0, -1.0),
+        goods: None,
+    };
+    let model = ImageModel::of_site("structures", parts, scans.clone().map(|one| &one.look)).unwrap();
+    let pictures = scans.flat_map(|one| one.structures.iter().map(|picture| (one.number as u64, picture)));
+    let read = LearnedModel::read(&to_bytes(&model.with_structures(&Vec::from_iter(pictures)))).unwrap();
+    assert_eq!(read.since(), Version::V4);
+    let LearnedModel::Image(model) = read else {
+        panic!("read as a manifest model")
+    };
+    ImageWeighing::Learned(model)
+}
+
+#[test]
+fn packages_in_real_reefer_units_are_told_from_honest_units() {
+    let scans = empties("empty_reefer");
+    let (mut honest, mut found) = (0, 0);
+    for (run, left_out) in scans.chunks(RUN).enumerate() {
+        let others = scans.iter().enumerate().filter(|(at, _)| at / RUN != run);
+        let model = model_of(others.map(|(_, one)| one));
+        for one in left_out {
+            honest += one.is_held(&one.strips, &model);
+            let [a, b, c, _] = one.outline.reefer_unit.unwrap();
+            for down in [0.15, 0.35, 0.55, 0.75] {
+                let middle = (between(a, b, 0.5).0, between(b, c, down).1);
+                found += one.is_held(&one.with_package(middle, (300.0, 350.0)), &model);
+            }
+        }
+    }
+    let count = scans.len();
+    eprintln!(
+        "honest reefers held: {honest} of {count}; packages found: {found} of {}",
+        4 * count
+    );
+    assert!(honest * 5 <= count && found * 2 >= 4 * count);
+}
+
+#[test]
+fn packages_in_real_floors_and_end_walls_are_told_from_honest_ones() {
+    let scans = empties("empty");
+    // Every third run of four scans was kept out of tuning.
+    let (tested, references): (Vec<&Empty>, Vec<&Empty>) = scans.iter().partition(|one| one.number / 4 % 3 == 1);
+    if tested.is_empty() {
+        return;
+    }
+    let model = model_of(references.iter().copied());
+    let (mut honest, mut in_floors, mut in_walls) = (0, 0, 0);
+    for one in &tested {
+        honest += one.is_held(&one.strips, &model);
+        let ([a, b, c, d], first) = (one.outline.boxes[0], &one.strips[0]);
+        for along in [0.3, 0.75] {
+            let (column, floor) = between(d, c, along);
+            let middle = (column, floor + 130e3 / f64::from(first.row_um));
+            in_floors += one.is_held(&one.with_package(middle, (900.0, 200.0)), &model);
+        }
+        for (top, bottom, inwards) in [(a, d, 1.0), (b, c, -1.0)] {
+            let (end, row) = between(top, bottom, 0.6);
+            let middle = (end + inwards * 200e3 / f64::from(first.column_um), row);
+            in_walls += one.is_held(&one.with_package(middle, (200.0, 800.0)), &model);
+        }
+    }
+    let count = tested.len();
+    eprintln!(
+        "honest containers held: {honest} of {count}; of {} packages each, found in floors: {in_floors}, in end walls: {in_walls}",
+        2 * count
+    );
+    assert!(honest * 10 <= count && in_floors >= count && in_walls >= count);
+}

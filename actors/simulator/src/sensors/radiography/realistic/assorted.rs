@@ -1,0 +1,293 @@
+//! Loads that follow no manifest: the variety of an export port's traffic, to train on.
+//!
+//! Beside the stacks and heaps of `loads` there are logs, scrap, rolls, bottles, boards, hides, groupage and tanks. Solids are drawn with relative
+//! densities, and then scaled so that loads range from nearly transparent to black.
+
+use super::container::Container;
+use super::loads;
+use super::solid::{Shape, Solid, Span};
+use crate::noise::Noise;
+use crate::sensors::radiography::matter::CELLULOSE;
+use crate::sensors::radiography::packing::Kind;
+
+/// Headings of the Harmonised System that `loads` stows in different ways.
+const HEADINGS: [u32; 14] = [
+    202, 901, 1701, 2204, 2523, 2905, 3901, 4011, 4703, 4802, 6109, 7208, 8418, 8708,
+];
+
+type Stow = fn(&mut Noise, &Bay) -> Vec<Solid>;
+
+/// Each way to stow with its share, and the least and the most density of its solids, g/cm³.
+const STOWAGES: [(Stow, u32, (f64, f64)); 8] = [
+    (logs, 2, (0.4, 1.0)),
+    (scrap, 2, (0.15, 1.1)),
+    (rolls, 2, (0.1, 0.9)),
+    (bottles, 4, (0.06, 1.0)),
+    (boards, 2, (0.1, 0.9)),
+    (hides, 2, (0.2, 0.9)),
+    (groupage, 2, (0.05, 0.4)),
+    (tank, 1, (0.7, 1.1)),
+];
+
+/// The part of the cargo space that one kind of goods fills.
+struct Bay {
+    x: Span,
+    z: Span,
+    /// How high it is piled, and the most that it may be.
+    height: f64,
+    ceiling: f64,
+}
+
+/// An honest load.
+pub(super) fn stow(noise: &mut Noise, container: &Container) -> Vec<Solid> {
+    if noise.chance(420) {
+        return of_headings(noise, container);
+    }
+    let space = container.cargo_space();
+    let length = space.x.length() * noise.range(0.75, 1.15).min(1.0);
+    let (filled, ceiling) = (Span::starting(space.x.from, length), space.y.to - 60.0);
+    let border = if noise.chance(300) {
+        filled.at(noise.range(0.3, 0.85))
+    } else {
+        filled.to
+    };
+    let mut solids = Vec::new();
+    for x in [Span::from(filled.from..border), Span::from(border..filled.to)] {
+        let Some((stow, _, (least, most))) = noise.pick(&STOWAGES, |one| one.1).filter(|_| x.length() > 500.0) else {
+            continue;
+        };
+        let bay = Bay {
+            x,
+            z: space.z,
+            height: ceiling * noise.range(0.35, 1.15).min(1.0),
+            ceiling,
+        };
+        let density = noise.spread(*least, *most);
+        solids.extend(stow(noise, &bay).into_iter().map(|mut solid| {
+            solid.density *= density;
+            solid
+        }));
+    }
+    solids
+}
+
+/// One to three kinds of the usual goods, with any mass that a container carries.
+fn of_headings(noise: &mut Noise, container: &Container) -> Vec<Solid> {
+    let count = if noise.chance(750) { 1 } else { noise.between(2, 3) };
+    let (kg, clutter) = (noise.range(3_000.0, 27_000.0), noise.range(0.5, 1.6));
+    let kinds: Vec<Kind> = (0..count)
+        .map(|_| {
+            let heading = HEADINGS[noise.below(HEADINGS.len() as u64) as usize];
+            Kind::of(noise, heading, kg / count as f64, clutter)
+        })
+        .collect();
+    loads::stow(noise, container, &kinds, clutter)
+}
+
+fn piece(density: f64, x: Span, y: impl Into<Span>, z: Span) -> Solid {
+    Solid::new(CELLULOSE, density, x, y, z)
+}
+
+/// Logs or pipes along the container, whose ends stick out by different lengths.
+fn logs(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
+    let (diameter, ragged, askew) = (
+        noise.spread(120.0, 480.0),
+        noise.range(0.02, 0.3),
+        noise.range(0.0, 0.02),
+    );
+    let mut solids = Vec::new();
+    for length in bay.x.every(noise.spread(2_500.0, 12_000.0)) {
+        for layer in Span::from(0.0..bay.height).every(diameter) {
+            for z in bay.z.every(diameter) {
+                let x = Span::from(length.at(ragged * noise.unit())..length.at(1.0 - 0.3 * ragged * noise.unit()));
+                let (size, slope) = (noise.range(0.7, 1.1), askew * noise.normal());
+                let y = layer.shifted(0.2 * diameter * noise.normal());
+                // Three slabs stand for a round section.
+                for (high, wide) in [(1.0, 0.45), (0.8, 0.3), (0.45, 0.25)] {
+                    let y = y.scaled(size * high).moved_into((0.0..bay.ceiling).into());
+                    solids.push(piece(1.0, x, y, z.scaled(size * wide)).sloped(slope, slope));
+                }
+            }
+        }
+    }
+    solids
+}
+
+/// Loose pieces of any size and direction, in a heap that slopes down to the doors.
+fn scrap(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
+    const PIECES_PER_M2: f64 = 220.0;
+    let (size, toe, phase) = (
+        noise.spread(40.0, 160.0),
+        noise.range(300.0, 3_000.0),
+        noise.range(0.0, 6.0),
+    );
+    let top = |x: f64| {
+        let towards_doors = ((bay.x.to - x) / toe + 0.15).min(1.0).sqrt();
+        bay.height * towards_doors * (0.93 + 0.07 * libm::sin(phase + x / 500.0))
+    };
+    // Together the pieces are as thick as the width of the container.
+    let density = 1e6 / (PIECES_PER_M2 * size * size) * bay.z.length() / 100.0;
+    let count = (PIECES_PER_M2 * bay.x.length() * bay.height / 1e6) as usize;
+    let mut solids = Vec::new();
+    for _ in 0..count {
+        let (x, y) = (bay.x.at(noise.unit()), bay.height * noise.unit());
+        let (scale, aspect) = (size * libm::exp(0.4 * noise.normal()), noise.spread(0.4, 2.5));
+        let (slope, z) = (0.8 * noise.normal(), bay.z.scaled(0.95).at(noise.unit()));
+        let shape = if noise.chance(500) { Shape::Cuboid } else { Shape::Wheel };
+        if y < top(x) {
+            let (x, y) = (Span::around(x, scale * aspect), Span::around(y, scale / aspect));
+            let solid = piece(density, x.moved_into(bay.x), y, Span::around(z, 100.0));
+            solids.push(solid.shaped(shape).sloped(slope, slope));
+        }
+    }
+    solids
+}
+
+/// Upright rolls of paper, film or cloth on hollow cores, in one or two tiers.
+fn rolls(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
+    let (diameter, tiers) = (noise.spread(400.0, 1_300.0), noise.between(1, 2) as usize);
+    let (staggered, mut height) = (noise.chance(400), bay.height);
+    let mut solids = Vec::new();
+    for row in bay.x.every(diameter) {
+        if noise.chance(150) {
+            height = bay.height * noise.range(0.45, 1.0);
+        }
+        for (place, z) in bay.z.every(diameter).enumerate() {
+            let offset = if staggered && place % 2 == 1 { 0.5 } else { 0.0 };
+            let x = row.shifted(offset * row.length() + 10.0 * noise.normal()).scaled(0.97);
+            for y in Span::from(0.0..height).split(tiers) {
+                let roll = piece(1.0, x.moved_into(bay.x), y.scaled(0.99), z).shaped(Shape::Drum);
+                solids.extend(roll.bored(0.1));
+            }
+        }
+    }
+    solids
+}
+
+/// Pallets of bottles, cans or parts: a fine grid that shifts from one pallet to the next.
+fn bottles(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
+    let (width, tier) = (noise.spread(60.0, 220.0), noise.spread(110.0, 380.0));
+    let (full, varied) = (noise.range(0.55, 0.95), noise.range(0.0, 0.25));
+    let shape = [Shape::Drum, Shape::Drum, Shape::Wheel, Shape::Cuboid][noise.below(4) as usize];
+    pallets(noise, bay, &mut |noise, x, y, z, solids| {
+        let (width, density) = (
+            width * libm::exp(varied * noise.normal()),
+            libm::exp(varied * noise.normal()),
+        );
+        for layer in Span::from(y.from..y.to).every(tier) {
+            let x = x.shifted(6.0 * noise.normal());
+            solids.push(piece(0.6, x, Span::starting(layer.from, 12.0), z));
+            for place in x.every(width) {
+                let body = Span::starting(layer.from, full * layer.length());
+                solids.push(piece(density, place.scaled(0.9), body, z).shaped(shape));
+                solids.push(piece(0.3 * density, place.scaled(0.35), body.to..layer.to, z));
+            }
+        }
+    })
+}
+
+/// Packs of boards or sheets: level layers that differ in density and length.
+fn boards(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
+    let (layer_mm, uneven, sag) = (
+        noise.spread(25.0, 160.0),
+        noise.range(0.02, 0.3),
+        noise.spread(0.002, 0.12),
+    );
+    pallets(noise, bay, &mut |noise, x, y, z, solids| {
+        let (density, slope) = (libm::exp(0.5 * uneven * noise.normal()), sag * noise.normal());
+        for layer in y.every(layer_mm) {
+            let slope = slope * layer.from / y.to + 0.2 * sag * noise.normal();
+            let x = x.shifted(8.0 * noise.normal());
+            let density = density * libm::exp(uneven * noise.normal());
+            solids.push(piece(density, x, layer, z).sloped(slope, slope));
+        }
+    })
+}
+
+/// Hides or cloth, folded onto pallets: layers that are thicker here and there, so that each pile has a wavy top.
+fn hides(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
+    let (wavy, uneven) = (noise.range(0.1, 0.5), noise.range(0.1, 0.4));
+    pallets(noise, bay, &mut |noise, x, y, z, solids| {
+        for z in z.split(2) {
+            let slices: Vec<Span> = x.every(140.0).collect();
+            let mut tops = vec![y.from; slices.len() + 1];
+            let heaped = noise.range(-0.25, 0.25);
+            for layer in y.scaled(0.9).every(150.0) {
+                let (period, phase) = (noise.range(120.0, 450.0), noise.range(0.0, 6.3));
+                let (density, bottoms) = (libm::exp(uneven * noise.normal()), tops.clone());
+                for (at, top) in tops.iter_mut().enumerate() {
+                    let along = at as f64 / slices.len() as f64;
+                    let wave = wavy * libm::sin(phase + along * x.length() / period) + heaped * (2.0 * along - 1.0);
+                    *top = (*top + layer.length() * (1.0 + wave)).min(bay.ceiling);
+                }
+                for (slice, (low, high)) in slices.iter().zip(bottoms.windows(2).zip(tops.windows(2))) {
+                    let y = low[0].midpoint(low[1])..high[0].midpoint(high[1]);
+                    let [bottom, top] = [low, high].map(|ends| (ends[1] - ends[0]) / slice.length());
+                    solids.push(piece(density, *slice, y, z).sloped(bottom, top));
+                }
+            }
+        }
+    })
+}
+
+/// Pallets of many shippers, each with its own cartons, height and density.
+fn groupage(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
+    let varied = noise.range(0.2, 0.6);
+    pallets(noise, bay, &mut |noise, x, y, z, solids| {
+        let stack = Span::starting(y.from, y.length() * noise.range(0.5, 1.0));
+        for tier in stack.split(noise.between(1, 2) as usize) {
+            let (x, density) = (x.scaled(noise.range(0.8, 1.0)), libm::exp(varied * noise.normal()));
+            let (width, full) = (noise.spread(90.0, 600.0), noise.range(0.6, 0.98));
+            for layer in tier.every(noise.spread(100.0, 450.0)) {
+                let cartons = x.shifted(15.0 * noise.normal()).every(width);
+                solids.extend(cartons.map(|x| piece(density, x.scaled(full), layer.scaled(full), z)));
+            }
+        }
+    })
+}
+
+/// A tank along the container, with dished ends, and with valves and a manhole on its back.
+fn tank(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
+    let diameter = bay.ceiling.min(bay.z.length());
+    let level = diameter * noise.range(0.8, 1.0);
+    let mut solids = Vec::new();
+    for z in Span::around(0.0, diameter).split(24) {
+        let chord = (1.0 - (2.0 * z.middle() / diameter).powi(2)).sqrt();
+        let (x, y) = (
+            bay.x.widened(-300.0 * (1.0 - chord)),
+            Span::around(diameter / 2.0, diameter * chord),
+        );
+        solids.push(piece(0.04, x, y, z));
+        solids.push(piece(1.0, x, y.from..y.to.min(level), z));
+    }
+    for _ in 0..noise.between(2, 5) {
+        let (size, x) = (noise.spread(70.0, 450.0), bay.x.at(noise.range(0.1, 0.9)));
+        let y = Span::starting(diameter - noise.range(0.0, 250.0), size.min(noise.range(80.0, 250.0)));
+        let fitting = piece(noise.range(1.0, 4.0), Span::around(x, size), y, Span::around(0.0, size));
+        solids.extend(fitting.shaped(Shape::Drum).bored(1.0 - 50.0 / size));
+    }
+    solids
+}
+
+/// Adds the goods of one pallet, which take up this room along, up and across.
+type Pack<'a> = dyn FnMut(&mut Noise, Span, Span, Span, &mut Vec<Solid>) + 'a;
+
+/// Pallets two abreast, some of which are packed lower than the others.
+fn pallets(noise: &mut Noise, bay: &Bay, pack: &mut Pack<'_>) -> Vec<Solid> {
+    const DECK_MM: f64 = 140.0;
+    let (gap, lower) = (noise.range(10.0, 70.0), noise.between(0, 500) as u32);
+    let mut solids = Vec::new();
+    for row in bay.x.every(noise.spread(800.0, 2_500.0)) {
+        for z in bay.z.split(2) {
+            let x = row.widened(-gap).shifted(15.0 * noise.normal());
+            let share = if noise.chance(lower) {
+                noise.range(0.5, 1.0)
+            } else {
+                noise.range(0.97, 1.0)
+            };
+            solids.push(piece(0.4, x, DECK_MM - 35.0..DECK_MM, z));
+            pack(noise, x, (DECK_MM..bay.height * share).into(), z, &mut solids);
+        }
+    }
+    solids
+}

@@ -1,0 +1,156 @@
+//! Scans as a terminal's scanner exports them for a screen: 256 grey levels, of assorted loads on terminal trailers.
+//!
+//! The ranges were matched by eye to published scans of Brazilian ports. Those scanners have their source near the road, so the
+//! far roof rail lies in the middle of the image, and their detector rows leave streaks in dark loads.
+
+use super::attenuation::Attenuation;
+use super::container::steel;
+use super::fan_beam::FanBeam;
+use super::solid::{Solid, Span};
+use super::{Scan, assorted, columns};
+use crate::noise::{Noise, fill_normal};
+use crate::plan::Visit;
+use crate::sensors::radiography::View;
+
+/// Of a thousand containers, those without a load.
+const EMPTY: u32 = 150;
+
+/// An honest side view in 8 bits, before compression. Its load does not follow the manifest.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Export {
+    /// Columns.
+    pub width: u32,
+    /// Rows.
+    pub height: u32,
+    /// Row after row; air is nearly white.
+    pub greys: Vec<u8>,
+    /// Whether there are no goods in the image.
+    pub empty: bool,
+}
+
+impl Export {
+    /// Of the container and the truck of a visit that hides nothing.
+    pub fn of(seed: u64, visit: &Visit) -> Self {
+        let noise = &mut Noise::of_visit(seed, "export", u64::from(visit.index));
+        let mut scan = Scan::of(seed, visit, View::Side, None);
+        let scene = &mut scan.scene;
+        scene.goods = if noise.chance(EMPTY) {
+            Vec::new()
+        } else {
+            assorted::stow(noise, &scene.container)
+        };
+        scene.surround(trailer_fittings(noise, scene.container.x));
+        scene.surround(odds_and_ends(noise, &scene.container.cargo_space()));
+        let placement = (noise.spread(5_000.0, 8_500.0), noise.range(-1_450.0, 100.0));
+        let row_mm = noise.range(7.0, 12.0);
+        scan.beam = FanBeam::placed(noise, View::Side, scene, row_mm, placement);
+        scan.attenuation = Attenuation::new(View::Side, scene.main_matter, scene.solids().map(|solid| solid.matter));
+        let column_mm = noise.spread(3.5, 20.0);
+        let columns = columns(noise, scan.scene.scanned, column_mm);
+
+        let (width, height) = (columns.len(), scan.beam.rows());
+        let mut screen = Screen::draw(noise, height);
+        let (mut greys, mut column) = (vec![0; width * height], 0);
+        scan.project(&columns, |rays| {
+            scan.attenuation.transmit(rays);
+            screen.show(noise, rays, greys[column..].iter_mut().step_by(width));
+            column += 1;
+        });
+        Self {
+            width: width as u32,
+            height: height as u32,
+            greys,
+            empty: scan.scene.goods.is_empty() && scan.scene.second.is_none(),
+        }
+    }
+}
+
+/// Twist locks, side guides and lashing points that reach above the floor of the container.
+fn trailer_fittings(noise: &mut Noise, carried: Span) -> Vec<Solid> {
+    let outside = Span::from(1_225.0..1_285.0);
+    let mut solids = Vec::new();
+    let (reach, width) = (noise.range(-100.0, 250.0), noise.spread(80.0, 900.0));
+    let guided = noise.chance(500);
+    for bay in carried.every(noise.range(2_000.0, 6_100.0)).filter(|_| guided) {
+        let x = Span::around(bay.at(noise.range(0.4, 0.6)), width);
+        solids.extend(steel(noise.range(1.0, 3.0), x, -350.0..reach, outside).on_both_sides());
+    }
+    if noise.chance(300) {
+        let top = noise.range(-50.0, 200.0);
+        let rail = Span::from(carried.at(noise.range(0.0, 0.3))..carried.at(noise.range(0.5, 1.0)));
+        solids.extend(steel(noise.range(0.4, 1.2), rail, top - 120.0..top, outside).on_both_sides());
+    }
+    solids
+}
+
+/// What honest containers show beside their load: seams and patches in the walls, battens, straps, vents and data loggers.
+fn odds_and_ends(noise: &mut Noise, space: &Solid) -> Vec<Solid> {
+    let count = noise.between(0, 8);
+    let one = |_| {
+        let (x, y) = (space.x.at(noise.unit()), space.y.at(noise.unit()));
+        let (width, height, slope) = match noise.below(4) {
+            0 => (noise.spread(25.0, 200.0), 2.0 * space.y.length(), 0.0),
+            1 => (noise.spread(200.0, 1_200.0), noise.spread(200.0, 1_200.0), 0.0),
+            2 => (noise.spread(150.0, 1_200.0), noise.spread(30.0, 200.0), noise.normal()),
+            _ => (noise.spread(40.0, 200.0), noise.spread(40.0, 200.0), 0.0),
+        };
+        // Up to 5 g/cm² in a narrow part, and the sheet of a patch in a wide one.
+        let areal = noise.spread(0.7, if width.min(height) < 200.0 { 5.0 } else { 2.5 });
+        let (x, y) = (Span::around(x, width), Span::around(y, height).common(space.y));
+        let z = Span::around(space.z.at(noise.below(2) as f64), 10.0);
+        steel(areal, x.moved_into(space.x), y, z).sloped(slope, slope)
+    };
+    (0..count).map(one).collect()
+}
+
+/// From transmission to grey.
+struct Screen {
+    /// The grey of air, and the power of transmission that grey follows.
+    white: f32,
+    gamma: f32,
+    /// Standard deviation of a pixel in open beam, and in the dark, with open beam as 1.
+    quantum: f32,
+    electronic: f32,
+    /// What each row reads in the dark, and its gain.
+    rows: Vec<(f32, f32)>,
+    normals: Vec<f32>,
+}
+
+impl Screen {
+    fn draw(noise: &mut Noise, rows: usize) -> Self {
+        let gamma = if noise.chance(750) {
+            noise.range(0.9, 1.15)
+        } else {
+            noise.range(0.45, 0.9)
+        };
+        // An exporter that brightens the dark parts has little offset to show there.
+        let floor = if gamma < 0.9 { 0.1 } else { 1.0 } / 255.0;
+        let (offset, streaks) = (noise.range(-0.6, 0.4), noise.spread(0.05, 0.5));
+        let row = |_| {
+            let bright = if noise.chance(12) { noise.spread(1.0, 12.0) } else { 0.0 };
+            let dark = floor * (offset + streaks * noise.normal() + bright);
+            (dark as f32, (1.0 + 0.003 * noise.normal()) as f32)
+        };
+        let levels = (0..rows).map(row).collect();
+        Self {
+            white: noise.range(235.0, 255.0) as f32,
+            gamma: gamma as f32,
+            quantum: noise.spread(0.003, 0.015) as f32,
+            electronic: (floor * noise.spread(0.1, 0.6)) as f32,
+            rows: levels,
+            normals: vec![0.0; rows],
+        }
+    }
+
+    /// Writes the greys of one column.
+    fn show<'a>(&mut self, noise: &mut Noise, through: &[f32], greys: impl Iterator<Item = &'a mut u8>) {
+        let pulse = (1.0 + 0.004 * noise.normal()) as f32;
+        fill_normal(noise, &mut self.normals);
+        for (((grey, through), normal), (dark, gain)) in greys.zip(through).zip(&self.normals).zip(&self.rows) {
+            let deviation = (self.quantum.powi(2) * through + self.electronic.powi(2)).sqrt();
+            let signal = (pulse * gain * through + dark + deviation * normal).max(0.0);
+            *grey = (self.white * libm::powf(signal, self.gamma) + 0.5) as u8;
+        }
+    }
+}

@@ -1,0 +1,56 @@
+//! The search of 8-bit exports in image models: training it, and policies from before it.
+
+use std::time::Duration;
+
+use crate::support::{Finished, portcullis};
+
+const SHIPPED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../cluster-config/models/images.model");
+const SCAN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/samples/honest.png");
+/// The image model that shipped with 0.3.0.
+const FORMER: &str = "718bcff407c8ede8f67c106212ff1e169df4eb43b98436ad7915428837e2e7f2";
+
+async fn run(arguments: &[&str]) -> Finished {
+    portcullis(arguments, Duration::from_secs(600)).await
+}
+
+#[tokio::test]
+async fn a_policy_of_0_3_0_and_one_with_newly_trained_exports_both_screen() {
+    let folder = tempfile::tempdir().unwrap();
+    let [model, file] = ["new.model", "policy.toml"].map(|name| folder.path().join(name).display().to_string());
+    let trained = run(&[
+        "risk",
+        "train-exports",
+        "--base",
+        SHIPPED,
+        "--scans",
+        "10",
+        "--to",
+        &model,
+    ])
+    .await;
+    let trained = trained.good().json();
+    assert!(
+        trained["name"].as_str().unwrap().ends_with("; 10 simulated exports"),
+        "{trained}"
+    );
+
+    let shipped = portcullis_config::all_detectors_policy().unwrap();
+    let text = portcullis_config::policy_to_toml(&shipped).unwrap();
+    for digest in [FORMER, trained["digest"].as_str().unwrap()] {
+        std::fs::write(&file, text.replace(&shipped.image_model.unwrap().to_string(), digest)).unwrap();
+        let screened = run(&["screen", "--policy", &file, "--image", SCAN]).await;
+        assert!(screened.stdout.contains(&digest[..16]), "{screened:?}");
+    }
+}
+
+#[tokio::test]
+async fn exports_are_added_to_image_models_only() {
+    let folder = tempfile::tempdir().unwrap();
+    let to = folder.path().join("new.model");
+    let base = SHIPPED.replace("images.model", "narcotics.model");
+    let refused = run(&["risk", "train-exports", "--base", &base, "--to", to.to_str().unwrap()]).await;
+    assert!(
+        refused.stderr.contains("it rates manifests") && !to.exists(),
+        "{refused:?}"
+    );
+}
