@@ -31,7 +31,7 @@ const REAL_SHOWN: f64 = 0.8;
 const RATIO_MAX: (usize, usize) = (4, 1_000);
 /// The share of a general classifier in the score, and the most shipments beside which it is used: their trees and its must fit
 /// into one model.
-const GENERAL: (f64, usize) = (0.6, 200);
+pub(crate) const GENERAL: (f64, usize) = (0.6, 200);
 /// The 90th percentile of a maximum lies this many standard deviations above its mean, and the median this many below (Gumbel).
 const GUMBEL: (f64, f64) = (1.3, 0.16);
 
@@ -90,7 +90,6 @@ pub(crate) fn train_beside(
     let rows = mining::rows(examples, seed)?;
     let steps = folds as u64 + 2;
     progress(1, steps);
-    let general = general.filter(|_| shipments.len() <= GENERAL.1);
     let own_share = if general.is_some() { 1.0 - GENERAL.0 } else { 1.0 };
     let general = general.map(|general| scaled(general, GENERAL.0)).unwrap_or_default();
     let (mut classifier, mut scores) = (general.clone(), Scores::default());

@@ -123,7 +123,8 @@ pub use inspection_command::InspectionCommand;
 pub use lane::LaneCommand;
 pub use learning::{
     Cargo, Condition, EvaluateCommand, EvaluateFusionArgs, EvaluateLanesArgs, EvaluateRadiationArgs,
-    EvaluateRecordedArgs, EvaluateRiskArgs, ImagesTrainArgs, PolicyArgs, PolicyLearnArgs, RiskTrainArgs, Sensors,
+    EvaluateRecordedArgs, EvaluateRiskArgs, ExportsTrainArgs, ImagesTrainArgs, PolicyArgs, PolicyLearnArgs,
+    RiskTrainArgs, Sensors,
 };
 pub use log::LogCommand;
 pub use node::{NodeCommand, NodeJoinArgs, NodeRunArgs, NodeSetupArgs};

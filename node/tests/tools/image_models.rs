@@ -28,7 +28,7 @@ async fn a_policy_of_0_3_0_and_one_with_newly_trained_exports_both_screen() {
         &model,
     ])
     .await;
-    let trained = trained.good().json();
+    let trained = trained.good();
     assert!(
         trained["name"].as_str().unwrap().ends_with("; 10 simulated exports"),
         "{trained}"

@@ -130,7 +130,9 @@ impl RadiographyInterpreter {
         let load = Load::find(grid, self.view, manifest, &declared)?;
         self.note_quality(grid, &load, findings);
         let greys = match &self.weighing {
-            ImageWeighing::Learned(model) if model.site().is_some() => Greys::by_values(grid, &load),
+            ImageWeighing::Learned(model) if model.exports().unwrap_or(model).site().is_some() => {
+                Greys::by_values(grid, &load)
+            }
             _ => Greys::of(grid, &load),
         };
         let study = Study::of(grid, &load, self.view, greys, manifest, &declared)?;
@@ -161,7 +163,9 @@ impl RadiographyInterpreter {
         match searcher.site().filter(|_| self.is_searchable(study.grid, study.load)) {
             Some(site) => match searcher.unlike(View::Side, &Look::of(study)) {
                 None if exports.is_some() => {
+                    let by_rules = *own;
                     findings.extend(by_site::find_objects(site, study, whole, own, marks));
+                    by_site::keep_of_rules(&by_rules, study, own, marks);
                     by_site::weigh_as_undeclared(study, own);
                     mark_beside_the_search(study, marks);
                 }

@@ -1,5 +1,6 @@
 //! Image models: one for the policy, and one for each fold, which has not seen the shipments that it judges.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use portcullis_detectors::radiography::{ImageModel, ImageWeighing};
@@ -115,6 +116,9 @@ pub(super) fn train(
         ImageWeighing::Learned(base) if teachers.iter().all(|one| one.examples.look().is_coarse()) => base.exports(),
         _ => None,
     };
+    // Decided once, so that the models of the folds are of the same kind as the one that they calibrate.
+    let shipments = BTreeSet::from_iter(split.training.iter().map(|(index, _)| members[*index].shipment));
+    let general = general.filter(|_| shipments.len() <= site_images::GENERAL.1);
     let general = general.and_then(ImageModel::site).map(|site| &site.classifier);
 
     // The fold that is left out, and how many of the other teachers are taken.

@@ -116,6 +116,18 @@ pub(super) fn find_objects(
     })
 }
 
+/// What the search of exports is not trained on: a silhouette in an "empty" container keeps its weight and its mark, and finding
+/// nothing counts no more against nuclear material than the rules allow, since only a shield shows.
+pub(super) fn keep_of_rules(by_rules: &Own, study: &Study<'_>, own: &mut Own, marks: &mut Marks<'_>) {
+    let (people, nuclear) = (ThreatFamily::People.index(), ThreatFamily::Nuclear.index());
+    own[nuclear] = own[nuclear].max(Some(by_rules[nuclear].unwrap_or(0).min(0)));
+    let silhouettes = &study.outliers.silhouettes;
+    if study.manifest.empty && !silhouettes.is_empty() {
+        own[people] = own[people].max(by_rules[people]);
+        silhouettes.iter().for_each(|silhouette| marks.silhouette(silhouette));
+    }
+}
+
 /// In a container that is declared empty and shows no load, the model's object counts for undeclared goods in the place of the
 /// rules' anomalies, whose marks are not shown.
 pub(super) fn weigh_as_undeclared(study: &Study<'_>, own: &mut Own) {
