@@ -73,6 +73,7 @@ struct Run {
     plan: Plan,
     world: World,
     invariants: Invariants,
+    copies: personal_data::Copies,
     steps: u64,
     running: Vec<Running>,
     injected: Vec<Injected>,
@@ -90,6 +91,7 @@ pub(crate) fn run(plan: Plan, places: &Places) -> anyhow::Result<Outcome> {
         world: World::new(&plan)?,
         plan,
         invariants: Invariants::default(),
+        copies: personal_data::Copies::default(),
         steps: 0,
         running: Vec::new(),
         injected: Vec::new(),
@@ -153,6 +155,9 @@ impl Run {
                 .iter()
                 .all(|one| one.planned.kind.family() == Family::Process);
             self.invariants.look(&self.world, undisturbed);
+            if self.running.is_empty() && self.injected.is_empty() {
+                self.copies.look(&self.world);
+            }
             if !self.invariants.hold() {
                 bail!("stopped at step {}: an invariant does not hold", self.steps);
             }
@@ -339,7 +344,8 @@ impl Run {
                 conclude_within: Some(AFTERWARDS + CONCLUDES_WITHIN),
             });
             self.violations.extend(promises::check(&evidence));
-            self.violations.extend(personal_data::check(&evidence, &self.world));
+            self.violations
+                .extend(personal_data::check(&evidence, &self.world, &self.copies));
         }
         self.unexplained_ends();
         let reached = places.reached();
