@@ -124,7 +124,7 @@ fn noted(result: &Interpretation, code: FindingCode) -> bool {
 /// Two kilograms of RDX as the calibration of [`record`] says: 2 x 4.502 x 50.
 const TWO_KG_PV: f64 = 450.0;
 const RDX: Scene = Scene {
-    line: Some((3_410_200.0, TWO_KG_PV, 0.010)),
+    line: Some((3_410_200.0, TWO_KG_PV, 0.0062)),
     ..QUIET
 };
 
@@ -135,7 +135,8 @@ fn two_kilograms_are_found_nearly_always_and_weigh_much() {
     assert!(found >= 36, "{found} of 40");
     let mut weights: Vec<i32> = results.iter().map(weight).collect();
     weights.sort_unstable();
-    assert!(weights[4] > 10_000 && weights[20] == WEIGHT_CAP, "{weights:?}");
+    // With the published decay of 6.2 ms, the median stays just below the cap.
+    assert!(weights[4] > 10_000 && weights[20] > 35_000, "{weights:?}");
     assert!(
         results.iter().all(|result| result.ability == Ability::Clear),
         "{:?}",
@@ -243,7 +244,7 @@ fn a_strong_tone_is_noted_and_does_not_hide_a_line_elsewhere() {
 fn a_line_moved_by_twenty_kelvin_is_found_with_and_without_a_thermometer() {
     for warmer in [-20.0, 20.0] {
         let moved = Scene {
-            line: Some((3_410_200.0 - 60.0 * warmer, 1.5 * TWO_KG_PV, 0.010)),
+            line: Some((3_410_200.0 - 60.0 * warmer, 1.5 * TWO_KG_PV, 0.0062)),
             ..QUIET
         };
         for kelvin in [None, Some(297.0 + warmer)] {
