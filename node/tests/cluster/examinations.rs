@@ -185,7 +185,7 @@ async fn an_examination_is_recorded_and_corrected_after_departure_and_outcomes_f
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_nqr_check_stands_in_the_case_and_its_alarm_requires_a_new_examination() {
+async fn an_nqr_check_stands_in_the_case_and_its_order_and_its_alarm_hold_the_container() {
     let port = Port::found().await;
     let (ana, ben, tos) = ("person-ana", "person-ben", "system-tos-1");
     port.grant("system/tos-1", "system", &[]).await;
@@ -205,6 +205,12 @@ async fn an_nqr_check_stands_in_the_case_and_its_alarm_requires_a_new_examinatio
         (ordered.code == Some(0)).then_some(()).ok_or(ordered.stderr)
     })
     .await;
+    let release = format!("inspection adjudicate {CONTAINER} release --reason examined");
+    let examine = format!("inspection examine {CONTAINER} --method partial");
+    let clean = format!("{examine} --nothing-found");
+    // A clean record does not release the container past an outstanding check.
+    by(&port, ben, &clean).await.good();
+    failed(&by(&port, ben, &release).await, "on hold");
 
     let samples = port.path("samples");
     let write = ["evaluate", "nqr", "--samples-to", &samples];
@@ -216,20 +222,23 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
     let with_lines = format!("{} --lines {lines}", record("empty"));
     std::fs::write(&lines, rows.replace("1380", "wide")).unwrap();
     let invalid = by(&port, ben, &with_lines).await;
-    for part in ["lines.csv", "line 2", "width_hz"] {
+    for part in ["lines.csv", "line 2", "width_hz", "leave out --lines"] {
         failed(&invalid, part);
     }
+    std::fs::write(format!("{samples}/broken.jsonl"), "{").unwrap();
+    failed(&by(&port, ben, &record("broken")).await, "--samples-to");
     std::fs::write(&lines, rows).unwrap();
     assert_eq!(by(&port, ben, &with_lines).await.good()["result"], "no_alarm");
     let in_tin = by(&port, ben, &record("cocaine-in-tin")).await.good();
     assert_eq!(in_tin["result"], "inconclusive");
-    let release = format!("inspection adjudicate {CONTAINER} release --reason examined");
-    failed(&by(&port, ben, &release).await, "CONTROL_OUTSTANDING");
-    let examine = format!("inspection examine {CONTAINER} --method partial");
-    by(&port, ben, &format!("{examine} --nothing-found")).await.good();
+    failed(&by(&port, ben, &release).await, "on hold");
+    let lift = format!("hold lift {CONTAINER} --reason checked");
+    for officer in [ben, ana] {
+        by(&port, officer, &lift).await.good();
+    }
 
     failed(&by(&port, tos, &record("cocaine")).await, "NOT_PERMITTED");
-    // The second is a repetition, and the third finds the examination due.
+    // The second is a repetition, and the third finds the examination due and the hold placed.
     for id in ["nqr-1", "nqr-1", "nqr-2"] {
         let alarm = by(&port, ben, &format!("{} --request-id {id}", record("cocaine"))).await;
         assert_eq!(alarm.good()["result"], "alarm");
@@ -246,9 +255,14 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
         assert!(note["text"].as_str().unwrap().contains(part), "{note}");
     }
 
-    // The record from before the alarm no longer opens the gate.
-    failed(&by(&port, ben, &release).await, "CONTROL_OUTSTANDING");
-    let found = format!("{examine} --found narcotics --goods cocaine");
+    // The alarm needs a new record, and a clean one does not release the container.
+    let state = by(&port, ben, &format!("inspection examination {CONTAINER}")).await;
+    assert_eq!(state.good()["examination_due"], true);
+    by(&port, ben, &clean).await.good();
+    failed(&by(&port, ben, &release).await, "on hold");
+    let holds = by(&port, ana, "hold ls").await.good().to_string();
+    assert!(holds.contains("NQR alarm: cocaine base"), "{holds}");
+    let found = format!("{examine} --found narcotics --goods cocaine --correct laboratory");
     by(&port, ben, &found).await.good();
     let seize = format!("inspection adjudicate {CONTAINER} seize --reason examined");
     by(&port, ben, &seize).await.good();
