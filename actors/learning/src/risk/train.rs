@@ -170,7 +170,7 @@ pub fn train(records: &[Record], options: &TrainOptions, progress: &dyn Fn(u64, 
 /// Like [`train`], for records that were selected unequally: `probabilities` has, for each, the probability that it was examined.
 ///
 /// Each record counts in inverse proportion to it (Horvitz and Thompson), so that scores and the prior describe all traffic and not
-/// only the selected part. The trees themselves use these weights only if that predicts the later records better.
+/// only the selected part. The trees and the calibration each use these weights only if that predicts the later records better.
 pub fn train_weighted(
     records: &[Record],
     probabilities: &[f64],
@@ -252,7 +252,7 @@ fn outcomes(records: &[Record]) -> Vec<bool> {
 #[derive(Debug, Clone, Copy)]
 struct Plan {
     choice: Choice,
-    /// The trees learn with the sampling weights. Calibration and the prior always use them.
+    /// The trees learn with the sampling weights. The prior always uses them.
     weighted: bool,
 }
 
@@ -288,25 +288,36 @@ fn choose(
             margins: &none[..later.len()],
         };
         let choice = boosting::choose_sampled(learning, judging, &later_sample.sampling, &options.growth(), progress);
-        let odds = compared.then(|| log_odds(learning, choice, options, &numbers, later.len()));
-        (Plan { choice, weighted }, odds)
+        let scores = compared.then(|| raw_scores(learning, choice.trees, options, &numbers, later.len()));
+        (Plan { choice, weighted }, scores.unwrap_or_default())
     };
-    let (weighted, odds) = candidate(true, &|done| progress(done, all));
-    let Some(odds) = odds else {
+    let (weighted, weighted_scores) = candidate(true, &|done| progress(done, all));
+    if !compared {
         return Ok(weighted);
-    };
-    Ok(match candidate(false, &|_| {}) {
-        (plan, Some(others)) if !weights_help(&odds, &others, &later_outcomes, &later_sample.sampling) => plan,
-        _ => weighted,
-    })
+    }
+    let (mut plan, scores) = candidate(false, &|_| {});
+    let help = |with: &[f64], without: &[f64]| weights_help(with, without, &later_outcomes, &later_sample.sampling);
+    let odds = log_odds(&scores, plan.choice.calibration);
+    if help(&log_odds(&weighted_scores, weighted.choice.calibration), &odds) {
+        return Ok(weighted);
+    }
+    let plain = Calibration::fit(&scores, &none[..later.len()], &later_outcomes, &vec![1.0; later.len()]);
+    if !help(&odds, &log_odds(&scores, plain)) {
+        plan.choice.calibration = plain;
+    }
+    Ok(plan)
 }
 
-/// The calibrated natural-log odds that trees from `learning` give to the `rows` of `numbers`.
-fn log_odds(learning: Rows<'_>, choice: Choice, options: &TrainOptions, numbers: &Matrix, rows: usize) -> Vec<f64> {
-    let boosted = fit(learning, choice.trees, &options.growth(), |_, _| true);
+fn log_odds(scores: &[f64], Calibration { slope, offset }: Calibration) -> Vec<f64> {
+    scores.iter().map(|score| offset + slope * score).collect()
+}
+
+/// The uncalibrated scores that so many `trees` from `learning` give to the `rows` of `numbers`.
+fn raw_scores(learning: Rows<'_>, trees: usize, options: &TrainOptions, numbers: &Matrix, rows: usize) -> Vec<f64> {
+    let boosted = fit(learning, trees, &options.growth(), |_, _| true);
     let of_row = |row| {
         let trees = boosted.trees.iter().map(|tree| Boosted::tree_value(tree, numbers, row));
-        choice.calibration.offset + choice.calibration.slope * (boosted.base + trees.sum::<f64>())
+        boosted.base + trees.sum::<f64>()
     };
     (0..rows).map(of_row).collect()
 }
