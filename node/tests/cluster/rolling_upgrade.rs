@@ -204,9 +204,14 @@ async fn an_upgrade_from_0_3_0_under_load_keeps_all_personal_data_and_keys() {
         key.unwrap_or_else(|| panic!("no draw: {shown}")).to_owned()
     };
 
-    let policy = concat!(env!("CARGO_MANIFEST_DIR"), "/../cluster-config/policies/selective.toml");
+    // With the image model of 0.3.0, since today's needs cluster version 4.
+    let shipped = portcullis_config::selective_policy().unwrap();
+    let former = "718bcff407c8ede8f67c106212ff1e169df4eb43b98436ad7915428837e2e7f2";
+    let today = shipped.image_model.unwrap().to_string();
+    let text = include_str!("../../../cluster-config/policies/selective.toml").replace(&today, former);
+    let policy = file("selective.toml", text.as_bytes());
     portcullis(
-        &["policy", "activate", policy, "--reason", "start", "--endpoint", &node],
+        &["policy", "activate", &policy, "--reason", "start", "--endpoint", &node],
         DEADLINE,
     )
     .await
