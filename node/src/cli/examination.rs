@@ -77,16 +77,14 @@ Example:
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Refer a container for an examination with an NQR check of unloaded goods, and put it on hold.
-    ///
-    /// Once the results are recorded, two officers lift the hold with `hold lift`.
+    /// Refer a container for an examination with an NQR check of unloaded goods.
     #[command(after_help = "\
 Example:
   portcullis inspection order-nqr 126 --reason \"cartons of the third row\"")]
     OrderNqr(nqr::OrderNqrArgs),
     /// Interpret the NQR readings of an unloaded package, and add the result to the case.
     ///
-    /// An alarm refers the container for an examination and puts it on hold. No result lifts a hold, or replaces the examination record.
+    /// An alarm refers the container for an examination. No result releases it, or replaces the examination record.
     #[command(after_help = "\
 Example:
   portcullis inspection record-nqr 126 carton-14.jsonl --package \"carton 14\"")]

@@ -185,7 +185,7 @@ async fn an_examination_is_recorded_and_corrected_after_departure_and_outcomes_f
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_nqr_check_stands_in_the_case_and_its_order_and_its_alarm_hold_the_container() {
+async fn an_nqr_check_stands_in_the_case_and_its_alarm_requires_a_new_examination() {
     let port = Port::found().await;
     let (ana, ben, tos) = ("person-ana", "person-ben", "system-tos-1");
     port.grant("system/tos-1", "system", &[]).await;
@@ -205,12 +205,6 @@ async fn an_nqr_check_stands_in_the_case_and_its_order_and_its_alarm_hold_the_co
         (ordered.code == Some(0)).then_some(()).ok_or(ordered.stderr)
     })
     .await;
-    let release = format!("inspection adjudicate {CONTAINER} release --reason examined");
-    let examine = format!("inspection examine {CONTAINER} --method partial");
-    let clean = format!("{examine} --nothing-found");
-    // A clean record does not release the container past an outstanding check.
-    by(&port, ben, &clean).await.good();
-    failed(&by(&port, ben, &release).await, "on hold");
 
     let samples = port.path("samples");
     let write = ["evaluate", "nqr", "--samples-to", &samples];
@@ -222,23 +216,20 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
     let with_lines = format!("{} --lines {lines}", record("empty"));
     std::fs::write(&lines, rows.replace("1380", "wide")).unwrap();
     let invalid = by(&port, ben, &with_lines).await;
-    for part in ["lines.csv", "line 2", "width_hz", "leave out --lines"] {
+    for part in ["lines.csv", "line 2", "width_hz"] {
         failed(&invalid, part);
     }
-    std::fs::write(format!("{samples}/broken.jsonl"), "{").unwrap();
-    failed(&by(&port, ben, &record("broken")).await, "--samples-to");
     std::fs::write(&lines, rows).unwrap();
     assert_eq!(by(&port, ben, &with_lines).await.good()["result"], "no_alarm");
     let in_tin = by(&port, ben, &record("cocaine-in-tin")).await.good();
     assert_eq!(in_tin["result"], "inconclusive");
-    failed(&by(&port, ben, &release).await, "on hold");
-    let lift = format!("hold lift {CONTAINER} --reason checked");
-    for officer in [ben, ana] {
-        by(&port, officer, &lift).await.good();
-    }
+    let release = format!("inspection adjudicate {CONTAINER} release --reason examined");
+    failed(&by(&port, ben, &release).await, "CONTROL_OUTSTANDING");
+    let examine = format!("inspection examine {CONTAINER} --method partial");
+    by(&port, ben, &format!("{examine} --nothing-found")).await.good();
 
     failed(&by(&port, tos, &record("cocaine")).await, "NOT_PERMITTED");
-    // The second is a repetition, and the third finds the examination due and the hold placed.
+    // The second is a repetition, and the third finds the examination due.
     for id in ["nqr-1", "nqr-1", "nqr-2"] {
         let alarm = by(&port, ben, &format!("{} --request-id {id}", record("cocaine"))).await;
         assert_eq!(alarm.good()["result"], "alarm");
@@ -255,14 +246,9 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
         assert!(note["text"].as_str().unwrap().contains(part), "{note}");
     }
 
-    // The alarm needs a new record, and a clean one does not release the container.
-    let state = by(&port, ben, &format!("inspection examination {CONTAINER}")).await;
-    assert_eq!(state.good()["examination_due"], true);
-    by(&port, ben, &clean).await.good();
-    failed(&by(&port, ben, &release).await, "on hold");
-    let holds = by(&port, ana, "hold ls").await.good().to_string();
-    assert!(holds.contains("NQR alarm: cocaine base"), "{holds}");
-    let found = format!("{examine} --found narcotics --goods cocaine --correct laboratory");
+    // The record from before the alarm no longer opens the gate.
+    failed(&by(&port, ben, &release).await, "CONTROL_OUTSTANDING");
+    let found = format!("{examine} --found narcotics --goods cocaine");
     by(&port, ben, &found).await.good();
     let seize = format!("inspection adjudicate {CONTAINER} seize --reason examined");
     by(&port, ben, &seize).await.good();

@@ -58,33 +58,6 @@ pub enum Detection {
     NotChecked,
 }
 
-/// What a check comes to.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
-    /// A threat was found that the declared goods do not explain.
-    Alarm,
-    /// None was, and at least one has a detection limit.
-    NoAlarm,
-    /// No threat was found or ruled out.
-    Inconclusive,
-}
-
-impl Verdict {
-    /// Whether the container must be put on hold and examined again. No verdict releases it: a check is about one package.
-    pub fn stops_container(self) -> bool {
-        self == Self::Alarm
-    }
-
-    /// The word in reports.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Alarm => "alarm",
-            Self::NoAlarm => "no_alarm",
-            Self::Inconclusive => "inconclusive",
-        }
-    }
-}
-
 impl Check {
     /// Searches the readings of one package, one for each carrier.
     pub fn of(readings: &[NqrWaveform], table: &LineTable, manifest: &Manifest) -> Self {
@@ -124,18 +97,6 @@ impl Check {
         findings.sort_by_key(|finding| finding.code);
         findings.dedup_by_key(|finding| finding.code);
         Self { substances, findings }
-    }
-
-    /// What it comes to.
-    pub fn verdict(&self) -> Verdict {
-        let mut threats = self.substances.iter().filter(|one| one.family.is_some());
-        if self.alarms().next().is_some() {
-            Verdict::Alarm
-        } else if threats.any(|one| matches!(one.detection, Detection::NotFound { .. })) {
-            Verdict::NoAlarm
-        } else {
-            Verdict::Inconclusive
-        }
     }
 
     /// The threats that were found and that the declared goods do not explain.

@@ -38,7 +38,7 @@ use portcullis_domain::reading::NqrWaveform;
 use crate::interpretation::{Interpretation, WEIGHT_CAP, log_sum, milli_decibans};
 use search::{Search, Searches, Seen};
 
-pub use check::{Check, Detection, SubstanceResult, Verdict};
+pub use check::{Check, Detection, SubstanceResult};
 pub use line_table::{LineTable, LineTableError};
 
 /// Name and version of this interpreter.

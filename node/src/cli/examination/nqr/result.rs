@@ -1,24 +1,24 @@
 //! The result of an NQR check in words and as JSON.
 
-use portcullis_detectors::nqr::{Check, Detection, SubstanceResult, Verdict};
+use portcullis_detectors::nqr::{Check, Detection, SubstanceResult};
 use portcullis_domain::casework::NOTE_BYTES_MAX;
 use serde_json::{Value, json};
 
 /// So many substances fit into the reason of a referral.
 const NAMED_MAX: usize = 8;
 
-/// The threats that were found.
-pub(super) fn alarms(check: &Check) -> String {
+/// The threats that were found, if any.
+pub(super) fn alarms(check: &Check) -> Option<String> {
     let alarms = check.alarms().take(NAMED_MAX);
     let alarms: Vec<String> = alarms.map(|one| format!("{} ({})", one.name, family(one))).collect();
-    alarms.join(", ")
+    (!alarms.is_empty()).then(|| alarms.join(", "))
 }
 
 pub(super) fn headline(check: &Check, package: &str) -> String {
-    let result = match check.verdict() {
-        Verdict::Alarm => format!("ALARM, {}", alarms(check)),
-        Verdict::Inconclusive => "inconclusive, nothing could be ruled out".to_owned(),
-        Verdict::NoAlarm => "no alarm within the limits below. This says nothing about the rest of the load".to_owned(),
+    let result = match verdict(check) {
+        "alarm" => format!("ALARM, {}", alarms(check).unwrap_or_default()),
+        "inconclusive" => "inconclusive, nothing could be ruled out".to_owned(),
+        _ => "no alarm within the limits below. This says nothing about the rest of the load".to_owned(),
     };
     format!("NQR check of {package}: {result}.")
 }
@@ -78,8 +78,18 @@ pub(super) fn json(check: &Check) -> Value {
     });
     let findings = check.findings.iter();
     let findings = findings.map(|one| json!({ "code": one.code.as_str(), "field": one.field, "detail": one.detail }));
-    let result = check.verdict().as_str();
-    json!({ "result": result, "substances": Vec::from_iter(substances), "findings": Vec::from_iter(findings) })
+    json!({ "result": verdict(check), "substances": Vec::from_iter(substances), "findings": Vec::from_iter(findings) })
+}
+
+fn verdict(check: &Check) -> &'static str {
+    let has_limit = |one: &SubstanceResult| one.family.is_some() && matches!(one.detection, Detection::NotFound { .. });
+    if check.alarms().next().is_some() {
+        "alarm"
+    } else if check.substances.iter().any(has_limit) {
+        "no_alarm"
+    } else {
+        "inconclusive"
+    }
 }
 
 fn family(substance: &SubstanceResult) -> &'static str {
