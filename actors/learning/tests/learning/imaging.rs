@@ -328,7 +328,7 @@ fn real_honest_scans_are_released_and_do_not_weigh_for_undeclared_goods() {
 }
 
 #[test]
-fn two_in_five_bags_and_dense_blocks_projected_into_real_scans_are_held_with_the_mark_on_them() {
+fn half_of_the_bags_and_dense_blocks_projected_into_real_scans_are_held_with_the_mark_on_them() {
     let (mut random, model) = (ChaCha8Rng::seed_from_u64(SEED), shipped());
     let (mut projected, mut found) = (0, 0);
     for real in real_scans() {
@@ -340,5 +340,5 @@ fn two_in_five_bags_and_dense_blocks_projected_into_real_scans_are_held_with_the
             found += usize::from(is_held(&result) && marks(&result).iter().any(on_object));
         }
     }
-    assert!(found * 5 >= projected * 2, "{found} of {projected}");
+    assert!(found * 2 >= projected, "{found} of {projected}");
 }
