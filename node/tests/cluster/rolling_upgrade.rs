@@ -209,6 +209,10 @@ async fn an_upgrade_from_0_3_0_under_load_keeps_all_personal_data_and_keys() {
     let former = "718bcff407c8ede8f67c106212ff1e169df4eb43b98436ad7915428837e2e7f2";
     let today = shipped.image_model.unwrap().to_string();
     let text = include_str!("../../../cluster-config/policies/selective.toml").replace(&today, former);
+    // Without a budget, so that the random draw cannot send the container to a lane.
+    let text = text
+        .replace("budget = 5.0", "budget = 0.0")
+        .replace(" = 0.5 ", " = 0.0 ");
     let policy = file("selective.toml", text.as_bytes());
     portcullis(
         &["policy", "activate", &policy, "--reason", "start", "--endpoint", &node],
