@@ -1,30 +1,23 @@
-//! Prepared statements that are reused within one transaction. Preparing takes longer than most of them run.
+//! Statements from the connection's cache. Preparing takes longer than most of them run.
 
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
-
-use rusqlite::{Connection, OptionalExtension as _, Params, Row, Statement};
+use rusqlite::{CachedStatement, Connection, OptionalExtension as _, Params, Row};
 
 use crate::error::Error;
 
+/// More than the store has different statements.
+pub(crate) const CACHED: usize = 256;
+
 pub(crate) struct Statements<'a> {
     db: &'a Connection,
-    prepared: BTreeMap<&'static str, Statement<'a>>,
 }
 
 impl<'a> Statements<'a> {
     pub(crate) fn new(db: &'a Connection) -> Self {
-        Self {
-            db,
-            prepared: BTreeMap::new(),
-        }
+        Self { db }
     }
 
-    fn prepare(&mut self, sql: &'static str) -> Result<&mut Statement<'a>, Error> {
-        Ok(match self.prepared.entry(sql) {
-            Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(new) => new.insert(self.db.prepare(sql)?),
-        })
+    fn prepare(&mut self, sql: &'static str) -> Result<CachedStatement<'a>, Error> {
+        Ok(self.db.prepare_cached(sql)?)
     }
 
     pub(crate) fn run(&mut self, sql: &'static str, parameters: impl Params) -> Result<(), Error> {

@@ -56,6 +56,7 @@ impl Store {
     fn initialize(mut db: Connection, directory: Option<PathBuf>, key: [u8; 32]) -> Result<Self, Error> {
         db.execute_batch("PRAGMA secure_delete = ON; PRAGMA temp_store = MEMORY; PRAGMA synchronous = FULL;")?;
         db.pragma_update(None, "cache_size", -CACHE_KIB)?;
+        db.set_prepared_statement_cache_capacity(crate::statements::CACHED);
         match db.pragma_query_value(None, "user_version", |row| row.get(0))? {
             FORMAT => {}
             0 => {

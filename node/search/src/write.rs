@@ -89,7 +89,7 @@ impl Pending {
         let (case, _) = match self.rows.entry(no) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(place) => {
-                let mut select = db.prepare(
+                let mut select = db.prepare_cached(
                     "SELECT inspection.record, fact.record FROM inspection LEFT JOIN fact USING (no) WHERE no = ?",
                 )?;
                 let found = select.query_row([no.0.cast_signed()], |row| <(Vec<u8>, Option<Vec<u8>>)>::try_from(row));

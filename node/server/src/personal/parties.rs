@@ -7,7 +7,7 @@ use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::{PartyDetails, PartyRole, Personal};
 use portcullis_domain::selection::History;
-use portcullis_personal::Record;
+use portcullis_personal::{Record, Store};
 use tokio::time::Instant;
 use tonic::Status;
 
@@ -100,18 +100,25 @@ impl PersonalData {
     pub(crate) async fn history(&self, party: Digest) -> Result<History, Status> {
         let synced = &self.0.history_synced;
         let last = *synced.lock().unwrap_or_else(PoisonError::into_inner);
-        let absent = self.read(move |store| store.get(party)).await? == Lookup::Missing;
-        if absent || last.is_none_or(|at| at.elapsed() > HISTORY_LAG) {
-            if !self.try_to_catch_up().await {
+        let read = move |store: &mut Store| Ok((store.is_wanted(party)?, store.history(party)?));
+        let mut known = None;
+        if last.is_some_and(|at| at.elapsed() <= HISTORY_LAG) {
+            let if_stored =
+                move |store: &mut Store| (store.get(party)? != Lookup::Missing).then(|| read(store)).transpose();
+            known = self.read(if_stored).await?;
+        }
+        let (lacking, history) = match known {
+            Some(known) => known,
+            None if self.try_to_catch_up().await => {
+                *synced.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+                self.read(read).await?
+            }
+            None => {
                 return Err(unavailable(
                     "the personal data store of this node is catching up with the decision log",
                 ));
             }
-            *synced.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
-        }
-        let (lacking, history) = self
-            .read(move |store| Ok((store.is_wanted(party)?, store.history(party)?)))
-            .await?;
+        };
         match lacking {
             true => Err(unavailable(format!("this node has not fetched record {party} yet"))),
             false => Ok(history),
