@@ -49,7 +49,7 @@ impl RadiographyInterpreter {
                 note(FindingCode::OutlineUnknown, "container_rows", detail);
             }
         }
-        if ends_too_soon(grid, load) {
+        if self.passed && ends_too_soon(grid, load) {
             let detail = "an end of the container is outside the image; scan it again".to_owned();
             note(FindingCode::ColumnsMissing, "image", detail);
         } else if let Length::Misfit { seen_mm, declared_mm } = load.length {
@@ -91,10 +91,10 @@ impl RadiographyInterpreter {
     }
 }
 
-/// All of the image has come and an end is not in it. How much is missing then rests on the pixel size, which the speed of the
+/// Nothing more is planned, and an end is not in the image. How much is missing then rests on the pixel size, which the speed of the
 /// vehicle sets.
 fn ends_too_soon(grid: &Grid, load: &Load) -> bool {
-    load.cut_off && grid.raster().share_of_planned().is_some_and(|share| share >= 1.0)
+    load.cut_off && grid.raster().share_of_planned().is_none_or(|share| share >= 1.0)
 }
 
 /// Such as `12.2 m container with a reefer unit (pixels 10,35 to 438,228)`.

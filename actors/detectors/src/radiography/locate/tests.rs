@@ -493,6 +493,16 @@ fn a_container_that_is_cut_off_by_a_black_or_white_band_is_neither_seen_nor_veri
 }
 
 #[test]
+fn a_scan_without_a_planned_length_is_unseen_if_it_lacks_an_end() {
+    let mut strips = Drawing::truck().strips(None);
+    strips.iter_mut().for_each(|strip| strip.columns_planned = None);
+    let ability = |strips: &[ImageStrip]| FinishedPass::of(strips, "22G1").declared_empty().ability();
+    assert_eq!(ability(&strips), Ability::Clear);
+    strips.retain(|strip| strip.first_column + strip.width < DOORS);
+    assert_eq!(ability(&strips), Ability::Shielded);
+}
+
+#[test]
 fn an_empty_box_does_not_make_up_for_a_twin_that_is_not_penetrated() {
     let twins = Drawing::truck().with_box(DOORS + 30);
     let seen = twins.with(FRONT + 20..DOORS - 20, FLOOR - 100..FLOOR, 0.0).seen();
