@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use portcullis_config::policy_to_toml;
 use portcullis_detectors::LearnedModel;
 use portcullis_domain::id::Digest;
+use portcullis_domain::model::MODEL_BYTES_MAX;
 use portcullis_domain::policy::Policy;
 use serde_json::Value;
 
@@ -87,7 +88,17 @@ impl Out {
         let of_manifests = policy.manifest_models.iter().map(|one| (one.family.name(), one.model));
         for (name, digest) in of_manifests.chain(policy.image_model.map(|digest| ("images", digest))) {
             let file = Path::new(MODELS).join(format!("{name}.model"));
-            contents.extend(find(&digest).map(|model| (file, model.bytes())));
+            let Some(bytes) = find(&digest).map(|model| model.bytes()) else {
+                continue;
+            };
+            if bytes.len() > MODEL_BYTES_MAX {
+                let why = format!(
+                    "it would have {} bytes, and a cluster accepts {MODEL_BYTES_MAX}",
+                    bytes.len()
+                );
+                return Err(files::failure(&self.directory.join(file), why).next("commission with fewer scans"));
+            }
+            contents.push((file, bytes));
         }
         // Another run may have written it meanwhile.
         let out = Self::check(&self.directory, self.replace)?;

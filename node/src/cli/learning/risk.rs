@@ -236,7 +236,7 @@ pub(in crate::cli) fn train_exports(args: &ExportsTrainArgs) -> Result<ImageMode
     let model = ImageModel::clone(&base)
         .with_exports(&exports)
         .map_err(|why| unfit(&why))?;
-    files::write(&args.to, &to_bytes(&model))?;
+    files::write(&args.to, to_bytes(&model))?;
     Ok(model)
 }
 

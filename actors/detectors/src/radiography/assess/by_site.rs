@@ -15,8 +15,10 @@ use crate::radiography::site::structure_match::StructureMatch;
 use crate::radiography::site::{SiteParts, candidates};
 use crate::radiography::weigh::RATIO_PACKETS;
 
-/// An object is marked from this natural-log weight on: 1 dB.
-const MARKED: f64 = 0.23;
+/// An object is marked from this natural-log weight on: 0.5 dB, the lowest threshold that commissioning sets.
+const MARKED: f64 = 0.115;
+/// Mass in a structure counts from this weight on: 1 dB.
+const ADDED: f64 = 0.23;
 /// Further objects are marked if their score is at most this far below the best one.
 const FURTHER: f64 = 1.5;
 /// Windows that are looked at for marks and families.
@@ -171,13 +173,10 @@ pub(super) fn match_structures(
             let detail = format!("the {name} was not located, so it was not compared with this site's honest ones");
             return Some(Finding::new(FindingCode::InputNotWeighed, "image", detail));
         };
-        (log_ratio >= MARKED).then(|| {
+        (log_ratio >= ADDED).then(|| {
             let narcotics = &mut own[ThreatFamily::Narcotics.index()];
             *narcotics = (*narcotics).max(Some(weight(log_ratio)));
-            match structure {
-                Structure::ReeferUnit => marks.in_machinery(&block),
-                Structure::Floor | Structure::EndWall => marks.block(&block),
-            }
+            marks.in_structure(structure, &block);
             let decibans = f64::from(weight(log_ratio)) / 1_000.0;
             let detail = format!("mass that this site's honest {name}s do not have: {decibans:+.1} dB");
             Finding::new(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)

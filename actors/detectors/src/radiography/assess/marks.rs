@@ -8,15 +8,17 @@ use super::machinery::Block;
 use super::study::Study;
 use crate::radiography::anomaly::Anomaly;
 use crate::radiography::body::Silhouette;
+use crate::radiography::site::structure::Structure;
 use crate::radiography::size_type::SizeType;
 
-/// The most marks in one image.
+/// The most marks in one image, besides those in structures.
 const MARKS_MAX: usize = 4;
 
 /// The marks of one image, the most important first.
 pub(super) struct Marks<'a> {
     study: &'a Study<'a>,
     marked: Vec<([f64; 4], String)>,
+    room: usize,
 }
 
 impl<'a> Marks<'a> {
@@ -24,6 +26,7 @@ impl<'a> Marks<'a> {
         Self {
             study,
             marked: Vec::new(),
+            room: MARKS_MAX,
         }
     }
 
@@ -82,7 +85,16 @@ impl<'a> Marks<'a> {
         self.add(block.bounds_mm, words);
     }
 
-    pub(crate) fn block(&mut self, block: &Block) {
+    /// The objects in the load must not crowd this mark out: it may be the reason for a hold.
+    pub(crate) fn in_structure(&mut self, structure: Structure, block: &Block) {
+        self.room += 1;
+        match structure {
+            Structure::ReeferUnit => self.in_machinery(block),
+            Structure::Floor | Structure::EndWall => self.block(block),
+        }
+    }
+
+    fn block(&mut self, block: &Block) {
         let words = format!("denser: {:+.0} kg, {:+.1} g/cm2 over 0.0", block.kg(), block.areal);
         self.add(block.bounds_mm, words);
     }
@@ -90,7 +102,7 @@ impl<'a> Marks<'a> {
     /// Marks a place unless it is part of an object that has a mark.
     fn add(&mut self, bounds_mm: [f64; 4], words: String) {
         let meet = |a: [f64; 4], b: [f64; 4]| (0..2).all(|at| a[at] < b[at] + b[at + 2] && b[at] < a[at] + a[at + 2]);
-        if self.marked.len() < MARKS_MAX && !self.marked.iter().any(|(known, _)| meet(*known, bounds_mm)) {
+        if self.marked.len() < self.room && !self.marked.iter().any(|(known, _)| meet(*known, bounds_mm)) {
             self.marked.push((bounds_mm, words));
         }
     }
