@@ -170,7 +170,7 @@ async fn a_new_rule_reselects(port: &Port) {
 }
 
 async fn a_hold_precedes_the_announcement(port: &Port) -> String {
-    let place = ["hold", "place", TIPPED, "--reason", TIP];
+    let place = ["hold", "place", TIPPED, "--reason", TIP, "--request-id", "tip-1"];
     refused(&port.by(CLEO, &place).await, "NOT_PERMITTED");
     let placed = port.by(BEN, &place).await.good();
     assert_eq!(placed["inspection"], Value::Null);
@@ -181,6 +181,11 @@ async fn a_hold_precedes_the_announcement(port: &Port) -> String {
     assert_eq!(
         (&shown["hold"]["reason"], &shown["selection"]["grounds"][0]["kind"]),
         (&json!(TIP), &json!("hold"))
+    );
+    assert_eq!(
+        port.by(BEN, &place).await.good(),
+        placed,
+        "a retry gets the first response"
     );
     inspection
 }

@@ -106,12 +106,18 @@ pub enum Answer {
         /// Its inspection.
         inspection: InspectionNo,
     },
+    /// The hold is placed, and its container has an open inspection.
+    OnHold {
+        /// Its inspection.
+        inspection: InspectionNo,
+    },
 }
 
 canonical!(enum Answer {
     1 => Done, 2 => Inspection { inspection, known }, 3 => Placed { epoch }, 4 => Pass { pass }, 5 => Node { node },
     6 => Announced { inspection, known, stage, findings, unchanged }, 7 => Exit { inspection, free },
-    8 => AwaitsOfficer, 19 => Amended { inspection, stage, findings, unchanged }, 20 => Moving { inspection }
+    8 => AwaitsOfficer, 19 => Amended { inspection, stage, findings, unchanged }, 20 => Moving { inspection },
+    21 => OnHold { inspection }
 });
 
 impl Answer {

@@ -8,6 +8,7 @@ use portcullis_domain::ledger::{Ledger, StopRecord};
 use portcullis_domain::outcome::{Answer, Refusal, RefusalReason};
 use portcullis_domain::selection::Hold;
 use portcullis_domain::targeting::Action;
+use portcullis_domain::version::Rule;
 use portcullis_domain::visit::{Agency, StopKey, StopTarget};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::context::decode_context;
@@ -42,9 +43,12 @@ impl Core {
         check_note("reason", &request.reason, true).map_err(invalid)?;
         self.check_agency(&asked.caller, key.agency)?;
         let Viewed { view, .. } = self.view(pb::Consistency::Quorum.into(), asked).await?;
-        let inspection = match &key.target {
-            StopTarget::Container(equipment) => view.ledger.open_inspection(equipment).map(|case| case.no.0),
-            StopTarget::Bill(_) => None,
+        // Before cluster version 4 the ledger's answer does not name the inspection.
+        let seen = match &key.target {
+            StopTarget::Container(equipment) if !view.ledger.holds(Rule::VisitsAreTracked) => {
+                view.ledger.open_inspection(equipment).map(|case| case.no.0)
+            }
+            _ => None,
         };
         let note = self.personal.put(Kind::Note, request.reason.into_bytes()).await?;
         let body = match key {
@@ -57,7 +61,10 @@ impl Core {
         let applied = self.write(context.command(body), asked).await?;
         Ok(pb::PlaceHoldResponse {
             applied: Some(encode_applied(&applied)),
-            inspection,
+            inspection: match applied.answer {
+                Answer::OnHold { inspection } => Some(inspection.0),
+                _ => seen,
+            },
         })
     }
 

@@ -3,6 +3,7 @@
 use super::{HOLDS_MAX, refuse};
 use crate::base::id::{Digest, InspectionNo, Principal};
 use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
@@ -49,11 +50,24 @@ impl Ledger {
             let why = format!("there are {HOLDS_MAX} holds; lift those that are obsolete");
             return refuse(RefusalReason::TooMany, "equipment_id", why);
         }
-        Decision::event(Event::HoldPlaced {
-            inspection: self.open_inspection(&equipment).map(|case| case.no),
-            equipment,
-            note,
-        })
+        let answer = self.hold_answer(&equipment);
+        let inspection = self.open_inspection(&equipment).map(|case| case.no);
+        Decision::answered(
+            Event::HoldPlaced {
+                inspection,
+                equipment,
+                note,
+            },
+            answer,
+        )
+    }
+
+    /// Names the inspection that a hold meets, so that a retry gets the same one.
+    pub(in crate::ledger) fn hold_answer(&self, equipment: &EquipmentId) -> Answer {
+        let case = self
+            .open_inspection(equipment)
+            .filter(|_| self.holds(Rule::VisitsAreTracked));
+        case.map_or(Answer::Done, |case| Answer::OnHold { inspection: case.no })
     }
 
     pub(super) fn approve(

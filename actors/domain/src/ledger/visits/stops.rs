@@ -124,7 +124,11 @@ impl Ledger {
             let why = format!("there are {HOLDS_MAX} holds; lift those that are obsolete");
             return refuse(RefusalReason::TooMany, "", why);
         }
-        Decision::event(Event::StopPlaced { key, note })
+        let answer = match &key.target {
+            StopTarget::Container(equipment) => self.hold_answer(equipment),
+            StopTarget::Bill(_) => Answer::Done,
+        };
+        Decision::answered(Event::StopPlaced { key, note }, answer)
     }
 
     pub(super) fn lift_stop(&self, by: &Principal, key: StopKey, reason: String) -> Result<Decision, Refusal> {
