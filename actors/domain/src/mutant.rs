@@ -82,6 +82,8 @@ mutants! {
     OneOfficerIsEnough "one-officer-is-enough" "P15" "The officer who requested a four-eyes action can approve it.";
     GateOverlooksFind "gate-overlooks-find" "P19" "The release gate overlooks a recorded find.";
     GateOverlooksRadiation "gate-overlooks-radiation" "P19" "The release gate overlooks a radiation alarm.";
+    GateOverlooksNqrAlarm "gate-overlooks-nqr-alarm" "P19" "The release gate overlooks an NQR alarm.";
+    GateOverlooksNqrCheck "gate-overlooks-nqr-check" "P19" "The release gate overlooks an ordered NQR check.";
     GateOverlooksStop "gate-overlooks-agency-hold" "P19" "The release gate overlooks an agency's hold.";
     GateOverlooksHit "gate-overlooks-hit" "P19" "The release gate overlooks a watch-list hit.";
     GateOverlooksRelatedFind "gate-overlooks-related-find" "P19" "The release gate overlooks a find on the same bill.";

@@ -1,4 +1,4 @@
-//! What happens in the yard of a selective port: arrivals, finds, unreleased exits, moves under a permit, closures and later voyages.
+//! What happens in the yard of a selective port: arrivals, finds, NQR checks, unreleased exits, moves under a permit, closures and later voyages.
 
 use portcullis_domain::id::Timestamp;
 use portcullis_proto::v1 as pb;
@@ -26,12 +26,14 @@ pub(super) async fn run(mut client: Client) {
         if shared.is_calm() {
             return;
         }
-        match turn % 8 {
+        match turn % 10 {
             0 | 4 => find(&mut client).await,
             1 | 5 => leave_unreleased(&mut client).await,
             2 => move_under_permit(&mut client).await,
             3 => come_again(&mut client, turn).await,
             6 => close(&mut client).await,
+            8 => check_by_nqr(&mut client, pb::NqrStatus::Ordered).await,
+            9 => check_by_nqr(&mut client, pb::NqrStatus::Alarm).await,
             _ => discharge(&mut client).await,
         };
     }
@@ -57,22 +59,44 @@ pub(super) async fn admit_exports(mut client: Client) {
 async fn find(client: &mut Client) -> Option<()> {
     let case = any(client, &[Held]).await?;
     let examined = case.examination() == pb::inspection::ExaminationResult::NothingFound;
-    let request = pb::RecordExaminationRequest {
+    let find = pb::ExaminationFind {
+        family: pb::ThreatFamily::Narcotics.into(),
+        goods: "cocaine".to_owned(),
+        ..pb::ExaminationFind::default()
+    };
+    examine_and_release(client, case.number, vec![find], examined).await
+}
+
+/// Stops a released container, which one officer then tries to release with a clean examination record.
+async fn check_by_nqr(client: &mut Client, status: pb::NqrStatus) -> Option<()> {
+    let case = any(client, &[Released]).await?;
+    let request = pb::ReportNqrRequest {
         context: client.context(SOURCE, "examiner"),
         inspection: case.number,
+        status: status.into(),
+    };
+    write(client, Request::ReportNqr(request)).await?;
+    examine_and_release(client, case.number, Vec::new(), false).await
+}
+
+async fn examine_and_release(
+    client: &mut Client,
+    inspection: u64,
+    finds: Vec<pb::ExaminationFind>,
+    corrects: bool,
+) -> Option<()> {
+    let request = pb::RecordExaminationRequest {
+        context: client.context(SOURCE, "examiner"),
+        inspection,
         result: Some(pb::ExaminationResult {
             method: pb::ExaminationMethod::Full.into(),
-            finds: vec![pb::ExaminationFind {
-                family: pb::ThreatFamily::Narcotics.into(),
-                goods: "cocaine".to_owned(),
-                ..pb::ExaminationFind::default()
-            }],
+            finds,
             ..pb::ExaminationResult::default()
         }),
-        correction: examined.then(|| "the laboratory has reported".to_owned()),
+        correction: corrects.then(|| "the laboratory has reported".to_owned()),
     };
     write(client, Request::Examine(request)).await?;
-    release(client, case.number, false).await;
+    release(client, inspection, false).await;
     Some(())
 }
 

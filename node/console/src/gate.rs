@@ -22,9 +22,11 @@ pub(crate) fn has_customs_hold(case: &pb::Inspection) -> bool {
     case.on_hold && (has(case, "hold") || !has(case, "agency_hold"))
 }
 
-/// Whether a find or a radiation alarm makes a release take two officers, whatever the policy says.
+/// Whether a find, an alarm or an ordered NQR check makes a release take two officers, whatever the policy says.
 pub(crate) fn needs_two(case: &pb::Inspection) -> bool {
-    has(case, "find") || has(case, "radiation")
+    ["find", "radiation", "nqr_alarm", "nqr_check"]
+        .iter()
+        .any(|kind| has(case, kind))
 }
 
 /// A sentence that names the entries that an emergency release overrides, if there are any.
@@ -91,7 +93,9 @@ fn closer(case: &pb::Inspection, policy: &pb::Policy, entry: &pb::GateEntry) -> 
     let by_policy = rules.any(|one| one.ruling() == pb::Ruling::Release && counts_as(case, one.concluded()));
     let closer = match entry.closed_by.as_str() {
         "" => return None,
-        "officer" if entry.kind != "examination" && (by_policy || needs_two(case)) => "two_officers",
+        "officer" if !["examination", "nqr_check"].contains(&entry.kind.as_str()) && (by_policy || needs_two(case)) => {
+            "two_officers"
+        }
         closer => closer,
     };
     Some(of_code("gate-by", closer, "").unwrap_or_else(|| capital(&closer.replace('_', " "))))
@@ -105,7 +109,7 @@ fn link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(String, Str
     let examination = || (format!("/examinations/{}", case.number), say!("step-open-examination"));
     Some(match kind {
         "watchlist_hit" if frame.may("WatchlistService/ListHits") => ("#hits".to_owned(), say!("release-gate-hit")),
-        "examination" if examines => examination(),
+        "examination" | "nqr_check" if examines => examination(),
         "decision" if examines && unexamined => examination(),
         "hold" if decides => ("#decide".to_owned(), say!("action-lift-hold")),
         "agency_hold" | "other_port" if case.visit.is_some() => ("#visit".to_owned(), say!("visit-title")),
@@ -114,7 +118,8 @@ fn link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(String, Str
             (format!("/case/{}", find.inspection), say!("release-gate-find"))
         }
         "seizure" if decides => ("#decide".to_owned(), say!("action-reverse")),
-        "find" | "radiation" | "unreleased_exit" | "contradiction" | "unread_text" | "document_check" | "decision"
+        "find" | "radiation" | "nqr_alarm" | "unreleased_exit" | "contradiction" | "unread_text" | "document_check"
+        | "decision"
             if decides && matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held) =>
         {
             ("#decide".to_owned(), say!("decide"))

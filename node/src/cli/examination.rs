@@ -84,7 +84,7 @@ Example:
     OrderNqr(nqr::OrderNqrArgs),
     /// Interpret the NQR readings of an unloaded package, and add the result to the case.
     ///
-    /// An alarm refers the container for an examination. No result releases it, or replaces the examination record.
+    /// An alarm refers the container for an examination, and only two officers can then release it. No result releases it, or replaces the examination record.
     #[command(after_help = "\
 Example:
   portcullis inspection record-nqr 126 carton-14.jsonl --package \"carton 14\"")]

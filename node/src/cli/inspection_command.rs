@@ -73,11 +73,12 @@ Example:
     /// Record an officer's decision about a container that is under review, held or released.
     ///
     /// `inspection show` lists what is open before a release. A release is refused while a hold, an examination, a watch-list
-    /// hit or a missing manifest is open. After a find or a radiation alarm, it takes two officers.
+    /// hit or a missing manifest is open. It takes two officers after a find, a radiation alarm or an NQR alarm, and before an
+    /// ordered NQR check.
     ///
-    /// In an emergency, --alone decides without a second officer. Such a release also overrides a find, a radiation alarm, a
-    /// watch-list hit and a missing manifest, but never a hold or an examination. It raises an alarm that names what it
-    /// overrode, and that another person must acknowledge.
+    /// In an emergency, --alone decides without a second officer. Such a release also overrides a watch-list hit and a missing
+    /// manifest, but never a hold or an examination. It raises an alarm that names what it overrode, and that another person
+    /// must acknowledge.
     #[command(after_help = "\
 Examples:
   portcullis inspection adjudicate 126 release --reason \"seal and papers checked\"

@@ -185,7 +185,7 @@ async fn an_examination_is_recorded_and_corrected_after_departure_and_outcomes_f
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_nqr_check_stands_in_the_case_and_its_alarm_requires_a_new_examination() {
+async fn an_nqr_check_stands_in_the_case_and_its_alarm_requires_a_new_examination_and_two_officers() {
     let port = Port::found().await;
     let (ana, ben, tos) = ("person-ana", "person-ben", "system-tos-1");
     port.grant("system/tos-1", "system", &[]).await;
@@ -216,11 +216,20 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
     let with_lines = format!("{} --lines {lines}", record("empty"));
     std::fs::write(&lines, rows.replace("1380", "wide")).unwrap();
     let invalid = by(&port, ben, &with_lines).await;
-    for part in ["lines.csv", "line 2", "width_hz"] {
+    for part in ["lines.csv", "line 2", "width_hz", "leave out --lines"] {
         failed(&invalid, part);
     }
+    std::fs::write(format!("{samples}/broken.jsonl"), "{").unwrap();
+    failed(&by(&port, ben, &record("broken")).await, "--samples-to");
+    let gate = async || {
+        let shown = by(&port, ana, &format!("inspection show {CONTAINER}")).await.good();
+        let entries = shown["release_gate"].as_array().unwrap_or_else(|| panic!("{shown}"));
+        Vec::from_iter(entries.iter().map(|entry| entry["kind"].as_str().unwrap())).join(" ")
+    };
+    assert_eq!(gate().await, "nqr_check examination");
     std::fs::write(&lines, rows).unwrap();
     assert_eq!(by(&port, ben, &with_lines).await.good()["result"], "no_alarm");
+    assert_eq!(gate().await, "examination");
     let in_tin = by(&port, ben, &record("cocaine-in-tin")).await.good();
     assert_eq!(in_tin["result"], "inconclusive");
     let release = format!("inspection adjudicate {CONTAINER} release --reason examined");
@@ -248,7 +257,10 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
 
     // The record from before the alarm no longer opens the gate.
     failed(&by(&port, ben, &release).await, "CONTROL_OUTSTANDING");
-    let found = format!("{examine} --found narcotics --goods cocaine");
+    by(&port, ben, &format!("{examine} --nothing-found")).await.good();
+    by(&port, ben, &release).await.good();
+    assert_eq!(gate().await, "nqr_alarm");
+    let found = format!("{examine} --found narcotics --goods cocaine --correct laboratory");
     by(&port, ben, &found).await.good();
     let seize = format!("inspection adjudicate {CONTAINER} seize --reason examined");
     by(&port, ben, &seize).await.good();

@@ -70,7 +70,11 @@ impl Audience {
             | E::HoldPlaced {
                 inspection: Some(_), ..
             } => Disclosure::PublicFields,
-            E::Approved { .. } | E::ExaminationRecorded { .. } if event.clearance().is_some() => Disclosure::Clearance,
+            E::Approved { .. } | E::ExaminationRecorded { .. } | E::NqrReported { .. }
+                if event.clearance().is_some() =>
+            {
+                Disclosure::Clearance
+            }
             E::StopApplied { .. } | E::RelatedFindNoted { .. } | E::StopRemoved { released: true, .. } => {
                 Disclosure::Clearance
             }
@@ -86,6 +90,7 @@ impl Audience {
             | E::ApprovalRequested { .. }
             | E::Approved { .. }
             | E::ExaminationRecorded { .. }
+            | E::NqrReported { .. }
             | E::NoteAdded { .. }
             | E::NoteRetracted { .. }
             | E::Reassigned { .. }
@@ -369,7 +374,7 @@ mod tests {
             kinds.push(public.kind);
         }
         let expected = "routing_changed arrived move_permitted permit_cancelled move_started collected visit_closed withheld \
-                        withheld withheld clearance_changed withheld clearance_changed clearance_changed";
+                        withheld withheld clearance_changed withheld clearance_changed clearance_changed withheld clearance_changed";
         assert_eq!(kinds.join(" "), expected);
     }
 

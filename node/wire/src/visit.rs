@@ -5,7 +5,7 @@ use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal, TEXT_MAX};
 use portcullis_domain::routing::ArrivalMode;
-use portcullis_domain::visit::{Closure, Collector, IdentityCheck, PERMIT_VALID_MS, Permit, RelatedFind};
+use portcullis_domain::visit::{Closure, Collector, IdentityCheck, NqrStatus, PERMIT_VALID_MS, Permit, RelatedFind};
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::{decode_equipment, encode_party, salt_of};
@@ -72,6 +72,34 @@ pub fn decode_close_visit(request: pb::CloseVisitRequest) -> Result<ExternalComm
         inspection: InspectionNo(invalid::positive("inspection", request.inspection)?),
         reason: invalid::reason(request.reason)?,
     })))
+}
+
+/// Reads the order or a result of an NQR check.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_report_nqr(request: pb::ReportNqrRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    Ok(context.command(ExternalBody::Visit(VisitCommand::ReportNqr {
+        inspection: InspectionNo(invalid::positive("inspection", request.inspection)?),
+        status: invalid::known("status", request.status, |status| match status {
+            pb::NqrStatus::Unspecified => None,
+            pb::NqrStatus::Ordered => Some(NqrStatus::Ordered),
+            pb::NqrStatus::NoAlarm => Some(NqrStatus::NoAlarm),
+            pb::NqrStatus::Inconclusive => Some(NqrStatus::Inconclusive),
+            pb::NqrStatus::Alarm => Some(NqrStatus::Alarm),
+        })?,
+    })))
+}
+
+/// Writes a step of an NQR check.
+pub fn encode_nqr_status(status: NqrStatus) -> pb::NqrStatus {
+    match status {
+        NqrStatus::Ordered => pb::NqrStatus::Ordered,
+        NqrStatus::NoAlarm => pb::NqrStatus::NoAlarm,
+        NqrStatus::Inconclusive => pb::NqrStatus::Inconclusive,
+        NqrStatus::Alarm => pb::NqrStatus::Alarm,
+    }
 }
 
 /// Reads an exit with its collector. Without one it is the command of every cluster version. `salt` is random.

@@ -4,6 +4,7 @@ use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::Finding;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::NqrWaveform;
+use portcullis_domain::visit::NqrStatus;
 
 use super::line_table::LineTable;
 use super::search::{Searches, Seen};
@@ -97,6 +98,18 @@ impl Check {
         findings.sort_by_key(|finding| finding.code);
         findings.dedup_by_key(|finding| finding.code);
         Self { substances, findings }
+    }
+
+    /// What it comes to; never [`NqrStatus::Ordered`].
+    pub fn verdict(&self) -> NqrStatus {
+        let mut threats = self.substances.iter().filter(|one| one.family.is_some());
+        if self.alarms().next().is_some() {
+            NqrStatus::Alarm
+        } else if threats.any(|one| matches!(one.detection, Detection::NotFound { .. })) {
+            NqrStatus::NoAlarm
+        } else {
+            NqrStatus::Inconclusive
+        }
     }
 
     /// The threats that were found and that the declared goods do not explain.

@@ -6,6 +6,7 @@ use super::statistic::Filter;
 use super::train::Train;
 use super::*;
 use crate::test_noise::Noise;
+use portcullis_domain::visit::NqrStatus;
 
 /// What is in the air and in the coil.
 #[derive(Clone, Copy)]
@@ -538,7 +539,7 @@ fn a_strong_benign_line_masks_its_neighbour_without_an_alarm_or_an_all_clear() {
     assert!(matches!(detection(&checked, "carbamazepine"), Detection::Found { .. }));
     let by = "carbamazepine".to_owned();
     assert_eq!(*detection(&checked, "cocaine base"), Detection::Masked { by });
-    assert_eq!(checked.alarms().count(), 0);
+    assert_eq!(checked.verdict(), NqrStatus::Inconclusive);
     // The other line of cocaine base is free.
     let other_line = Scene {
         carrier_hz: 3_718_000,
@@ -549,6 +550,7 @@ fn a_strong_benign_line_masks_its_neighbour_without_an_alarm_or_an_all_clear() {
         let both = check(LineTable::built_in(), &scenes);
         let alarms: Vec<_> = both.alarms().map(|one| (one.name.as_str(), one.family)).collect();
         assert_eq!(alarms, [("cocaine base", Some(ThreatFamily::Narcotics))]);
+        assert_eq!(both.verdict(), NqrStatus::Alarm);
     }
 }
 
@@ -556,6 +558,7 @@ fn a_strong_benign_line_masks_its_neighbour_without_an_alarm_or_an_all_clear() {
 fn a_check_states_a_limit_that_holds_and_none_for_what_it_could_not_see() {
     let empty = Scene { line: None, ..COCAINE };
     let checked = check(LineTable::built_in(), &[empty]);
+    assert_eq!(checked.verdict(), NqrStatus::NoAlarm);
     assert_eq!(*detection(&checked, "RDX"), Detection::NotChecked);
     let Detection::NotFound { limit_kg } = *detection(&checked, "cocaine base") else {
         panic!("{checked:?}");

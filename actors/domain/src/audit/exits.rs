@@ -97,6 +97,11 @@ impl Exits {
             {
                 self.free.remove(inspection);
             }
+            Event::NqrReported { inspection, status, .. }
+                if status.stops_container() && !self.seized.contains(inspection) =>
+            {
+                self.free.remove(inspection);
+            }
             // A find that turns up after the release.
             Event::ExaminationRecorded {
                 inspection,

@@ -13,7 +13,7 @@ use crate::screening::fusion::Reason;
 use crate::screening::inspection::{Ruling, Stage};
 use crate::screening::policy::Tier;
 use crate::screening::targeting::Action;
-use crate::screening::visit::StopKey;
+use crate::screening::visit::{NqrStatus, StopKey};
 use crate::sensing::evidence::{Modality, ThreatFamily};
 
 /// An open inspection whose announcement was seen.
@@ -35,6 +35,8 @@ struct Visit {
     gamma: bool,
     /// Its conclusion has a radiation alarm.
     radiation: bool,
+    nqr_ordered: bool,
+    nqr_alarm: bool,
     exercise: bool,
     stops: BTreeSet<StopKey>,
     /// Two officers have disagreed, so the next ruling is a third one's.
@@ -145,6 +147,12 @@ impl Visit {
             Event::Moved { routing, .. } => self.on_board &= routing.is_none(),
             Event::LeftUnreleased { .. } => self.left_unreleased = true,
             Event::RelatedFindNoted { .. } => self.related_find = true,
+            Event::NqrReported { status, .. } => match status {
+                NqrStatus::Ordered => self.nqr_ordered = true,
+                NqrStatus::NoAlarm => self.nqr_ordered = false,
+                NqrStatus::Alarm => self.nqr_alarm = true,
+                NqrStatus::Inconclusive => {}
+            },
             Event::StopApplied { stop, .. } => drop(self.stops.insert(stop.key.clone())),
             Event::StopRemoved { key, released, .. } => {
                 self.stops.remove(key);
@@ -192,6 +200,14 @@ impl Visit {
             (
                 self.radiation && by != By::TwoOfficers,
                 "after a radiation alarm, without two officers",
+            ),
+            (
+                self.nqr_alarm && by != By::TwoOfficers,
+                "after an NQR alarm, without two officers",
+            ),
+            (
+                self.nqr_ordered && by != By::TwoOfficers,
+                "before its NQR check, without two officers",
             ),
             (
                 self.related_find && unreviewed,

@@ -85,6 +85,7 @@ impl Ledger {
             | ExternalBody::Visit(
                 VisitCommand::PermitMove { inspection, .. }
                 | VisitCommand::CancelPermit { inspection, .. }
+                | VisitCommand::ReportNqr { inspection, .. }
                 | VisitCommand::Close { inspection, .. },
             )
             | ExternalBody::Reserve { inspection, .. } => {

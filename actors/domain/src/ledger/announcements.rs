@@ -440,7 +440,7 @@ impl Ledger {
         check_reason(&reason)?;
         let case = self.announced(&equipment)?;
         // What has been on a lane is in the port, and leaves it through a gate. An exercise is nowhere.
-        let seen = !case.adjudications.is_empty() || case.targeting.found().is_some();
+        let seen = !case.adjudications.is_empty() || case.targeting.found().is_some() || case.visit.nqr.is_some();
         if (case.visit.arrival.is_some() || case.visit.is_in_transit()) && !case.is_simulated() {
             let why = format!(
                 "{equipment} ({}) has arrived; report its exit, or ask customs to close its visit",

@@ -7,6 +7,7 @@ mod closing;
 mod history;
 mod journey;
 mod moves;
+mod nqr;
 mod stops;
 
 use std::sync::Arc;
@@ -53,6 +54,7 @@ impl Ledger {
             VisitCommand::PlaceStop { key, note } => self.place_stop(by, key, note),
             VisitCommand::LiftStop { key, reason } => self.lift_stop(by, key, reason),
             VisitCommand::Close { inspection, reason } => self.close_visit(inspection, reason),
+            VisitCommand::ReportNqr { inspection, status } => self.report_nqr(inspection, status),
         }
     }
 
@@ -117,6 +119,9 @@ impl Ledger {
             | ExternalBody::Document(DocumentCommand::GateOut {
                 equipment, collector, ..
             }) => self.collected(by, equipment, collector),
+            ExternalBody::Visit(VisitCommand::ReportNqr { inspection, status }) => {
+                self.nqr_referral(*inspection, *status).ok()?
+            }
             _ => None,
         }
     }
@@ -233,6 +238,7 @@ impl Ledger {
             }
             Event::MovePermitted { inspection, .. }
             | Event::PermitCancelled { inspection, .. }
+            | Event::NqrReported { inspection, .. }
             | Event::MoveStarted { inspection, .. } => self.follow(spot, inspection, actor, event),
             Event::Collected {
                 inspection,

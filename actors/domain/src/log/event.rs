@@ -42,7 +42,7 @@ use crate::screening::selection::draw::PublicKey;
 use crate::screening::selection::{Controls, Hold, Selection};
 use crate::screening::sharing;
 use crate::screening::targeting::{Action, ListVersion, RuleSpec};
-use crate::screening::visit::{Closure, Collector, Stop, StopKey};
+use crate::screening::visit::{Closure, Collector, NqrStatus, Stop, StopKey};
 use crate::sensing::evidence::{Evidence, Modality};
 use crate::sensing::lane::LaneSpec;
 
@@ -338,6 +338,15 @@ events! {
             equipment: EquipmentId,
             /// Who took it, personal fields sealed.
             collector: Arc<Collector>,
+        },
+        /// An officer ordered an NQR check, or reported the result for one package.
+        152 => NqrReported as "nqr_reported" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// The order or the result.
+            status: NqrStatus,
         },
         /// A visit ended without a reported departure.
         145 => VisitClosed as "visit_closed" about [inspection, equipment] {

@@ -9,6 +9,7 @@ use crate::screening::fusion::{FusionRule, Reason, Verdict};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
 use crate::screening::selection::ListHit;
+use crate::screening::visit::NqrStatus;
 
 /// Who can close an entry of the gate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -106,6 +107,9 @@ blockers! {
     Radiation "radiation" TwoOfficers TakesTwo
         "The radiation portal raised an alarm."
         "Seize the container, or have two officers release it.";
+    NqrAlarm "nqr_alarm" TwoOfficers TakesTwo
+        "An NQR check of its goods raised an alarm."
+        "Seize the container, or have two officers release it.";
     Hold "hold" TwoOfficers Refused
         "The container is on hold."
         "Two officers have to lift the hold (`hold lift`).";
@@ -142,6 +146,9 @@ blockers! {
     Scan "scan" Lane Refused
         "It has not passed its lane."
         "The terminal has to bring it to a lane.";
+    NqrCheck "nqr_check" Officer TakesTwo
+        "An NQR check of its goods is ordered, and has no conclusive result."
+        "Record the result (`inspection record-nqr`), or have two officers release it.";
     Examination "examination" Officer Refused
         "It is selected for an examination."
         "Record it (`inspection examine`), or have two officers waive it (`selection waive`).";
@@ -200,6 +207,8 @@ fn is_overlooked(blocker: Blocker) -> bool {
     planted(match blocker {
         Blocker::Find => Mutant::GateOverlooksFind,
         Blocker::Radiation => Mutant::GateOverlooksRadiation,
+        Blocker::NqrAlarm => Mutant::GateOverlooksNqrAlarm,
+        Blocker::NqrCheck => Mutant::GateOverlooksNqrCheck,
         Blocker::Stop => Mutant::GateOverlooksStop,
         Blocker::WatchlistHit => Mutant::GateOverlooksHit,
         Blocker::RelatedFind => Mutant::GateOverlooksRelatedFind,
@@ -259,6 +268,8 @@ impl Inspection {
         match blocker {
             Blocker::Find => targeting.found() == Some(true),
             Blocker::Radiation => !self.is_simulated() && self.radiation_alarm().is_some(),
+            Blocker::NqrAlarm => self.visit.nqr == Some(NqrStatus::Alarm),
+            Blocker::NqrCheck => self.visit.nqr == Some(NqrStatus::Ordered),
             Blocker::Stop => !self.visit.stops.is_empty(),
             Blocker::RelatedFind => self.has_related_find(),
             Blocker::UnreadText => self.findings.iter().any(|one| one.code == FindingCode::TextUnread),

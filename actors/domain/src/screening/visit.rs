@@ -161,6 +161,36 @@ pub enum IdentityCheck {
 
 canonical!(enum IdentityCheck { 1 => NotReported, 2 => Passed, 3 => Failed });
 
+/// A step of the NQR check of unloaded goods.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NqrStatus {
+    /// An officer ordered it.
+    Ordered,
+    /// A package had no line of a threat, and at least one threat has a detection limit.
+    NoAlarm,
+    /// No threat was found or ruled out.
+    Inconclusive,
+    /// A package had a line of a threat that the declared goods do not explain.
+    Alarm,
+}
+
+canonical!(enum NqrStatus { 1 => Ordered, 2 => NoAlarm, 3 => Inconclusive, 4 => Alarm });
+
+impl NqrStatus {
+    /// Whether it opens an entry of the release gate.
+    pub fn stops_container(self) -> bool {
+        matches!(self, Self::Ordered | Self::Alarm)
+    }
+
+    /// No later package undoes an alarm, and an inconclusive one does not fulfil an order.
+    pub(crate) fn followed_by(self, next: Self) -> Self {
+        match (self, next) {
+            (Self::Alarm, _) | (Self::Ordered, Self::Inconclusive) => self,
+            _ => next,
+        }
+    }
+}
+
 /// Who took a container through the gate.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Collector {
@@ -219,9 +249,13 @@ pub struct Visit {
     pub collectors: Vec<Arc<Collector>>,
     /// Why it ended, if no departure was reported.
     pub closure: Option<Arc<Closure>>,
+    /// Where the NQR check of its goods stands.
+    pub(crate) nqr: Option<NqrStatus>,
 }
 
-canonical!(struct Visit { reported, planned_mass_g, arrival, transferred, permit, stops, related_find, collectors, closure });
+canonical!(struct Visit {
+    reported, planned_mass_g, arrival, transferred, permit, stops, related_find, collectors, closure, nqr
+});
 
 impl Visit {
     /// The permit under which the container is on its way, or may leave at this time.
@@ -262,6 +296,7 @@ impl Inspection {
     /// Whether a terminal, a gate, a lane or an examiner has had the container.
     pub(crate) fn was_seen(&self) -> bool {
         let moved = self.visit.arrival.is_some() || self.visit.is_in_transit();
-        moved || self.passes.0 > 0 || self.targeting.found().is_some() || self.left_unreleased()
+        let examined = self.targeting.found().is_some() || self.visit.nqr.is_some();
+        moved || self.passes.0 > 0 || examined || self.left_unreleased()
     }
 }

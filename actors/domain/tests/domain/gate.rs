@@ -3,7 +3,7 @@
 use portcullis_domain::access::{Grant, Role};
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::audit::{Audit, Promise};
-use portcullis_domain::command::{ClusterCommand, ExternalBody, Revision, RolloutCommand};
+use portcullis_domain::command::{ClusterCommand, ExternalBody, Revision, RolloutCommand, VisitCommand};
 use portcullis_domain::document::MessageReference;
 use portcullis_domain::event::Event;
 use portcullis_domain::evidence::{Evidence, Modality, Noted};
@@ -17,6 +17,7 @@ use portcullis_domain::overdue::{Deadlines, alarm_changes};
 use portcullis_domain::selection::{Channel, SelectionPolicy};
 use portcullis_domain::targeting::Action;
 use portcullis_domain::version::Version;
+use portcullis_domain::visit::NqrStatus;
 use proptest::prelude::*;
 
 use crate::documents::{cancel, cuscar, declare, gate_out, goods, plan};
@@ -483,6 +484,81 @@ fn overdue_visits_raise_alarms_twenty_at_a_time_until_each_is_dealt_with() {
         40,
         "a cleared one needs no acknowledgement"
     );
+    port.check();
+}
+
+fn report_nqr(port: &mut Port, status: NqrStatus) -> Done {
+    let inspection = port.case(BOX).no;
+    port.external(
+        "ana",
+        ExternalBody::Visit(VisitCommand::ReportNqr { inspection, status }),
+    )
+}
+
+#[test]
+fn one_officer_releases_past_neither_an_ordered_nqr_check_nor_its_alarm() {
+    use NqrStatus::{Alarm, Inconclusive, NoAlarm, Ordered};
+    for (steps, open) in [
+        (&[Ordered][..], Some(Blocker::NqrCheck)),
+        (&[Ordered, Inconclusive], Some(Blocker::NqrCheck)),
+        (&[NoAlarm, Ordered], Some(Blocker::NqrCheck)),
+        (&[Ordered, NoAlarm, Inconclusive], None),
+        (&[Alarm], Some(Blocker::NqrAlarm)),
+        (&[Ordered, Alarm, Ordered, NoAlarm], Some(Blocker::NqrAlarm)),
+    ] {
+        let mut port = selective();
+        assert_eq!(send(&mut port, coffee()), Stage::Released);
+        for status in steps {
+            report_nqr(&mut port, *status).unwrap();
+        }
+        assert_eq!(port.stage(BOX), Stage::Held);
+        assert_eq!(port.withdraw(BOX), Err(RefusalReason::WrongStage));
+        assert_eq!(release(&mut port, "ana", false), Err(RefusalReason::ControlOutstanding));
+        port.examine(BOX, false).unwrap();
+        assert_eq!(gate(&port), [open.unwrap_or(Blocker::Decision)], "{steps:?}");
+        release(&mut port, "ana", false).unwrap();
+        if open.is_some() {
+            assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased), "{steps:?}");
+            let (inspection, reason) = (port.case(BOX).no, "gone".to_owned());
+            let close = ExternalBody::Visit(VisitCommand::Close { inspection, reason });
+            assert_eq!(port.external("ana", close), Err(RefusalReason::WrongStage));
+            // It keeps the first officer's ruling.
+            report_nqr(&mut port, Inconclusive).unwrap();
+            release(&mut port, "ben", false).unwrap();
+        }
+        assert_eq!(port.stage(BOX), Stage::Released);
+        port.check();
+    }
+}
+
+#[test]
+fn an_nqr_alarm_outlasts_a_waiver_and_is_named_by_an_emergency_release() {
+    let mut port = selective();
+    send(&mut port, coffee());
+    report_nqr(&mut port, NqrStatus::Alarm).unwrap();
+    waive(&mut port);
+    assert_eq!(gate(&port), [Blocker::NqrAlarm]);
+    release(&mut port, "ana", true).unwrap();
+    assert!(alarm(&port, &AlarmKey::Alone(id(BOX))).unwrap().contains("nqr_alarm"));
+    // The next alarm revokes that release.
+    report_nqr(&mut port, NqrStatus::Alarm).unwrap();
+    assert_eq!(gate(&port), [Blocker::NqrAlarm, Blocker::Examination]);
+    port.check();
+}
+
+#[test]
+fn an_nqr_order_is_refused_whole_before_the_selection_and_a_result_changes_no_release() {
+    let mut port = selective();
+    send(&mut port, plan("P1", 12));
+    let entries = port.leaves.len();
+    assert_eq!(
+        report_nqr(&mut port, NqrStatus::Ordered),
+        Err(RefusalReason::WrongStage)
+    );
+    assert_eq!(port.leaves.len(), entries);
+    send(&mut port, coffee());
+    report_nqr(&mut port, NqrStatus::Inconclusive).unwrap();
+    assert_eq!(port.depart(BOX), Ok(Answer::Done));
     port.check();
 }
 

@@ -25,7 +25,7 @@ use portcullis_domain::routing::{ArrivalMode, Bill, Direction, Routing, VesselCa
 use portcullis_domain::selection::{Channel, SelectionPolicy};
 use portcullis_domain::targeting::{BinaryOp, Condition, Expr, Field, RuleSpec, UnaryOp};
 use portcullis_domain::version::Version;
-use portcullis_domain::visit::{Agency, Closure, Collector, IdentityCheck, StopKey, StopTarget};
+use portcullis_domain::visit::{Agency, Closure, Collector, IdentityCheck, NqrStatus, StopKey, StopTarget};
 use proptest::prelude::*;
 
 use crate::documents::{announcement, cuscar, goods, plan};
@@ -856,6 +856,8 @@ fn commands_leaves_and_state_of_visits_have_the_bytes_they_always_had() {
     exit(&mut port, collector).unwrap();
     close(&mut port).unwrap();
     place(&mut port, "eva", &stop(Agency::FoodSafety, SECOND)).unwrap();
+    let (inspection, status) = (port.case(SECOND).no, NqrStatus::Alarm);
+    visit(&mut port, "ana", VisitCommand::ReportNqr { inspection, status }).unwrap();
     port.check();
 
     let mut tags = BTreeSet::new();

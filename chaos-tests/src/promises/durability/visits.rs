@@ -14,6 +14,7 @@ pub(super) fn is_one_application(record: &Record, entries: &[u64]) -> bool {
     let events = Vec::from_iter(entries.iter().filter_map(|entry| Some(&record.leaf(*entry)?.event)));
     let accompanies = |pair: &[&Event]| match pair {
         [Event::Collected { .. }, second] => !matches!(second, Event::Collected { .. }),
+        [Event::Selected { .. }, Event::NqrReported { .. }] => true,
         [Event::AlarmRaised { .. }, Event::VisitClosed { .. }] => true,
         [Event::VisitClosed { closure, .. }, Event::Announced { .. }] => *closure == Closure::LaterVisit,
         [Event::LeftUnreleased { .. }, second] => !matches!(second, Event::LeftUnreleased { .. }),
@@ -64,6 +65,10 @@ pub(super) fn says(event: &Event, request: &Request, answer: &[u8]) -> bool {
                 inspection, closure, ..
             },
         ) => asked.inspection == inspection.0 && *closure == Closure::Officer(asked.reason.clone()),
+        (Request::ReportNqr(asked), Event::NqrReported { inspection, status, .. }) => {
+            let stops = matches!(asked.status(), pb::NqrStatus::Ordered | pb::NqrStatus::Alarm);
+            asked.inspection == inspection.0 && stops == status.stops_container()
+        }
         (Request::PlaceHold(asked), Event::StopPlaced { key, .. }) => {
             is_key(key, asked.agency(), &asked.equipment_id, &asked.bill)
         }

@@ -140,6 +140,7 @@ pub const METHODS: &[(&str, Who)] = &[
     ("ExaminationService/ListOutcomes", Who::Roles(CUSTOMS)),
     ("ExaminationService/RecordExamination", Who::Roles(JUDGES)),
     ("ExaminationService/ReferInspection", Who::Roles(JUDGES)),
+    ("ExaminationService/ReportNqr", Who::Roles(JUDGES)),
     ("ExaminationService/ReverseSeizure", Who::Roles(JUDGES)),
     ("InspectionService/Adjudicate", Who::Roles(JUDGES)),
     ("InspectionService/AmendAnnouncement", Who::Roles(GATES)),
@@ -412,6 +413,7 @@ pub fn of_command(body: &ExternalBody) -> Who {
             VisitCommand::PermitMove { .. } => "VisitService/PermitMove",
             VisitCommand::CancelPermit { .. } => "VisitService/CancelPermit",
             VisitCommand::Close { .. } => "VisitService/CloseVisit",
+            VisitCommand::ReportNqr { .. } => "ExaminationService/ReportNqr",
             VisitCommand::PlaceStop { key, .. } | VisitCommand::LiftStop { key, .. } => {
                 return Who::Roles(roles_of(key.agency));
             }

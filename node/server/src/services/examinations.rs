@@ -22,6 +22,7 @@ use portcullis_wire::examination::{decode_result, encode_record};
 use portcullis_wire::photo::photo_format;
 use portcullis_wire::search::encode_outcome;
 use portcullis_wire::selection::decode_channel;
+use portcullis_wire::visit::decode_report_nqr;
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Code, Request, Response, Status};
@@ -50,6 +51,15 @@ impl ExaminationService for Gateway {
         };
         let applied = Some(encode_applied(&change.commit(command).await?));
         Ok(Response::new(pb::ReferInspectionResponse { applied }))
+    }
+
+    async fn report_nqr(
+        &self,
+        request: Request<pb::ReportNqrRequest>,
+    ) -> Result<Response<pb::ReportNqrResponse>, Status> {
+        let applied = self.core.write_request(request, decode_report_nqr).await?;
+        let applied = Some(encode_applied(&applied));
+        Ok(Response::new(pb::ReportNqrResponse { applied }))
     }
 
     async fn record_examination(

@@ -164,7 +164,7 @@ impl VisitService for Gateway {
 }
 
 impl Core {
-    async fn write_request<T>(
+    pub(super) async fn write_request<T>(
         &self,
         request: Request<T>,
         decode: fn(T) -> Result<ExternalCommand, InvalidField>,

@@ -1,4 +1,4 @@
-//! `portcullis inspection order-nqr` and `record-nqr`: the NQR check of unloaded goods, as referrals and notes.
+//! `portcullis inspection order-nqr` and `record-nqr`: the NQR check of unloaded goods, in the release gate and in notes.
 
 mod result;
 
@@ -8,10 +8,12 @@ use clap::Args;
 use portcullis_detectors::nqr::{Check, LineTable, VERSION};
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{GoodsItem, Manifest, TEXT_MAX};
+use portcullis_domain::visit::NqrStatus;
 use portcullis_learning::nqr_file;
 use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_wire::context::Context;
+use portcullis_wire::visit::encode_nqr_status;
 use serde_json::json;
 
 use super::TargetArg;
@@ -56,12 +58,12 @@ pub(super) async fn order(cluster: &Cluster, output: &mut Output, args: &OrderNq
     let context = context(&args.options, None)?;
     let text = ORDER.to_owned() + one_line("--reason", &args.reason, TEXT_MAX - ORDER.len())?;
     let inspection = args.target.number(cluster).await?;
-    refer(cluster, &context, inspection, text.clone()).await?;
-    // A referral leaves no trace if an examination is already due.
-    let applied = add_note(cluster, &context, inspection, text)
-        .await
-        .map_err(|failure| failure.next("the container is referred, but the examiner may not see the order"))?;
-    let told = format!("Ordered an NQR check; insp-{inspection} cannot be released before its examination");
+    report_status(cluster, &context, inspection, NqrStatus::Ordered).await?;
+    let applied = add_note(cluster, &context, inspection, text).await.map_err(|failure| {
+        failure.next("the check is ordered, but its reason is not in the case; add it with `inspection note`")
+    })?;
+    let told =
+        format!("Ordered an NQR check; a release of insp-{inspection} needs its result and an examination record");
     report(output, applied, &context, json!({ "inspection": inspection }), &told)
 }
 
@@ -69,14 +71,20 @@ pub(super) async fn record(cluster: &Cluster, output: &mut Output, args: &Record
     let context = context(&args.options, None)?;
     let package = one_line("--package", &args.package, TEXT_MAX)?;
     let bytes = files::read(&args.readings)?;
-    let readings = nqr_file::read(&bytes).map_err(|error| files::failure(&args.readings, error.to_string()))?;
+    let readings = nqr_file::read(&bytes).map_err(|error| {
+        files::failure(&args.readings, error.to_string())
+            .next("export the readings again; `portcullis evaluate nqr --samples-to DIR` writes examples of the format")
+    })?;
     let mut source = format!("{VERSION}; SHA-256 of the readings {}", Digest::of(&bytes));
     let table = match &args.lines {
         None => LineTable::built_in().clone(),
         Some(file) => {
             let bytes = files::read(file)?;
             source += &format!(", of the added lines {}", Digest::of(&bytes));
-            LineTable::extended(&bytes).map_err(|error| files::failure(file, error.to_string()))?
+            LineTable::extended(&bytes).map_err(|error| {
+                files::failure(file, error.to_string())
+                    .next("correct the table (docs/nqr.md lists its columns), or leave out --lines")
+            })?
         }
     };
     let inspection = args.target.number(cluster).await?;
@@ -89,16 +97,27 @@ pub(super) async fn record(cluster: &Cluster, output: &mut Output, args: &Record
     let check = Check::of(&readings, &table, &declared_codes(&case));
     let headline = result::headline(&check, package);
     let unrecorded = |failure: Failure| failure.next(format!("this result is not in the case: {headline}"));
+    let status = check.verdict();
     let mut told = format!("Recorded in insp-{inspection}");
-    if let Some(alarms) = result::alarms(&check).filter(|_| case.stage() != v1::Stage::Seized) {
-        let referred = refer(cluster, &context, inspection, format!("NQR alarm: {alarms}")).await;
-        referred.map_err(unrecorded)?;
-        told += ", which cannot be released before an examination is recorded";
+    // If the command stops halfway, the container must stay stopped: an alarm precedes its note, and an all-clear follows it.
+    if status.stops_container() {
+        report_status(cluster, &context, inspection, status)
+            .await
+            .map_err(unrecorded)?;
+        if case.stage() != v1::Stage::Seized {
+            told += "; its release needs a new examination record and two officers";
+        }
     }
     let note = result::note(&check, &headline, &source);
     let applied = add_note(cluster, &context, inspection, note)
         .await
         .map_err(unrecorded)?;
+    if !status.stops_container() {
+        let reported = report_status(cluster, &context, inspection, status).await;
+        reported.map_err(|failure| {
+            failure.next("the result is in the notes, but an order stays open; repeat the command")
+        })?;
+    }
     let mut more = result::json(&check);
     more["inspection"] = json!(inspection);
     report_with(output, applied, &context, more, &told, |layout| {
@@ -149,17 +168,21 @@ async fn add_note(
     Ok(cluster.ask(&request).await?.applied)
 }
 
-/// The referral has a request id that follows from the note's, so that a repeated command makes it once.
-async fn refer(cluster: &Cluster, context: &Context, inspection: u64, reason: String) -> Result<(), Failure> {
+/// The report has a request id that follows from the note's, so that a repeated command makes it once.
+async fn report_status(
+    cluster: &Cluster,
+    context: &Context,
+    inspection: u64,
+    status: NqrStatus,
+) -> Result<(), Failure> {
     let digest = Digest::of(context.request.as_str().as_bytes());
-    let request = v1::ReferInspectionRequest {
+    let request = v1::ReportNqrRequest {
         context: encode(context).map(|context| v1::RequestContext {
-            request_id: format!("refer-{}", hex::encode(&digest.0[..16])),
+            request_id: format!("nqr-{}", hex::encode(&digest.0[..16])),
             ..context
         }),
         inspection,
-        channel: v1::Channel::Examination.into(),
-        reason,
+        status: encode_nqr_status(status).into(),
     };
     cluster.ask(&request).await.map(drop)
 }

@@ -5,7 +5,7 @@ use portcullis_proto::v1::event::{self as of, Details};
 
 use crate::audience::Audience;
 use crate::routing::{encode_arrival, encode_routing};
-use crate::visit::{encode_closure, encode_collector};
+use crate::visit::{encode_closure, encode_collector, encode_nqr_status};
 
 /// The fields that an audience may know; none for an event of another area.
 pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Details> {
@@ -54,6 +54,15 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             reason: for_customs(reason),
+        }),
+        Event::NqrReported {
+            inspection,
+            equipment,
+            status,
+        } => Details::NqrReported(of::NqrReported {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            status: encode_nqr_status(*status).into(),
         }),
         Event::MoveStarted {
             inspection,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use portcullis_domain::event::{Amendment, Event};
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
 use portcullis_domain::routing::{ArrivalMode, Direction, Routing};
-use portcullis_domain::visit::{Agency, Closure, Collector, IdentityCheck, Stop, StopKey, StopTarget};
+use portcullis_domain::visit::{Agency, Closure, Collector, IdentityCheck, NqrStatus, Stop, StopKey, StopTarget};
 
 use super::{SECRET, announcement, equipment};
 
@@ -32,6 +32,11 @@ pub(crate) fn visit_events() -> Vec<Event> {
         equipment: equipment(),
         key: key(),
         released,
+    };
+    let nqr = |status| Event::NqrReported {
+        inspection,
+        equipment: equipment(),
+        status,
     };
     vec![
         moved(None),
@@ -102,5 +107,7 @@ pub(crate) fn visit_events() -> Vec<Event> {
             find: InspectionNo(4),
             bill: "MAEU123".parse().unwrap(),
         },
+        nqr(NqrStatus::NoAlarm),
+        nqr(NqrStatus::Alarm),
     ]
 }

@@ -308,6 +308,7 @@ fn visit_command(event: &Event) -> Option<VisitCommand> {
             inspection,
             reason: reason.clone(),
         },
+        Event::NqrReported { inspection, status, .. } => VisitCommand::ReportNqr { inspection, status },
         Event::StopPlaced { ref key, note } => VisitCommand::PlaceStop { key: key.clone(), note },
         Event::StopLiftRequested {
             ref key, ref reason, ..

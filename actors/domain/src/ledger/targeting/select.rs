@@ -141,7 +141,12 @@ impl Ledger {
         }
     }
 
-    pub(super) fn refer(&self, no: InspectionNo, channel: Channel, reason: String) -> Result<Decision, Refusal> {
+    pub(in crate::ledger) fn refer(
+        &self,
+        no: InspectionNo,
+        channel: Channel,
+        reason: String,
+    ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         let case = self.known_inspection(no)?;
         let wrong_stage = |why: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{no} {why}"));

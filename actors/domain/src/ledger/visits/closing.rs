@@ -50,7 +50,10 @@ impl Ledger {
         }
         let blocker = self.release_gate(case).into_iter().find(|one| match one {
             Blocker::Seizure => self.awaits_removal_order(case) || !is_free(self, case),
-            other => matches!(other, Blocker::Find | Blocker::Radiation),
+            other => matches!(
+                other,
+                Blocker::Find | Blocker::Radiation | Blocker::NqrAlarm | Blocker::NqrCheck
+            ),
         })?;
         Some(format!("{} {}", blocker.description(), blocker.next_step()))
     }

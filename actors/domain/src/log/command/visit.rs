@@ -4,7 +4,7 @@ use crate::base::codec::{Canonical, canonical};
 use crate::base::id::{Digest, InspectionNo, TerminalId};
 use crate::freight::equipment::EquipmentId;
 use crate::freight::routing::ArrivalMode;
-use crate::screening::visit::{Collector, StopKey};
+use crate::screening::visit::{Collector, NqrStatus, StopKey};
 
 /// A command about a visit. All need cluster version 4.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,12 +68,20 @@ pub enum VisitCommand {
         /// Why.
         reason: String,
     },
+    /// Orders an NQR check, or reports the result for one package. An order and an alarm also refer for an examination.
+    ReportNqr {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// The order or the result.
+        status: NqrStatus,
+    },
 }
 
 canonical!(enum VisitCommand {
     1 => RecordArrival { equipment, terminal, mode }, 2 => RecordExit { equipment, gate, collector },
     3 => PermitMove { inspection, destination, within_ms, returns, reason }, 4 => CancelPermit { inspection, reason },
-    5 => PlaceStop { key, note }, 6 => LiftStop { key, reason }, 7 => Close { inspection, reason }
+    5 => PlaceStop { key, note }, 6 => LiftStop { key, reason }, 7 => Close { inspection, reason },
+    8 => ReportNqr { inspection, status }
 });
 
 impl VisitCommand {

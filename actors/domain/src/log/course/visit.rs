@@ -6,7 +6,7 @@ use super::Spot;
 use crate::freight::amendment::Amendment;
 use crate::log::event::{Actor, Event};
 use crate::screening::inspection::{Inspection, Stage};
-use crate::screening::visit::{Arrival, Permit, RelatedFind};
+use crate::screening::visit::{Arrival, NqrStatus, Permit, RelatedFind};
 
 /// Whether an event changes nothing that a ruling rests on, so that a pending one stays.
 pub(super) fn is_routine(event: &Event) -> bool {
@@ -14,6 +14,7 @@ pub(super) fn is_routine(event: &Event) -> bool {
         Event::Moved { routing, .. } => routing
             .as_ref()
             .is_none_or(|new| new.bills.is_empty() && new.direction.is_none()),
+        Event::NqrReported { status, .. } => !status.stops_container(),
         Event::MovePermitted { .. }
         | Event::PermitCancelled { .. }
         | Event::MoveStarted { .. }
@@ -103,6 +104,15 @@ impl Inspection {
                 }));
                 self.cancel_unused_permit();
                 if cleared {
+                    self.stage = Stage::Held;
+                }
+            }
+            (Event::NqrReported { status, .. }, _) => {
+                self.visit.nqr = Some(self.visit.nqr.map_or(status, |before| before.followed_by(status)));
+                if status == NqrStatus::Alarm {
+                    self.cancel_unused_permit();
+                }
+                if cleared && status.stops_container() {
                     self.stage = Stage::Held;
                 }
             }

@@ -25,6 +25,7 @@ impl Event {
                 amendment, released, ..
             } => amendment.terminal.as_ref().map(|_| *released),
             Self::StopRemoved { released: true, .. } => Some(true),
+            Self::NqrReported { status, .. } => status.stops_container().then_some(false),
             Self::StopApplied { .. }
             | Self::RelatedFindNoted { .. }
             | Self::VisitClosed { .. }

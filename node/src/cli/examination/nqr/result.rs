@@ -2,23 +2,26 @@
 
 use portcullis_detectors::nqr::{Check, Detection, SubstanceResult};
 use portcullis_domain::casework::NOTE_BYTES_MAX;
+use portcullis_domain::visit::NqrStatus;
 use serde_json::{Value, json};
 
-/// So many substances fit into the reason of a referral.
+/// So many substances are named in the headline.
 const NAMED_MAX: usize = 8;
 
-/// The threats that were found, if any.
-pub(super) fn alarms(check: &Check) -> Option<String> {
+/// The threats that were found.
+fn alarms(check: &Check) -> String {
     let alarms = check.alarms().take(NAMED_MAX);
     let alarms: Vec<String> = alarms.map(|one| format!("{} ({})", one.name, family(one))).collect();
-    (!alarms.is_empty()).then(|| alarms.join(", "))
+    alarms.join(", ")
 }
 
 pub(super) fn headline(check: &Check, package: &str) -> String {
-    let result = match verdict(check) {
-        "alarm" => format!("ALARM, {}", alarms(check).unwrap_or_default()),
-        "inconclusive" => "inconclusive, nothing could be ruled out".to_owned(),
-        _ => "no alarm within the limits below. This says nothing about the rest of the load".to_owned(),
+    let result = match check.verdict() {
+        NqrStatus::Alarm => format!("ALARM, {}", alarms(check)),
+        NqrStatus::Inconclusive | NqrStatus::Ordered => "inconclusive, nothing could be ruled out".to_owned(),
+        NqrStatus::NoAlarm => {
+            "no alarm within the limits below. This says nothing about the rest of the load".to_owned()
+        }
     };
     format!("NQR check of {package}: {result}.")
 }
@@ -78,18 +81,12 @@ pub(super) fn json(check: &Check) -> Value {
     });
     let findings = check.findings.iter();
     let findings = findings.map(|one| json!({ "code": one.code.as_str(), "field": one.field, "detail": one.detail }));
-    json!({ "result": verdict(check), "substances": Vec::from_iter(substances), "findings": Vec::from_iter(findings) })
-}
-
-fn verdict(check: &Check) -> &'static str {
-    let has_limit = |one: &SubstanceResult| one.family.is_some() && matches!(one.detection, Detection::NotFound { .. });
-    if check.alarms().next().is_some() {
-        "alarm"
-    } else if check.substances.iter().any(has_limit) {
-        "no_alarm"
-    } else {
-        "inconclusive"
-    }
+    let result = match check.verdict() {
+        NqrStatus::Alarm => "alarm",
+        NqrStatus::NoAlarm => "no_alarm",
+        NqrStatus::Inconclusive | NqrStatus::Ordered => "inconclusive",
+    };
+    json!({ "result": result, "substances": Vec::from_iter(substances), "findings": Vec::from_iter(findings) })
 }
 
 fn family(substance: &SubstanceResult) -> &'static str {

@@ -1,0 +1,32 @@
+//! Orders and results of NQR checks of unloaded goods.
+
+use crate::base::id::InspectionNo;
+use crate::base::refusal::Refusal;
+use crate::ledger::{Decision, Ledger};
+use crate::log::event::Event;
+use crate::screening::inspection::Stage;
+use crate::screening::selection::Channel;
+use crate::screening::visit::NqrStatus;
+
+impl Ledger {
+    /// The referral that precedes an order or an alarm; none if an examination is already due.
+    pub(super) fn nqr_referral(&self, no: InspectionNo, status: NqrStatus) -> Result<Option<Event>, Refusal> {
+        let reason = match status {
+            NqrStatus::Ordered => "NQR check of unloaded goods ordered",
+            NqrStatus::Alarm if self.known_inspection(no)?.stage != Stage::Seized => "NQR alarm",
+            _ => return Ok(None),
+        };
+        Ok(self.refer(no, Channel::Examination, reason.to_owned())?.event)
+    }
+
+    pub(super) fn report_nqr(&self, no: InspectionNo, status: NqrStatus) -> Result<Decision, Refusal> {
+        let case = self.known_inspection(no)?;
+        // A refused referral refuses the report.
+        self.nqr_referral(no, status)?;
+        Decision::event(Event::NqrReported {
+            inspection: no,
+            equipment: case.equipment.clone(),
+            status,
+        })
+    }
+}
