@@ -228,7 +228,15 @@ pub(super) fn by_rules(family: ThreatFamily, study: &Study<'_>) -> Option<f64> {
 }
 
 fn by_anomalies(family: ThreatFamily, study: &Study<'_>) -> f64 {
-    let anomalies = study.outliers.anomalies.iter();
+    by_these(study.outliers.anomalies.iter(), family, study)
+}
+
+/// Natural-log likelihood ratio for a family, if the image had only these anomalies.
+pub(super) fn by_these<'a>(
+    anomalies: impl Iterator<Item = &'a Anomaly>,
+    family: ThreatFamily,
+    study: &Study<'_>,
+) -> f64 {
     let fitting = anomalies.filter(|anomaly| anomaly.could_be(family, study.order));
     let ratio = fitting.map(|anomaly| anomaly.ratio(study)).fold(0.0, f64::max);
     // What stands out stands out however little was seen; what does not may lie elsewhere.

@@ -8,12 +8,14 @@ use super::marks::Marks;
 use super::study::Study;
 use super::{Own, weight};
 use crate::interpretation::WEIGHT_CAP;
+use crate::radiography::DARK_MAX;
+use crate::radiography::anomaly::Anomaly;
 use crate::radiography::anomaly::field::{Window, quantile};
 use crate::radiography::signature::Signature;
 use crate::radiography::site::structure::{Mounting, Structure};
 use crate::radiography::site::structure_match::StructureMatch;
 use crate::radiography::site::{SiteParts, candidates};
-use crate::radiography::weigh::RATIO_PACKETS;
+use crate::radiography::weigh::{self, RATIO_PACKETS};
 
 /// An object is marked from this natural-log weight on: 0.5 dB, the lowest threshold that commissioning sets.
 const MARKED: f64 = 0.115;
@@ -115,6 +117,33 @@ pub(super) fn find_objects(
         let decibans = f64::from(weight(any_object(top))) / 1_000.0;
         let detail = format!("an object that the model's honest scans do not show: {decibans:+.1} dB");
         Finding::new(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
+    })
+}
+
+/// Where the rules find an anomaly under a mark of the model, the greater weight counts. The two have different false positives,
+/// and a model that was trained on simulated scans underrates soft objects in real ones.
+pub(super) fn corroborate(study: &Study<'_>, own: &mut Own, marks: &Marks<'_>) -> Option<Finding> {
+    if study.load.dark_share > DARK_MAX {
+        return None;
+    }
+    let agrees = |anomaly: &&Anomaly| {
+        anomaly.excess_kg > 0.0
+            && weigh::is_suspect(anomaly, study)
+            && marks.overlaps(study.scene.bounds_mm(&anomaly.window))
+    };
+    let agreed: Vec<&Anomaly> = study.outliers.anomalies.iter().filter(agrees).collect();
+    let mut raised = None;
+    for family in [ThreatFamily::Narcotics, ThreatFamily::Explosives] {
+        let by_rules = weight(weigh::by_these(agreed.iter().copied(), family, study));
+        if by_rules > own[family.index()].unwrap_or(0).max(0) {
+            own[family.index()] = Some(by_rules);
+            raised.get_or_insert((family, by_rules));
+        }
+    }
+    raised.map(|(family, by_rules)| {
+        let decibans = f64::from(by_rules) / 1_000.0;
+        let detail = format!("the rules find an anomaly in the same place, and weigh it higher: {decibans:+.1} dB");
+        Finding::new(FindingCode::ImageWeighed, family.as_str(), detail)
     })
 }
 

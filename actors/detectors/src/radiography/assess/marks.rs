@@ -101,10 +101,14 @@ impl<'a> Marks<'a> {
 
     /// Marks a place unless it is part of an object that has a mark.
     fn add(&mut self, bounds_mm: [f64; 4], words: String) {
-        let meet = |a: [f64; 4], b: [f64; 4]| (0..2).all(|at| a[at] < b[at] + b[at + 2] && b[at] < a[at] + a[at + 2]);
-        if self.marked.len() < self.room && !self.marked.iter().any(|(known, _)| meet(*known, bounds_mm)) {
+        if self.marked.len() < self.room && !self.overlaps(bounds_mm) {
             self.marked.push((bounds_mm, words));
         }
+    }
+
+    pub(crate) fn overlaps(&self, bounds_mm: [f64; 4]) -> bool {
+        let meet = |a: [f64; 4], b: [f64; 4]| (0..2).all(|at| a[at] < b[at] + b[at + 2] && b[at] < a[at] + a[at + 2]);
+        self.marked.iter().any(|(known, _)| meet(*known, bounds_mm))
     }
 
     pub(crate) fn findings(self) -> impl Iterator<Item = Finding> {
