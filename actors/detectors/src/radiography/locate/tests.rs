@@ -498,7 +498,8 @@ fn a_scan_without_a_planned_length_is_unseen_if_it_lacks_an_end() {
     strips.iter_mut().for_each(|strip| strip.columns_planned = None);
     let ability = |strips: &[ImageStrip]| FinishedPass::of(strips, "22G1").declared_empty().ability();
     assert_eq!(ability(&strips), Ability::Clear);
-    strips.retain(|strip| strip.first_column + strip.width < DOORS);
+    // The cut is in the cargo space, in front of the doors.
+    strips.retain(|strip| strip.first_column + strip.width < DOORS - 30);
     assert_eq!(ability(&strips), Ability::Shielded);
 }
 
