@@ -132,7 +132,7 @@ impl NqrInterpreter {
         let Some((train, ability)) = view::view(waveform, findings) else {
             return Ability::Shielded;
         };
-        let searches = Searches::of(&train, LineTable::built_in());
+        let searches = Searches::of(&train, LineTable::built_in(), FALSE_ALARM);
         self.weigh(&searches, manifest, findings).max(ability)
     }
 

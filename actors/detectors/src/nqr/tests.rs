@@ -459,6 +459,19 @@ fn detection<'a>(check: &'a Check, name: &str) -> &'a Detection {
 }
 
 #[test]
+fn more_readings_of_a_package_raise_the_threshold_and_not_the_false_alarm_rate() {
+    let limit_kg = |readings: usize| {
+        let checked = check(LineTable::built_in(), &vec![QUIET; readings]);
+        match detection(&checked, "RDX") {
+            Detection::NotFound { limit_kg } => *limit_kg,
+            other => panic!("{other:?}"),
+        }
+    };
+    let ratio = limit_kg(7) / limit_kg(1);
+    assert!((1.04..1.12).contains(&ratio), "{ratio}");
+}
+
+#[test]
 fn a_cocaine_line_counts_for_narcotics_and_not_for_explosives() {
     for seed in 0..10 {
         let result = read(&COCAINE, seed);
