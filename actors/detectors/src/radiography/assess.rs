@@ -164,8 +164,8 @@ impl RadiographyInterpreter {
             Some(site) => match searcher.unlike(View::Side, &Look::of(study)) {
                 None if exports.is_some() => {
                     let by_rules = *own;
-                    findings.extend(by_site::find_objects(site, study, whole, own, marks));
-                    findings.extend(by_site::corroborate(study, own, marks));
+                    let by_model = by_site::find_objects(site, study, whole, own, marks);
+                    findings.extend(by_site::corroborate(study, own, marks).or(by_model));
                     by_site::keep_of_rules(&by_rules, study, own, marks);
                     by_site::weigh_as_undeclared(study, own);
                     mark_beside_the_search(study, marks);

@@ -330,7 +330,7 @@ fn real_honest_scans_are_released_and_do_not_weigh_for_undeclared_goods() {
 #[test]
 fn half_of_the_bags_and_dense_blocks_projected_into_real_scans_are_held_with_the_mark_on_them() {
     let (mut random, model) = (ChaCha8Rng::seed_from_u64(SEED), shipped());
-    let (mut projected, mut found) = (0, 0);
+    let (mut projected, mut found, mut corroborated) = (0, 0, 0);
     for real in real_scans() {
         for (pieces, size) in [(3, [0.6, 0.35, 25.0]), (1, [0.14, 0.14, 120.0])].repeat(12) {
             let (scan, objects) = real.with(pieces, size, &mut random);
@@ -338,7 +338,19 @@ fn half_of_the_bags_and_dense_blocks_projected_into_real_scans_are_held_with_the
             let on_object = |mark: &PixelBox| objects.iter().any(|object| object.overlaps(mark));
             projected += 1;
             found += usize::from(is_held(&result) && marks(&result).iter().any(on_object));
+            // A case keeps only the first finding of a code and field.
+            let mut weighed = result
+                .findings
+                .iter()
+                .filter(|one| one.code == FindingCode::ImageWeighed);
+            if let Some(finding) = weighed.next().filter(|one| one.detail.contains("both find")) {
+                let decibans = f64::from(result.weights.of(ThreatFamily::Explosives)) / 1_000.0;
+                assert!(finding.detail.ends_with(&format!("{decibans:+.1} dB")), "{result:?}");
+                corroborated += 1;
+            }
+            assert_eq!(weighed.next(), None);
         }
     }
     assert!(found * 2 >= projected, "{found} of {projected}");
+    assert!(projected == 0 || corroborated > 0);
 }

@@ -121,7 +121,7 @@ pub(super) fn find_objects(
 }
 
 /// Where the rules find an anomaly under a mark of the model, the greater weight counts. The two have different false positives,
-/// and a model that was trained on simulated scans underrates soft objects in real ones.
+/// and a model that was trained on simulated scans underrates soft objects in real ones. The finding replaces the model's own.
 pub(super) fn corroborate(study: &Study<'_>, own: &mut Own, marks: &Marks<'_>) -> Option<Finding> {
     if study.load.dark_share > DARK_MAX {
         return None;
@@ -137,13 +137,13 @@ pub(super) fn corroborate(study: &Study<'_>, own: &mut Own, marks: &Marks<'_>) -
         let by_rules = weight(weigh::by_these(agreed.iter().copied(), family, study));
         if by_rules > own[family.index()].unwrap_or(0).max(0) {
             own[family.index()] = Some(by_rules);
-            raised.get_or_insert((family, by_rules));
+            raised = Some(by_rules);
         }
     }
-    raised.map(|(family, by_rules)| {
+    raised.map(|by_rules| {
         let decibans = f64::from(by_rules) / 1_000.0;
-        let detail = format!("the rules find an anomaly in the same place, and weigh it higher: {decibans:+.1} dB");
-        Finding::new(FindingCode::ImageWeighed, family.as_str(), detail)
+        let detail = format!("an object that the model and the rules both find: {decibans:+.1} dB");
+        Finding::new(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
     })
 }
 
@@ -160,7 +160,7 @@ pub(super) fn keep_of_rules(by_rules: &Own, study: &Study<'_>, own: &mut Own, ma
 }
 
 /// In a container that is declared empty and shows no load, the model's object counts for undeclared goods in the place of the
-/// rules' anomalies, whose marks are not shown.
+/// rules' other anomalies, whose marks are not shown.
 pub(super) fn weigh_as_undeclared(study: &Study<'_>, own: &mut Own) {
     if study.contents.as_ref().is_some_and(|contents| !contents.is_load()) {
         let by_object = own[ThreatFamily::Narcotics.index()].map(|any| any + weight(NO_LOAD.ln()));
