@@ -223,7 +223,9 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
     failed(&by(&port, ben, &record("broken")).await, "--samples-to");
     let gate = async || {
         let shown = by(&port, ana, &format!("inspection show {CONTAINER}")).await.good();
-        let entries = shown["release_gate"].as_array().unwrap_or_else(|| panic!("{shown}"));
+        let entries = shown["inspection"]["release_gate"]
+            .as_array()
+            .unwrap_or_else(|| panic!("{shown}"));
         Vec::from_iter(entries.iter().map(|entry| entry["kind"].as_str().unwrap())).join(" ")
     };
     assert_eq!(gate().await, "nqr_check examination");
