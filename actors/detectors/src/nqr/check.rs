@@ -6,7 +6,6 @@ use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::NqrWaveform;
 use portcullis_domain::visit::NqrStatus;
 
-use super::FALSE_ALARM;
 use super::line_table::LineTable;
 use super::search::{Searches, Seen};
 use super::view::view;
@@ -61,7 +60,7 @@ pub enum Detection {
 }
 
 impl Check {
-    /// Searches the readings of one package, one for each carrier. They share one [`FALSE_ALARM`] probability.
+    /// Searches the readings of one package, one for each carrier.
     pub fn of(readings: &[NqrWaveform], table: &LineTable, manifest: &Manifest) -> Self {
         let mut substances: Vec<SubstanceResult> = table
             .substances
@@ -75,7 +74,7 @@ impl Check {
             .collect();
         let mut findings = Vec::new();
         for (train, _) in readings.iter().filter_map(|reading| view(reading, &mut findings)) {
-            let searches = Searches::of(&train, table, FALSE_ALARM / readings.len() as f64);
+            let searches = Searches::of(&train, table);
             for search in &searches.lines {
                 let detection = match search.seen {
                     Seen::Line(fit) => Detection::Found {

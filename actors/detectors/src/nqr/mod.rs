@@ -48,7 +48,7 @@ pub const VERSION: &str = "nqr-echo-train/2";
 pub const QUALITY_SHIELDED: f64 = 0.4;
 /// With less than this share, the view is degraded.
 pub const QUALITY_DEGRADED: f64 = 0.8;
-/// How often a line is named in a lane's reading, or in all readings of a package, that hold none; at most.
+/// How often a line is named in a reading that holds none, at most.
 pub const FALSE_ALARM: f64 = 1e-3;
 
 /// The mass that a clear view should show, kilograms.
@@ -132,7 +132,7 @@ impl NqrInterpreter {
         let Some((train, ability)) = view::view(waveform, findings) else {
             return Ability::Shielded;
         };
-        let searches = Searches::of(&train, LineTable::built_in(), FALSE_ALARM);
+        let searches = Searches::of(&train, LineTable::built_in());
         self.weigh(&searches, manifest, findings).max(ability)
     }
 

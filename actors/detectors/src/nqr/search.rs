@@ -1,5 +1,6 @@
 //! The search for every line of a table in one echo train, and whose line a signal is.
 
+use super::FALSE_ALARM;
 use super::interference::Interference;
 use super::line_table::LineTable;
 use super::lines::Line;
@@ -58,8 +59,7 @@ pub(super) enum Seen {
 }
 
 impl Searches {
-    /// `false_alarm` is the probability that noise alone is named as a threat.
-    pub(super) fn of(train: &Train, table: &LineTable, false_alarm: f64) -> Self {
+    pub(super) fn of(train: &Train, table: &LineTable) -> Self {
         let interference = Interference::find(train);
         let (mut lines, mut places) = (Vec::new(), 0);
         for (index, substance) in table.substances.iter().enumerate() {
@@ -74,7 +74,7 @@ impl Searches {
             0 => lines.iter().map(|search| search.places).sum(),
             places => places,
         };
-        let threshold = (tested.max(1) as f64 / false_alarm).ln();
+        let threshold = (tested.max(1) as f64 / FALSE_ALARM).ln();
         let seen: Vec<Seen> = lines
             .iter()
             .map(|search| search.attribute(&lines, threshold, train.rate_hz))
