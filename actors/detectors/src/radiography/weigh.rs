@@ -228,11 +228,11 @@ pub(super) fn by_rules(family: ThreatFamily, study: &Study<'_>) -> Option<f64> {
 }
 
 fn by_anomalies(family: ThreatFamily, study: &Study<'_>) -> f64 {
-    by_these(study.outliers.anomalies.iter(), family, study)
+    by_anomalies_among(study.outliers.anomalies.iter(), family, study)
 }
 
 /// Natural-log likelihood ratio for a family, if the image had only these anomalies.
-pub(super) fn by_these<'a>(
+pub(super) fn by_anomalies_among<'a>(
     anomalies: impl Iterator<Item = &'a Anomaly>,
     family: ThreatFamily,
     study: &Study<'_>,

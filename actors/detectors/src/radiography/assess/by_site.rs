@@ -134,7 +134,7 @@ pub(super) fn corroborate(study: &Study<'_>, own: &mut Own, marks: &Marks<'_>) -
     let agreed: Vec<&Anomaly> = study.outliers.anomalies.iter().filter(agrees).collect();
     let mut raised = None;
     for family in [ThreatFamily::Narcotics, ThreatFamily::Explosives] {
-        let by_rules = weight(weigh::by_these(agreed.iter().copied(), family, study));
+        let by_rules = weight(weigh::by_anomalies_among(agreed.iter().copied(), family, study));
         if by_rules > own[family.index()].unwrap_or(0).max(0) {
             own[family.index()] = Some(by_rules);
             raised = Some(by_rules);
