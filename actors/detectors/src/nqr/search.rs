@@ -12,8 +12,6 @@ use crate::interpretation::log_sum;
 const MASSES_KG: [f64; 5] = [0.5, 1.0, 2.0, 4.0, 8.0];
 /// Steps of the search, as a share of what can be told apart.
 const SEARCH_STEP: f64 = 0.4;
-/// How many tones are looked for in the window of one line before it is given up.
-const TONES_MAX: usize = 6;
 /// A score worth asking whether it comes from a tone.
 const SCORE_NOTICED: f64 = 4.0;
 /// With a larger share of a window unseen, finding nothing in it sets no limit.
@@ -164,13 +162,8 @@ fn search(train: &Train, substance: usize, line: &Line, interference: &Interfere
             _ => left_out.push(hertz),
         }
     }
-    for _ in 0..TONES_MAX {
-        let Some(best) = best(&fits).filter(|best| best.score > SCORE_NOTICED) else {
-            break;
-        };
-        if !filter.is_tone(best.hertz) {
-            break;
-        }
+    // A strong tone leaks into the whole window, so this may go on until nothing is left of it.
+    while let Some(best) = best(&fits).filter(|best| best.score > SCORE_NOTICED && filter.is_tone(best.hertz)) {
         fits.retain(|fit| {
             let spoiled = (fit.hertz - best.hertz).abs() <= 2.0 * filter.resolution_hz();
             if spoiled {

@@ -109,6 +109,16 @@ mod tests {
     }
 
     #[test]
+    fn a_tone_that_leaks_into_the_whole_window_of_a_line_raises_no_alarm() {
+        // Empty packages in which a strong transmitter keeps step with the pulses.
+        for label in ["180", "395", "574", "824", "1058"] {
+            let readings = Package::default().readings(5, label);
+            let check = Check::of(&readings, LineTable::built_in(), &Manifest::default());
+            assert_eq!(check.alarms().next(), None, "{label}");
+        }
+    }
+
+    #[test]
     fn large_masses_raise_no_alarm_for_their_neighbours() {
         for substance in Substance::THREATS.into_iter().chain(Substance::LOOK_ALIKES) {
             let tried = trials(Some((substance, 40.0)), 4, 1, u32::MAX);
