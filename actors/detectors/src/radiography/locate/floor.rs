@@ -5,7 +5,7 @@
 use std::ops::{Range, RangeInclusive};
 
 use super::roof::Skyline;
-use super::{AIR_MAX, Frame, Raster, View, cells, quantile, sampled};
+use super::{AIR_MAX, Body, Frame, Raster, View, cells, quantile, sampled};
 
 /// A container is at least this high inside, millimetres.
 const HEIGHT_MIN_MM: f64 = 1_200.0;
@@ -37,6 +37,8 @@ const STATED_OFF_MM: f64 = 90.0;
 const BAND_MM: f64 = 330.0;
 /// That band is lighter than this, g/cm². Anything heavier is a low load.
 const BAND_MAX: f32 = 70.0;
+/// The floors of two boxes on one chassis differ by at most this, millimetres.
+const TWIN_OFF_MM: f64 = 90.0;
 
 /// How the floor is known.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -98,6 +100,23 @@ pub(super) fn find(
         None if view == View::Above => (*usual.end(), Floor::Estimated),
         None => (profile.end_of_load(usual), Floor::Estimated),
     })
+}
+
+/// Two boxes stand on one deck. If the floor of one is only estimated, and a free edge shows at the level of the other's, that is it.
+pub(super) fn level_with_twin(raster: &Raster, body: &mut Body, twin: &Body) {
+    if (body.floor, twin.floor) != (Floor::Estimated, Floor::Seen) {
+        return;
+    }
+    let joint = body.columns.start.max(twin.columns.start) as f64;
+    let level = (twin.frame.in_image(joint, twin.rows as f64).1 - body.frame.in_image(joint, 0.0).1).round() as usize;
+    let (profile, off) = (
+        Profile::of(raster, body.frame, &body.columns),
+        cells(TWIN_OFF_MM, raster.cell_mm().1),
+    );
+    let mut free = (level.saturating_sub(off)..=level + off).take_while(|row| profile.is_free_above(*row));
+    if let Some(row) = free.find_map(|row| profile.step_at(row)) {
+        (body.rows, body.floor) = (row, Floor::Seen);
+    }
 }
 
 /// The last stated row in the frame, halfway along the box.

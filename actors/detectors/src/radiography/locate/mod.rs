@@ -149,7 +149,11 @@ impl Vehicle {
         let bodies = roofs
             .iter()
             .filter_map(|roof| Body::under(roof, &carried, raster, &skyline, view));
-        let bodies: Vec<Body> = bodies.collect();
+        let mut bodies: Vec<Body> = bodies.collect();
+        if let (View::Side, [left, right]) = (view, bodies.as_mut_slice()) {
+            floor::level_with_twin(raster, left, right);
+            floor::level_with_twin(raster, right, left);
+        }
         let (first, last) = (bodies.first()?, bodies.last()?);
         let tall = |columns| skyline.tall_columns(columns) as f64 * raster.cell_mm().0;
         let (left, right) = (tall(0..first.columns.start), tall(last.columns.end..raster.columns()));

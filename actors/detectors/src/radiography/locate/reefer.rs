@@ -49,16 +49,19 @@ impl Unit {
         let ends = [(Side::Left, left), (Side::Right, right)].into_iter();
         let sightings = ends.filter_map(|(side, body)| {
             let end = End { raster, body, side };
-            match view {
+            let sighting = match view {
                 View::Side => end
                     .seen_from_the_side()
                     .filter(|seen| seen.unit.evident || cab.is_none_or(|cab| cab == side)),
                 // The front passes the beam first.
                 View::Above => (side == cab.unwrap_or(Side::Left)).then(|| end.seen_from_above())?,
-            }
+            }?;
+            // The gusset behind the doors stands out as much as a bulkhead, but has no machinery before it.
+            let signs = (sighting.unit.evident, !end.is_bare(), end.shows_machinery());
+            Some((signs, sighting))
         });
-        let best = sightings.max_by(|a, b| a.unit.evident.cmp(&b.unit.evident).then(a.excess.total_cmp(&b.excess)));
-        best.map(|sighting| sighting.unit)
+        let best = sightings.max_by(|a, b| a.0.cmp(&b.0).then(a.1.excess.total_cmp(&b.1.excess)));
+        best.map(|(_, sighting)| sighting.unit)
     }
 
     /// Where a unit that does not show would be: at the front, unless only that end is bare.
@@ -82,8 +85,7 @@ impl End<'_> {
     fn seen_from_the_side(&self) -> Option<Sighting> {
         let top = |depth| headroom(self.raster, self.body, self.side, depth);
         let behind = |share| quantile(self.depths(BEHIND_MM).filter_map(top), share);
-        // The top rows of a fan beam cross only a corner of the box.
-        let like_machinery = self.is_like_machinery(self.body.rows / 4..self.body.rows, UNEVEN_MIN);
+        let like_machinery = self.shows_machinery();
         let load = behind(0.75)?;
         let profile: Vec<f32> = self
             .depths(BULKHEAD_MM)
@@ -140,6 +142,11 @@ impl End<'_> {
             .flat_map(|depth| (0..self.body.rows).map(move |row| (depth, row)));
         quantile(cells.filter_map(|(depth, row)| self.areal(depth, row)), 0.5)
             .is_some_and(|median| median < *MACHINERY.start())
+    }
+
+    /// From the side. The top rows of a fan beam cross only a corner of the box.
+    fn shows_machinery(&self) -> bool {
+        self.is_like_machinery(self.body.rows / 4..self.body.rows, UNEVEN_MIN)
     }
 
     fn is_like_machinery(&self, rows: Range<usize>, uneven: f32) -> bool {

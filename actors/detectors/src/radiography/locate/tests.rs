@@ -307,6 +307,73 @@ fn a_reefer_unit_is_a_region_of_its_own_at_either_end_declared_or_not() {
 }
 
 #[test]
+fn a_gusset_at_the_doors_does_not_draw_the_reefer_unit_to_that_end() {
+    let reefer = Drawing::truck()
+        .with(FRONT + 10..FRONT + 37, CEILING..FLOOR, 0.5)
+        .with(FRONT + 12..FRONT + 37, FLOOR - 50..FLOOR - 5, 0.1)
+        // A light bulkhead, and a heavier gusset.
+        .with(FRONT + 53..FRONT + 56, CEILING..FLOOR, 0.86)
+        .with(DOORS - 48..DOORS - 15, CEILING..CEILING + 80, 0.75);
+    let with_cartons = reefer.clone().with(DOORS - 45..DOORS - 15, CEILING + 30..FLOOR, 0.4);
+    for (name, drawing) in [("empty", reefer), ("cartons at the doors", with_cartons)] {
+        for mirrored in [false, true] {
+            let drawing = Drawing {
+                mirrored,
+                ..drawing.clone()
+            };
+            let [(left, _), (right, _), ..] = FinishedPass::of(&drawing.strips(None), "22R1")
+                .outline()
+                .reefer_unit
+                .unwrap();
+            let bulkhead = if mirrored { COLUMNS - left } else { right };
+            assert!(
+                (FRONT + 48..FRONT + 64).contains(&bulkhead),
+                "{name}, mirrored {mirrored}: {bulkhead}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_floor_that_the_chassis_does_not_give_away_is_found_at_the_level_of_its_twin() {
+    // Without a deck, only the underside tells the height, and under the second box it hangs low.
+    let twins = Drawing::air()
+        .with_box(FRONT)
+        .with_box(DOORS + 8)
+        .with(FRONT..DOORS + 614, FLOOR + 16..FLOOR + 30, 0.3)
+        .with(DOORS + 8..DOORS + 614, FLOOR + 30..ROWS - 2, 0.3);
+    let bottoms = |drawing: &Drawing| Vec::from_iter(drawing.seen().outline().boxes.iter().map(|corners| corners[2].1));
+    let found = bottoms(&twins);
+    assert!(
+        found.len() == 2 && found.iter().all(|row| row.abs_diff(FLOOR) <= 3),
+        "{found:?}"
+    );
+    // The top of a low load is not at that level.
+    let found = bottoms(&twins.with(DOORS + 8..DOORS + 614, FLOOR - 30..FLOOR, 0.3));
+    assert!(found[1] >= FLOOR - 3, "{found:?}");
+}
+
+#[test]
+fn no_window_of_the_search_spans_the_joint_of_two_boxes_and_an_object_beside_it_keeps_its_windows() {
+    let (joint, rows) = (DOORS + 4, 180..200);
+    let twins = Drawing::truck()
+        .with_box(DOORS + 8)
+        .with(DOORS - 45..DOORS - 15, rows.clone(), 0.5)
+        .with(DOORS + 16..DOORS + 46, rows.clone(), 0.5)
+        .seen();
+    let candidates = twins.interpreter.candidates(&twins.manifest, &|_| true).unwrap();
+    let windows = candidates.iter().map(|candidate| candidate.bounds);
+    let spans = |[left, _, right, _]: &[u32; 4]| left.midpoint(*right).abs_diff(joint) + 6 < (right - left) / 4;
+    assert_eq!(windows.clone().find(spans), None);
+    for object in [DOORS - 45..DOORS - 15, DOORS + 16..DOORS + 46] {
+        let shows = |[left, top, right, bottom]: [u32; 4]| {
+            object.contains(&left.midpoint(right)) && rows.contains(&top.midpoint(bottom))
+        };
+        assert!(windows.clone().any(shows), "{object:?}");
+    }
+}
+
+#[test]
 fn goods_behind_a_false_wall_are_load() {
     let wall = Drawing::truck().with(FRONT + 53..FRONT + 56, CEILING..FLOOR, 0.3);
     let seen = wall.with(FRONT + 10..FRONT + 53, CEILING + 70..FLOOR, 0.03).seen();
