@@ -241,11 +241,6 @@ impl Scan {
         let columns = columns.min(STRIP_SAMPLES_MAX as u32 / self.height);
         let strip = |first_column: u32| {
             let width = columns.min(length - first_column);
-            let column = |column: u32| {
-                self.pixels[kept.start + column as usize..]
-                    .iter()
-                    .step_by(self.width as usize)
-            };
             ImageStrip {
                 first_column,
                 columns_planned: Some(length),
@@ -257,11 +252,23 @@ impl Scan {
                 energies: vec![EnergyImage {
                     endpoint_kev,
                     references: None,
-                    pixels: (first_column..first_column + width).flat_map(column).copied().collect(),
+                    pixels: self.transposed(kept.start + first_column as usize, width as usize),
                 }],
             }
         };
         Ok((0..length).step_by(columns as usize).map(strip).collect())
+    }
+
+    /// So many columns from the `first` on, one after the other. It reads along the rows, as the pixels lie in memory.
+    fn transposed(&self, first: usize, columns: usize) -> Vec<u16> {
+        let height = self.height as usize;
+        let mut pixels = vec![0; columns * height];
+        for (row, line) in self.pixels.chunks_exact(self.width as usize).enumerate() {
+            for (column, pixel) in pixels.chunks_exact_mut(height).zip(&line[first..]) {
+                column[row] = *pixel;
+            }
+        }
+        pixels
     }
 
     /// The same with square groups of pixels averaged, as few as make it fit into strips.

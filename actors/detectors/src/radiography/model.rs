@@ -15,6 +15,8 @@
 
 mod training;
 
+use std::sync::OnceLock;
+
 use portcullis_domain::codec::{Canonical, CodecError, Reader, to_bytes};
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -227,7 +229,20 @@ pub struct ImageModel {
     structures: Vec<StructureMatch>,
     /// The site model that searches side views in 8 bits, on which `parts` abstain.
     exports: Option<Box<Self>>,
+    digest: CachedDigest,
 }
+
+/// Every pass asks for the digest, and a model has a megabyte. Whatever changes the model resets this.
+#[derive(Debug, Clone, Default)]
+struct CachedDigest(OnceLock<Digest>);
+
+impl PartialEq for CachedDigest {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for CachedDigest {}
 
 impl ImageModel {
     /// Checks the parts. Until [`ImageModel::trained_on`] says what it has seen, the model abstains.
@@ -244,6 +259,7 @@ impl ImageModel {
             site: None,
             structures: Vec::new(),
             exports: None,
+            digest: CachedDigest::default(),
         })
     }
 
@@ -298,7 +314,7 @@ impl ImageModel {
         let exports = Self::with_site(other.parts.name.clone(), site.clone(), training)?;
         Ok(Self {
             exports: Some(Box::new(exports)),
-            ..self
+            ..self.changed()
         })
     }
 
@@ -310,7 +326,10 @@ impl ImageModel {
     /// The model as it was before [`ImageModel::with_exports`], with that digest.
     #[must_use]
     pub fn without_exports(self) -> Self {
-        Self { exports: None, ..self }
+        Self {
+            exports: None,
+            ..self.changed()
+        }
     }
 
     /// A site model that also compares structures with these honest ones, each with its shipment. One that fewer than 8 shipments
@@ -320,7 +339,7 @@ impl ImageModel {
         let wanted = Structure::ALL.into_iter().filter(|_| self.site.is_some());
         Self {
             structures: wanted.filter_map(|one| StructureMatch::of(one, pictures)).collect(),
-            ..self
+            ..self.changed()
         }
     }
 
@@ -362,7 +381,7 @@ impl ImageModel {
     ) -> Self {
         Self {
             training: Some([Training::of(side), Training::of(above)]),
-            ..self
+            ..self.changed()
         }
     }
 
@@ -391,7 +410,14 @@ impl ImageModel {
 
     /// What policies name it by.
     pub fn digest(&self) -> Digest {
-        Digest::of(&to_bytes(self))
+        *self.digest.0.get_or_init(|| Digest::of(&to_bytes(self)))
+    }
+
+    fn changed(self) -> Self {
+        Self {
+            digest: CachedDigest::default(),
+            ..self
+        }
     }
 
     /// What an image weighs for each family that the model knows, or why the model abstains.

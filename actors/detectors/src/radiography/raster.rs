@@ -156,8 +156,9 @@ pub(super) struct Raster {
     dead_rows: DeadRows,
     /// The lowest level above 0 that any pixel had.
     least_signal: u16,
-    /// The distinct pixel values in ascending order, until there are more than 8 bits hold.
-    values: Vec<u16>,
+    /// A bit for each pixel value that was met, and their count, until there are more than 8 bits hold.
+    values: Vec<u64>,
+    distinct: usize,
 }
 
 impl Raster {
@@ -185,7 +186,8 @@ impl Raster {
             reported_dead: vec![false; strip.height as usize],
             dead_rows: DeadRows::default(),
             least_signal: u16::MAX,
-            values: Vec::new(),
+            values: vec![0; (1 << 16) / 64],
+            distinct: 0,
         })
     }
 
@@ -282,20 +284,22 @@ impl Raster {
             if !self.has_8_bits() {
                 return;
             }
-            if let Err(at) = self.values.binary_search(pixel) {
-                self.values.insert(at, *pixel);
+            let (word, bit) = (&mut self.values[usize::from(pixel / 64)], 1 << (pixel % 64));
+            if *word & bit == 0 {
+                *word |= bit;
+                self.distinct += 1;
             }
         }
     }
 
     /// Whether its pixels have no more distinct values than 8 bits hold.
     pub(super) fn has_8_bits(&self) -> bool {
-        self.values.len() <= 256
+        self.distinct <= 256
     }
 
     /// Whether its pixels use most of the values of 8 bits, and no others.
     pub(super) fn fills_8_bits(&self) -> bool {
-        self.has_8_bits() && self.values.len() > 200
+        self.has_8_bits() && self.distinct > 200
     }
 
     fn find_dead_rows(&mut self, levels: &[u16]) {

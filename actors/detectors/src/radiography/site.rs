@@ -73,35 +73,45 @@ pub struct Classifier {
 impl Classifier {
     /// Natural-log odds, among the training examples, that a candidate shows an object.
     pub fn score(&self, candidate: &Candidate) -> f64 {
-        (f64::from(self.bias) + self.sum(candidate, 1)) * MILLI_DECIBAN
+        self.log_odds(self.trees.iter().filter_map(|tree| leaf(tree, candidate)).sum())
     }
 
     /// The best candidates with their scores, the highest first. A sample of the trees shortlists them, which saves most of the time.
     pub(super) fn best<T>(&self, found: Vec<(Candidate, T)>, count: usize) -> Vec<(f64, T)> {
         let step = self.trees.len().div_ceil(SHORTLIST.0).max(1);
-        let mut rough = Vec::from_iter(found.into_iter().map(|one| (self.sum(&one.0, step), one)));
-        rough.sort_by(|a, b| b.0.total_cmp(&a.0));
-        let shortlist = rough.into_iter().take(SHORTLIST.1.max(count));
-        let mut scored = Vec::from_iter(shortlist.map(|(_, (candidate, with))| (self.score(&candidate), with)));
-        scored.sort_by(|a, b| b.0.total_cmp(&a.0));
-        scored.truncate(count);
-        scored
+        let shortlist = self.ranked(found, step).take(SHORTLIST.1.max(count));
+        let best = self.ranked(shortlist.map(|(_, one)| one).collect(), 1).take(count);
+        best.map(|(sum, (_, with))| (self.log_odds(sum), with)).collect()
     }
 
-    /// Of every `step`th tree, milli-decibans.
-    fn sum(&self, candidate: &Candidate, step: usize) -> f64 {
-        let leaf = |tree: &Tree| {
-            let mut node = tree.nodes.first()?;
-            while let Some(split) = node.split {
-                let left = i32::from(*candidate.features.get(usize::from(split.feature))?) <= split.threshold;
-                node = tree
-                    .nodes
-                    .get(usize::from(if left { split.left } else { split.right }))?;
+    /// With the sum of every `step`th tree in milli-decibans, the highest first.
+    fn ranked<T>(&self, found: Vec<(Candidate, T)>, step: usize) -> impl Iterator<Item = (f64, (Candidate, T))> {
+        let mut ranked = Vec::from_iter(found.into_iter().map(|one| (0.0_f64, one)));
+        // Tree by tree, because all of them do not fit into the cache.
+        for tree in self.trees.iter().step_by(step) {
+            for (sum, (candidate, _)) in &mut ranked {
+                *sum += leaf(tree, candidate).unwrap_or(0.0);
             }
-            Some(f64::from(node.value))
-        };
-        self.trees.iter().step_by(step).filter_map(leaf).sum()
+        }
+        ranked.sort_by(|a, b| b.0.total_cmp(&a.0));
+        ranked.into_iter()
     }
+
+    fn log_odds(&self, sum: f64) -> f64 {
+        (f64::from(self.bias) + sum) * MILLI_DECIBAN
+    }
+}
+
+/// The value of the leaf that a candidate reaches, milli-decibans.
+fn leaf(tree: &Tree, candidate: &Candidate) -> Option<f64> {
+    let mut node = tree.nodes.first()?;
+    while let Some(split) = node.split {
+        let left = i32::from(*candidate.features.get(usize::from(split.feature))?) <= split.threshold;
+        node = tree
+            .nodes
+            .get(usize::from(if left { split.left } else { split.right }))?;
+    }
+    Some(f64::from(node.value))
 }
 
 /// What a site model is made of.

@@ -12,6 +12,7 @@ use crate::{Interpretation, WEIGHT_CAP};
 
 mod learned;
 mod marks;
+mod site;
 
 const PITCH_UM: u32 = 10_000;
 const ROWS: u32 = 240;

@@ -33,18 +33,13 @@ pub(super) fn grey(image: DynamicImage, findings: &mut Vec<Finding>) -> Result<V
         return Ok(image.into_luma16().into_raw());
     }
     let width = image.width() as usize;
-    let (mut pixels, coloured): (Vec<u16>, Vec<bool>) = image
-        .into_rgb16()
-        .pixels()
-        .map(|pixel| {
-            let mut channels = pixel.0;
-            channels.sort_unstable();
-            let coloured = channels[2] - channels[0] > COLOURED;
-            // The median keeps the grey levels of the file, which a mean would fill in with chroma noise. A coloured area may
-            // cover anything, so it is as dark as it can be.
-            (channels[usize::from(!coloured)], coloured)
-        })
-        .unzip();
+    let (mut pixels, coloured) = match image {
+        DynamicImage::ImageRgb8(image) => without_colour(image.as_raw(), |channel| u16::from(channel) * 257),
+        other => without_colour(other.into_rgb16().as_raw(), |channel| channel),
+    };
+    if !coloured.contains(&true) {
+        return Ok(pixels);
+    }
     let marked = || (0..coloured.len()).filter(|at| coloured[*at]);
     let count = marked().count();
     if count as f64 > COLOURED_SHARE_MAX * pixels.len() as f64 {
@@ -68,6 +63,25 @@ pub(super) fn grey(image: DynamicImage, findings: &mut Vec<Finding>) -> Result<V
         findings.push(Finding::new(FindingCode::ValueUnreadable, "colour", detail));
     }
     Ok(pixels)
+}
+
+/// The grey value of each RGB pixel, and whether it is coloured. `widen` gives a channel 16 bits.
+fn without_colour<T: Copy>(channels: &[T], widen: impl Fn(T) -> u16) -> (Vec<u16>, Vec<bool>) {
+    let (rgb, _) = channels.as_chunks::<3>();
+    let (mut pixels, mut coloured) = (vec![0; rgb.len()], vec![false; rgb.len()]);
+    for ((pixel, coloured), rgb) in pixels.iter_mut().zip(&mut coloured).zip(rgb) {
+        let [red, green, blue] = rgb.map(&widen);
+        let (low, high) = (red.min(green), red.max(green));
+        *coloured = high.max(blue) - low.min(blue) > COLOURED;
+        // The median keeps the grey levels of the file, which a mean would fill in with chroma noise. A coloured area may
+        // cover anything, so it is as dark as it can be.
+        *pixel = if *coloured {
+            low.min(blue)
+        } else {
+            blue.min(high).max(low)
+        };
+    }
+    (pixels, coloured)
 }
 
 fn has_varying_alpha(image: &DynamicImage) -> bool {

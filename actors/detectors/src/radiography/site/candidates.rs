@@ -3,9 +3,10 @@
 //! No feature tells left from right, so a mirrored scan gives the same evidence and flips need no training.
 
 use std::f32::consts::TAU;
+use std::sync::LazyLock;
 
 use super::matching::{MATCHES, Rows};
-use super::planes::{Blocks, Planes};
+use super::planes::{Blocks, Planes, greater};
 use super::proposals::{MEASURES, SIZES_MM, Sweep, depth};
 use crate::radiography::anomaly::field::{Field, Window, quantile};
 use crate::radiography::anomaly::greys::Greys;
@@ -23,6 +24,9 @@ const ENDS_MM: f64 = 900.0;
 const APART_MM: f64 = 300.0;
 /// Directions in which the outline of an object is looked for.
 const RAYS: usize = 16;
+/// Their sines and cosines.
+static DIRECTIONS: LazyLock<[(f32, f32); RAYS]> =
+    LazyLock::new(|| std::array::from_fn(|ray| libm::sincosf(TAU * (ray as f32 + 0.5) / RAYS as f32)));
 /// Contrasts are compared with each other after adding this, g/cm².
 const NOISE: f32 = 1.0;
 
@@ -172,26 +176,22 @@ fn lines(planes: &Planes<'_>, window: &Window, usual: f32) -> [f32; 5] {
 /// How far the thinnest and the thickest tenth of the window lie from its median, and that median over the one around it.
 fn spread(field: &Field, window: &Window) -> [f32; 3] {
     let step = (window.columns.len() * window.rows.len() / 48) | 1;
-    let sorted = |cells: &mut dyn Iterator<Item = (usize, usize)>| {
-        let mut values: Vec<f32> = cells.map(|(column, row)| field.at(column, row)).collect();
-        values.sort_unstable_by(f32::total_cmp);
-        values
-    };
-    let inside = sorted(&mut window.cells().step_by(step));
-    let frame = window.grown(4, field);
-    let (columns, rows) = (frame.columns, frame.rows);
-    let sides = rows
-        .clone()
-        .flat_map(|row| [(columns.start, row), (columns.end - 1, row)]);
-    let ends = columns
-        .clone()
-        .flat_map(|column| [(column, rows.start), (column, rows.end - 1)]);
-    let around = sorted(&mut sides.chain(ends));
+    let (first, top, height) = (window.columns.start, window.rows.start, window.rows.len());
+    let cells = (0..window.columns.len() * height).step_by(step);
+    let mut inside = Vec::from_iter(cells.map(|cell| field.at(first + cell / height, top + cell % height)));
+    inside.sort_unstable_by(f32::total_cmp);
+    let Window { columns, rows } = window.grown(4, field);
+    let mut around = [columns.start, columns.end - 1]
+        .map(|column| &field.column(column)[rows.clone()])
+        .concat();
+    for row in [rows.start, rows.end - 1] {
+        around.extend(columns.clone().map(|column| field.at(column, row)));
+    }
     let median = inside[inside.len() / 2];
     [
         median - inside[inside.len() / 10],
         inside[inside.len() * 9 / 10] - median,
-        median - around[around.len() / 2],
+        median - quantile(&mut around, 0.5),
     ]
 }
 
@@ -202,7 +202,7 @@ fn outline(field: &Field, window: &Window) -> [f32; 4] {
     let middle = (window.columns.start as f32 + half.0, window.rows.start as f32 + half.1);
     let (mut falls, mut rises) = ([0.0_f32; RAYS], [0.0_f32; RAYS]);
     for (ray, (fall, rise)) in falls.iter_mut().zip(&mut rises).enumerate() {
-        let (sin, cos) = libm::sincosf(TAU * (ray as f32 + 0.5) / RAYS as f32);
+        let (sin, cos) = DIRECTIONS[ray];
         let (x, y) = (half.0 * cos, half.1 * sin);
         let radius = (x * x + y * y).sqrt();
         let at = |distance: f32| {
@@ -215,7 +215,7 @@ fn outline(field: &Field, window: &Window) -> [f32; 4] {
         *fall = f32::MIN;
         for distance in (0.5 * radius) as usize..=(1.6 * radius) as usize {
             let step = at(distance as f32 - 1.0) - at(distance as f32 + 2.0);
-            (*fall, *rise) = (fall.max(step), rise.max(-step));
+            (*fall, *rise) = (greater(*fall, step), greater(*rise, -step));
         }
     }
     falls.sort_unstable_by(f32::total_cmp);

@@ -73,9 +73,11 @@ impl Rows {
                 inside: within && level,
             }
         };
-        offsets(window.columns.len())
-            .flat_map(|along| offsets(window.rows.len()).map(move |down| sample(along, down)))
-            .collect()
+        let (mut samples, downs) = (Vec::with_capacity(64), Vec::from_iter(offsets(window.rows.len())));
+        for along in offsets(window.columns.len()) {
+            samples.extend(downs.iter().map(|down| sample(along, *down)));
+        }
+        samples
     }
 
     /// How a window differs from the place that matches all of its patch best, and from those that match its surroundings

@@ -127,6 +127,12 @@ impl Blocks {
     }
 }
 
+/// [`f32::max`] in one instruction, where `best` is a number.
+#[inline(always)]
+pub(super) fn greater(best: f32, other: f32) -> f32 {
+    if other > best { other } else { best }
+}
+
 /// Start and end of the blocks before a range, of the range, and of the block after it.
 #[inline(always)]
 fn thirds(range: &Range<usize>, gap: usize, depth: usize, end: usize) -> [(usize, usize); 3] {

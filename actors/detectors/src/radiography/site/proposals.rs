@@ -3,7 +3,7 @@
 //! Nothing here is trained. A fixed number of windows goes on to the classifier, so the examples of a scan are small and
 //! include all its hard negatives.
 
-use super::planes::{Blocks, Planes};
+use super::planes::{Blocks, Planes, greater};
 use crate::radiography::anomaly::field::{Field, Window, quantile};
 
 /// Width and height of the windows, millimetres.
@@ -60,8 +60,10 @@ impl Measure {
         let salience = contrast.with(|column, row| contrast.at(column, row) / clutter[row].sqrt());
         let is_peak = |&(column, row): &(usize, usize)| {
             let own = salience.at(column, row);
-            let near = || Window::at((column, row), (1, 1)).grown(1, &salience).cells();
-            own > SALIENT && near().all(|(column, row)| salience.at(column, row) <= own)
+            own > SALIENT && {
+                let Window { mut columns, rows } = Window::at((column, row), (1, 1)).grown(1, &salience);
+                columns.all(|column| salience.column(column)[rows.clone()].iter().all(|near| *near <= own))
+            }
         };
         let found = salience.whole().cells().filter(is_peak);
         let mut found: Vec<_> = found.map(|at| (salience.at(at.0, at.1), at)).collect();
@@ -140,9 +142,9 @@ impl Sweep {
             let rows = row.saturating_sub(1)..(row + 2).min(contrast.rows);
             let far = |other: &usize| other.abs_diff(column) >= self.apart;
             let rivals = (0..contrast.columns).filter(far);
-            let rival = rivals.fold(0.0, |best: f32, other| {
+            let rival = rivals.fold(0.0, |best, other| {
                 let near = &contrast.column(other)[rows.clone()];
-                near.iter().copied().fold(best, f32::max)
+                greater(best, near.iter().copied().fold(0.0, greater))
             });
             let third = measure.peaks.iter().filter(|(_, at)| far(&at.0)).nth(2);
             let third = third.map_or(0.0, |(salience, _)| *salience);

@@ -30,7 +30,7 @@ fn way(name: &str) -> Way {
     }
 }
 
-fn parts() -> ImageParts {
+pub(super) fn parts() -> ImageParts {
     let view = |name| ViewParts {
         customary: Customary {
             all: Looks {
@@ -49,7 +49,7 @@ fn parts() -> ImageParts {
     }
 }
 
-fn weighed(goods: fn(u32, u32) -> f64, view: View, weighing: ImageWeighing) -> Interpretation {
+pub(super) fn weighed(goods: fn(u32, u32) -> f64, view: View, weighing: ImageWeighing) -> Interpretation {
     let mut interpreter = RadiographyInterpreter::seen_from(view).weighed_by(weighing);
     for strip in strips(goods) {
         interpreter.push_strip(&strip);
@@ -59,7 +59,7 @@ fn weighed(goods: fn(u32, u32) -> f64, view: View, weighing: ImageWeighing) -> I
 }
 
 /// A model of these parts that has seen even goods with and without a block.
-fn trained(parts: ImageParts) -> ImageModel {
+pub(super) fn trained(parts: ImageParts) -> ImageModel {
     let looks = [half_full, with_block].map(|goods| {
         let mut interpreter = look(&strips(goods));
         interpreter.finish();
@@ -72,7 +72,7 @@ fn learned() -> ImageWeighing {
     ImageWeighing::Learned(trained(parts()).into())
 }
 
-fn details(result: &Interpretation, code: FindingCode) -> Vec<&str> {
+pub(super) fn details(result: &Interpretation, code: FindingCode) -> Vec<&str> {
     let found = result.findings.iter().filter(|one| one.code == code);
     found.map(|one| one.detail.as_str()).collect()
 }

@@ -1,0 +1,100 @@
+//! 8-bit images searched by a site model, or by the part of a model for exports.
+
+use portcullis_domain::codec::to_bytes;
+use portcullis_domain::id::Digest;
+
+use super::learned::{details, parts, trained, weighed};
+use super::*;
+use crate::tree::{Node, Split, Tree};
+
+/// The feature with the contrast of a window against its thicker neighbour, and its value at 10 g/cm².
+const CONTRAST: (u16, i32) = (19, 12_280);
+
+/// Goods with a block of about 30 g/cm² at 2.8 m from the front.
+fn with_bag(column: u32, row: u32) -> f64 {
+    let bag = (300..340).contains(&column) && (160..200).contains(&row);
+    half_full(column, row) * if bag { 0.35 } else { 1.0 }
+}
+
+/// A site model to which a window with contrast weighs about so many decibans, and any other next to nothing.
+fn site_model(decibans: f64) -> ImageModel {
+    let leaf = |value| Node { value, split: None };
+    let root = Node {
+        value: 0,
+        split: Some(Split {
+            feature: CONTRAST.0,
+            threshold: CONTRAST.1,
+            left: 1,
+            right: 2,
+        }),
+    };
+    let nodes = vec![root, leaf(-20_000), leaf((1_000.0 * decibans) as i32)];
+    let site = SiteParts {
+        classifier: Classifier {
+            bias: 0,
+            trees: vec![Tree { nodes }],
+        },
+        calibration: Line::new(1.0, 0.0),
+        ratio_max: 1_000_000,
+        shown: 999,
+        ranking: Line::new(0.0, -1_000.0),
+        goods: None,
+    };
+    let looks = [half_full, with_bag].map(|goods| {
+        let mut interpreter = look(&strips(goods));
+        interpreter.finish();
+        interpreter.overview(&rice()).unwrap().0
+    });
+    ImageModel::of_site("site", site, &looks).unwrap()
+}
+
+fn by(model: ImageModel, goods: fn(u32, u32) -> f64) -> Interpretation {
+    weighed(goods, View::Side, ImageWeighing::Learned(model.into()))
+}
+
+fn for_exports(decibans: f64) -> ImageModel {
+    trained(parts()).with_exports(&site_model(decibans)).unwrap()
+}
+
+#[test]
+fn whatever_the_lowest_threshold_can_hold_has_a_mark() {
+    let held = by(site_model(0.6), with_bag);
+    assert!((590..=610).contains(&narcotics(&held)), "{held:?}");
+    let mark = details(&held, FindingCode::DensityAnomaly)[0];
+    assert!((2.7..3.1).contains(&from_front(mark)), "{mark}");
+    let released = by(site_model(0.4), with_bag);
+    assert!(!codes(&released).contains(&FindingCode::DensityAnomaly), "{released:?}");
+}
+
+#[test]
+fn the_rules_raise_the_weight_of_an_export_only_under_a_mark_of_the_model() {
+    let agreed = by(for_exports(1.0), with_bag);
+    assert!(narcotics(&agreed) > 10_000, "{agreed:?}");
+    let decibans = f64::from(narcotics(&agreed)) / 1_000.0;
+    assert_eq!(
+        details(&agreed, FindingCode::ImageWeighed),
+        [format!(
+            "an object that the model and the rules both find: {decibans:+.1} dB"
+        )]
+    );
+    let unmarked = by(for_exports(-3.0), with_bag);
+    assert!(narcotics(&unmarked) < 0, "{unmarked:?}");
+    assert!(narcotics(&by(for_exports(1.0), half_full)) < 0);
+}
+
+#[test]
+fn the_digest_follows_every_change_of_a_model() {
+    type Change = fn(ImageModel) -> ImageModel;
+    let changes: [Change; 3] = [
+        |model| model.with_exports(&site_model(1.0)).unwrap(),
+        ImageModel::without_exports,
+        |model| model.trained_on([], []),
+    ];
+    let mut model = trained(parts());
+    for change in changes {
+        let before = model.digest();
+        model = change(model);
+        assert_ne!(model.digest(), before);
+        assert_eq!(model.digest(), Digest::of(&to_bytes(&model)));
+    }
+}
