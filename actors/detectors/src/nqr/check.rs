@@ -1,7 +1,7 @@
 //! The check of one unloaded package: what was found in it, and how much of each other substance would have been.
 
 use portcullis_domain::evidence::ThreatFamily;
-use portcullis_domain::finding::Finding;
+use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::NqrWaveform;
 use portcullis_domain::visit::NqrStatus;
@@ -72,8 +72,11 @@ impl Check {
                 detection: Detection::NotChecked,
             })
             .collect();
-        let mut findings = Vec::new();
-        for (train, _) in readings.iter().filter_map(|reading| view(reading, &mut findings)) {
+        let (mut findings, mut jammed) = (Vec::new(), vec![false; substances.len()]);
+        for reading in readings {
+            let Some((train, _)) = view(reading, &mut findings) else {
+                continue;
+            };
             let searches = Searches::of(&train, table);
             for search in &searches.lines {
                 let detection = match search.seen {
@@ -89,11 +92,22 @@ impl Check {
                         _ => Detection::NotChecked,
                     },
                 };
+                jammed[search.substance] |= !search.left_out.is_empty();
                 let known = &mut substances[search.substance].detection;
                 if detection.rank() > known.rank() {
                     *known = detection;
                 }
             }
+        }
+        let is_lost = |one: &SubstanceResult| one.family.is_some() && one.detection == Detection::NotChecked;
+        let lost = substances
+            .iter()
+            .zip(jammed)
+            .filter(|(one, jammed)| *jammed && is_lost(one));
+        let lost = Vec::from_iter(lost.map(|(one, _)| one.name.as_str()));
+        if !lost.is_empty() {
+            let detail = format!("interference covers the lines of {}; repeat the check", lost.join(", "));
+            findings.push(Finding::new(FindingCode::NqrInterference, "echo_train", detail));
         }
         findings.sort_by_key(|finding| finding.code);
         findings.dedup_by_key(|finding| finding.code);

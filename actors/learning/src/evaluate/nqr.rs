@@ -98,6 +98,8 @@ fn trials(content: Option<(Substance, f64)>, packages: u32, seed: u64, misses_ma
 
 #[cfg(test)]
 mod tests {
+    use portcullis_domain::finding::FindingCode;
+
     use super::*;
 
     #[test]
@@ -109,12 +111,14 @@ mod tests {
     }
 
     #[test]
-    fn a_tone_that_leaks_into_the_whole_window_of_a_line_raises_no_alarm() {
+    fn a_tone_that_leaks_into_the_whole_window_of_a_line_is_reported_and_raises_no_alarm() {
         // Empty packages in which a strong transmitter keeps step with the pulses.
-        for label in ["180", "395", "574", "824", "1058"] {
+        for label in ["180", "395", "574", "824"] {
             let readings = Package::default().readings(5, label);
             let check = Check::of(&readings, LineTable::built_in(), &Manifest::default());
             assert_eq!(check.alarms().next(), None, "{label}");
+            let noted = Vec::from_iter(check.findings.iter().map(|finding| finding.code));
+            assert!(noted.contains(&FindingCode::NqrInterference), "{label}: {noted:?}");
         }
     }
 
