@@ -37,7 +37,7 @@ const STATED_OFF_MM: f64 = 90.0;
 const BAND_MM: f64 = 330.0;
 /// That band is lighter than this, g/cm². Anything heavier is a low load.
 const BAND_MAX: f32 = 70.0;
-/// The floors of two boxes on one chassis differ by at most this, millimetres.
+/// The edge of a floor is complete at most this far below that of another box on the chassis, millimetres.
 const TWIN_OFF_MM: f64 = 90.0;
 
 /// How the floor is known.
@@ -113,9 +113,10 @@ pub(super) fn level_with_twin(raster: &Raster, body: &mut Body, twin: &Body) {
         Profile::of(raster, body.frame, &body.columns),
         cells(TWIN_OFF_MM, raster.cell_mm().1),
     );
-    let mut free = (level.saturating_sub(off)..=level + off).take_while(|row| profile.is_free_above(*row));
+    // An edge above that level may be the top of a thin load.
+    let mut free = (level..=level + off).take_while(|row| profile.is_free_above(*row));
     if let Some(row) = free.find_map(|row| profile.step_at(row)) {
-        (body.rows, body.floor) = (row, Floor::Seen);
+        (body.rows, body.floor) = (row.max(level), Floor::Seen);
     }
 }
 

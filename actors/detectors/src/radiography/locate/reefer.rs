@@ -25,6 +25,8 @@ const MACHINERY: std::ops::RangeInclusive<f32> = 12.0..=60.0;
 const UNEVEN_MIN: f32 = 1.8;
 /// From above, where a stack of mixed goods looks much the same, it takes this to be evident.
 const UNEVEN_EVIDENT: f32 = 3.5;
+/// Between two ends, a bulkhead behind machinery counts so many times. No more, because packets can hide the machinery.
+const MACHINERY_COUNTS: f32 = 2.0;
 
 /// What could be a refrigeration unit.
 #[derive(Debug, Clone, PartialEq)]
@@ -57,11 +59,15 @@ impl Unit {
                 View::Above => (side == cab.unwrap_or(Side::Left)).then(|| end.seen_from_above())?,
             }?;
             // The gusset behind the doors stands out as much as a bulkhead, but has no machinery before it.
-            let signs = (sighting.unit.evident, !end.is_bare(), end.shows_machinery());
-            Some((signs, sighting))
+            let weight = if end.shows_machinery() { MACHINERY_COUNTS } else { 1.0 };
+            Some((
+                (sighting.unit.evident, !end.is_bare()),
+                weight * sighting.excess,
+                sighting.unit,
+            ))
         });
-        let best = sightings.max_by(|a, b| a.0.cmp(&b.0).then(a.1.excess.total_cmp(&b.1.excess)));
-        best.map(|(_, sighting)| sighting.unit)
+        let best = sightings.max_by(|a, b| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)));
+        best.map(|(_, _, unit)| unit)
     }
 
     /// Where a unit that does not show would be: at the front, unless only that end is bare.

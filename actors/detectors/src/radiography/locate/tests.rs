@@ -315,7 +315,14 @@ fn a_gusset_at_the_doors_does_not_draw_the_reefer_unit_to_that_end() {
         .with(FRONT + 53..FRONT + 56, CEILING..FLOOR, 0.86)
         .with(DOORS - 48..DOORS - 15, CEILING..CEILING + 80, 0.75);
     let with_cartons = reefer.clone().with(DOORS - 45..DOORS - 15, CEILING + 30..FLOOR, 0.4);
-    for (name, drawing) in [("empty", reefer), ("cartons at the doors", with_cartons)] {
+    let stuffed = with_cartons
+        .clone()
+        .with(FRONT + 10..FRONT + 48, CEILING..FLOOR - 50, 0.1);
+    for (name, drawing) in [
+        ("empty", reefer),
+        ("cartons at the doors", with_cartons),
+        ("stuffed", stuffed),
+    ] {
         for mirrored in [false, true] {
             let drawing = Drawing {
                 mirrored,
@@ -349,8 +356,14 @@ fn a_floor_that_the_chassis_does_not_give_away_is_found_at_the_level_of_its_twin
         "{found:?}"
     );
     // The top of a low load is not at that level.
-    let found = bottoms(&twins.with(DOORS + 8..DOORS + 614, FLOOR - 30..FLOOR, 0.3));
-    assert!(found[1] >= FLOOR - 3, "{found:?}");
+    for (height, transmission) in [(6, 0.3), (6, 0.7), (30, 0.3)] {
+        let found = bottoms(
+            &twins
+                .clone()
+                .with(DOORS + 8..DOORS + 614, FLOOR - height..FLOOR, transmission),
+        );
+        assert!(found[1] >= FLOOR - 3, "{height} cm: {found:?}");
+    }
 }
 
 #[test]

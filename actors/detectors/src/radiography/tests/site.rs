@@ -67,7 +67,7 @@ fn whatever_the_lowest_threshold_can_hold_has_a_mark() {
 }
 
 #[test]
-fn the_rules_raise_the_weight_of_an_export_only_under_a_mark_of_the_model() {
+fn the_rules_raise_the_weight_of_an_export_if_the_model_has_marked_the_object() {
     let agreed = by(for_exports(1.0), with_bag);
     assert!(narcotics(&agreed) > 10_000, "{agreed:?}");
     let decibans = f64::from(narcotics(&agreed)) / 1_000.0;
@@ -83,7 +83,7 @@ fn the_rules_raise_the_weight_of_an_export_only_under_a_mark_of_the_model() {
 }
 
 #[test]
-fn the_digest_follows_every_change_of_a_model() {
+fn a_changed_model_does_not_keep_its_cached_digest() {
     type Change = fn(ImageModel) -> ImageModel;
     let changes: [Change; 3] = [
         |model| model.with_exports(&site_model(1.0)).unwrap(),
