@@ -64,7 +64,7 @@ async fn the_page_takes_a_site_from_a_folder_to_activation_and_the_hold_rate_is_
     let held = tiers.iter().filter(|tier| **tier != "release").count() as f64 / tiers.len() as f64;
     let interval = stated["low"].as_f64().unwrap()..=stated["high"].as_f64().unwrap();
     assert!(
-        tiers.len() == 24 && interval.contains(&held),
+        tiers.len() == 48 && interval.contains(&held),
         "{tiers:?} against {stated}"
     );
 
