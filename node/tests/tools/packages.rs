@@ -5,7 +5,7 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use portcullis_test_support::{Missing, take_cluster_slot};
+use portcullis_test_support::{Missing, take_all_cluster_slots};
 use rustix::process::getuid;
 use tokio::process::Command;
 
@@ -116,7 +116,8 @@ async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_
         Missing::Docker.skip(why);
         return;
     }
-    take_cluster_slot();
+    // The nodes have the election timeouts of the Compose file, which other tests on the same cores would exceed.
+    take_all_cluster_slots();
     let project = format!("portcullis-test-{}", std::process::id());
     let images = [format!("{project}:first"), format!("{project}:second")];
     run(Command::new(deploy("container/build")).args([PROGRAM, &images[0]]))

@@ -181,7 +181,9 @@ async fn a_lane_and_screen_name_the_cobalt_in_real_files_with_or_without_a_price
         return;
     };
     let folder = tempfile::tempdir().unwrap();
-    let demo = Demo::start(folder.path(), &["--nodes", "1", "--lanes", "1", "--containers", "1"]).await;
+    // In real time: a faster clock shortens the timeout of a pass, which a busy machine then misses with these large files.
+    let arguments = ["--nodes", "1", "--lanes", "1", "--containers", "1", "--speed", "1"];
+    let demo = Demo::start(folder.path(), &arguments).await;
     let ask = async |arguments: &[&str]| {
         run(&[arguments, &["--endpoint", &demo.endpoints[0]]].concat())
             .await
