@@ -5,7 +5,7 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use portcullis_test_support::{Missing, take_all_cluster_slots};
+use portcullis_test_support::{Missing, long_run, take_all_cluster_slots};
 use rustix::process::getuid;
 use tokio::process::Command;
 
@@ -163,6 +163,10 @@ async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_
     flows(3).await;
     cluster.compose("start node-2").await.unwrap();
     cluster.healthy().await;
+    if !long_run("the partition, the rolling upgrade and the drill") {
+        stop.store(true, Ordering::Relaxed);
+        return load.await.unwrap();
+    }
 
     let (network, container) = (
         format!("{}_default", cluster.project),
