@@ -116,7 +116,7 @@ async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_
         Missing::Docker.skip(why);
         return;
     }
-    // The nodes have the election timeouts of the Compose file, which other tests on the same cores would exceed.
+    // The nodes have the election timeouts of `deploy/compose`, which other tests on the same cores would exceed.
     take_all_cluster_slots();
     let project = format!("portcullis-test-{}", std::process::id());
     let images = [format!("{project}:first"), format!("{project}:second")];
