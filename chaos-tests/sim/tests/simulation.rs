@@ -2,6 +2,7 @@
 //! `portcullis-chaos sim` runs as many as one likes.
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Command, Output};
 use std::time::Duration;
@@ -24,15 +25,15 @@ fn traced(seed: u64, trace: &Path) -> Output {
 }
 
 #[test]
-fn the_same_seed_gives_the_same_trace_to_the_byte_and_another_one_does_not() {
+fn the_same_seed_gives_the_same_trace_to_the_byte() {
     let place = tempfile::tempdir().unwrap();
-    let [first, second, other] = ["first", "second", "other"].map(|name| place.path().join(name));
-    let (one, two, another) = std::thread::scope(|scope| {
-        let runs =
-            [(3, &first), (3, &second), (4, &other)].map(|(seed, trace)| scope.spawn(move || traced(seed, trace)));
+    let [first, second] = ["first", "second"].map(|name| place.path().join(name));
+    let (one, two) = std::thread::scope(|scope| {
+        let runs = [&first, &second].map(|trace| scope.spawn(move || traced(3, trace)));
         runs.map(|run| run.join().unwrap()).into()
     });
     assert_eq!(one.stdout, two.stdout);
+    assert_eq!(serde_json::from_slice::<Outcome>(&one.stdout).unwrap().seed, 3);
     let (first, second) = (std::fs::read(first).unwrap(), std::fs::read(second).unwrap());
     assert!(first.len() > 100_000, "the trace says much: {} bytes", first.len());
     assert!(
@@ -40,9 +41,6 @@ fn the_same_seed_gives_the_same_trace_to_the_byte_and_another_one_does_not() {
         "the traces differ from byte {:?} on",
         first.iter().zip(&second).position(|(a, b)| a != b)
     );
-
-    let digest = |output: &Output| serde_json::from_slice::<Outcome>(&output.stdout).unwrap().digest;
-    assert_ne!(digest(&one), digest(&another));
 }
 
 /// The port has used selection, and attempts to escape it were refused.
@@ -78,7 +76,9 @@ async fn no_seed_of_a_bounded_share_breaks_a_promise() {
         until_failure: true,
         at_most: None,
     };
+    let mut digests = BTreeSet::new();
     let summary = sweep(&simulator, &plan, |outcome| {
+        digests.insert(outcome.digest.clone());
         assert_eq!(outcome.violations, [""; 0], "seed {}", outcome.seed);
         if outcome.seed == 3 {
             has_selected(outcome);
@@ -87,6 +87,7 @@ async fn no_seed_of_a_bounded_share_breaks_a_promise() {
     let summary = summary.await.unwrap();
     eprint!("{}", summary.table());
     assert!(summary.failed.is_empty());
+    assert_eq!(digests.len(), 3, "each seed runs differently");
     // Else this has shown nothing.
     assert!(
         summary.seeds == 3 && summary.faults > 10 && summary.answered > 1000,
