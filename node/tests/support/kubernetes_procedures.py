@@ -170,6 +170,7 @@ def upgrade(site: Site) -> None:
         site.start(index, old_manifest=index == 2)
         output(site.admin("cluster wait"))
     output(site.admin("cluster upgrade finish"))
+    site.check({1: 1, 2: 2, 3: 3})
 
 
 def restart_before_dns_follows(site: Site) -> None:

@@ -91,6 +91,12 @@ impl Composed {
         })
         .await;
     }
+
+    /// The log has at least this many entries.
+    async fn has_entries(&self, least: u64) {
+        let head: serde_json::Value = serde_json::from_str(&self.ask("log head -o json").await.unwrap()).unwrap();
+        assert!(head["size"].as_u64().unwrap() >= least, "{head}");
+    }
 }
 
 /// Takes a cluster and its images away, however the test ends.
@@ -165,7 +171,8 @@ async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_
     cluster.healthy().await;
     if !long_run("the partition, the rolling upgrade and the drill") {
         stop.store(true, Ordering::Relaxed);
-        return load.await.unwrap();
+        load.await.unwrap();
+        return cluster.has_entries(announced.load(Ordering::Relaxed)).await;
     }
 
     let (network, container) = (
@@ -198,9 +205,5 @@ async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_
     })
     .await;
     cluster.compose("run --rm node-1 drill run leader-lost").await.unwrap();
-    let head: serde_json::Value = serde_json::from_str(&cluster.ask("log head -o json").await.unwrap()).unwrap();
-    assert!(
-        head["size"].as_u64().unwrap() >= announced.load(Ordering::Relaxed),
-        "{head}"
-    );
+    cluster.has_entries(announced.load(Ordering::Relaxed)).await;
 }
