@@ -4,11 +4,9 @@
 //! with that prefix.
 
 mod budget;
-mod long_runs;
 mod outside_data;
 mod skip;
 
 pub use budget::{take_all_cluster_slots, take_cluster_slot};
-pub use long_runs::long_run;
 pub use outside_data::outside_xz;
 pub use skip::Missing;

@@ -33,8 +33,6 @@ pub enum Missing<'a> {
     S3,
     /// An executable of this name.
     Program(&'a str),
-    /// Time for long runs, which `TEST_LONG_RUNS` grants.
-    LongRuns,
 }
 
 impl Missing<'_> {
@@ -73,7 +71,6 @@ impl Missing<'_> {
             Self::Python => "python",
             Self::S3 => "s3",
             Self::Program(name) => name,
-            Self::LongRuns => "long-runs",
         }
     }
 

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::process::Stdio;
 use std::time::Duration;
 
-use portcullis_test_support::{Missing, long_run};
+use portcullis_test_support::Missing;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
@@ -81,11 +81,11 @@ async fn a_shift_is_worked_on_a_phone_in_the_plain_demo() {
     let Some(tools) = Tools::find().await else { return };
     let dir = tempfile::tempdir().unwrap();
     let demo = Demo::start(dir.path(), &[&SMALL[..], &["--nodes", "1"]].concat()).await;
-    let mut arguments = vec![demo.endpoints[0].as_str()];
-    if !long_run("the shift on a phone after the referral") {
-        arguments.push("short");
-    }
-    tools.start("console.py", &demo, &arguments).await.ends().await;
+    tools
+        .start("console.py", &demo, &[&demo.endpoints[0]])
+        .await
+        .ends()
+        .await;
     demo.interrupt().await;
 }
 

@@ -1,6 +1,6 @@
 //! The procedures of `docs/kubernetes.md`, on processes that get their configuration from the manifests.
 
-use portcullis_test_support::{Missing, long_run, take_all_cluster_slots};
+use portcullis_test_support::{Missing, take_all_cluster_slots};
 use tokio::process::Command;
 
 use crate::python_client::interpreter;
@@ -32,7 +32,6 @@ async fn pods_are_upgraded_replaced_added_backed_up_and_restored() {
     // The pods have the shipped election timeouts, which other clusters on the same cores would exceed.
     take_all_cluster_slots();
     let work = tempfile::tempdir().unwrap();
-    let all = long_run("the procedures after the installation and the upgrade");
     let ended = Command::new("unshare")
         .args(NAMESPACES)
         .arg(python)
@@ -43,7 +42,6 @@ async fn pods_are_upgraded_replaced_added_backed_up_and_restored() {
         ])
         .arg(s3)
         .arg(work.path())
-        .arg(if all { "long" } else { "short" })
         .args(released.as_ref().map(|released| &released.program))
         .kill_on_drop(true)
         .output()

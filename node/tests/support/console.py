@@ -1,6 +1,6 @@
 """A shift in the web console, run by `node/tests/cluster/console.rs`.
 
-    console.py BROWSER CONTAINER URL [short]                            the plain demo, on a phone; a short shift ends with the referral
+    console.py BROWSER CONTAINER URL                                    the plain demo, on a phone
     console.py BROWSER CONTAINER OFFICER_LINK SENIOR_LINK ANALYST_LINK  the demo with TLS, on a desktop
 
 CONTAINER is the demo's tip-off. With TLS, two officers then release another container while the leader is killed: the script prints
@@ -309,8 +309,7 @@ def officers(browser: Browser, addresses: list[str]) -> tuple[Officer, Officer]:
 
 
 def main() -> None:
-    short = sys.argv[-1] == "short"
-    program, container, *addresses = sys.argv[1:-1] if short else sys.argv[1:]
+    program, container, *addresses = sys.argv[1:]
     keep_priority()
     expect.set_options(timeout=30_000)
     with sync_playwright() as playwright:
@@ -320,11 +319,10 @@ def main() -> None:
         ana, ben = officers(browser, addresses)
         case = hold(ana, container)
         review(ana, container, case)
-        if not short:
-            examine(ana, ben, container)
-            seize(ana, container, case)
-            supervise(ana, ben, container, case)
-            look_around(ana, case)
+        examine(ana, ben, container)
+        seize(ana, container, case)
+        supervise(ana, ben, container, case)
+        look_around(ana, case)
         if len(addresses) > 1:
             cora = Officer.arrive(browser, ana.base, DESKTOP)
             cora.log_in(re.sub(r".*(?=/login)", "", addresses[2]))

@@ -1,8 +1,6 @@
 """Carries out docs/kubernetes.md with the manifests in deploy/kubernetes. cluster/kubernetes.rs runs it in new namespaces.
 
-    kubernetes_procedures.py BINARY SEAWEEDFS WORK_DIRECTORY short|long [BINARY_OF_0.3.0]
-
-A short run ends after the installation and the upgrade.
+    kubernetes_procedures.py BINARY SEAWEEDFS WORK_DIRECTORY [BINARY_OF_0.3.0]
 """
 
 import io
@@ -22,8 +20,7 @@ from kubernetes_pods import Kubelet, Pod, Spec
 
 MANIFESTS = Path(__file__).resolve().parents[3] / "deploy/kubernetes"
 BINARY, SEAWEEDFS, WORK = map(Path, sys.argv[1:4])
-LENGTH = sys.argv[4]
-RELEASED = Path(sys.argv[5]) if sys.argv[5:] else BINARY
+RELEASED = Path(sys.argv[4]) if sys.argv[4:] else BINARY
 STORE = {
     "BACKUP_TO": "s3://backups/port",
     "AWS_ENDPOINT_URL": "http://127.0.0.1:9000",
@@ -247,12 +244,9 @@ def main() -> None:
     os.chdir(WORK)
     os.umask(0o022)
     site = Site()
-    steps = [install, upgrade]
-    if LENGTH != "short":
-        steps += [restart_before_dns_follows, replace_volume, add_and_remove_node]
-        steps += [copy_backup_out, back_up_and_restore, recover]
+    steps = (install, upgrade, restart_before_dns_follows, replace_volume, add_and_remove_node, copy_backup_out)
     try:
-        for step in steps:
+        for step in (*steps, back_up_and_restore, recover):
             began = time.monotonic()
             step(site)
             print(f"{step.__name__}: {time.monotonic() - began:.1f} s", file=sys.stderr)

@@ -5,7 +5,7 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use portcullis_test_support::{Missing, long_run, take_all_cluster_slots};
+use portcullis_test_support::{Missing, take_all_cluster_slots};
 use rustix::process::getuid;
 use tokio::process::Command;
 
@@ -91,12 +91,6 @@ impl Composed {
         })
         .await;
     }
-
-    /// The log has at least this many entries.
-    async fn has_entries(&self, least: u64) {
-        let head: serde_json::Value = serde_json::from_str(&self.ask("log head -o json").await.unwrap()).unwrap();
-        assert!(head["size"].as_u64().unwrap() >= least, "{head}");
-    }
 }
 
 /// Takes a cluster and its images away, however the test ends.
@@ -169,11 +163,6 @@ async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_
     flows(3).await;
     cluster.compose("start node-2").await.unwrap();
     cluster.healthy().await;
-    if !long_run("the partition, the rolling upgrade and the drill") {
-        stop.store(true, Ordering::Relaxed);
-        load.await.unwrap();
-        return cluster.has_entries(announced.load(Ordering::Relaxed)).await;
-    }
 
     let (network, container) = (
         format!("{}_default", cluster.project),
@@ -205,5 +194,9 @@ async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_
     })
     .await;
     cluster.compose("run --rm node-1 drill run leader-lost").await.unwrap();
-    cluster.has_entries(announced.load(Ordering::Relaxed)).await;
+    let head: serde_json::Value = serde_json::from_str(&cluster.ask("log head -o json").await.unwrap()).unwrap();
+    assert!(
+        head["size"].as_u64().unwrap() >= announced.load(Ordering::Relaxed),
+        "{head}"
+    );
 }
